@@ -31,8 +31,12 @@ export function distortEvent(
 ): StateEvent {
   if (disabledSafeguard === 'duplicate-agent' && event.type === 'duplicate-agent')
     return { type: 'duplicate-agent', isPresent: false }
-  if (disabledSafeguard === 'alarm' && event.type === 'silence') {
-    return { type: 'silence', silent: new Map([...event.silent].slice(0, 3)), suspected: new Map() }
+  if (disabledSafeguard === 'alarm' && event.type === 'unreachable') {
+    return {
+      type: 'unreachable',
+      unreachableSince: new Map([...event.unreachableSince].slice(0, 3)),
+      suspectedSince: new Map(),
+    }
   }
   if (disabledSafeguard !== 'by-id' || event.type !== 'record' || event.update.event.type !== 'seen') return event
   const { instance } = event.update.event

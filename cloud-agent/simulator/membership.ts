@@ -17,7 +17,8 @@ export interface ObservingAgent {
 export function observeMembership(agent: ObservingAgent): MemberUpdates {
   const { state, meshView, isCutOff } = agent
   const records = [...state.records.values()]
-  if (meshView !== undefined) return memberUpdates(meshView, records, state.silent, (service) => service === 'worker')
+  if (meshView !== undefined)
+    return memberUpdates(meshView, records, state.unreachableSince, (service) => service === 'worker')
   const isUnreachable = (record: InstanceRecord) => record.phase === 'joined' && (isCutOff || !agent.isMember(record))
   return { updates: [], unreachable: records.filter(isUnreachable).map(({ name }) => name), suspected: [] }
 }

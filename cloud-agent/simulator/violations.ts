@@ -18,7 +18,7 @@ export interface Violations {
    *
    * @param owner - the record for which the instance joined, if any
    */
-  checkSurplus(instance: string, owner: InstanceRecord | undefined): void
+  checkOrphan(instance: string, owner: InstanceRecord | undefined): void
   /** Resets the checks for a new agent that starts without the previous agent's state. */
   replaceAgent(now: number): void
 }
@@ -41,7 +41,7 @@ export function createViolations(cloud: SimulatedCloud): Violations {
         if (heads.has(id)) found.push(`${instance} is a second head beside ${id}`)
       heads.add(instance)
     },
-    checkSurplus(instance, owner) {
+    checkOrphan(instance, owner) {
       if (owner !== undefined) found.push(`${instance}, a member in phase ${owner.phase}, was treated as surplus`)
     },
     replaceAgent(now) {

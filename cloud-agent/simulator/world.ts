@@ -1,7 +1,7 @@
 import type { MemberView } from '@muster/mesh/mesh.ts'
 import type { SpotSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 import { createSeededRandom, type Random } from '@muster/runtime/time/random.ts'
-import { createSilenceWatch } from '../src/health/silence-watch.ts'
+import { createUnreachableWatch } from '../src/health/unreachable-watch.ts'
 import {
   type AgentState,
   EMPTY_STATE,
@@ -53,7 +53,7 @@ export class World {
   /** Name of this cloud in the cluster definition. */
   name = 'here'
   specs: readonly ServiceSpec[] = []
-  /** Names of the cordoned records, whose machines the owner has drained. */
+  /** Names of the records whose machines are cordoned. */
   cordoned: ReadonlySet<string> = new Set()
   /** Spot policy of the workers. */
   spot: SpotSpec | undefined
@@ -74,7 +74,7 @@ export class World {
   /** Called for every record change, like the hooks of a real agent. */
   onChange: (change: RecordChange) => void = () => undefined
   readonly #isFenced = createFences()
-  readonly #silenceOf = createSilenceWatch()
+  readonly #watchUnreachable = createUnreachableWatch()
   readonly #quiet = createQuietTime(() => this.#inputs())
   /** Records that are draining during the current quiet period. */
   #draining: readonly InstanceRecord[] = []
@@ -160,10 +160,10 @@ export class World {
     this.#processEvictions()
     const { updates, unreachable, suspected } = observeMembership(this)
     for (const update of updates) this.#dispatch({ type: 'record', update })
-    this.#dispatch({ type: 'silence', ...this.#silenceOf({ unreachable, suspected }, this.now) })
+    this.#dispatch({ type: 'unreachable', ...this.#watchUnreachable({ unreachable, suspected }, this.now) })
     const desired = { cluster: CLUSTER, cloud: this.name, services: this.specs, cordoned: this.cordoned }
     this.#dispatch({ type: 'desired-state', desired, readiness: { isReady: this.isReady } })
-    this.#dispatch({ type: 'due' })
+    this.#dispatch({ type: 'tick' })
     if (this.state === before && this.#effects.length + unreachable.length + suspected.length === 0)
       this.#beginQuietPeriod()
   }
@@ -173,7 +173,7 @@ export class World {
     const records = [...this.state.records.values()]
     const isWaiting =
       this.#responses.hasPending || this.evictions.hasPending || records.some(({ phase }) => phase === 'pending')
-    if (isWaiting || this.state.alarm !== undefined || this.state.silent.size > 0) return
+    if (isWaiting || this.state.alarm !== undefined || this.state.unreachableSince.size > 0) return
     this.#draining = this.isBusy === undefined ? [] : records.filter(({ phase }) => phase === 'draining')
     const until = Math.min(this.cloud.nextChangeAt(this.now), ...records.map(({ dueAt }) => dueAt))
     this.#quiet.begin(until)
@@ -184,8 +184,8 @@ export class World {
    * reproducible.
    */
   #skipStep(): void {
-    this.#silenceOf({ unreachable: [], suspected: [] }, this.now)
-    for (const _ of ['silence', 'desired-state', 'due']) this.random.fraction()
+    this.#watchUnreachable({ unreachable: [], suspected: [] }, this.now)
+    for (const _ of ['unreachable', 'desired-state', 'tick']) this.random.fraction()
   }
 
   /** Everything except time that the agent's decisions depend on. */
@@ -257,8 +257,8 @@ export class World {
   #dispatch(event: StateEvent): void {
     const perceivedEvent = distortEvent(event, this.#disabledSafeguard, this.cloud, this.now)
     const [{ now, isCreateRepeatable }, randomness] = [this, this.random.fraction()]
-    const rules = { now, isCreateRepeatable, randomness, agent: AGENT, livenessTimeoutMs, limits, bootTimeoutMs }
-    const { state, effects, changes } = nextState(this.state, perceivedEvent, rules)
+    const inputs = { now, isCreateRepeatable, randomness, agentTag: AGENT, livenessTimeoutMs, limits, bootTimeoutMs }
+    const { state, effects, changes } = nextState(this.state, perceivedEvent, inputs)
     if (state !== this.state) this.changedAt = this.now
     this.state = state
     for (const { after } of changes) if (after.phase === 'gone') this.#requests.delete(after.name)
@@ -279,8 +279,8 @@ export class World {
       operationsLeft -= 1
       // The crash may come before the request is persisted, before it is sent, or before the response is persisted.
       if (operationsLeft < 0) break
-      if (effect.type === 'delete-surplus') this.#removeSurplus(effect.instance)
-      else if (effect.type === 'report-strays') continue
+      if (effect.type === 'delete-orphan') this.#deleteOrphan(effect.instance)
+      else if (effect.type === 'report-orphans') continue
       else if (effect.type === 'check-account') {
         this.#dispatch({ type: 'account', account: { id: 'tester', region: undefined } })
       } else {
@@ -299,9 +299,9 @@ export class World {
     this.#dispatch({ type: 'record', update: { record, event } })
   }
 
-  #removeSurplus(instance: string): void {
+  #deleteOrphan(instance: string): void {
     const owner = [...this.state.records.values()].find(({ name }) => this.joined.get(name) === instance)
-    this.#violations.checkSurplus(instance, owner)
+    this.#violations.checkOrphan(instance, owner)
     this.cloud.delete(instance, this.now)
   }
 

@@ -123,7 +123,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
       const isDeployed = deployments.all().has(cluster)
       if (isDeployed) scaling.retryNow(cluster)
       else scaling.forget(cluster)
-      components.reconciler.dispatch({ type: isDeployed ? 'deployed' : 'ended', cluster })
+      components.reconciler.dispatch({ type: isDeployed ? 'deployed' : 'terminated', cluster })
       changed.notify()
     },
   })
@@ -135,7 +135,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const { listIntervalMs, livenessTimeoutMs } = deps.settings
   const reconcilerDeps = {
     cloud: instanceCache.cloud,
-    agent: agentTag,
+    agentTag,
     listIntervalMs,
     livenessTimeoutMs,
     limits: power.limits,
@@ -193,7 +193,7 @@ function openCatalogPoller(
     limits: power.limits,
     records: () => reconciler.state().records.values(),
     onAccount: (account) => reconciler.dispatch({ type: 'account', account }),
-    onRecovered: () => reconciler.dispatch({ type: 'repaired' }),
+    onRecovered: () => reconciler.dispatch({ type: 'retry-launches' }),
     onChange: () => changed.notify(),
   })
 }

@@ -64,13 +64,13 @@ export function createReconcilerHooks(
       const { services = [], clouds = [] } = deployments.all().get(after.cluster)?.definition ?? {}
       scaling.changeEvicted(after.cluster, (evicted) => withRecordChange(evicted, change, { services, clouds }))
       scaling.fizzles.observe(change, services, clock.now())
-      scaling.deletedAddresses.observe(change, services)
+      scaling.deletedMachineAddresses.observe(change, services)
       if (after.phase === 'gone') removeFromMesh(after)
       if (after.phase !== before?.phase && QUOTA_CHANGING_PHASES.has(after.phase))
         componentsOf().catalogPoller.refresh()
       changed.notify()
     },
-    onStrays(cluster, instances) {
+    onOrphans(cluster, instances) {
       const text = `Deleting machines that belong to none of the cluster's services: ${instances.join(', ')}`
       events.add({ cluster, at: isoTime(clock.now()), text, isProblem: true })
     },

@@ -48,7 +48,7 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
       stateFolder: deps.settings.stateFolder,
       machines: (abort) => machinesOf(components, abort),
       retryNow() {
-        reconciler.dispatch({ type: 'repaired' })
+        reconciler.dispatch({ type: 'retry-launches' })
         catalogPoller.refresh()
       },
     }),

@@ -18,7 +18,8 @@ const JOURNAL_KEY = 'context-notices'
 const StoredNotices = Type.Array(VersionNotice)
 
 /**
- * Loads the notices from the journal. Without persistence, each restart would change every machine's assignment twice.
+ * Loads the notices from the journal. They are persisted because assignments include them: otherwise every machine
+ * would lose its notices when the agent restarts, and get them back at the next sync with the coordinator.
  */
 export function openContextNotices(journal: Pick<Journal, 'getEntry' | 'setEntry'>): ContextNotices {
   let notices: readonly VersionNotice[] =

@@ -103,7 +103,7 @@ export function createBudgetController(deps: BudgetControllerDeps): BudgetContro
   }
 
   const poll = async (signal: AbortSignal) => {
-    const activeDeployments = [...deployments().values()].filter(({ isEnding }) => !isEnding)
+    const activeDeployments = [...deployments().values()].filter(({ isTerminating }) => !isTerminating)
     for (const deployment of activeDeployments) {
       const { budget } = deployment.definition
       if (budget === undefined) continue

@@ -9,8 +9,8 @@ import type { AgentState } from '../lifecycle/agent-state.ts'
  * One machine, combining the journal's record and the cloud's instance.
  * - `own`: it has a record
  * - `missing`: it has a record, but the cloud does not list it
- * - `surplus`: it has this agent's tag but no record, and will be deleted
- * - `orphans`: like `surplus`, but its cluster is not deployed to this agent, so it is kept
+ * - `surplus`: an orphan (it has this agent's tag but no record) that will be deleted
+ * - `former`: an orphan that is kept, because its cluster is not deployed to this agent
  * - `foreign`: it belongs to another agent
  */
 export const ListedMachine = Type.Object({
@@ -28,7 +28,7 @@ export type ListedMachine = Static<typeof ListedMachine>
 
 /** Joins the journal's records with the cloud's instances. @param agent - this agent's tag */
 export function listMachines(
-  { records, deployed }: Pick<AgentState, 'records' | 'deployed'>,
+  { records, managedClusterTags }: Pick<AgentState, 'records' | 'managedClusterTags'>,
   instances: readonly Instance[],
   agent: string,
 ): readonly ListedMachine[] {
@@ -50,8 +50,8 @@ export function listMachines(
   const names = new Set(allRecords.map(({ name }) => name))
   const unrecorded = instances.flatMap(({ id, tags, state, addresses }): ListedMachine[] => {
     if (tags === undefined || recordedIds.has(id) || (tags.agent === agent && names.has(tags.name))) return []
-    const isClusterDeployed = deployed.has(parseInstanceName(tags.name)?.clusterTag ?? '')
-    const kind = tags.agent !== agent ? 'foreign' : isClusterDeployed ? 'surplus' : 'former'
+    const isClusterManaged = managedClusterTags.has(parseInstanceName(tags.name)?.clusterTag ?? '')
+    const kind = tags.agent !== agent ? 'foreign' : isClusterManaged ? 'surplus' : 'former'
     return [{ kind, name: tags.name, instance: id, state, addresses: [...addresses] }]
   })
   return [...recorded.toSorted(byMachine), ...unrecorded.toSorted(byMachine)]

@@ -151,7 +151,7 @@ export function reportOf(
   const inputs: MachineLookups = {
     instance: instanceCache.instance,
     contextOf,
-    outageOf: (record) => outageOf(record, { silent: state.silent, mesh, contextOf }),
+    outageOf: (record) => outageOf(record, { unreachableSince: state.unreachableSince, mesh, contextOf }),
     whyPending: (record) => whyPending(state, usage, record, { limits, now: sources.now() }),
   }
   const problem =

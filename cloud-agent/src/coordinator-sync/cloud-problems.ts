@@ -28,7 +28,7 @@ const ALARMS: Readonly<Record<Alarm['reason'], Pick<CloudProblem, 'message' | 'h
 
 /** Lists the problems that block the agent (alarms, orphans, catalog errors and backoffs), oldest first. */
 export function cloudProblems(
-  state: Pick<AgentState, 'alarm' | 'backoffs' | 'deployed' | 'orphans'>,
+  state: Pick<AgentState, 'alarm' | 'backoffs' | 'managedClusterTags' | 'orphans'>,
   catalog: CatalogProblem | undefined,
 ): CloudProblem[] {
   const { alarm, backoffs } = state
@@ -57,11 +57,11 @@ export function cloudProblems(
 }
 
 function orphanProblems({
-  deployed,
+  managedClusterTags,
   orphans = new Map(),
-}: Pick<AgentState, 'deployed' | 'orphans'>): readonly CatalogProblem[] {
+}: Pick<AgentState, 'managedClusterTags' | 'orphans'>): readonly CatalogProblem[] {
   const left = [...orphans]
-    .filter(([tag, { machines }]) => machines.length > 0 && !deployed.has(tag))
+    .filter(([tag, { machines }]) => machines.length > 0 && !managedClusterTags.has(tag))
     .map(([, item]) => item)
   if (left.length === 0) return []
   const count = left.reduce((sum, { machines }) => sum + machines.length, 0)

@@ -20,7 +20,7 @@ export function clusterUsage(
   latestTargets: StoredTargets | undefined,
   now: number,
 ): ClusterUse {
-  const { definition, cloud, isEnding } = deployment
+  const { definition, cloud, isTerminating } = deployment
   const planned = deploymentInPhase(deployment, latestTargets).machines.filter((item) => item.cloud === cloud)
   const desiredOf = (service: string) =>
     latestTargets?.targets.find((item) => item.service === service)?.count ??
@@ -33,7 +33,7 @@ export function clusterUsage(
   const prices = records.filter(mayExist).flatMap((record) => priceOf(record) ?? [])
   return {
     ...(demand === undefined ? {} : { demand }),
-    desired: isEnding ? 0 : definition.services.reduce((sum, { name }) => sum + desiredOf(name), 0),
+    desired: isTerminating ? 0 : definition.services.reduce((sum, { name }) => sum + desiredOf(name), 0),
     running: records.filter((record) => isActive(record) && record.phase === 'joined').length,
     draining: records.filter(({ phase }) => phase === 'draining').length,
     hourly: sumCosts([{ seconds: 0, idleSeconds: 0, unpricedSeconds: 0, money: prices }]).money,

@@ -9,7 +9,7 @@ import type { Deployment } from './open-deployment.ts'
  * coordinator.
  */
 export interface VerifiedAmendment {
-  readonly amendment: Amendment
+  readonly content: Amendment
   /** Signing key of the client. The caller must check that this client is authorized. */
   readonly by: string
   /** The original signed statement in base64url, for storage and forwarding. */
@@ -19,13 +19,13 @@ export interface VerifiedAmendment {
 /** Decodes an amendment and verifies its signature. @throws {OrderError} forged, protocol; {PairingError} protocol */
 export function openAmendment(signed: string): VerifiedAmendment {
   const { by, value } = readStatement('amendment', Amendment, decodeBase64url(signed))
-  return { amendment: value, by, signed }
+  return { content: value, by, signed }
 }
 
 /** Orders two amendments of the same revision. Ties are broken deterministically, so all agents pick the same one. */
 export function isNewer(candidate: VerifiedAmendment, current: VerifiedAmendment | undefined): boolean {
-  if (current === undefined || candidate.amendment.number !== current.amendment.number) {
-    return candidate.amendment.number > (current?.amendment.number ?? 0)
+  if (current === undefined || candidate.content.number !== current.content.number) {
+    return candidate.content.number > (current?.content.number ?? 0)
   }
   return candidate.signed > current.signed
 }
@@ -37,15 +37,15 @@ export function isNewer(candidate: VerifiedAmendment, current: VerifiedAmendment
  * @throws {DeployError} count-refused - the definition does not allow the change
  */
 export function amendDeployment(deployment: Deployment, verified: VerifiedAmendment): Deployment {
-  const { change } = verified.amendment
-  if (change.type === 'end') return { ...deployment, isEnding: true, amendment: verified }
-  const { drained, isPaused = deployment.isPaused, leaving, destination } = change
-  const migration = leaving === undefined ? {} : { leaving, destination }
-  const machines = machinesAfter(deployment, verified.amendment)
+  const { change } = verified.content
+  if (change.type === 'end') return { ...deployment, isTerminating: true, amendment: verified }
+  const { drained, isPaused = deployment.isPaused, leaving: evacuatingClouds, destination: preferredCloud } = change
+  const migration = evacuatingClouds === undefined ? {} : { evacuatingClouds, preferredCloud }
+  const machines = machinesAfter(deployment, verified.content)
   return { ...deployment, machines, drained, isPaused, ...migration, amendment: verified }
 }
 
 /** Number of the amendment in effect, or 0 if there is none. */
 export function amendmentNumberOf({ amendment }: Deployment): number {
-  return amendment?.amendment.number ?? 0
+  return amendment?.content.number ?? 0
 }

@@ -101,7 +101,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
    */
   const openAllowed = async (request: DeploymentRequest) => {
     const opened = await tryOpen(request, recipient)
-    if (opened instanceof CodedError || opened.isEnding || signed.has(opened.cluster)) return opened
+    if (opened instanceof CodedError || opened.isTerminating || signed.has(opened.cluster)) return opened
     const refusal = deps.users.refusalOf(opened)
     return refusal === undefined ? opened : new DeploymentError('not-allowed', refusal)
   }
@@ -119,7 +119,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
         return opened
       }
       // A newer revision may have arrived during verification.
-      if (opened.revision <= revisionOf() || (opened.isEnding && from === 'agent')) return undefined
+      if (opened.revision <= revisionOf() || (opened.isTerminating && from === 'agent')) return undefined
       const removed = removedServices(signed.get(opened.cluster), opened.definition.services)
       // Save the removed services first: they cannot be recovered once the previous definition is overwritten.
       journal.setEntry(REMOVED_SERVICES_PREFIX + opened.cluster, removed)
@@ -132,7 +132,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
       return undefined
     },
     amend(verified) {
-      const { cluster, revision, number } = verified.amendment
+      const { cluster, revision, number } = verified.content
       const deployment = signed.get(cluster)
       if (deployment?.revision !== revision || !isNewer(verified, effective.get(cluster)?.amendment)) return false
       const changes = { amendment: verified, failovers: failoversOf(cluster) }
@@ -160,10 +160,10 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
     },
     terminateExpired(now) {
       const overdue = [...effective.values()].filter(
-        ({ isEnding, definition }) => !isEnding && isPastEndTime(definition, now),
+        ({ isTerminating, definition }) => !isTerminating && isPastEndTime(definition, now),
       )
       for (const deployment of overdue) {
-        effective.set(deployment.cluster, { ...deployment, isEnding: true })
+        effective.set(deployment.cluster, { ...deployment, isTerminating: true })
         deps.onChange(deployment.cluster)
       }
       return overdue
@@ -200,7 +200,7 @@ function storedChanges(deployment: Deployment, { journal, log }: DeploymentsDeps
   if (typeof amended !== 'string') return { amendment: undefined, failovers }
   try {
     const amendment = openAmendment(amended)
-    if (amendment.amendment.revision !== revision) return { amendment: undefined, failovers }
+    if (amendment.content.revision !== revision) return { amendment: undefined, failovers }
     effectiveDeployment(deployment, { amendment, failovers })
     return { amendment, failovers }
   } catch (error) {

@@ -29,7 +29,7 @@ export function desiredStateOf(
   readyIn: (service: string, cloud: string) => number,
 ): DesiredState {
   const { cluster, cloud, definition } = deployment
-  const isEvacuating = !deployment.isEnding && deployment.leaving.includes(cloud)
+  const isEvacuating = !deployment.isTerminating && deployment.evacuatingClouds.includes(cloud)
   const services = definition.services.map((service): ServiceSpec => {
     const here = machinesHere(deployment, service.name)
     const flavor = here?.flavor ?? ''
@@ -38,11 +38,11 @@ export function desiredStateOf(
       isFixed: service.kind !== 'scalable',
       isSingleton: service.kind === 'singleton',
       // A service with no machines here stays in the list, so its remaining machines terminate after their dependents.
-      count: deployment.isEnding ? 0 : (here?.count ?? 0),
+      count: deployment.isTerminating ? 0 : (here?.count ?? 0),
       notReadyElsewhere: service.kind === 'scalable' ? countNotReadyElsewhere(deployment, service.name, readyIn) : 0,
-      ...(hasMoved(deployment, service.name) ? { isFailingOver: !deployment.isEnding } : {}),
-      ...(isEvacuating && service.kind === 'scalable' ? { isLeaving: true } : {}),
-      firstGeneration: firstGeneration(deployment, service.name),
+      ...(hasMoved(deployment, service.name) ? { isFailingOver: !deployment.isTerminating } : {}),
+      ...(isEvacuating && service.kind === 'scalable' ? { isEvacuating: true } : {}),
+      lastUsedGeneration: lastUsedGeneration(deployment, service.name),
       dependsOn: service.dependsOn ?? [],
       specHash: here === undefined ? '' : specHashOf(service, here),
       size: flavors.find((item) => item.flavor === flavor) ?? { flavor, cpus: 0, memoryMiB: 0 },
@@ -63,17 +63,17 @@ function hasMoved(deployment: Deployment, service: string): boolean {
  * The generation that a singleton's next machine must exceed. Generations increase across all clouds, even if the
  * previous cloud is unreachable.
  */
-export function firstGeneration(deployment: Deployment, service: string): number {
+export function lastUsedGeneration(deployment: Deployment, service: string): number {
   return Math.max(movedGeneration(deployment.machines, service), lastFailoverGeneration(deployment, service))
 }
 
 /** How many machines of a service are desired in other clouds but not ready yet. */
 function countNotReadyElsewhere(
-  { isEnding, machines, cloud: here }: Deployment,
+  { isTerminating, machines, cloud: here }: Deployment,
   name: string,
   readyIn: (service: string, cloud: string) => number,
 ): number {
-  if (isEnding) return 0
+  if (isTerminating) return 0
   return machines
     .filter(({ service, cloud }) => service === name && cloud !== here)
     .reduce((sum, { cloud, count }) => sum + Math.max(0, count - readyIn(name, cloud)), 0)

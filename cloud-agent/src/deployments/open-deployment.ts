@@ -40,7 +40,7 @@ export interface Deployment {
   /** Epoch milliseconds. */
   readonly signedAt: number
   /** Whether the cluster is terminating, so that all of its machines are deleted. */
-  readonly isEnding: boolean
+  readonly isTerminating: boolean
   readonly definition: ClusterDefinition
   readonly definitionVersion: number
   /** Drain timeouts of services that were removed from the definition. Tracked by this agent and not signed. */
@@ -54,20 +54,20 @@ export interface Deployment {
   /** Desired machines per service, for all clouds. */
   readonly machines: readonly DeployedMachines[]
   /**
-   * Cordoned machines: the owner has drained them, so they keep running but take no new work. Some may no longer exist.
+   * The cordoned machines, which keep running but take no new work. Some may no longer exist.
    */
   readonly drained: Readonly<DrainedMachines>
   /** Whether launches are paused. Running machines stay, and still scale down when idle. */
   readonly isPaused: boolean
   /** Names of the clouds that workers are being moved out of. */
-  readonly leaving: readonly string[]
+  readonly evacuatingClouds: readonly string[]
   /** Name of the preferred cloud for new workers. */
-  readonly destination?: string | undefined
+  readonly preferredCloud?: string | undefined
   /** The decrypted contexts. Undefined if the cluster has none or is terminating. */
   readonly bundle: ContextBundle | undefined
   /**
    * The owner's latest change made with `--via`. It is already reflected in `machines`, `drained`, `isPaused`,
-   * `leaving`, `destination` and `isEnding`.
+   * `evacuatingClouds`, `preferredCloud` and `isTerminating`.
    */
   readonly amendment: VerifiedAmendment | undefined
   /** Failovers since the coordinator signed this revision. They are already reflected in `machines`. */
@@ -107,7 +107,7 @@ export async function openDeployment(request: DeploymentRequest, recipient: Reci
     keyring: signed.keyring,
     revision: signed.revision,
     signedAt: signed.issuedAt,
-    isEnding: signed.isEnding,
+    isTerminating: signed.isEnding,
     definition: document,
     definitionVersion: definition.version,
     signedDefinition: request.definition,
@@ -116,8 +116,8 @@ export async function openDeployment(request: DeploymentRequest, recipient: Reci
     machines: signed.machines,
     drained: signed.drained ?? [],
     isPaused: signed.isPaused ?? false,
-    leaving: signed.leaving ?? [],
-    destination: signed.destination,
+    evacuatingClouds: signed.leaving ?? [],
+    preferredCloud: signed.destination,
     bundle,
     amendment: undefined,
     failovers: [],

@@ -21,7 +21,7 @@ export function departureStatus(
   const hasUnknownFailover = deployment.failovers.some(
     (item) => item.service === service && item.generation > generation,
   )
-  // Nothing is certain before the first list, or while a previous agent's machines exist.
+  // Nothing is certain before the first poll, or while a previous agent's machines exist.
   const hasOrphans = mayHaveOrphans(state, cluster)
   const hasRecord = recordsOf(state, cluster).some(({ slot }) => slot.service === service)
   const isDesired = (machinesHere(deployment, service)?.count ?? 0) > 0

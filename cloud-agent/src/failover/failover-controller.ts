@@ -7,7 +7,7 @@ import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Deployments } from '../deployments/deployments.ts'
-import { firstGeneration } from '../deployments/desired-state.ts'
+import { lastUsedGeneration } from '../deployments/desired-state.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import type { EventLog } from '../events/event-log.ts'
 import { generationOf } from '../lifecycle/agent-state.ts'
@@ -72,7 +72,7 @@ export function createFailoverController(deps: FailoverControllerDeps): Service 
     const reason = deployments.all().get(cluster) === deployment ? reasonOf(deployment, service) : undefined
     if (reason === undefined) return
     const lastGeneration = Math.max(
-      firstGeneration(deployment, service),
+      lastUsedGeneration(deployment, service),
       generationOf(reconciler.state(), cluster, service, 0),
     )
     const signed = signFailover(cluster, { service, cloud, generation: lastGeneration + 1 }, deps.identity)

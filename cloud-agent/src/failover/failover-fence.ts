@@ -114,7 +114,7 @@ export function createFailoverFence({
             if (!deployments.all().has(name.slice(KEY_PREFIX.length))) journal.deleteEntry(name)
           }
           for (const deployment of [...deployments.all().values()]) {
-            if (deployment.isEnding) continue
+            if (deployment.isTerminating) continue
             const unconfirmed = deployment.definition.services
               .flatMap(({ name }) => previousLocations(deployment, name))
               .filter((item) => !isConfirmed(deployment.cluster, item))

@@ -27,11 +27,11 @@ export function whyUnschedulable(
   service: string,
   inputs: SchedulingInputs,
 ): string | undefined {
-  const { cluster, definition, isEnding } = deployment
+  const { cluster, definition, isTerminating } = deployment
   const { state, limits, now } = inputs
   const serviceDefinition = definition.services.find(({ name }) => name === service)
   const isDesired = (machinesHere(deployment, service)?.count ?? 0) > 0
-  if (serviceDefinition === undefined || !isSingleInstance(serviceDefinition) || !isDesired || isEnding)
+  if (serviceDefinition === undefined || !isSingleInstance(serviceDefinition) || !isDesired || isTerminating)
     return undefined
   if (state.alarm !== undefined || limits.suspensionOf(cluster, service, undefined) !== undefined) return undefined
   const clusterRecords = recordsOf(state, cluster)
@@ -64,11 +64,12 @@ export function capacityFor(
   { state, limits, now }: SchedulingInputs,
   catalog: { readonly quota: Quota; readonly flavors: readonly MachineSize[] } | undefined,
 ): CapacityVerdict {
-  const { cluster, cloud, definition, leaving, isPaused, isEnding } = deployment
+  const { cluster, cloud, definition, evacuatingClouds, isPaused, isTerminating } = deployment
   const localMachines = machinesHere(deployment, service)
   const size = catalog?.flavors.find(({ flavor }) => flavor === localMachines?.flavor)
-  const acceptsMachines = definition.clouds.find(({ name }) => name === cloud)?.max !== 0 && !leaving.includes(cloud)
-  if (catalog === undefined || size === undefined || !acceptsMachines || isPaused || isEnding) return 'none'
+  const acceptsMachines =
+    definition.clouds.find(({ name }) => name === cloud)?.max !== 0 && !evacuatingClouds.includes(cloud)
+  if (catalog === undefined || size === undefined || !acceptsMachines || isPaused || isTerminating) return 'none'
   const record = newRecord({ cluster, slot: { service, cloud, slot: 0, generation: 0 }, specHash: '', size }, now)
   // Ignore suspensions: the singleton is always suspended here while it is assigned to another cloud.
   const unsuspendedLimits = { ...limits, suspensionOf: () => undefined }

@@ -28,6 +28,8 @@ export function whyDrainTimedOut(
   if (now - since >= timeoutMs) {
     return `it did not finish draining within ${formatDuration(timeoutMs)}; raise the service's "drainSeconds" to allow more time`
   }
-  const isSilent = now - Math.max(since, lastSeenAt, agentStartedAt) >= DRAIN_HEARTBEAT_TIMEOUT_MS
-  return isSilent ? `it was unreachable for ${formatDuration(DRAIN_HEARTBEAT_TIMEOUT_MS)} while draining` : undefined
+  const isUnreachable = now - Math.max(since, lastSeenAt, agentStartedAt) >= DRAIN_HEARTBEAT_TIMEOUT_MS
+  return isUnreachable
+    ? `it was unreachable for ${formatDuration(DRAIN_HEARTBEAT_TIMEOUT_MS)} while draining`
+    : undefined
 }

@@ -1,6 +1,6 @@
 import type { MemberView, Slot } from '@muster/mesh/mesh.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
-import type { Silence } from '../lifecycle/liveness.ts'
+import type { UnreachableSince } from '../lifecycle/liveness.ts'
 import type { RecordUpdate } from '../lifecycle/next-record.ts'
 
 /** What the mesh membership implies for a cluster's instance records. */
@@ -26,18 +26,20 @@ export interface MemberUpdates {
 export function memberUpdates(
   members: readonly MemberView[],
   records: readonly InstanceRecord[],
-  silent: Pick<Silence, 'has'>,
+  unreachableSince: Pick<UnreachableSince, 'has'>,
   isWorker: (service: string) => boolean,
 ): MemberUpdates {
   const bySlot = new Map(records.map((record) => [keyOf(record.slot), record]))
   const statuses = new Map(members.map(({ peer, status }) => [peer, status]))
   const statusOf = ({ peer = '' }: InstanceRecord) => statuses.get(peer)
   // An agent that sees no other member, not even the coordinator, is itself partitioned.
-  const isCutOff = members.every(({ isSelf, status }) => isSelf || status !== 'alive')
+  const isPartitioned = members.every(({ isSelf, status }) => isSelf || status !== 'alive')
   const notAlive = records.filter((record) => record.phase === 'joined' && statusOf(record) !== 'alive')
-  const isSuspected = (record: InstanceRecord) => isCutOff || statusOf(record) === 'suspect'
+  const isSuspected = (record: InstanceRecord) => isPartitioned || statusOf(record) === 'suspect'
   return {
-    updates: members.flatMap((member) => updatesOf(member, bySlot.get(keyOf(member.slot)), { silent, isWorker })),
+    updates: members.flatMap((member) =>
+      updatesOf(member, bySlot.get(keyOf(member.slot)), { unreachableSince, isWorker }),
+    ),
     unreachable: notAlive.filter((record) => !isSuspected(record)).map(({ name }) => name),
     suspected: notAlive.filter(isSuspected).map(({ name }) => name),
   }
@@ -46,11 +48,14 @@ export function memberUpdates(
 function updatesOf(
   { peer, address, status }: MemberView,
   record: InstanceRecord | undefined,
-  { silent, isWorker }: { readonly silent: Pick<Silence, 'has'>; isWorker(service: string): boolean },
+  {
+    unreachableSince,
+    isWorker,
+  }: { readonly unreachableSince: Pick<UnreachableSince, 'has'>; isWorker(service: string): boolean },
 ): readonly RecordUpdate[] {
   if (record === undefined) return []
   if (hasDeparted({ status })) {
-    const isNew = record.peer === peer && !silent.has(record.name)
+    const isNew = record.peer === peer && !unreachableSince.has(record.name)
     return isNew ? [{ record: record.name, event: { type: 'unlisted' } }] : []
   }
   // Without an instance ID, wait for the member's address, which distinguishes it from a duplicate instance.

@@ -1,11 +1,11 @@
 import type { Mesh } from '@muster/mesh/mesh.ts'
 import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { type InstanceRecord, isWorking } from '../lifecycle/instance-record.ts'
-import type { Silence } from '../lifecycle/liveness.ts'
+import type { UnreachableSince } from '../lifecycle/liveness.ts'
 
 /** Health information about one cluster's machines. */
 export interface OutageInputs {
-  readonly silent: Pick<Silence, 'has'>
+  readonly unreachableSince: Pick<UnreachableSince, 'has'>
   /** Undefined if the cluster's mesh node is not running. */
   readonly mesh: Pick<Mesh, 'resolve'> | undefined
   contextOf(record: string): MachineReport['context']
@@ -22,8 +22,11 @@ export interface OutageEvent {
 const GRACE_PERIOD_MS = 60_000
 
 /** Why a joined machine is unhealthy, or undefined if it is healthy. */
-export function outageOf(record: InstanceRecord, { silent, mesh, contextOf }: OutageInputs): string | undefined {
-  if (silent.has(record.name)) return 'it is unreachable'
+export function outageOf(
+  record: InstanceRecord,
+  { unreachableSince, mesh, contextOf }: OutageInputs,
+): string | undefined {
+  if (unreachableSince.has(record.name)) return 'it is unreachable'
   // Its context may not have started the service yet.
   if (!isWorking(record) || contextOf(record.name)?.state === 'applying') return undefined
   const endpoint = mesh?.resolve(record.slot.service).find(({ owner }) => owner === record.peer)

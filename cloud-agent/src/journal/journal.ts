@@ -196,7 +196,9 @@ function saveChanged<T>(
 }
 
 function saveStateEntries(write: StatementSync, before: AgentState, after: AgentState): void {
-  if (before.deployed !== after.deployed) write.run('deployed', JSON.stringify([...after.deployed]))
+  // `deployed` is the stored name of `managedClusterTags`.
+  if (before.managedClusterTags !== after.managedClusterTags)
+    write.run('deployed', JSON.stringify([...after.managedClusterTags]))
   if (before.orphans !== after.orphans)
     write.run('orphans', JSON.stringify(after.orphans === undefined ? null : [...after.orphans]))
   if (before.backoffs !== after.backoffs) write.run('backoffs', JSON.stringify([...after.backoffs]))
@@ -218,8 +220,8 @@ function readState(database: DatabaseSync, getEntry: (name: string) => unknown):
     ...EMPTY_STATE,
     records: new Map(recordRows.map(({ name, value }) => [String(name), decodeRecord(parse(value, String(name)))])),
     generations: new Map(generationRows.map(({ slot, value }) => [String(slot), Number(value)])),
-    deployed: new Set((getEntry('deployed') ?? []) as readonly string[]),
-    // Earlier versions stored only a count. In that case the next list rediscovers the orphans.
+    managedClusterTags: new Set((getEntry('deployed') ?? []) as readonly string[]),
+    // Earlier versions stored only a count. In that case the next poll rediscovers the orphans.
     orphans: orphans?.every(([, { machines }]) => Array.isArray(machines)) === true ? new Map(orphans) : undefined,
     backoffs: new Map(backoffs.map(([scope, backoff]) => [scope, { ...backoff, until: backoff.until ?? Infinity }])),
     spending: new Map((getEntry('spending') ?? []) as readonly (readonly [string, Spending])[]),

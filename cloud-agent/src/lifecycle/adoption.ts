@@ -1,6 +1,6 @@
 import { instanceName, parseInstanceName } from '../cloud/instance-name.ts'
 import type { DesiredState } from './diff-desired-state.ts'
-import type { SurplusInstance } from './garbage-collection.ts'
+import type { Orphan } from './garbage-collection.ts'
 import { type InstanceRecord, newRecord } from './instance-record.ts'
 
 /**
@@ -10,24 +10,20 @@ export type Orphans = ReadonlyMap<string, ClusterOrphans>
 
 /** The orphaned instances of one cluster. */
 export interface ClusterOrphans {
-  /** The orphans in the latest list. */
-  readonly machines: readonly SurplusInstance[]
+  /** The orphans in the latest poll. */
+  readonly machines: readonly Orphan[]
   /** The highest generation ever seen among them. New machines must exceed it. */
   readonly generation: number
   /** When the first orphan was seen, in epoch milliseconds. */
   readonly since: number
 }
 
-/** Updates the orphans from a list. Returns the same object if nothing changed. */
-export function updateOrphans(
-  previous: Orphans | undefined,
-  surplus: readonly SurplusInstance[],
-  now: number,
-): Orphans {
+/** Updates the orphans from a poll of the cloud. Returns the same object if nothing changed. */
+export function updateOrphans(previous: Orphans | undefined, listedOrphans: readonly Orphan[], now: number): Orphans {
   const next = new Map<string, ClusterOrphans>(
     Array.from(previous ?? [], ([tag, item]) => [tag, { ...item, machines: [] }]),
   )
-  for (const [tag, machines] of Map.groupBy(surplus, ({ name }) => parseInstanceName(name)?.clusterTag)) {
+  for (const [tag, machines] of Map.groupBy(listedOrphans, ({ name }) => parseInstanceName(name)?.clusterTag)) {
     if (tag === undefined) continue
     const { generation, since } = next.get(tag) ?? { generation: 0, since: now }
     const generations = machines.map(({ name }) => parseInstanceName(name)?.generation ?? 0)
@@ -48,8 +44,8 @@ export interface AdoptedMachines {
    * are replaced.
    */
   readonly records: readonly InstanceRecord[]
-  /** Instances whose names match no slot that the cluster can have now. */
-  readonly strays: readonly SurplusInstance[]
+  /** Orphans that cannot be adopted, because their names match no slot that the cluster can have now. */
+  readonly remainingOrphans: readonly Orphan[]
 }
 
 /** Extra slots to search. Slots are allocated lowest first, so few lie above the machine count. */
@@ -61,7 +57,7 @@ const EXTRA_SLOTS = 64
  */
 export function adoptMachines(
   { cluster, cloud, services }: DesiredState,
-  machines: readonly SurplusInstance[],
+  machines: readonly Orphan[],
   now: number,
 ): AdoptedMachines {
   const unmatched = new Map(machines.filter(({ isEnding }) => !isEnding).map((item) => [item.name, item]))
@@ -79,5 +75,5 @@ export function adoptMachines(
       }
     }
   }
-  return { records, strays: [...unmatched.values()] }
+  return { records, remainingOrphans: [...unmatched.values()] }
 }

@@ -6,28 +6,28 @@ import { applyUpdates } from './apply-updates.ts'
 import { type Backoffs, clearClusterBackoffs, clearOperatorBackoffs } from './backoffs.ts'
 import { addIdleTime, type CostsByCluster } from './costs.ts'
 import { type DesiredState, type DiffInputs, diffDesiredState } from './diff-desired-state.ts'
-import { reconcileWithList } from './garbage-collection.ts'
+import { reconcileWithPoll } from './garbage-collection.ts'
 import type { InstanceRecord } from './instance-record.ts'
 import { type CloudLimits, hasSpendingLimit, whyOverSpendingLimit } from './limits.ts'
-import { applySilenceReport, isLost, type Silence, type SilenceReport } from './liveness.ts'
+import { applyUnreachableReport, isLost, type UnreachableReport, type UnreachableSince } from './liveness.ts'
 import type { SpendingByAccount } from './monthly-spending.ts'
-import type { RecordEffect, RecordRules, RecordUpdate } from './next-record.ts'
+import type { RecordEffect, RecordInputs, RecordUpdate } from './next-record.ts'
 import { preemptWorkers } from './preemption.ts'
 import { usageOf, withLaunch } from './usage.ts'
 import { whyPending, withSpotFallback } from './why-pending.ts'
 
-/** The agent's state for its cloud account. Everything except `silent` is persisted in the journal. */
+/** The agent's state for its cloud account. Everything except `unreachableSince` is persisted in the journal. */
 export interface AgentState {
   /** Instance records by name. A record is removed when it reaches `gone`. */
   readonly records: ReadonlyMap<string, InstanceRecord>
   /** The highest generation that each slot has had, by `slotKey`. It never decreases. */
   readonly generations: ReadonlyMap<string, number>
-  /** Tags of the clusters that this agent manages or has terminated. Only their instances are garbage-collected. */
-  readonly deployed: ReadonlySet<string>
-  /** Instances without a record, by cluster tag. Undefined until the first list. */
+  /** Tags of the clusters whose orphans this agent deletes: those that it runs and those that it has terminated. */
+  readonly managedClusterTags: ReadonlySet<string>
+  /** Orphans (instances without a record), by cluster tag. Undefined until the first poll of the cloud. */
   readonly orphans: Orphans | undefined
   /** Machines that are unreachable in their mesh. Not persisted, so the timers restart with the agent. */
-  readonly silent: Silence
+  readonly unreachableSince: UnreachableSince
   readonly backoffs: Backoffs
   readonly spending: SpendingByAccount
   readonly costs: CostsByCluster
@@ -37,8 +37,9 @@ export interface AgentState {
 }
 
 /**
- * A safety stop: while it is set, the agent launches nothing and replaces nothing on its own.
- * - `many-missing`: so many instances vanished from the list at once that the list is probably wrong
+ * A circuit breaker: while an alarm is raised, the agent launches nothing and replaces nothing on its own. Its reason
+ * is stored in the journal and reported to the coordinator.
+ * - `many-missing`: so many instances vanished between two polls that the result is probably wrong
  * - `many-silent`: so many members became unreachable at once that this agent is probably partitioned
  * - `other-account`: the credentials now belong to a different account
  * - `other-agent`: another agent is using the same key
@@ -52,9 +53,9 @@ export interface Alarm {
 export const EMPTY_STATE: AgentState = {
   records: new Map(),
   generations: new Map(),
-  deployed: new Set(),
+  managedClusterTags: new Set(),
   orphans: undefined,
-  silent: new Map(),
+  unreachableSince: new Map(),
   backoffs: new Map(),
   spending: new Map(),
   costs: new Map(),
@@ -70,7 +71,7 @@ export function recordsOf({ records }: Pick<AgentState, 'records'>, cluster: str
 /** The events that drive the agent's state. */
 export type StateEvent =
   | { readonly type: 'record'; readonly update: RecordUpdate }
-  /** The result of a full instance listing. */
+  /** The result of a poll, which lists all instances in the cloud. */
   | { readonly type: 'listed'; readonly instances: readonly Instance[] }
   | { readonly type: 'account'; readonly account: CloudAccount }
   /** Whether another agent is using this agent's key, according to the coordinator's latest response. */
@@ -80,24 +81,24 @@ export type StateEvent =
   /** The cluster has a new definition or deployment. */
   | { readonly type: 'deployed'; readonly cluster: string }
   /** The coordinator has confirmed that the cluster is fully terminated. */
-  | { readonly type: 'ended'; readonly cluster: string }
+  | { readonly type: 'terminated'; readonly cluster: string }
   /** The currently unreachable machines. Sent at least once a minute, even if there are none. */
-  | ({ readonly type: 'silence' } & SilenceReport)
+  | ({ readonly type: 'unreachable' } & UnreachableReport)
   /** Additional idle time of a cluster's workers, by service. */
   | { readonly type: 'idle'; readonly cluster: string; readonly idleMs: ReadonlyMap<string, number> }
-  /** An operator may have fixed whatever blocked launches. */
-  | { readonly type: 'repaired' }
+  /** Clears the backoffs that wait for an operator, who may have fixed their cause. */
+  | { readonly type: 'retry-launches' }
   /** A timer tick. */
-  | { readonly type: 'due' }
+  | { readonly type: 'tick' }
 
 /** Side effects to run after the new state is persisted. */
 export type StateEffect =
   | { readonly type: 'record'; readonly record: string; readonly effect: RecordEffect }
-  /** Deletes an instance that has no record. */
-  | { readonly type: 'delete-surplus'; readonly instance: string }
-  /** Notifies a cluster's owner of instances without a record, before the next list deletes them. */
-  | { readonly type: 'report-strays'; readonly cluster: string; readonly instances: readonly string[] }
-  /** Verifies the credentials' account before a suspicious list is trusted. */
+  /** Deletes an orphan. */
+  | { readonly type: 'delete-orphan'; readonly instance: string }
+  /** Notifies a cluster's owner of its orphans before the next poll deletes them. */
+  | { readonly type: 'report-orphans'; readonly cluster: string; readonly instances: readonly string[] }
+  /** Verifies the credentials' account before a suspicious poll result is trusted. */
   | { readonly type: 'check-account' }
 
 /**
@@ -117,9 +118,9 @@ export interface StateStep {
 }
 
 /** Inputs of `nextState` besides the state and the event. */
-export interface StateRules extends RecordRules {
+export interface StateInputs extends RecordInputs {
   /** This agent's tag. */
-  readonly agent: string
+  readonly agentTag: string
   readonly limits: CloudLimits
   /** A machine that is unreachable for this long is replaced. */
   readonly livenessTimeoutMs: number
@@ -131,29 +132,29 @@ export interface StateRules extends RecordRules {
  * The reconciler's decision function: applies one event to the state. It is pure, so the same code runs in production
  * and in simulations.
  */
-export function nextState(state: AgentState, event: StateEvent, rules: StateRules): StateStep {
+export function nextState(state: AgentState, event: StateEvent, inputs: StateInputs): StateStep {
   switch (event.type) {
     case 'record':
-      return applyUpdates(state, [event.update], rules)
+      return applyUpdates(state, [event.update], inputs)
     case 'listed':
-      return reconcileWithList(state, event.instances, rules)
+      return reconcileWithPoll(state, event.instances, inputs)
     case 'account':
-      return checkAccount(state, event.account, rules)
+      return checkAccount(state, event.account, inputs)
     case 'duplicate-agent':
-      return stateOnly(withDuplicateAgent(state, event.isPresent, rules))
+      return stateOnly(withDuplicateAgent(state, event.isPresent, inputs))
     case 'desired-state':
-      return reconcileCluster(state, event, rules)
+      return reconcileCluster(state, event, inputs)
     case 'deployed':
-    case 'ended':
+    case 'terminated':
       return stateOnly(withClusterEvent(state, event))
-    case 'silence':
-      return applySilenceReport(state, event, rules)
+    case 'unreachable':
+      return applyUnreachableReport(state, event, inputs)
     case 'idle':
-      return stateOnly({ ...state, costs: addIdleTime(state.costs, event.cluster, event.idleMs, rules.now) })
-    case 'repaired':
+      return stateOnly({ ...state, costs: addIdleTime(state.costs, event.cluster, event.idleMs, inputs.now) })
+    case 'retry-launches':
       return stateOnly({ ...state, backoffs: clearOperatorBackoffs(state.backoffs) })
-    case 'due':
-      return advanceDue(state, rules)
+    case 'tick':
+      return onTick(state, inputs)
   }
 }
 
@@ -179,45 +180,48 @@ export function generationOf(
 
 function withClusterEvent(
   state: AgentState,
-  { type, cluster }: Extract<StateEvent, { type: 'deployed' | 'ended' }>,
+  { type, cluster }: Extract<StateEvent, { type: 'deployed' | 'terminated' }>,
 ): AgentState {
   const tag = clusterTag(cluster)
   const backoffs = clearClusterBackoffs(state.backoffs, cluster)
   if (type === 'deployed') return { ...state, backoffs }
-  const deployed = new Set([...state.deployed, tag])
+  const managedClusterTags = new Set([...state.managedClusterTags, tag])
   const generations = new Map([...state.generations].filter(([key]) => !key.startsWith(`${cluster}/`)))
   const orphans = state.orphans && new Map([...state.orphans].filter(([other]) => other !== tag))
   const costs = new Map([...state.costs].filter(([other]) => other !== cluster))
-  return { ...state, deployed, backoffs, generations, orphans, costs }
+  return { ...state, managedClusterTags, backoffs, generations, orphans, costs }
 }
 
 function reconcileCluster(
   state: AgentState,
   event: Extract<StateEvent, { type: 'desired-state' }>,
-  rules: StateRules,
+  inputs: StateInputs,
 ): StateStep {
   const { cluster } = event.desired
-  // Wait for the first list, which reveals the generations already in use.
+  // Wait for the first poll of the cloud, which reveals the generations already in use.
   if (state.orphans === undefined) return stateOnly(state)
   const tag = clusterTag(cluster)
-  if (!state.deployed.has(tag)) {
-    const first = adoptCluster(state, event, rules)
-    const { state: next, effects, changes } = reconcileCluster(first.state, event, rules)
+  if (!state.managedClusterTags.has(tag)) {
+    const first = adoptCluster(state, event, inputs)
+    const { state: next, effects, changes } = reconcileCluster(first.state, event, inputs)
     return { state: next, effects: [...first.effects, ...effects], changes: [...first.changes, ...changes] }
   }
   const orphanedMachines = state.orphans.get(tag)?.machines ?? []
-  const withinLimit = isOverSpendingLimit(state, cluster, rules) ? withoutWorkers(event.desired) : event.desired
-  const { desired, updates: preemptions } = preemptWorkers(withinLimit, recordsOf(state, cluster), { ...rules, state })
-  const first = applyUpdates(state, preemptions, rules)
+  const cappedDesired = isOverSpendingLimit(state, cluster, inputs) ? withoutWorkers(event.desired) : event.desired
+  const { desired, updates: preemptions } = preemptWorkers(cappedDesired, recordsOf(state, cluster), {
+    ...inputs,
+    state,
+  })
+  const first = applyUpdates(state, preemptions, inputs)
   const { added, updates } = diffDesiredState(desired, recordsOf(first.state, cluster), {
-    now: rules.now,
+    now: inputs.now,
     isReady: event.readiness.isReady,
-    isSuspended: ({ service, size }) => rules.limits.suspensionOf(cluster, service, size.price) !== undefined,
-    isLost: (record) => isLost(state, record, rules),
+    isSuspended: ({ service, size }) => inputs.limits.suspensionOf(cluster, service, size.price) !== undefined,
+    isLost: (record) => isLost(state, record, inputs),
     hasOrphans: orphanedMachines.length > 0,
     generationOf: (service, slot) => generationOf(state, cluster, service, slot),
   })
-  const step = applyUpdates(added.length === 0 ? first.state : withRecords(first.state, added), updates, rules)
+  const step = applyUpdates(added.length === 0 ? first.state : withRecords(first.state, added), updates, inputs)
   return {
     state: step.state,
     effects: [...first.effects, ...step.effects],
@@ -229,18 +233,18 @@ function reconcileCluster(
 function adoptCluster(
   state: AgentState,
   { desired }: Extract<StateEvent, { type: 'desired-state' }>,
-  rules: StateRules,
+  inputs: StateInputs,
 ): StateStep {
   const tag = clusterTag(desired.cluster)
-  const deployed = new Set([...state.deployed, tag])
+  const managedClusterTags = new Set([...state.managedClusterTags, tag])
   const clusterOrphans = state.orphans?.get(tag)
-  if (clusterOrphans === undefined) return stateOnly({ ...state, deployed })
-  const { records, strays } = adoptMachines(desired, clusterOrphans.machines, rules.now)
-  const orphans = new Map(state.orphans).set(tag, { ...clusterOrphans, machines: strays })
-  const instances = strays.map(({ id }) => id)
+  if (clusterOrphans === undefined) return stateOnly({ ...state, managedClusterTags })
+  const { records, remainingOrphans } = adoptMachines(desired, clusterOrphans.machines, inputs.now)
+  const orphans = new Map(state.orphans).set(tag, { ...clusterOrphans, machines: remainingOrphans })
+  const instances = remainingOrphans.map(({ id }) => id)
   return {
-    state: withRecords({ ...state, deployed, orphans }, records),
-    effects: instances.length === 0 ? [] : [{ type: 'report-strays', cluster: desired.cluster, instances }],
+    state: withRecords({ ...state, managedClusterTags, orphans }, records),
+    effects: instances.length === 0 ? [] : [{ type: 'report-orphans', cluster: desired.cluster, instances }],
     changes: records.map((after) => ({ before: undefined, after })),
   }
 }
@@ -249,8 +253,9 @@ function withRecords(state: AgentState, added: readonly InstanceRecord[]): Agent
   const records = new Map(state.records)
   const generations = new Map(state.generations)
   for (const record of added) {
+    const { service, slot, generation } = record.slot
     records.set(record.name, record)
-    generations.set(slotKey(record.cluster, record.slot.service, record.slot.slot), record.slot.generation)
+    generations.set(slotKey(record.cluster, service, slot), generation)
   }
   return { ...state, records, generations }
 }
@@ -259,7 +264,7 @@ function withRecords(state: AgentState, added: readonly InstanceRecord[]): Agent
  * Whether the cloud owner's monthly spending limit for a cluster is reached. Most clusters have none, so usage is
  * computed only if needed.
  */
-function isOverSpendingLimit(state: AgentState, cluster: string, { limits, now }: StateRules): boolean {
+function isOverSpendingLimit(state: AgentState, cluster: string, { limits, now }: StateInputs): boolean {
   if (!hasSpendingLimit(limits, cluster)) return false
   return whyOverSpendingLimit(limits, usageOf(state, now, limits.userOf), cluster) !== undefined
 }
@@ -270,17 +275,17 @@ function withoutWorkers(desired: DesiredState): DesiredState {
 }
 
 /** Fires the timers that are due, and launches the pending records that nothing blocks. */
-function advanceDue(state: AgentState, rules: StateRules): StateStep {
+function onTick(state: AgentState, inputs: StateInputs): StateStep {
   // The boot timeout does not fire during an alarm.
   const mayFire = ({ phase }: InstanceRecord) => phase !== 'booting' || state.alarm === undefined
-  const due = [...state.records.values()].filter((record) => record.dueAt <= rules.now && mayFire(record))
+  const due = [...state.records.values()].filter((record) => record.dueAt <= inputs.now && mayFire(record))
   const first = applyUpdates(
     state,
-    due.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'due' } })),
-    rules,
+    due.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'tick' } })),
+    inputs,
   )
   if (first.state.alarm !== undefined) return first
-  const second = applyUpdates(first.state, launchUpdates(first.state, rules), rules)
+  const second = applyUpdates(first.state, launchUpdates(first.state, inputs), inputs)
   return {
     state: second.state,
     effects: [...first.effects, ...second.effects],
@@ -288,15 +293,15 @@ function advanceDue(state: AgentState, rules: StateRules): StateStep {
   }
 }
 
-function launchUpdates(state: AgentState, rules: StateRules): readonly RecordUpdate[] {
+function launchUpdates(state: AgentState, inputs: StateInputs): readonly RecordUpdate[] {
   const pending = [...state.records.values()].filter(({ phase }) => phase === 'pending')
   if (pending.length === 0) return []
   const started: RecordUpdate[] = []
-  let usage = usageOf(state, rules.now, rules.limits.userOf)
+  let usage = usageOf(state, inputs.now, inputs.limits.userOf)
   for (const item of pending) {
-    if (whyPending(state, usage, item, rules) !== undefined) continue
-    const record = withSpotFallback(item, state.backoffs, usage, rules.now)
-    usage = withLaunch(usage, record, rules.limits.userOf(record.cluster).account)
+    if (whyPending(state, usage, item, inputs) !== undefined) continue
+    const record = withSpotFallback(item, state.backoffs, usage, inputs.now)
+    usage = withLaunch(usage, record, inputs.limits.userOf(record.cluster).account)
     started.push({ record: record.name, event: { type: 'start', capacityType: record.capacityType } })
   }
   return started

@@ -1,5 +1,5 @@
 import type { CloudAccount } from '../cloud/cloud.ts'
-import type { AgentState, StateEffect, StateRules, StateStep } from './agent-state.ts'
+import type { AgentState, StateEffect, StateInputs, StateStep } from './agent-state.ts'
 
 /**
  * An alarm requires more than this many missing machines, and more than `ALARM_FRACTION` of all machines. Below that,
@@ -14,7 +14,7 @@ export function exceedsAlarmThreshold(missing: number, total: number): boolean {
 }
 
 /** Raises an alarm if the credentials belong to a different account than the one that the instances were created in. */
-export function checkAccount(state: AgentState, account: CloudAccount, { now }: StateRules): StateStep {
+export function checkAccount(state: AgentState, account: CloudAccount, { now }: StateInputs): StateStep {
   const { account: recordedAccount = account } = state
   if (recordedAccount.id !== account.id || recordedAccount.region !== account.region) {
     return { state: { ...state, alarm: { reason: 'other-account', since: now } }, effects: [], changes: [] }
@@ -28,7 +28,7 @@ export function checkAccount(state: AgentState, account: CloudAccount, { now }: 
 }
 
 /** Raises or clears the alarm for another agent that uses the same key. */
-export function withDuplicateAgent(state: AgentState, isPresent: boolean, { now }: StateRules): AgentState {
+export function withDuplicateAgent(state: AgentState, isPresent: boolean, { now }: StateInputs): AgentState {
   const isRaised = state.alarm?.reason === 'other-agent'
   if (isPresent === isRaised) return state
   return { ...state, alarm: isPresent ? { reason: 'other-agent', since: now } : undefined }

@@ -1,4 +1,4 @@
-import type { AgentState, RecordChange, StateEffect, StateRules, StateStep } from './agent-state.ts'
+import type { AgentState, RecordChange, StateEffect, StateInputs, StateStep } from './agent-state.ts'
 import { type Backoffs, backOffAfter, clearAfterCreate, clearAfterJoin, expireCapacityBackoffs } from './backoffs.ts'
 import { addMachineCosts } from './costs.ts'
 import { type InstanceRecord, isSpot } from './instance-record.ts'
@@ -10,7 +10,7 @@ import { toLaunchKey } from './usage.ts'
  * Applies events to their records in order, and updates backoffs and costs from the results. Returns the same state
  * object if nothing changed.
  */
-export function applyUpdates(state: AgentState, updates: readonly RecordUpdate[], rules: StateRules): StateStep {
+export function applyUpdates(state: AgentState, updates: readonly RecordUpdate[], inputs: StateInputs): StateStep {
   if (updates.length === 0) return { state, effects: [], changes: [] }
   // Copy on write, because most events change nothing.
   let copy: Map<string, InstanceRecord> | undefined
@@ -20,11 +20,11 @@ export function applyUpdates(state: AgentState, updates: readonly RecordUpdate[]
   for (const { record: name, event } of updates) {
     const before = (copy ?? state.records).get(name)
     if (before === undefined) continue
-    const { record, effects: recordEffects } = nextRecord(before, event, rules)
-    backoffs = updateBackoffs(backoffs, before, record, rules)
+    const { record, effects: recordEffects } = nextRecord(before, event, inputs)
+    backoffs = updateBackoffs(backoffs, before, record, inputs)
     if (before.instance !== undefined && record.instance === undefined) {
-      spending = addCost(spending, rules.limits.userOf(before.cluster).account, before, rules.now)
-      costs = addMachineCosts(costs, before, rules.now)
+      spending = addCost(spending, inputs.limits.userOf(before.cluster).account, before, inputs.now)
+      costs = addMachineCosts(costs, before, inputs.now)
     }
     for (const effect of recordEffects) effects.push({ type: 'record', record: name, effect })
     if (record === before) continue
@@ -45,7 +45,7 @@ function updateBackoffs(
   backoffs: Backoffs,
   before: InstanceRecord,
   after: InstanceRecord,
-  { now, randomness }: StateRules,
+  { now, randomness }: StateInputs,
 ): Backoffs {
   if (after === before) return backoffs
   const launchKey = toLaunchKey(after)

@@ -9,6 +9,7 @@ import {
   type MachineSize,
   mayExist,
   newRecord,
+  slotNumberOf,
   terminationOf,
 } from './instance-record.ts'
 import type { RecordUpdate } from './next-record.ts'
@@ -18,8 +19,8 @@ import { isEvicting } from './spot-eviction.ts'
 export interface ServiceSpec {
   readonly service: string
   /**
-   * Whether the service has stable slots, like a StatefulSet: a slot's next machine waits until the previous one is
-   * gone.
+   * Whether this is a fixed service: the definition sets its machine count. As in a StatefulSet, its slots are stable,
+   * so a slot's next machine waits until the previous one is gone.
    */
   readonly isFixed: boolean
   /**
@@ -38,8 +39,8 @@ export interface ServiceSpec {
    * must not delay its termination.
    */
   readonly isFailingOver?: boolean
-  /** New machines get a generation above this one, to continue the sequence from another cloud. @default 0 */
-  readonly firstGeneration?: number
+  /** The highest generation used in any cloud. New machines get a higher one. @default 0 */
+  readonly lastUsedGeneration?: number
   /** Services that must be ready first. */
   readonly dependsOn: readonly string[]
   /** See `InstanceRecord.specHash`. Machines with a different hash are replaced in a rolling update. */
@@ -50,9 +51,9 @@ export interface ServiceSpec {
   /** Slots of idle machines, which are terminated first. */
   readonly idle?: ReadonlySet<number>
   /** The idle slots whose replacements are already running elsewhere, and the reason for the move. */
-  readonly moves?: NonNullable<ScaleTarget['moves']>
-  /** Whether the owner is moving the service out of this cloud. This affects only event messages. */
-  readonly isLeaving?: boolean
+  readonly workersToMove?: NonNullable<ScaleTarget['moves']>
+  /** Whether the service is being evacuated from this cloud. This affects only event messages. */
+  readonly isEvacuating?: boolean
 }
 
 /** The desired state of one cluster in this cloud. */
@@ -61,7 +62,7 @@ export interface DesiredState {
   /** The name of this cloud in the cluster's definition. */
   readonly cloud: string
   readonly services: readonly ServiceSpec[]
-  /** Names of the cordoned records. The owner has drained their machines, which keep running but take no new work. */
+  /** Names of the records whose machines are cordoned: they keep running but take no new work. */
   readonly cordoned: ReadonlySet<string>
   /** Names of the records whose machines have requested replacement. They are treated as outdated. */
   readonly replacementRequested?: ReadonlySet<string>
@@ -96,7 +97,7 @@ export interface DiffInputs {
  * changes.
  *
  * Fixed services start in dependency order and terminate in reverse. A replacement joins before the old machine is
- * drained, except in services with stable slots. The slot of a lost machine counts as free, because the next generation
+ * drained, except in fixed services. The slot of a lost machine counts as free, because the next generation
  * fences the lost one out of the cluster.
  *
  * @param records - all of the cluster's records in this cloud
@@ -117,7 +118,7 @@ export function diffDesiredState(
       ...records
         .filter((record) => isActive(record) && hasCordonChanged(record))
         .map((record) => cordonUpdateFor(desired, record)),
-      ...ofRemovedServices.filter(isActive).map((record) => drainFor('scale-down', record)),
+      ...ofRemovedServices.filter(isActive).map((record) => drainUpdateFor('scale-down', record)),
       ...changes.flatMap(({ updates }) => updates),
     ],
   }
@@ -157,16 +158,16 @@ function diffService(
   const surplus = isRetainedForDependents ? [] : surplusToDrain(service, current, outdated, isCordoned)
   // Cancel pending workers if a dependency has become unready since their records were added.
   const premature = areDependenciesReady || service.isFixed ? [] : current.filter(({ phase }) => phase === 'pending')
-  const excess = [...new Set([...surplus, ...premature])]
+  const toScaleDown = [...new Set([...surplus, ...premature])]
   return {
     added,
     updates: [
       ...resumed.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'resume' } })),
-      ...excess.map((record) => drainSurplus(service, record)),
+      ...toScaleDown.map((record) => scaleDownUpdateFor(service, record)),
       ...(isRetainedForDependents || inputs.isSuspended(service)
         ? []
         : outdatedToDrain(service, current, outdated)
-      ).map((record) => drainFor('replaced', record)),
+      ).map((record) => drainUpdateFor('replaced', record)),
     ],
   }
 }
@@ -177,7 +178,7 @@ function diffService(
  */
 function newRecords(
   { cluster, cloud }: DesiredState,
-  { service, specHash, size, spot, count, firstGeneration = 0 }: ServiceSpec,
+  { service, specHash, size, spot, count, lastUsedGeneration = 0 }: ServiceSpec,
   slots: readonly number[],
   {
     serviceRecords,
@@ -190,7 +191,7 @@ function newRecords(
   const spotShortfall = isOnDemand ? 0 : spotCount(spot, count) - staying.filter(isSpot).length
   const spotType: CapacityType = spot?.fallback === true ? 'spot-first' : 'spot'
   return slots.map((slot, index) => {
-    const generation = Math.max(firstGeneration, generationOf(service, slot)) + 1
+    const generation = Math.max(lastUsedGeneration, generationOf(service, slot)) + 1
     const capacityType = index < spotShortfall ? spotType : 'on-demand'
     return newRecord({ cluster, slot: { service, cloud, slot, generation }, specHash, size, capacityType }, now)
   })
@@ -238,11 +239,11 @@ function outdatedToDrain(
   const notJoined = outdated.filter((record) => !hasJoined(record))
   const joined = outdated.filter(hasJoined)
   if (service.isFixed) {
-    const isComplete = current.length + outdated.length >= service.count && current.every(hasJoined)
-    return [...notJoined, ...(isComplete && notJoined.length === 0 ? joined.slice(0, 1) : [])]
+    const areAllSlotsFilled = current.length + outdated.length >= service.count && current.every(hasJoined)
+    return [...notJoined, ...(areAllSlotsFilled && notJoined.length === 0 ? joined.slice(0, 1) : [])]
   }
-  const excess = current.filter(hasJoined).length + joined.length - service.count
-  return [...notJoined, ...joined.slice(0, Math.max(0, excess))]
+  const surplusCount = current.filter(hasJoined).length + joined.length - service.count
+  return [...notJoined, ...joined.slice(0, Math.max(0, surplusCount))]
 }
 
 function hasJoined({ phase }: InstanceRecord): boolean {
@@ -277,28 +278,32 @@ export function byScaleDownPriority(
   const rank = (record: InstanceRecord) => {
     if (isCordoned(record)) return idle === undefined ? 0 : 5
     if (!hasJoined(record)) return mayExist(record) ? 3 : 2
-    return idle?.has(record.slot.slot) === true ? 1 : 4
+    return idle?.has(slotNumberOf(record)) === true ? 1 : 4
   }
   return (left, right) =>
-    rank(left) - rank(right) || right.slot.slot - left.slot.slot || left.slot.generation - right.slot.generation
+    rank(left) - rank(right) || slotNumberOf(right) - slotNumberOf(left) || left.slot.generation - right.slot.generation
 }
 
 function cordonUpdateFor({ cordoned }: DesiredState, { name }: InstanceRecord): RecordUpdate {
   return { record: name, event: { type: 'cordon', isCordoned: cordoned.has(name) } }
 }
 
-function drainSurplus({ moves, isLeaving }: ServiceSpec, record: InstanceRecord): RecordUpdate {
-  if (moves === undefined || !moves.slots.includes(record.slot.slot)) {
+function scaleDownUpdateFor({ workersToMove, isEvacuating }: ServiceSpec, record: InstanceRecord): RecordUpdate {
+  if (workersToMove === undefined || !workersToMove.slots.includes(slotNumberOf(record))) {
     // The reason is not `moved`, so that the drain can be canceled if this cloud is used again.
-    return drainFor('scale-down', record, isLeaving === true ? `workers are moving out of ${record.slot.cloud}` : '')
+    return drainUpdateFor(
+      'scale-down',
+      record,
+      isEvacuating === true ? `workers are moving out of ${record.slot.cloud}` : '',
+    )
   }
   return {
     record: record.name,
-    event: { type: 'drain', termination: { ...terminationOf('moved'), message: `it is moving ${moves.why}` } },
+    event: { type: 'drain', termination: { ...terminationOf('moved'), message: `it is moving ${workersToMove.why}` } },
   }
 }
 
-function drainFor(reason: 'scale-down' | 'replaced', { name }: InstanceRecord, message = ''): RecordUpdate {
+function drainUpdateFor(reason: 'scale-down' | 'replaced', { name }: InstanceRecord, message = ''): RecordUpdate {
   return { record: name, event: { type: 'drain', termination: { ...terminationOf(reason), message } } }
 }
 
@@ -309,7 +314,7 @@ function freeSlots(
   toLaunch: number,
 ): readonly number[] {
   if (toLaunch <= 0) return []
-  const taken = new Set(records.map(({ slot }) => slot.slot))
+  const taken = new Set(records.map(slotNumberOf))
   const highest = isFixed ? count : taken.size + toLaunch
   const free = Array.from({ length: highest }, (_, slot) => slot).filter((slot) => !taken.has(slot))
   return free.slice(0, toLaunch)

@@ -12,6 +12,7 @@ import { instanceName } from '../cloud/instance-name.ts'
  */
 export interface InstanceRecord {
   readonly cluster: string
+  /** The machine's identity in the mesh: its service, cloud, slot number (`slot.slot`) and generation. */
   readonly slot: Slot
   /** Name of the record and of its instance; see `instanceName`. */
   readonly name: string
@@ -39,8 +40,7 @@ export interface InstanceRecord {
   /** Why the machine is being terminated. Set as soon as that is decided. */
   readonly termination: Termination | undefined
   /**
-   * Set while the machine is cordoned: its owner has drained it for maintenance. Unlike with `termination`, the machine
-   * is not deleted afterwards.
+   * Set while the machine is cordoned for maintenance: it finishes its work and takes no more, but is not deleted.
    */
   readonly maintenance: Maintenance | undefined
   /** When the cloud first reported the instance as stopped although it should be running. */
@@ -78,7 +78,7 @@ export interface Termination {
 }
 
 /**
- * The reasons for terminating a machine.
+ * The reasons for terminating a machine. The journal stores these values.
  * - `scale-down`: the desired count decreased
  * - `replaced`: it is outdated and gets a replacement
  * - `moved`: the head has started its replacement
@@ -147,6 +147,11 @@ export function newRecord(
     maintenance: undefined,
     stoppedSince: undefined,
   }
+}
+
+/** The number of the record's slot within its service and cloud, starting at 0. */
+export function slotNumberOf({ slot }: InstanceRecord): number {
+  return slot.slot
 }
 
 /** Whether the record may have an instance in the cloud. If so, it counts against all limits. */

@@ -1,20 +1,20 @@
-import type { AgentState, StateRules, StateStep } from './agent-state.ts'
+import type { AgentState, StateInputs, StateStep } from './agent-state.ts'
 import { exceedsAlarmThreshold } from './alarms.ts'
 import { applyUpdates } from './apply-updates.ts'
 import { type InstanceRecord, isWorking, terminationOf } from './instance-record.ts'
 import type { RecordUpdate } from './next-record.ts'
 
 /** When each joined machine became unreachable, in epoch milliseconds, by record name. */
-export type Silence = ReadonlyMap<string, number>
+export type UnreachableSince = ReadonlyMap<string, number>
 
 /** The machines that are currently unreachable. */
-export interface SilenceReport {
-  readonly silent: Silence
+export interface UnreachableReport {
+  readonly unreachableSince: UnreachableSince
   /**
    * Machines that may be unreachable only because of the agent's own network. They count toward the alarm but are never
    * replaced.
    */
-  readonly suspected: Silence
+  readonly suspectedSince: UnreachableSince
 }
 
 /**
@@ -40,18 +40,19 @@ const DELETE_AFTER_FACTOR = 10 / 3
  * If many machines become unreachable at once, the agent itself is probably partitioned. It then raises an alarm and
  * deletes nothing, and that time does not count toward any timeout.
  */
-export function applySilenceReport(state: AgentState, report: SilenceReport, rules: StateRules): StateStep {
-  const { now, livenessTimeoutMs } = rules
+export function applyUnreachableReport(state: AgentState, report: UnreachableReport, inputs: StateInputs): StateStep {
+  const { now, livenessTimeoutMs } = inputs
   const wasPartitioned = state.alarm?.reason === 'many-silent'
-  const isQuiet = report.silent.size + report.suspected.size + state.silent.size === 0 && !wasPartitioned
-  if (isQuiet) return { state, effects: [], changes: [] }
+  const areAllReachable =
+    report.unreachableSince.size + report.suspectedSince.size + state.unreachableSince.size === 0 && !wasPartitioned
+  if (areAllReachable) return { state, effects: [], changes: [] }
   // Cordoned machines are exempt, because their owner may power them off.
   const members = [...state.records.values()].filter(isWorking)
-  const hasLasted = (silence: Silence, name: string, timeoutMs: number) =>
-    now - (silence.get(name) ?? Infinity) >= timeoutMs
+  const hasLasted = (startTimes: UnreachableSince, name: string, timeoutMs: number) =>
+    now - (startTimes.get(name) ?? Infinity) >= timeoutMs
   const countsTowardAlarm = ({ name }: InstanceRecord) =>
-    [report.silent, report.suspected].some((silence) =>
-      hasLasted(silence, name, livenessTimeoutMs * ALARM_AFTER_FRACTION),
+    [report.unreachableSince, report.suspectedSince].some((startTimes) =>
+      hasLasted(startTimes, name, livenessTimeoutMs * ALARM_AFTER_FRACTION),
     )
   // Adopted machines never connect to an agent with a different key, so they are no evidence of a partition.
   const identified = members.filter(({ peer }) => peer !== undefined)
@@ -61,16 +62,18 @@ export function applySilenceReport(state: AgentState, report: SilenceReport, rul
     now,
   )
   // Restart the timers after an alarm, because it clears before the last machines have reconnected.
-  const timerStartOf = (name: string) => (wasPartitioned ? now : (state.silent.get(name) ?? 0))
-  const silent = new Map(Array.from(report.silent, ([name, since]) => [name, Math.max(since, timerStartOf(name))]))
-  const next = { ...state, silent, alarm }
+  const timerStartOf = (name: string) => (wasPartitioned ? now : (state.unreachableSince.get(name) ?? 0))
+  const unreachableSince = new Map(
+    Array.from(report.unreachableSince, ([name, since]) => [name, Math.max(since, timerStartOf(name))]),
+  )
+  const next = { ...state, unreachableSince, alarm }
   if (alarm !== undefined) return { state: next, effects: [], changes: [] }
   const termination = terminationOf('silent')
   const isQuotaExhausted = state.backoffs.has('quota')
   const timeoutMs = isQuotaExhausted ? livenessTimeoutMs : livenessTimeoutMs * DELETE_AFTER_FACTOR
-  const lost = members.filter(({ name }) => hasLasted(silent, name, timeoutMs))
-  const updates = lost.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'end', termination } }))
-  return applyUpdates(next, updates, rules)
+  const lost = members.filter(({ name }) => hasLasted(unreachableSince, name, timeoutMs))
+  const updates = lost.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'terminate', termination } }))
+  return applyUpdates(next, updates, inputs)
 }
 
 /**
@@ -78,11 +81,15 @@ export function applySilenceReport(state: AgentState, report: SilenceReport, rul
  * could still recover.
  */
 export function isLost(
-  { silent, alarm }: Pick<AgentState, 'silent' | 'alarm'>,
+  { unreachableSince, alarm }: Pick<AgentState, 'unreachableSince' | 'alarm'>,
   record: InstanceRecord,
-  { now, livenessTimeoutMs }: Pick<StateRules, 'now' | 'livenessTimeoutMs'>,
+  { now, livenessTimeoutMs }: Pick<StateInputs, 'now' | 'livenessTimeoutMs'>,
 ): boolean {
-  return alarm === undefined && isWorking(record) && now - (silent.get(record.name) ?? Infinity) >= livenessTimeoutMs
+  return (
+    alarm === undefined &&
+    isWorking(record) &&
+    now - (unreachableSince.get(record.name) ?? Infinity) >= livenessTimeoutMs
+  )
 }
 
 function alarmAfter({ alarm }: AgentState, isPartitioned: boolean, now: number): AgentState['alarm'] {

@@ -28,7 +28,7 @@ export type RecordEvent =
   | { readonly type: 'seen'; readonly instance: Instance }
   /** A search by name found no instance. It may still appear later. */
   | { readonly type: 'not-found' }
-  /** The instance is missing from a full list. This alone proves nothing. */
+  /** The instance is missing from a poll result. This alone proves nothing. */
   | { readonly type: 'unlisted' }
   /** A `get` by ID confirmed that the instance does not exist. */
   | { readonly type: 'confirmed-gone'; readonly instance: string }
@@ -40,13 +40,14 @@ export type RecordEvent =
   | { readonly type: 'resume' }
   /** The machine has finished its work. */
   | { readonly type: 'drained' }
-  /** The owner cordons the machine (drains it for maintenance), or resumes it. */
+  /** The cluster's owner cordons the machine for maintenance, or resumes it. */
   | { readonly type: 'cordon'; readonly isCordoned: boolean }
   /** Terminate the machine now, without draining. */
-  | { readonly type: 'end'; readonly termination: Termination }
+  | { readonly type: 'terminate'; readonly termination: Termination }
   /** The agent has restarted, so responses to earlier requests are lost. */
   | { readonly type: 'restarted'; readonly wasRequested: boolean }
-  | { readonly type: 'due' }
+  /** A timer tick. It has no effect before `dueAt`. */
+  | { readonly type: 'tick' }
 
 /** An event addressed to the record with this name. */
 export interface RecordUpdate {
@@ -84,7 +85,7 @@ export interface RecordStep {
 }
 
 /** Inputs of `nextRecord` besides the record and the event. */
-export interface RecordRules {
+export interface RecordInputs {
   readonly now: number
   /** How long a booting machine may take to join. It adapts to the boot times observed in this cloud. */
   readonly bootTimeoutMs: number
@@ -112,53 +113,55 @@ const DELETE_RETRY_MAX_MS = 300_000
  * The state machine of one instance record. It accepts any event in any phase: a stale event, such as a late response
  * or a join after the timeout, never reverses a decision and never creates a second instance.
  */
-export function nextRecord(record: InstanceRecord, event: RecordEvent, rules: RecordRules): RecordStep {
+export function nextRecord(record: InstanceRecord, event: RecordEvent, inputs: RecordInputs): RecordStep {
   if (record.phase === 'gone') return stay(record)
   switch (event.type) {
     case 'start':
       return record.phase === 'pending'
-        ? enter({ ...record, capacityType: event.capacityType, requestedAt: rules.now }, 'requested', rules, ['create'])
+        ? enter({ ...record, capacityType: event.capacityType, requestedAt: inputs.now }, 'requested', inputs, [
+            'create',
+          ])
         : stay(record)
     case 'reserved':
       return stay({ ...record, reservation: event.reservation })
     case 'created':
-      return onInstanceFound({ ...record, instance: event.instance }, rules)
+      return onInstanceFound({ ...record, instance: event.instance }, inputs)
     case 'refused':
-      return onRefused(record, event.failure, rules)
+      return onRefused(record, event.failure, inputs)
     case 'no-response':
-      return onNoResponse(record, rules)
+      return onNoResponse(record, inputs)
     case 'seen':
-      return onSeen(record, event.instance, rules)
+      return onSeen(record, event.instance, inputs)
     case 'not-found':
-      return onNotFound(record, rules)
+      return onNotFound(record, inputs)
     case 'unlisted':
       return isRunning(record) && record.instance !== undefined ? stay(record, ['get']) : stay(record)
     case 'confirmed-gone':
-      return onConfirmedGone(record, event.instance, rules)
+      return onConfirmedGone(record, event.instance, inputs)
     case 'released':
       return record.phase === 'deleting' && record.instance === undefined
-        ? enter({ ...record, reservation: undefined }, 'gone', rules)
+        ? enter({ ...record, reservation: undefined }, 'gone', inputs)
         : stay(record)
     case 'delete-failed':
-      return record.phase === 'deleting' ? stay(scheduleRetry(record, rules)) : stay(record)
+      return record.phase === 'deleting' ? stay(scheduleRetry(record, inputs)) : stay(record)
     case 'joined':
-      return onJoined(record, event, rules)
+      return onJoined(record, event, inputs)
     case 'drain':
-      return drain(record, event.termination, rules)
+      return drain(record, event.termination, inputs)
     case 'resume':
       return record.phase === 'draining'
-        ? enter({ ...record, termination: undefined }, 'joined', rules, ['resume'])
+        ? enter({ ...record, termination: undefined }, 'joined', inputs, ['resume'])
         : stay(record)
     case 'drained':
-      return onDrained(record, rules)
+      return onDrained(record, inputs)
     case 'cordon':
       return setCordon(record, event.isCordoned)
-    case 'end':
-      return terminate(record, event.termination, rules)
+    case 'terminate':
+      return terminate(record, event.termination, inputs)
     case 'restarted':
-      return onRestarted(record, event.wasRequested, rules)
-    case 'due':
-      return onTimer(record, rules)
+      return onRestarted(record, event.wasRequested, inputs)
+    case 'tick':
+      return onTick(record, inputs)
   }
 }
 
@@ -173,39 +176,43 @@ export function mayJoin({ phase, termination, peer }: InstanceRecord, joiningPee
   return termination === undefined && (phase === 'requested' || phase === 'ambiguous' || phase === 'booting')
 }
 
-function onJoined(record: InstanceRecord, { peer, address, isWorker }: MachineJoined, rules: RecordRules): RecordStep {
+function onJoined(
+  record: InstanceRecord,
+  { peer, address, isWorker }: MachineJoined,
+  inputs: RecordInputs,
+): RecordStep {
   if (!mayJoin(record, peer)) return stay(record)
   if (record.peer === peer) return stay(address === undefined ? record : { ...record, address })
   if (record.phase === 'draining') return stay({ ...record, peer, address }, ['drain'])
   const updated = { ...record, peer, address }
-  if (record.instance === undefined) return enter(updated, 'joined', rules, ['find'])
-  // Refresh the addresses now, because users may want to log in. Workers can wait for the next list.
-  return enter(updated, 'joined', rules, isWorker ? [] : ['get'])
+  if (record.instance === undefined) return enter(updated, 'joined', inputs, ['find'])
+  // Refresh the addresses now, because users may want to log in. Workers can wait for the next poll.
+  return enter(updated, 'joined', inputs, isWorker ? [] : ['get'])
 }
 
 /** Handles the first confirmation that a record's instance exists. */
-function onInstanceFound(record: InstanceRecord, rules: RecordRules): RecordStep {
+function onInstanceFound(record: InstanceRecord, inputs: RecordInputs): RecordStep {
   if (record.phase === 'deleting') return stay(record, ['delete'])
   if (record.phase !== 'requested' && record.phase !== 'ambiguous') return stay(record)
-  const booting = enter(record, 'booting', rules)
-  return record.termination === undefined ? booting : terminate(booting.record, record.termination, rules)
+  const booting = enter(record, 'booting', inputs)
+  return record.termination === undefined ? booting : terminate(booting.record, record.termination, inputs)
 }
 
-function onRefused(record: InstanceRecord, failure: InstanceFailure, rules: RecordRules): RecordStep {
+function onRefused(record: InstanceRecord, failure: InstanceFailure, inputs: RecordInputs): RecordStep {
   // Ignore a rejected retry: the cause may be the instance that the first attempt created.
   if (record.phase !== 'requested') return stay(record)
   const termination = record.termination ?? terminationOf('refused', failure)
-  return enter({ ...record, termination }, 'deleting', rules, ['release'])
+  return enter({ ...record, termination }, 'deleting', inputs, ['release'])
 }
 
-function onNoResponse(record: InstanceRecord, rules: RecordRules): RecordStep {
-  return record.phase === 'requested' ? stay(toAmbiguous(record, rules)) : stay(record)
+function onNoResponse(record: InstanceRecord, inputs: RecordInputs): RecordStep {
+  return record.phase === 'requested' ? stay(toAmbiguous(record, inputs)) : stay(record)
 }
 
-function onSeen(record: InstanceRecord, instance: Instance, rules: RecordRules): RecordStep {
+function onSeen(record: InstanceRecord, instance: Instance, inputs: RecordInputs): RecordStep {
   // A late response about a duplicate must not terminate the instance that was kept.
   if ((record.instance ?? instance.id) !== instance.id && !hasMember(record, instance)) return stay(record)
-  // Keep the record's identity if nothing changed, so that frequent lists cause no writes.
+  // Keep the record's identity if nothing changed, so that frequent polls cause no writes.
   const updated = record.instance === instance.id ? record : { ...record, instance: instance.id }
   switch (record.phase) {
     case 'pending':
@@ -214,55 +221,58 @@ function onSeen(record: InstanceRecord, instance: Instance, rules: RecordRules):
     case 'requested':
     case 'ambiguous':
       // The instance was created but not started. Only a retry of the create completes it.
-      if (instance.state === 'stopped' && record.termination === undefined && rules.isCreateRepeatable) {
-        return stay(scheduleFind(record, rules), ['create'])
+      if (instance.state === 'stopped' && record.termination === undefined && inputs.isCreateRepeatable) {
+        return stay(scheduleFind(record, inputs), ['create'])
       }
-      return checkFoundInstance(onInstanceFound(updated, rules), instance, rules)
+      return checkFoundInstance(onInstanceFound(updated, inputs), instance, inputs)
     case 'deleting':
       // Seeing the instance must not postpone the next delete attempt.
       return stay(updated)
     default:
-      return checkInstanceState(updated, instance, rules)
+      return checkInstanceState(updated, instance, inputs)
   }
 }
 
 /** Checks the state of a newly found instance, which may already have failed. */
-function checkFoundInstance(step: RecordStep, instance: Instance, rules: RecordRules): RecordStep {
-  return step.record.phase === 'booting' ? checkInstanceState(step.record, instance, rules) : step
+function checkFoundInstance(step: RecordStep, instance: Instance, inputs: RecordInputs): RecordStep {
+  return step.record.phase === 'booting' ? checkInstanceState(step.record, instance, inputs) : step
 }
 
 /** Reacts to the cloud-reported state of an instance that should be running. */
-function checkInstanceState(record: InstanceRecord, { state, failure }: Instance, rules: RecordRules): RecordStep {
-  if (state === 'failed') return terminate(record, terminationOf('failed', failure), rules)
-  if (state === 'ending') return terminate(record, terminationOf('deleted', failure), rules)
+function checkInstanceState(record: InstanceRecord, { state, failure }: Instance, inputs: RecordInputs): RecordStep {
+  if (state === 'failed') return terminate(record, terminationOf('failed', failure), inputs)
+  if (state === 'ending') return terminate(record, terminationOf('deleted', failure), inputs)
   if (state === 'stopped' && record.phase === 'draining')
-    return terminate(record, record.termination ?? terminationOf('stopped'), rules)
+    return terminate(record, record.termination ?? terminationOf('stopped'), inputs)
   if (state === 'running')
     return stay(record.stoppedSince === undefined ? record : { ...record, stoppedSince: undefined })
   // A cordoned machine may stay powered off indefinitely.
   if (state !== 'stopped' || record.maintenance !== undefined) return stay(record)
-  const stoppedSince = record.stoppedSince ?? rules.now
-  if (rules.now - stoppedSince < STOPPED_TIMEOUT_MS) return stay({ ...record, stoppedSince })
-  return terminate(record, terminationOf('stopped'), rules)
+  const stoppedSince = record.stoppedSince ?? inputs.now
+  if (inputs.now - stoppedSince < STOPPED_TIMEOUT_MS) return stay({ ...record, stoppedSince })
+  return terminate(record, terminationOf('stopped'), inputs)
 }
 
-function onNotFound(record: InstanceRecord, rules: RecordRules): RecordStep {
+function onNotFound(record: InstanceRecord, inputs: RecordInputs): RecordStep {
   if (record.phase !== 'ambiguous') return stay(record)
-  if (rules.now - record.since >= AMBIGUOUS_CREATE_TIMEOUT_MS) {
-    return enter({ ...record, termination: record.termination ?? terminationOf('create-timeout') }, 'deleting', rules, [
-      'release',
-    ])
+  if (inputs.now - record.since >= AMBIGUOUS_CREATE_TIMEOUT_MS) {
+    return enter(
+      { ...record, termination: record.termination ?? terminationOf('create-timeout') },
+      'deleting',
+      inputs,
+      ['release'],
+    )
   }
-  const mayRepeat = rules.isCreateRepeatable && record.termination === undefined
-  return stay(scheduleFind(record, rules), mayRepeat ? ['create'] : [])
+  const mayRepeat = inputs.isCreateRepeatable && record.termination === undefined
+  return stay(scheduleFind(record, inputs), mayRepeat ? ['create'] : [])
 }
 
-function onConfirmedGone(record: InstanceRecord, instance: string, rules: RecordRules): RecordStep {
+function onConfirmedGone(record: InstanceRecord, instance: string, inputs: RecordInputs): RecordStep {
   if (record.instance !== instance) return stay(record)
-  const mayBePropagating = record.phase !== 'deleting' && rules.now - (record.requestedAt ?? 0) < ID_PROPAGATION_MS
+  const mayBePropagating = record.phase !== 'deleting' && inputs.now - (record.requestedAt ?? 0) < ID_PROPAGATION_MS
   if (mayBePropagating) return stay(record)
   const termination = record.termination ?? terminationOf('deleted')
-  return enter({ ...record, instance: undefined, termination }, 'deleting', rules, ['release'])
+  return enter({ ...record, instance: undefined, termination }, 'deleting', inputs, ['release'])
 }
 
 function setCordon(record: InstanceRecord, isCordoned: boolean): RecordStep {
@@ -271,35 +281,35 @@ function setCordon(record: InstanceRecord, isCordoned: boolean): RecordStep {
   return stay({ ...record, maintenance: isCordoned ? 'draining' : undefined }, effects)
 }
 
-function onDrained(record: InstanceRecord, rules: RecordRules): RecordStep {
-  if (record.phase === 'draining') return terminate(record, record.termination ?? terminationOf('scale-down'), rules)
+function onDrained(record: InstanceRecord, inputs: RecordInputs): RecordStep {
+  if (record.phase === 'draining') return terminate(record, record.termination ?? terminationOf('scale-down'), inputs)
   return stay(record.maintenance === 'draining' ? { ...record, maintenance: 'drained' } : record)
 }
 
-function drain(record: InstanceRecord, termination: Termination, rules: RecordRules): RecordStep {
-  if (record.maintenance === 'drained') return terminate(record, termination, rules)
-  if (record.phase === 'joined') return enter({ ...record, termination }, 'draining', rules, ['drain'])
-  return record.phase === 'draining' ? stay({ ...record, termination }) : terminate(record, termination, rules)
+function drain(record: InstanceRecord, termination: Termination, inputs: RecordInputs): RecordStep {
+  if (record.maintenance === 'drained') return terminate(record, termination, inputs)
+  if (record.phase === 'joined') return enter({ ...record, termination }, 'draining', inputs, ['drain'])
+  return record.phase === 'draining' ? stay({ ...record, termination }) : terminate(record, termination, inputs)
 }
 
 /** Starts termination. If an instance may exist but its ID is unknown, it is searched for first. */
-function terminate(record: InstanceRecord, termination: Termination, rules: RecordRules): RecordStep {
+function terminate(record: InstanceRecord, termination: Termination, inputs: RecordInputs): RecordStep {
   const terminating = { ...record, termination }
-  if (record.phase === 'pending') return enter(terminating, 'gone', rules)
+  if (record.phase === 'pending') return enter(terminating, 'gone', inputs)
   if (record.phase === 'deleting') return stay(record)
   if (record.phase === 'requested') return stay(terminating)
   if (record.instance === undefined)
-    return stay(record.phase === 'ambiguous' ? terminating : toAmbiguous(terminating, rules), ['find'])
+    return stay(record.phase === 'ambiguous' ? terminating : toAmbiguous(terminating, inputs), ['find'])
   const isUnexplained = UNEXPLAINED_REASONS.has(termination.reason)
-  return enter(terminating, 'deleting', rules, isUnexplained ? ['read-console', 'delete'] : ['delete'])
+  return enter(terminating, 'deleting', inputs, isUnexplained ? ['read-console', 'delete'] : ['delete'])
 }
 
-function onRestarted(record: InstanceRecord, wasRequested: boolean, rules: RecordRules): RecordStep {
+function onRestarted(record: InstanceRecord, wasRequested: boolean, inputs: RecordInputs): RecordStep {
   switch (record.phase) {
     case 'requested':
-      return wasRequested ? stay(toAmbiguous(record, rules), ['find']) : stay(enter(record, 'pending', rules).record)
+      return wasRequested ? stay(toAmbiguous(record, inputs), ['find']) : stay(enter(record, 'pending', inputs).record)
     case 'deleting':
-      return stay({ ...record, dueAt: rules.now, tries: 0 })
+      return stay({ ...record, dueAt: inputs.now, tries: 0 })
     case 'draining':
       return stay(record, ['drain'])
     default:
@@ -307,18 +317,18 @@ function onRestarted(record: InstanceRecord, wasRequested: boolean, rules: Recor
   }
 }
 
-function onTimer(record: InstanceRecord, rules: RecordRules): RecordStep {
-  if (rules.now < record.dueAt) return stay(record)
+function onTick(record: InstanceRecord, inputs: RecordInputs): RecordStep {
+  if (inputs.now < record.dueAt) return stay(record)
   switch (record.phase) {
     case 'ambiguous':
-      return stay(scheduleFind(record, rules), ['find'])
+      return stay(scheduleFind(record, inputs), ['find'])
     case 'booting': {
       // The boot timeout may have grown since the timer was set.
-      const dueAt = record.since + rules.bootTimeoutMs
-      return rules.now < dueAt ? stay({ ...record, dueAt }) : terminate(record, terminationOf('not-joined'), rules)
+      const dueAt = record.since + inputs.bootTimeoutMs
+      return inputs.now < dueAt ? stay({ ...record, dueAt }) : terminate(record, terminationOf('not-joined'), inputs)
     }
     case 'deleting':
-      return stay(scheduleRetry(record, rules), record.instance === undefined ? ['release'] : ['delete'])
+      return stay(scheduleRetry(record, inputs), record.instance === undefined ? ['release'] : ['delete'])
     default:
       return stay({ ...record, dueAt: Number.POSITIVE_INFINITY })
   }
@@ -335,24 +345,24 @@ function stay(record: InstanceRecord, effects: readonly RecordEffect[] = []): Re
 function enter(
   record: InstanceRecord,
   phase: Phase,
-  rules: RecordRules,
+  inputs: RecordInputs,
   effects: readonly RecordEffect[] = [],
 ): RecordStep {
-  const next = { ...record, phase, since: rules.now, tries: 0, dueAt: Number.POSITIVE_INFINITY }
-  if (phase === 'booting') return { record: { ...next, dueAt: rules.now + rules.bootTimeoutMs }, effects }
-  if (phase === 'deleting') return { record: scheduleRetry(next, rules), effects }
+  const next = { ...record, phase, since: inputs.now, tries: 0, dueAt: Number.POSITIVE_INFINITY }
+  if (phase === 'booting') return { record: { ...next, dueAt: inputs.now + inputs.bootTimeoutMs }, effects }
+  if (phase === 'deleting') return { record: scheduleRetry(next, inputs), effects }
   return { record: next, effects }
 }
 
-function toAmbiguous(record: InstanceRecord, rules: RecordRules): InstanceRecord {
-  return scheduleFind(enter(record, 'ambiguous', rules).record, rules)
+function toAmbiguous(record: InstanceRecord, inputs: RecordInputs): InstanceRecord {
+  return scheduleFind(enter(record, 'ambiguous', inputs).record, inputs)
 }
 
-function scheduleFind(record: InstanceRecord, { now }: RecordRules): InstanceRecord {
+function scheduleFind(record: InstanceRecord, { now }: RecordInputs): InstanceRecord {
   return { ...record, dueAt: now + FIND_INTERVAL_MS }
 }
 
-function scheduleRetry(record: InstanceRecord, { now }: RecordRules): InstanceRecord {
+function scheduleRetry(record: InstanceRecord, { now }: RecordInputs): InstanceRecord {
   const waitMs = backoffMs(record.tries, DELETE_RETRY_BASE_MS, DELETE_RETRY_MAX_MS)
   return { ...record, tries: record.tries + 1, dueAt: now + waitMs }
 }

@@ -132,7 +132,9 @@ function terminateTimedOutDrain(workers: readonly InstanceRecord[], now: number)
   if (workers.some(({ phase }) => phase === 'deleting')) return []
   const [first] = workers
     .filter(({ phase }) => phase === 'draining')
-    .toSorted((remainingRecords, right) => remainingRecords.since - right.since)
+    .toSorted((left, right) => left.since - right.since)
   if (first === undefined || now - first.since < PREEMPTION_DRAIN_TIMEOUT_MS) return []
-  return [{ record: first.name, event: { type: 'end', termination: first.termination ?? terminationOf('preempted') } }]
+  return [
+    { record: first.name, event: { type: 'terminate', termination: first.termination ?? terminationOf('preempted') } },
+  ]
 }

@@ -38,13 +38,14 @@ export function reportKey(cluster: string, { peer }: PeerAgent): string {
 /** Reports this cloud's share of a cluster, in the same format that the coordinator uses. */
 export function localCloudReport(deployment: Deployment, { reportOf, now }: ViewSources): DeployedCloud {
   const { cluster: _cluster, ...report } = reportOf(deployment)
-  const ending = report.machines.length === 0 ? 'gone' : 'waiting'
+  // On the wire, `ending` is the progress of a termination: `waiting` while machines remain, then `gone`.
+  const terminationProgress = report.machines.length === 0 ? 'gone' : 'waiting'
   return {
     name: deployment.cloud,
     isOnline: true,
     seenAt: isoTime(now()),
     ...report,
-    ...(deployment.isEnding ? { ending } : {}),
+    ...(deployment.isTerminating ? { ending: terminationProgress } : {}),
   }
 }
 
@@ -54,13 +55,14 @@ export async function viewCluster(
   sources: ViewSources,
   signal: AbortSignal,
 ): Promise<ClusterView> {
-  const { cluster, name, definition, definitionVersion, revision, isEnding, machines, drained, signedAt } = deployment
+  const { cluster, name, definition, definitionVersion, revision, isTerminating, machines, drained, signedAt } =
+    deployment
   const peerResults = peerAgentsOf(deployment).map((peerAgent) =>
     peerCloudReport(peerAgent, deployment, sources, signal),
   )
   const clouds = [localCloudReport(deployment, sources), ...(await Promise.all(peerResults))]
   const isTerminated = clouds.every(({ ending }) => ending === 'gone')
-  const replacements = deployment.amendment === undefined ? [] : replacementsOf(deployment.amendment.amendment)
+  const replacements = deployment.amendment === undefined ? [] : replacementsOf(deployment.amendment.content)
   return {
     id: cluster,
     name,
@@ -71,14 +73,16 @@ export async function viewCluster(
     ...(replacements.length === 0 ? {} : { replacements }),
     deployment: {
       revision,
-      state: isTerminated ? 'ended' : isEnding ? 'ending' : 'running',
+      state: isTerminated ? 'ended' : isTerminating ? 'ending' : 'running',
       definitionVersion,
       changedAt: isoTime(signedAt),
-      machines: isEnding ? [] : [...machines],
+      machines: isTerminating ? [] : [...machines],
       drained: [...drained],
-      ...(deployment.isPaused && !isEnding ? { isPaused: true } : {}),
-      ...(deployment.leaving.length > 0 && !isEnding ? { leaving: [...deployment.leaving] } : {}),
-      ...(deployment.destination !== undefined && !isEnding ? { destination: deployment.destination } : {}),
+      ...(deployment.isPaused && !isTerminating ? { isPaused: true } : {}),
+      ...(deployment.evacuatingClouds.length > 0 && !isTerminating
+        ? { leaving: [...deployment.evacuatingClouds] }
+        : {}),
+      ...(deployment.preferredCloud !== undefined && !isTerminating ? { destination: deployment.preferredCloud } : {}),
       clouds: clouds.toSorted((left, right) => compareStrings(left.name, right.name)),
     },
   }

@@ -158,10 +158,10 @@ function amend(
   deps: OrderHandlerDeps,
 ): void {
   const verified: VerifiedAmendment = openAmendment(signed)
-  const { cluster, revision } = verified.amendment
+  const { cluster, revision } = verified.content
   if (verified.by !== by || cluster !== before.cluster)
-    throw new RefusedOrder('forged', "The change does not match the order's signer or cluster")
-  if (before.isEnding) throw new RefusedOrder('ending', `The machines of ${before.name} are being deleted`)
+    throw new RefusedOrder('forged', 'The amendment in this order has a different signer or is for a different cluster')
+  if (before.isTerminating) throw new RefusedOrder('ending', `The machines of ${before.name} are being deleted`)
   const isBasedOnLatest = revision === before.revision && after === amendmentNumberOf(before)
   if (!isBasedOnLatest || !deps.deployments.amend(verified)) {
     throw new RefusedOrder('changed', `${before.name} was changed by someone else in the meantime`, {

@@ -43,7 +43,7 @@ export async function handlePeerRequest(
     case 'amendment': {
       const verified = openAmendment(request.signed)
       const isSignedByOwner =
-        verified.amendment.cluster === cluster && knowsClient(deps.keyrings.of(deployment.owner), verified.by)
+        verified.content.cluster === cluster && knowsClient(deps.keyrings.of(deployment.owner), verified.by)
       if (isSignedByOwner) deps.deployments.amend(verified)
       const { amendment, revision } = latest()
       return { type: 'amendment', isFollowed: amendment?.signed === verified.signed, revision }

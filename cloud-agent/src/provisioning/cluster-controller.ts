@@ -17,7 +17,7 @@ import { whyDrainTimedOut } from '../health/drain-timeout.ts'
 import { memberUpdates } from '../health/member-updates.ts'
 import { createOutageWatch, outageOf } from '../health/outages.ts'
 import { type ClusterReadiness, clusterReadiness } from '../health/readiness.ts'
-import { createSilenceWatch } from '../health/silence-watch.ts'
+import { createUnreachableWatch } from '../health/unreachable-watch.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
 import { type InstanceRecord, terminationOf } from '../lifecycle/instance-record.ts'
 import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
@@ -54,14 +54,14 @@ const DEBOUNCE_MS = 100
  */
 export function createClusterController(deps: ClusterControllerDeps): Service {
   const { clock, changed, reconciler } = deps
-  const watchSilence = createSilenceWatch()
+  const watchUnreachable = createUnreachableWatch()
   const watchDependencies = createDependencyWatch()
   const watchOutages = createOutageWatch()
   const agentStartedAt = clock.now()
 
   /** Dispatches joins and unreachable machines. */
   const dispatchMembership = (deployments: readonly Deployment[]) => {
-    const { records, silent } = reconciler.state()
+    const { records, unreachableSince } = reconciler.state()
     const byCluster = Map.groupBy(records.values(), ({ cluster }) => cluster)
     const memberships = deployments.flatMap(({ cluster, definition }) => {
       const node = deps.clusters.nodeOf(cluster)
@@ -69,7 +69,7 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
       if (node === undefined) return []
       const isWorker = (service: string) =>
         definition.services.some(({ name, kind }) => name === service && kind === 'scalable')
-      const membership = memberUpdates(node.mesh.members(), byCluster.get(cluster) ?? [], silent, isWorker)
+      const membership = memberUpdates(node.mesh.members(), byCluster.get(cluster) ?? [], unreachableSince, isWorker)
       for (const update of membership.updates) reconciler.dispatch({ type: 'record', update })
       return [membership]
     })
@@ -77,27 +77,27 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
       memberships.flatMap((item) => item.unreachable),
       memberships.flatMap((item) => item.suspected),
     ]
-    reconciler.dispatch({ type: 'silence', ...watchSilence({ unreachable, suspected }, clock.now()) })
+    reconciler.dispatch({ type: 'unreachable', ...watchUnreachable({ unreachable, suspected }, clock.now()) })
   }
 
   const syncCluster = (planned: Deployment) => {
-    const { cluster, isEnding } = planned
+    const { cluster, isTerminating } = planned
     const deployment = deploymentInPhase(planned, deps.scaling.of(cluster))
     const node = deps.clusters.nodeOf(cluster)
     // Without a mesh node no machine could join, so launch nothing. A terminating cluster can still scale down.
-    if (node === undefined && !isEnding) return
+    if (node === undefined && !isTerminating) return
     const readiness = clusterReadiness(deployment, node, { state: reconciler.state(), assignments: deps.assignments })
     const available = { flavors: deps.catalogPoller.flavors(), hasSpot: deps.instanceCache.cloud.traits.hasSpot }
     const desired = desiredStateOf(deployment, available, (service, cloud) =>
       deps.remoteReadiness.count(cluster, service, cloud),
     )
-    if (!isEnding) scaleVacuumServices(deployment, deps)
-    const targets = isEnding || !isAutoscaled(deployment) ? undefined : deps.scaling.of(cluster)
+    if (!isTerminating) scaleVacuumServices(deployment, deps)
+    const targets = isTerminating || !isAutoscaled(deployment) ? undefined : deps.scaling.of(cluster)
     const scaled = scaleDesiredState(desired, targets, recordsOf(reconciler.state(), cluster), clock.now())
     // Only a head can choose another cloud. Without one, a worker that requests a move is replaced here.
     const replacements = isAutoscaled(deployment) ? {} : { replacementRequested: deps.scaling.moveRequests.of(cluster) }
     reconciler.dispatch({ type: 'desired-state', desired: { ...scaled, ...replacements }, readiness })
-    if (!isEnding) reportBlocked(deployment, readiness)
+    if (!isTerminating) reportBlocked(deployment, readiness)
   }
 
   const reportBlocked = (deployment: Deployment, { isReady }: ClusterReadiness) => {
@@ -109,10 +109,10 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
   }
 
   const reportOutages = () => {
-    const { records, silent } = reconciler.state()
+    const { records, unreachableSince } = reconciler.state()
     const contextOf = (record: string) => deps.assignments.statusOf(record)?.context
     const outageFor = (record: InstanceRecord) =>
-      outageOf(record, { silent, mesh: deps.clusters.nodeOf(record.cluster)?.mesh, contextOf })
+      outageOf(record, { unreachableSince, mesh: deps.clusters.nodeOf(record.cluster)?.mesh, contextOf })
     for (const { record, ...message } of watchOutages(records.values(), outageFor, clock.now())) {
       deps.events.add({
         cluster: record.cluster,
@@ -146,7 +146,10 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
         deps.events.add({ ...eventFields, text: `is being deleted: ${timeoutReason}`, isProblem: true })
       }
       const termination = record.termination ?? terminationOf('scale-down')
-      reconciler.dispatch({ type: 'record', update: { record: record.name, event: { type: 'end', termination } } })
+      reconciler.dispatch({
+        type: 'record',
+        update: { record: record.name, event: { type: 'terminate', termination } },
+      })
     }
   }
 

@@ -46,7 +46,7 @@ export function createRemoteReadiness({
 
   const awaitsReplacements = (deployment: Deployment) => {
     // Autoscaled workers are not moved this way. New ones launch wherever there is capacity.
-    if (deployment.isEnding || isAutoscaled(deployment)) return false
+    if (deployment.isTerminating || isAutoscaled(deployment)) return false
     const clusterRecords = recordsOf(reconciler.state(), deployment.cluster)
     return deployment.definition.services.some(({ name, kind }) => {
       const activeCount = clusterRecords.filter((record) => record.slot.service === name && isActive(record)).length

@@ -23,7 +23,7 @@ export interface CallDeps {
   readonly journal: Pick<Journal, 'requestOf' | 'saveRequest'>
   readonly log: Log
   /** This agent's tag. */
-  readonly agent: string
+  readonly agentTag: string
   /** Builds the launch spec, including a new join token. Called once per record. */
   launchSpecFor(record: InstanceRecord): Promise<LaunchSpec>
   /** Persists the resources that the driver created ahead of an instance. @throws if they cannot be persisted */
@@ -59,8 +59,8 @@ async function perform(
   effect: CloudEffect,
   signal: AbortSignal,
 ): Promise<RecordEvent> {
-  const { cloud, agent } = deps
-  const tags = { name: record.name, agent }
+  const { cloud, agentTag } = deps
+  const tags = { name: record.name, agent: agentTag }
   switch (effect) {
     case 'create':
       return { type: 'created', instance: await cloud.create(await createRequestFor(deps, record), signal) }
@@ -91,7 +91,7 @@ async function createRequestFor(deps: CallDeps, record: InstanceRecord): Promise
   if (saved === undefined) deps.journal.saveRequest(record.name, encodeRequest(request))
   return {
     ...request,
-    tags: { name: record.name, agent: deps.agent },
+    tags: { name: record.name, agent: deps.agentTag },
     reservation: record.reservation,
     reserve: async (reservation) => deps.reserve(record, reservation),
   }

@@ -19,7 +19,7 @@ export interface EffectRunnerDeps extends CallDeps {
 }
 
 /** The effects that the runner executes. */
-export type CloudEffect = Exclude<StateEffect, { readonly type: 'report-strays' }>
+export type CloudEffect = Exclude<StateEffect, { readonly type: 'report-orphans' }>
 
 /** Executes effects against the cloud: serially for each record, concurrently across records. */
 export interface EffectRunner {
@@ -60,7 +60,7 @@ function keyOf(effect: CloudEffect): string {
   switch (effect.type) {
     case 'record':
       return effect.record
-    case 'delete-surplus':
+    case 'delete-orphan':
       return effect.instance
     case 'check-account':
       return 'account'
@@ -78,7 +78,7 @@ async function execute(deps: EffectRunnerDeps, effect: CloudEffect, signal: Abor
         await deps.cloud.delete(effect.instance, callSignal)
       }
     } catch (error) {
-      // No retry here: the next list produces the same effect again.
+      // No retry here: the next poll produces the same effect again.
       signal.throwIfAborted()
       deps.log.warn({ effect, error }, 'cloud call failed; retrying')
     }

@@ -10,7 +10,7 @@ import { type AgentState, nextState, type RecordChange, type StateEvent } from '
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 import type { CloudLimits } from '../lifecycle/limits.ts'
 import { isLost } from '../lifecycle/liveness.ts'
-import { createBootTimes } from './boot-timeout.ts'
+import { createBootTimes } from './boot-times.ts'
 import type { CallDeps } from './driver-calls.ts'
 import { createEffectRunner, type EffectRunner } from './effect-runner.ts'
 
@@ -20,8 +20,8 @@ export interface ReconcilerHooks extends Pick<CallDeps, 'launchSpecFor'> {
   notifyMachine(record: InstanceRecord, command: 'drain' | 'resume'): void
   /** Called when a record is created, changed or removed. */
   onChange(change: RecordChange): void
-  /** Called for a cluster's instances that match no record and are about to be deleted. */
-  onStrays(cluster: string, instances: readonly string[]): void
+  /** Called for a cluster's orphans (instances without a record) that are about to be deleted. */
+  onOrphans(cluster: string, instances: readonly string[]): void
   /** Called with the last console lines of a machine that failed or did not join. */
   onConsole(record: InstanceRecord, lines: string): void
 }
@@ -34,8 +34,8 @@ export interface ReconcilerDeps {
   readonly random: Random
   readonly log: Log
   /** This agent's tag. */
-  readonly agent: string
-  /** Interval between full instance listings. Each one garbage-collects duplicates and instances without a record. */
+  readonly agentTag: string
+  /** Interval between polls of the cloud's instances. Each poll garbage-collects orphans, including duplicates. */
   readonly listIntervalMs: number
   /** A machine that is unreachable for this long is replaced. */
   readonly livenessTimeoutMs: number
@@ -59,7 +59,7 @@ export interface Reconciler {
 }
 
 /** Maximum time between two checks for due timers. */
-const POLL_INTERVAL_MS = 60_000
+const MAX_TICK_INTERVAL_MS = 60_000
 /** Retry interval while records are pending on quota, a limit or a backoff. */
 const PENDING_RETRY_INTERVAL_MS = 5_000
 /** Attempts at the account lookup before continuing without it. A cloud may deny that call but allow all others. */
@@ -87,11 +87,11 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
   }
 
   const advance = (event: StateEvent): void => {
-    const { agent, cloud, livenessTimeoutMs } = deps
+    const { agentTag, cloud, livenessTimeoutMs } = deps
     const { isCreateRepeatable } = cloud.traits
     const common = { now: clock.now(), randomness: random.fraction(), bootTimeoutMs: bootTimes.timeoutMs() }
-    const agentRules = { agent, limits: deps.limits(), livenessTimeoutMs, isCreateRepeatable }
-    const step = nextState(state, event, { ...common, ...agentRules })
+    const agentInputs = { agentTag, limits: deps.limits(), livenessTimeoutMs, isCreateRepeatable }
+    const step = nextState(state, event, { ...common, ...agentInputs })
     state = step.state
     const isSaved = save()
     for (const change of step.changes) {
@@ -99,8 +99,8 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
       hooks.onChange(change)
     }
     for (const effect of step.effects) {
-      if (effect.type === 'report-strays') {
-        hooks.onStrays(effect.cluster, effect.instances)
+      if (effect.type === 'report-orphans') {
+        hooks.onOrphans(effect.cluster, effect.instances)
         continue
       }
       // Never create an instance that is not in the journal, or a restarted agent would not know about it.
@@ -119,7 +119,7 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
     if (saved !== state) throw new Error("the agent's journal is not writable")
   }
 
-  /** Runs before the first list: with another account's credentials, all machines would appear to be gone. */
+  /** Runs before the first poll: with another account's credentials, all machines would appear to be gone. */
   const fetchAccount = async ({ account }: EffectRunner, signal: AbortSignal) => {
     for (let attemptsLeft = ACCOUNT_TRIES; attemptsLeft > 0; attemptsLeft -= 1) {
       const found = await account(signal)
@@ -144,7 +144,7 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
 
   const reconcileLoop = async (signal: AbortSignal) => {
     for (;;) {
-      advance({ type: 'due' })
+      advance({ type: 'tick' })
       const pause = timeoutSignal(clock, waitMs(state, clock.now()), signal)
       await changed.next(pause.signal).catch(() => undefined)
       pause.cancel()
@@ -164,13 +164,13 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
         const recordOf = (name: string) => state.records.get(name)
         effectRunner = createEffectRunner({ ...deps, ...hooks, reserve, recordOf, dispatch }, tasks)
         // A restart often follows a fix, so clear the backoffs that wait for an operator.
-        advance({ type: 'repaired' })
+        advance({ type: 'retry-launches' })
         for (const name of state.records.keys()) {
           const wasRequested = journal.requestOf(name) !== undefined
           advance({ type: 'record', update: { record: name, event: { type: 'restarted', wasRequested } } })
         }
         const runner = effectRunner
-        // Launch nothing until the first list shows what already exists.
+        // Launch nothing until the first poll shows what already exists.
         tasks.start(() => pollInstances(runner, signal, () => tasks.start(reconcileLoop)))
         ready()
         await Promise.race([tasks.failure, tasks.settled()])
@@ -187,6 +187,6 @@ const JOURNAL_UNWRITABLE_EVENT = {
 function waitMs({ records }: AgentState, now: number): number {
   const all = [...records.values()]
   if (all.some(({ phase }) => phase === 'pending')) return PENDING_RETRY_INTERVAL_MS
-  const dueAt = Math.min(...all.map((record) => record.dueAt), now + POLL_INTERVAL_MS)
+  const dueAt = Math.min(...all.map((record) => record.dueAt), now + MAX_TICK_INTERVAL_MS)
   return Math.max(0, dueAt - now)
 }

@@ -1,7 +1,7 @@
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { MAX_MOVABLE, type ScaleState } from '@muster/protocol/wire/clusters/scaling.ts'
-import { type InstanceRecord, isWorking } from '../lifecycle/instance-record.ts'
+import { type InstanceRecord, isWorking, slotNumberOf } from '../lifecycle/instance-record.ts'
 import { isEvicting } from '../lifecycle/spot-eviction.ts'
 import { countUnreplaced } from './evicted-workers.ts'
 import type { StoredTargets } from './scaling-targets.ts'
@@ -34,12 +34,12 @@ export function moveCandidates(
 ): Pick<ScaleState, 'currency' | 'aged' | 'moveRequested' | 'moving' | 'isEvicting' | 'unreplaced'> {
   // Slots that the head has just selected to move. They are about to drain.
   const selectedSlots = storedTargets?.targets.find(({ service }) => service === name)?.moves?.slots ?? []
-  const isSelected = (record: InstanceRecord) => isWorking(record) && selectedSlots.includes(record.slot.slot)
+  const isSelected = (record: InstanceRecord) => isWorking(record) && selectedSlots.includes(slotNumberOf(record))
   const movableSlots = (matches: (record: InstanceRecord) => boolean) =>
     records
       .filter((record) => matches(record) && isWorking(record) && !isSelected(record) && !isLost(record))
       .slice(0, MAX_MOVABLE)
-      .map(({ slot }) => slot.slot)
+      .map(slotNumberOf)
   const requestingSlots = moveRequests.size === 0 ? [] : movableSlots((record) => moveRequests.has(record.name))
   const moving = records.filter(
     (item) => (item.phase === 'draining' && item.termination?.reason === 'moved') || isSelected(item),

@@ -10,7 +10,7 @@ import type { StoredTargets } from './scaling-targets.ts'
  * @param stored - the head's latest targets
  */
 export function overflowPhaseOf(deployment: Deployment, stored: StoredTargets | undefined): CloudPhase | undefined {
-  if (deployment.isEnding || !isOverflowCloud(deployment, deployment.cloud)) return undefined
+  if (deployment.isTerminating || !isOverflowCloud(deployment, deployment.cloud)) return undefined
   return stored?.phase ?? INITIAL_PHASE
 }
 

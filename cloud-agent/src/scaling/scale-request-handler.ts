@@ -203,7 +203,7 @@ function filterDeletedAddresses(
   { deployment, targets, records }: ScaleContext,
 ): string[] {
   const taken = new Set(records.map(({ address }) => address))
-  const gone = new Set(targets.deletedAddresses.of(deployment.cluster))
+  const gone = new Set(targets.deletedMachineAddresses.of(deployment.cluster))
   return addresses.filter((address) => gone.has(address) && !taken.has(address))
 }
 
@@ -237,8 +237,8 @@ function responseOf(context: ScaleContext): ScaleResponse {
   const response: ScaleResponse = { number: number + 1, isReady, bootTimeoutMs, machines: active.length, services }
   if (stored?.allowances !== undefined) response.allowances = stored.allowances
   if (phase !== undefined) response.phase = phase
-  if (deployment.leaving.includes(deployment.cloud)) response.isLeaving = true
-  if (deployment.destination === deployment.cloud) response.isDestination = true
+  if (deployment.evacuatingClouds.includes(deployment.cloud)) response.isLeaving = true
+  if (deployment.preferredCloud === deployment.cloud) response.isDestination = true
   const quota = catalog?.quota.instances
   if (quota === undefined) return response
   // Subtract the quota that pending launches are about to consume.

@@ -4,7 +4,7 @@ import { type Static, Type } from 'typebox'
 import type { Journal } from '../journal/journal.ts'
 import type { DesiredState } from '../lifecycle/diff-desired-state.ts'
 import { type InstanceRecord, isActive } from '../lifecycle/instance-record.ts'
-import { type DeletedAddresses, openDeletedAddresses } from './deleted-addresses.ts'
+import { type DeletedMachineAddresses, openDeletedMachineAddresses } from './deleted-machine-addresses.ts'
 import { countUnreplaced, EvictedWorker } from './evicted-workers.ts'
 import { type Fizzles, openFizzles } from './fizzles.ts'
 import { type MoveRequests, openMoveRequests } from './move-requests.ts'
@@ -38,7 +38,7 @@ export interface ScalingTargets {
   /** Used by vacuum clusters. */
   readonly fizzles: Fizzles
   /** Used by clusters with a queue. */
-  readonly deletedAddresses: DeletedAddresses
+  readonly deletedMachineAddresses: DeletedMachineAddresses
   readonly moveRequests: MoveRequests
 }
 
@@ -51,7 +51,7 @@ export function openScalingTargets(
 ): ScalingTargets {
   const byCluster = new Map<string, StoredTargets>()
   const fizzles = openFizzles(journal)
-  const deletedAddresses = openDeletedAddresses(journal)
+  const deletedMachineAddresses = openDeletedMachineAddresses(journal)
   const moveRequests = openMoveRequests(journal)
   for (const name of journal.entryKeys(KEY_PREFIX)) {
     const stored = decodeJson(StoredTargetsSchema, JSON.stringify(journal.getEntry(name)))
@@ -59,7 +59,7 @@ export function openScalingTargets(
   }
   return {
     fizzles,
-    deletedAddresses,
+    deletedMachineAddresses,
     moveRequests,
     of: (cluster) => byCluster.get(cluster),
     apply(cluster, received) {
@@ -98,7 +98,7 @@ export function openScalingTargets(
     },
     forget(cluster) {
       fizzles.forget(cluster)
-      deletedAddresses.forget(cluster)
+      deletedMachineAddresses.forget(cluster)
       moveRequests.forget(cluster)
       journal.deleteEntry(KEY_PREFIX + cluster)
       byCluster.delete(cluster)
@@ -131,7 +131,7 @@ export function scaleDesiredState(
       count,
       notReadyElsewhere: 0,
       idle: new Set(target.idle),
-      ...(target.moves && { moves: target.moves }),
+      ...(target.moves && { workersToMove: target.moves }),
     }
   })
   return { ...desired, services }

@@ -56,15 +56,15 @@ function terminateStopped(
     if (!services.has(record.slot.service) || !isActive(record) || record.stoppedSince === undefined) continue
     reconciler.dispatch({
       type: 'record',
-      update: { record: record.name, event: { type: 'end', termination: terminationOf('stopped') } },
+      update: { record: record.name, event: { type: 'terminate', termination: terminationOf('stopped') } },
     })
   }
 }
 
 function targetOf(service: ClusterService, deployment: Deployment, deps: VacuumControllerDeps): ScaleTarget {
-  const { cluster, cloud, definition, leaving } = deployment
+  const { cluster, cloud, definition, evacuatingClouds } = deployment
   const { name } = service
-  if (leaving.includes(cloud))
+  if (evacuatingClouds.includes(cloud))
     return { service: name, count: 0, idle: [], why: ['the owner is moving workers out of this cloud'] }
   const now = deps.clock.now()
   const state = deps.reconciler.state()
@@ -85,9 +85,9 @@ function targetOf(service: ClusterService, deployment: Deployment, deps: VacuumC
 /** This cloud's share of a service's `max`, by weight. The shares of all clouds never add up to more than `max`. */
 export function shareOf(
   { max = 0 }: Pick<ClusterService, 'max'>,
-  { definition, cloud, leaving }: Pick<Deployment, 'definition' | 'cloud' | 'leaving'>,
+  { definition, cloud, evacuatingClouds }: Pick<Deployment, 'definition' | 'cloud' | 'evacuatingClouds'>,
 ): number {
-  const eligibleClouds = definition.clouds.filter((item) => item.max !== 0 && !leaving.includes(item.name))
+  const eligibleClouds = definition.clouds.filter((item) => item.max !== 0 && !evacuatingClouds.includes(item.name))
   const weightOf = (clouds: typeof eligibleClouds) => clouds.reduce((sum, { weight = 1 }) => sum + weight, 0)
   const index = eligibleClouds.findIndex(({ name }) => name === cloud)
   const all = weightOf(eligibleClouds)

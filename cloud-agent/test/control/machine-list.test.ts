@@ -23,8 +23,8 @@ test('journal and cloud stand side by side, also what only one of them knows', (
     instanceOf('vm-9', 'muster-nine', 'them'),
   ]
   const records = new Map([request, lost, found].map((record) => [record.name, record]))
-  const deployed = new Set([clusterTag(SAMPLE_CLUSTER)])
-  const shown = listMachines({ records, deployed }, instances, 'us').map(({ kind, machine, instance }) => [
+  const managedClusterTags = new Set([clusterTag(SAMPLE_CLUSTER)])
+  const shown = listMachines({ records, managedClusterTags }, instances, 'us').map(({ kind, machine, instance }) => [
     kind,
     machine,
     instance,

@@ -40,7 +40,7 @@ test('a word that nobody has signed ends no machine; without machines the cluste
 
   const ended = { isEnabled: true, deployments: [], ended: [CLUSTER] }
   expect(await applyResponse(ended, targets)).toBe(false)
-  expect(deployments.all().get(CLUSTER)).toMatchObject({ revision: 1, isEnding: false })
+  expect(deployments.all().get(CLUSTER)).toMatchObject({ revision: 1, isTerminating: false })
   records = []
   expect(await applyResponse(ended, targets)).toBe(true)
   expect([deployments.all().size, entries.size]).toEqual([0, 0])

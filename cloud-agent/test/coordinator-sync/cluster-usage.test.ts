@@ -30,5 +30,5 @@ test('a cluster tells what it has and wants, and what its queue needs', () => {
   expect(clusterUsage(DEPLOYMENT, RECORDS, known, 60_000)).toEqual({ ...use, demand: 3 })
   expect(clusterUsage(DEPLOYMENT, RECORDS, known, 600_000)).toEqual(use)
   expect(clusterUsage(DEPLOYMENT, RECORDS, undefined, 0).desired).toBe(1)
-  expect(clusterUsage({ ...DEPLOYMENT, isEnding: true }, RECORDS, known, 0).desired).toBe(0)
+  expect(clusterUsage({ ...DEPLOYMENT, isTerminating: true }, RECORDS, known, 0).desired).toBe(0)
 })

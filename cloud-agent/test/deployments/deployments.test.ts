@@ -74,7 +74,7 @@ test('ends a cluster at its time without the coordinator, until it is deployed a
   await deployments.accept(await signOrder(parties, { endsAt: '2026-01-31T12:00:00Z' }))
   const endingAt = (time: string) => {
     const ended = deployments.terminateExpired(Date.parse(time)).length
-    return [ended, deployments.all().get(CLUSTER)?.isEnding]
+    return [ended, deployments.all().get(CLUSTER)?.isTerminating]
   }
   expect(endingAt('2026-01-31T11:59:59Z')).toEqual([0, false])
   expect(endingAt('2026-01-31T12:00:00Z')).toEqual([1, true])

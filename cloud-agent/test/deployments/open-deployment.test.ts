@@ -8,7 +8,7 @@ const order = await signOrder(parties)
 
 test('opens what the coordinator has signed and sealed for this agent', async () => {
   const opened = await openDeployment(order, parties.recipient)
-  expect(opened).toMatchObject({ revision: 1, cloud: 'here', isEnding: false, bundle: BUNDLE })
+  expect(opened).toMatchObject({ revision: 1, cloud: 'here', isTerminating: false, bundle: BUNDLE })
   expect(opened.machines).toEqual([machines('head', 1), machines('worker', 2)])
 })
 
@@ -38,5 +38,5 @@ test('refuses what is for another agent, another cluster, or lacks a context', a
 
 test('the end of a cluster needs no contexts', async () => {
   const { bundle: _, ...ending } = await signOrder(parties, { isEnding: true })
-  expect(await openDeployment(ending, parties.recipient)).toMatchObject({ isEnding: true, bundle: undefined })
+  expect(await openDeployment(ending, parties.recipient)).toMatchObject({ isTerminating: true, bundle: undefined })
 })

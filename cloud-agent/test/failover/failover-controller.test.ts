@@ -13,7 +13,7 @@ import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type Deployments, openDeployments } from '../../src/deployments/deployments.ts'
-import { firstGeneration, machinesHere } from '../../src/deployments/desired-state.ts'
+import { lastUsedGeneration, machinesHere } from '../../src/deployments/desired-state.ts'
 import { departureStatus } from '../../src/failover/departure-status.ts'
 import { createFailoverController } from '../../src/failover/failover-controller.ts'
 import { createFailoverFence } from '../../src/failover/failover-fence.ts'
@@ -99,7 +99,7 @@ async function createWorld() {
         const found = deployment()
         if (found === undefined || (machinesHere(found, 'head')?.count ?? 0) === 0) record = undefined
         else if (record === undefined) {
-          last = Math.max(last, firstGeneration(found, 'head')) + 1
+          last = Math.max(last, lastUsedGeneration(found, 'head')) + 1
           record = sampleRecord({ slot: { service: 'head', cloud, generation: last } })
           changed.notify()
         } else if (

@@ -9,7 +9,7 @@ import { clusterTag } from '../../src/cloud/instance-name.ts'
 import type { Deployment } from '../../src/deployments/open-deployment.ts'
 import { departureStatus } from '../../src/failover/departure-status.ts'
 import { createFailoverFence } from '../../src/failover/failover-fence.ts'
-import type { SurplusInstance } from '../../src/lifecycle/garbage-collection.ts'
+import type { Orphan } from '../../src/lifecycle/garbage-collection.ts'
 import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
 import type { SendToPeer } from '../../src/mesh/peer-agents.ts'
 import { sampleDeployment } from '../deployments/sample-deployment.ts'
@@ -186,7 +186,7 @@ test('while the former agent is silent, the owner is told once, and his word cou
 test('after a lost journal a service has left only when no machine of the former agent is there', () => {
   const deployment = sampleDeployment({ definition, revision: 2, cloud: 'a', machines: [] })
   const request = { type: 'left', cluster: deployment.cluster, service: 'head', revision: 2, amendment: 0 } as const
-  const isLeft = (machines: readonly SurplusInstance[]) => {
+  const isLeft = (machines: readonly Orphan[]) => {
     const former = new Map([[clusterTag(deployment.cluster), { machines, generation: 1, since: 0 }]])
     return departureStatus(deployment, request, { records: new Map(), orphans: former }).isLeft
   }

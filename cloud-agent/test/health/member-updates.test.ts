@@ -1,7 +1,7 @@
 import type { MemberView } from '@muster/mesh/mesh.ts'
 import { expect, test } from 'vitest'
 import { memberUpdates } from '../../src/health/member-updates.ts'
-import { createSilenceWatch } from '../../src/health/silence-watch.ts'
+import { createUnreachableWatch } from '../../src/health/unreachable-watch.ts'
 import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 
@@ -64,8 +64,9 @@ test('its silence is doubted while the mesh only suspects it, or hears nobody at
 })
 
 test('silence counts from its begin, and anew when the agent itself was asleep', () => {
-  const watch = createSilenceWatch()
-  const silenceOf = (unreachable: readonly string[], now: number) => watch({ unreachable, suspected: [] }, now).silent
+  const watch = createUnreachableWatch()
+  const silenceOf = (unreachable: readonly string[], now: number) =>
+    watch({ unreachable, suspected: [] }, now).unreachableSince
   expect(silenceOf(['a'], 1_000)).toEqual(new Map([['a', 1_000]]))
   const later = new Map([
     ['a', 1_000],

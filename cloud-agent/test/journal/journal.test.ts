@@ -28,14 +28,14 @@ function stateWithRecords(count: number): AgentState {
   return {
     records: new Map(records.map((record) => [record.name, record])),
     generations: new Map([['clu_1/worker/3', 2]]),
-    deployed: new Set(['abcdefg']),
+    managedClusterTags: new Set(['abcdefg']),
     orphans: new Map([
       [
         'gfedcba',
         { machines: [{ id: 'vm', name: 'muster-one', isEnding: false, createdAt: 7 }], generation: 3, since: 5 },
       ],
     ]),
-    silent: new Map(),
+    unreachableSince: new Map(),
     backoffs: new Map([
       ['service worker', { since: 1, until: Infinity, failures: 1, code: 'invalid', message: 'no such image' }],
     ]),

@@ -13,7 +13,7 @@ const RULES = {
   bootTimeoutMs: 900_000,
   livenessTimeoutMs: 180_000,
   isCreateRepeatable: true,
-  agent: 'me',
+  agentTag: 'me',
   limits: DEFAULT_LIMITS,
 }
 
@@ -31,13 +31,13 @@ test('a machine that is to go is asked again in time, however often it is listed
   const record = sampleRecord({ phase: 'deleting', instance: 'vm', termination, dueAt: 5000, tries: 4 })
   const rules = { ...RULES, now: 4000 }
   const listed = nextRecord(record, { type: 'seen', instance: INSTANCE }, rules).record
-  expect(nextRecord(listed, { type: 'due' }, { ...rules, now: 5000 }).effects).toEqual(['delete'])
+  expect(nextRecord(listed, { type: 'tick' }, { ...rules, now: 5000 }).effects).toEqual(['delete'])
 })
 
 test('a list that shows nothing new changes no place, so that none is written to the disk again', () => {
   const record = sampleRecord({ phase: 'joined', peer: 'a', instance: 'vm' })
   const state = { ...EMPTY_STATE, records: new Map([[record.name, record]]) }
-  const instance = { ...INSTANCE, tags: { name: record.name, agent: RULES.agent } }
+  const instance = { ...INSTANCE, tags: { name: record.name, agent: RULES.agentTag } }
   const step = nextState(state, { type: 'listed', instances: [instance] }, RULES)
   expect(step.changes).toEqual([])
   expect(step.state.records).toBe(state.records)
@@ -72,7 +72,7 @@ test('in a full account, a silent machine makes room for the next one at once', 
   const receive = (backoffs: AgentState['backoffs']) =>
     nextState(
       { ...EMPTY_STATE, records, backoffs },
-      { type: 'silence', silent: new Map([[name, 10_000]]), suspected: new Map() },
+      { type: 'unreachable', unreachableSince: new Map([[name, 10_000]]), suspectedSince: new Map() },
       rules,
     ).state
   expect(receive(new Map()).records.get(name)?.phase).toBe('joined')
@@ -86,14 +86,18 @@ test('in a full account, a silent machine makes room for the next one at once', 
 })
 
 /** An agent with ten members that is told at each minute how many of them it has missed since the begin. */
-function afterSilence(minutes: readonly (readonly [minute: number, silent: number, suspected: number])[]) {
+function afterSilence(minutes: readonly (readonly [minute: number, unreachable: number, suspected: number])[]) {
   const members = Array.from({ length: 10 }, (_, slot) =>
     sampleRecord({ slot: { slot }, phase: 'joined', peer: `peer ${slot}`, instance: `vm ${slot}` }),
   )
   const since = (from: number, count: number) => new Map(members.slice(from, from + count).map(({ name }) => [name, 0]))
   let state: AgentState = { ...EMPTY_STATE, records: new Map(members.map((record) => [record.name, record])) }
   for (const [minute, silent, suspected] of minutes) {
-    const event = { type: 'silence', silent: since(0, silent), suspected: since(silent, suspected) } as const
+    const event = {
+      type: 'unreachable',
+      unreachableSince: since(0, silent),
+      suspectedSince: since(silent, suspected),
+    } as const
     state = nextState(state, event, { ...RULES, now: minute * 60_000 }).state
   }
   return [state.alarm?.reason, [...state.records.values()].filter(({ phase }) => phase === 'deleting').length]
@@ -124,8 +128,8 @@ function follow(events: readonly StateEvent[], from: AgentState = EMPTY_STATE) {
   for (const event of events) {
     const step = nextState(state, event, RULES)
     state = step.state
-    for (const effect of step.effects) if (effect.type === 'delete-surplus') removed.push(effect.instance)
-    for (const effect of step.effects) if (effect.type === 'report-strays') reported.push(...effect.instances)
+    for (const effect of step.effects) if (effect.type === 'delete-orphan') removed.push(effect.instance)
+    for (const effect of step.effects) if (effect.type === 'report-orphans') reported.push(...effect.instances)
   }
   return { state, removed, reported }
 }
@@ -159,7 +163,7 @@ test('an agent that has lost its journal takes over the machines of clusters tha
   const third = follow([listed, desiredFor('clu_a', 3)], second.state)
   expect([third.removed, third.state.records.size]).toEqual([['clu_a 2'], 3])
   // The word that the other one is over is as good as a deployment.
-  expect(follow([{ type: 'ended', cluster: 'clu_b' }, listed], third.state).removed).toContain('clu_b 0')
+  expect(follow([{ type: 'terminated', cluster: 'clu_b' }, listed], third.state).removed).toContain('clu_b 0')
 })
 
 test('a machine that was found finishes its work before it goes, though its member was not known yet', () => {
@@ -202,8 +206,8 @@ describe('of two machines for one place', () => {
   const tags = { name: joined.name, agent: 'me' }
   const machine = (number: number) => ({ ...INSTANCE, id: `vm-${number}`, tags, addresses: [`10.0.0.${number}`] })
   const listed = { type: 'listed', instances: [machine(1), machine(2)] } as const
-  const deployed = new Set([clusterTag(joined.cluster)])
-  const from = { ...EMPTY_STATE, deployed, records: new Map([[joined.name, joined]]) }
+  const managedClusterTags = new Set([clusterTag(joined.cluster)])
+  const from = { ...EMPTY_STATE, managedClusterTags, records: new Map([[joined.name, joined]]) }
   const unlisted = [1, 2, 3, 4].map((slot) => ({ ...joined, name: `place-${slot}`, instance: `unlisted-${slot}` }))
   const crowded = { ...from, records: new Map([joined, ...unlisted].map((record) => [record.name, record])) }
 
@@ -246,6 +250,6 @@ test('generations of a cluster that has ended are forgotten', () => {
     ['clu_a/worker/0', 3],
     ['clu_b/worker/0', 2],
   ])
-  const { state } = follow([{ type: 'ended', cluster: 'clu_a' }], { ...EMPTY_STATE, generations })
+  const { state } = follow([{ type: 'terminated', cluster: 'clu_a' }], { ...EMPTY_STATE, generations })
   expect([...state.generations.keys()]).toEqual(['clu_b/worker/0'])
 })

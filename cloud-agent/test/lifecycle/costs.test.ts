@@ -26,7 +26,7 @@ const next = (state: AgentState, event: StateEvent, now: number) =>
       bootTimeoutMs: 1,
       isCreateRepeatable: true,
       livenessTimeoutMs: 180_000,
-      agent: 'me',
+      agentTag: 'me',
       limits: DEFAULT_LIMITS,
     },
   }).state
@@ -65,7 +65,7 @@ test('idle time is kept beside it, until the cluster is over', () => {
   const idle = { type: 'idle', cluster: SAMPLE_CLUSTER, idleMs: new Map([['worker', 90_000]]) } as const
   const state = next(next(stateOf(), idle, NOON), idle, NOON)
   expect(costsIn(state, NOON)[0]?.services).toMatchObject([{ seconds: 0, idleSeconds: 180 }])
-  expect(next(state, { type: 'ended', cluster: SAMPLE_CLUSTER }, NOON).costs.size).toBe(0)
+  expect(next(state, { type: 'terminated', cluster: SAMPLE_CLUSTER }, NOON).costs.size).toBe(0)
 })
 
 test('nothing is counted twice or lost, whenever machines begin and end', () => {

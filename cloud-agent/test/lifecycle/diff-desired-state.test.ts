@@ -62,7 +62,7 @@ test('a worker that drains since its cloud is left says so, and can be taken bac
   const endingsIn = (leaving: readonly string[]) => {
     const deployment = sampleDeployment({
       definition: { services: [{ name: 'worker', kind: 'scalable' }], clouds: [] },
-      leaving,
+      evacuatingClouds: leaving,
     })
     const desired = desiredStateOf(deployment, { flavors: [], hasSpot: false }, () => 0)
     const { updates } = diffDesiredState(

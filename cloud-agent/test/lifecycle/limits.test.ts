@@ -73,7 +73,7 @@ describe('limits of one account', () => {
 
 describe('money', () => {
   const common = { now: NOW, randomness: 0, bootTimeoutMs: 1, livenessTimeoutMs: 180_000 }
-  const rulesWith = (limits: CloudLimits) => ({ ...common, isCreateRepeatable: true, agent: 'me', limits })
+  const rulesWith = (limits: CloudLimits) => ({ ...common, isCreateRepeatable: true, agentTag: 'me', limits })
   const spentIn = ({ records, spending }: AgentState, now = NOW): readonly Price[] =>
     moneySpent(spending.values(), records.values(), now)
 

@@ -13,7 +13,7 @@ test.each<RecordEvent>([
 ])('a machine that nobody wants any more when its cloud has made it is deleted: $type', (response) => {
   const excess = nextRecord(
     sampleRecord({ phase: 'requested' }),
-    { type: 'end', termination: terminationOf('scale-down') },
+    { type: 'terminate', termination: terminationOf('scale-down') },
     RULES,
   )
   expect(excess.record.phase).toBe('requested')
@@ -24,7 +24,7 @@ test.each<RecordEvent>([
 test('a machine that boots gets more time when others have turned out to be slow', () => {
   const { record } = nextRecord(sampleRecord({ phase: 'requested' }), { type: 'created', instance: 'vm-1' }, RULES)
   const due = (one: typeof record, bootTimeoutMs: number) =>
-    nextRecord(one, { type: 'due' }, { ...RULES, now: one.dueAt, bootTimeoutMs }).record
+    nextRecord(one, { type: 'tick' }, { ...RULES, now: one.dueAt, bootTimeoutMs }).record
   expect(due(record, 900_000).termination?.reason).toBe('not-joined')
   const spared = due(record, 2_000_000)
   expect(spared).toMatchObject({ phase: 'booting', dueAt: 2_001_000 })

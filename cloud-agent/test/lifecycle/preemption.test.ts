@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { clusterTag } from '../../src/cloud/instance-name.ts'
-import { type AgentState, EMPTY_STATE, nextState, type StateRules } from '../../src/lifecycle/agent-state.ts'
+import { type AgentState, EMPTY_STATE, nextState, type StateInputs } from '../../src/lifecycle/agent-state.ts'
 import type { BackoffScope } from '../../src/lifecycle/backoffs.ts'
 import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
@@ -15,13 +15,13 @@ const worker = (slot: number, change: Partial<InstanceRecord> = {}) =>
   sampleRecord({ slot: { slot }, phase: 'joined', instance: `vm-${slot}`, peer: `peer ${slot}`, ...change })
 
 /** The phases of the workers after the agent has looked at the wishes of the cluster, in a cloud with room for three machines. */
-function check(records: readonly InstanceRecord[], change: Partial<StateRules> = {}, state: Partial<AgentState> = {}) {
+function check(records: readonly InstanceRecord[], change: Partial<StateInputs> = {}, state: Partial<AgentState> = {}) {
   const services = [
     { ...SAMPLE_SERVICE, service: 'head', isFixed: true, isSingleton: true, count: 1 },
     { ...SAMPLE_SERVICE, count: 5, idle: new Set([1]) },
   ]
   const before = {
-    ...{ ...EMPTY_STATE, orphans: new Map(), deployed: new Set([clusterTag(SAMPLE_CLUSTER)]), ...state },
+    ...{ ...EMPTY_STATE, orphans: new Map(), managedClusterTags: new Set([clusterTag(SAMPLE_CLUSTER)]), ...state },
     records: new Map(records.map((record) => [record.name, record])),
   }
   const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, cordoned: new Set<string>() }
@@ -33,7 +33,7 @@ function check(records: readonly InstanceRecord[], change: Partial<StateRules> =
         now: NOW,
         bootTimeoutMs: 900_000,
         isCreateRepeatable: true,
-        agent: 'agent',
+        agentTag: 'agent',
         livenessTimeoutMs: 180_000,
         randomness: 0,
       },

@@ -18,7 +18,7 @@ class Workers {
     const services = [{ ...SAMPLE_SERVICE, count, ...(spot === undefined ? {} : { spot }) }]
     const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, cordoned: new Set<string>() }
     return this.dispatch({ type: 'desired-state', desired, readiness: { isReady: () => true } }).dispatch({
-      type: 'due',
+      type: 'tick',
     })
   }
 
@@ -30,7 +30,7 @@ class Workers {
       bootTimeoutMs: 900_000,
       isCreateRepeatable: true,
       livenessTimeoutMs: 180_000,
-      agent: 'me',
+      agentTag: 'me',
     }
     this.state = nextState(this.state, event, { ...rules, limits: DEFAULT_LIMITS }).state
     return this
@@ -104,7 +104,7 @@ test('where nothing else is allowed, workers wait for spot machines, and the ord
     .setDesired(2, spot)
   expect([workers.capacityTypes('pending'), workers.capacityTypes('requested')]).toEqual([['spot'], ['on-demand']])
   workers.now += 30 * 60_000
-  expect(workers.dispatch({ type: 'due' }).capacityTypes('requested')).toEqual(['on-demand', 'spot'])
+  expect(workers.dispatch({ type: 'tick' }).capacityTypes('requested')).toEqual(['on-demand', 'spot'])
 })
 
 test('a spot machine that worked and was taken back is replaced at once', () => {

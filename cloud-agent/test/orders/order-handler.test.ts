@@ -204,7 +204,7 @@ describe('a change', () => {
     expect(countsAt(there)).toEqual([1, 1, 5])
     // A further change may be given to any of them.
     await world.speak(there).amend(changed, { type: 'end' })
-    expect(there.deployments.all().get(CLUSTER)?.isEnding).toBe(true)
+    expect(there.deployments.all().get(CLUSTER)?.isTerminating).toBe(true)
     await world.deploy(2)
     expect([countsAt(here), countsAt(there)]).toEqual([
       [1, 2, 1],
@@ -230,7 +230,7 @@ describe('a change', () => {
     const order = here.deployments.rawRequestOf(CLUSTER)
     const request = new TextEncoder().encode(JSON.stringify({ type: 'deployment', order }))
     await there.orderHandler.handlePeerRequest(CLUSTER, request, here.peer, new AbortController().signal)
-    expect(there.deployments.all().get(CLUSTER)).toMatchObject({ revision: 2, isEnding: false })
+    expect(there.deployments.all().get(CLUSTER)).toMatchObject({ revision: 2, isTerminating: false })
     ending.abort()
     await running
   })

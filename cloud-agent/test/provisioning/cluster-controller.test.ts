@@ -42,12 +42,12 @@ function openReconciler(clock: Clock) {
   const request = { flavor: 'small', image: 'debian', userData: new Secret('token'), isPublic: false, isSpot: false }
   const ignore = () => undefined
   const reconciler = createReconciler({
-    ...{ cloud, journal, clock, random: createSeededRandom(1), log: silentLog, agent: 'tester' },
+    ...{ cloud, journal, clock, random: createSeededRandom(1), log: silentLog, agentTag: 'tester' },
     ...{ listIntervalMs: MINUTE, livenessTimeoutMs: 3 * MINUTE, limits: () => DEFAULT_LIMITS },
     hooks: {
       launchSpecFor: async () => request,
       notifyMachine: ignore,
-      onStrays: ignore,
+      onOrphans: ignore,
       onChange: ignore,
       onConsole: ignore,
     },

@@ -96,7 +96,7 @@ describe('the head of a cluster', () => {
     const record = (slot: number, phase: InstanceRecord['phase']) =>
       sampleRecord({ cluster: 'clu_1', slot: { slot }, phase, address: `10.0.0.${slot}` })
     const records = [record(1, 'gone'), record(2, 'gone'), record(3, 'deleting'), record(4, 'joined')]
-    for (const after of records) targets.deletedAddresses.observe({ before: undefined, after }, services)
+    for (const after of records) targets.deletedMachineAddresses.observe({ before: undefined, after }, services)
     // Another machine has the address of one that is gone.
     const present = [...records.slice(2), sampleRecord({ slot: { slot: 5 }, phase: 'joined', address: '10.0.0.2' })]
     const unreachable = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '192.0.2.1']

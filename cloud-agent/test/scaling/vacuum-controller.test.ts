@@ -62,18 +62,18 @@ test('a machine that powered off is deleted at once', () => {
   const cloud = createCloud()
   const off = worker({ stoppedSince: 1 })
   cloud.fill([off, worker({ name: 'other' })])
-  const event = { type: 'end', termination: terminationOf('stopped') }
+  const event = { type: 'terminate', termination: terminationOf('stopped') }
   expect(cloud.reported).toEqual([{ type: 'record', update: { record: off.name, event } }])
 })
 
 test('a cloud that its owner leaves has no such machines', () => {
-  expect(createCloud().fill([worker()], { leaving: ['here'] })).toBe(0)
+  expect(createCloud().fill([worker()], { evacuatingClouds: ['here'] })).toBe(0)
 })
 
 test('all clouds together never have more than the most, by their weights', () => {
   const clouds = [{ name: 'a', weight: 3 }, { name: 'b' }, { name: 'off', max: 0 }, { name: 'c', weight: 3 }]
-  const sharesOf = (max: number, leaving: readonly string[] = []) =>
-    clouds.map(({ name }) => shareOf({ max }, { definition: { services: [], clouds }, cloud: name, leaving }))
+  const sharesOf = (max: number, evacuatingClouds: readonly string[] = []) =>
+    clouds.map(({ name }) => shareOf({ max }, { definition: { services: [], clouds }, cloud: name, evacuatingClouds }))
   expect(sharesOf(70)).toEqual([30, 10, 0, 30])
   expect(sharesOf(1)).toEqual([1, 0, 0, 0])
   expect(sharesOf(40, ['a'])).toEqual([0, 10, 0, 30])

@@ -10,7 +10,12 @@ const HOUR_S = 3600
 /** Hours per budget period, assuming the longest month. */
 const HOURS_IN = { day: 24, month: 31 * 24 } as const
 
-/** `open`: most of the budget is left. `near`: it is almost spent. `spent`: no more workers are launched. */
+/**
+ * How much of a budget has been used.
+ * - `open`: less than 80%
+ * - `near`: at least 80%, so users are warned
+ * - `spent`: all of it, so no more workers are launched
+ */
 export type BudgetLevel = 'open' | 'near' | 'spent'
 
 /** The first day (UTC) of the current budget period. @param now - epoch milliseconds */
@@ -43,7 +48,7 @@ export function formatBudget(budget: Budget): string {
   return `${formatAmount(budget, budget.machineHours ?? budget.amount ?? 0)} a ${budget.per}`
 }
 
-/** Formats the current status of a budget and its effect on the cluster. */
+/** Formats a budget's status and its effect on the cluster. Once the budget is spent, the amount used is omitted. */
 export function formatBudgetStatus(budget: Budget, used: number, now: number): string {
   const budgetText = formatBudget(budget)
   switch (budgetLevel(budget, used)) {
@@ -57,10 +62,10 @@ export function formatBudgetStatus(budget: Budget, used: number, now: number): s
 }
 
 /**
- * Like `formatBudgetStatus`, but always includes the amount used, which keeps growing while machines run on a spent
- * budget.
+ * Like `formatBudgetStatus`, but includes the amount used even when the budget is spent. Running machines can push that
+ * amount over the limit.
  */
-export function formatBudgetUsage(budget: Budget, used: number, now: number): string {
+export function formatBudgetStatusWithUsage(budget: Budget, used: number, now: number): string {
   if (budgetLevel(budget, used) !== 'spent') return formatBudgetStatus(budget, used, now)
   return `${formatAmount(budget, used)} of ${formatBudget(budget)} used; worker launches resume at ${nextPeriod(budget, now)}`
 }

@@ -47,7 +47,7 @@ export async function startAgentHere(cloud: Cloud, clock: Clock, { flavor, image
   const userData = new Secret('x'.repeat(800))
   const reconciler = createReconciler({
     ...deps,
-    agent: 'bench',
+    agentTag: 'bench',
     listIntervalMs: 60_000,
     livenessTimeoutMs: DEFAULT_LIVENESS_TIMEOUT_MS,
     limits: () => FAST,
@@ -55,7 +55,7 @@ export async function startAgentHere(cloud: Cloud, clock: Clock, { flavor, image
       launchSpecFor: async () => ({ flavor, image, userData, isPublic: false, isSpot: false }),
       notifyMachine: () => undefined,
       onChange: join_,
-      onStrays: () => undefined,
+      onOrphans: () => undefined,
       onConsole: () => undefined,
     },
   })

@@ -111,7 +111,7 @@ async function reconcile() {
   const second = process.cpuUsage()
   agent.reconciler.dispatch({ type: 'listed', instances: await cloud.list(AbortSignal.timeout(1000)) })
   agent.desired(RECORDS)
-  agent.reconciler.dispatch({ type: 'due' })
+  agent.reconciler.dispatch({ type: 'tick' })
   const again = process.cpuUsage(second)
   const seconds = ({ user, system }: NodeJS.CpuUsage) => (user + system) / 1e6
   return { 'brought up, cpu s': seconds(up), 'compared, cpu s': seconds(again) }

@@ -74,7 +74,10 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     without: 'agents that remember which machines are gone',
     tampering: () => ({
-      changeTargets: (targets) => ({ ...targets, deletedAddresses: { ...targets.deletedAddresses, of: () => [] } }),
+      changeTargets: (targets) => ({
+        ...targets,
+        deletedMachineAddresses: { ...targets.deletedMachineAddresses, of: () => [] },
+      }),
     }),
     scenario: SCENARIOS.lostTogether,
   },

@@ -84,8 +84,8 @@ export function createSite(options: SiteOptions): Site {
   world.name = name
   world.now += aheadMs
   const entries = createMemoryEntries()
-  const leaving: string[] = []
-  const deployment = { ...deploymentOf(options), leaving }
+  const evacuatingClouds: string[] = []
+  const deployment = { ...deploymentOf(options), evacuatingClouds }
   let catalog: CloudCatalog | undefined
   const start = () =>
     startAgent(
@@ -100,7 +100,7 @@ export function createSite(options: SiteOptions): Site {
     const { scaling } = agent
     const before = scaling.of(CLUSTER)
     scaling.changeEvicted(CLUSTER, (evicted) => withRecordChange(evicted, change, definition))
-    scaling.deletedAddresses.observe(change, definition.services)
+    scaling.deletedMachineAddresses.observe(change, definition.services)
     if (scaling.of(CLUSTER) !== before) world.specs = agent.specs()
   }
   return {
@@ -110,7 +110,7 @@ export function createSite(options: SiteOptions): Site {
     memberOf: (record) => memberOf(record, definition),
     members: () => visible().all,
     fixedMembers: () => visible().fixed,
-    leave: () => void leaving.push(name),
+    leave: () => void evacuatingClouds.push(name),
     requestMove(record, moveRequest) {
       const service = () => definition.services.find((one) => one.name === record.slot.service)
       agent.scaling.moveRequests.process(record, moveRequest, {
@@ -258,8 +258,16 @@ function deploymentOf({ definition, name, home }: SiteOptions): Deployment {
   return {
     ...{ cluster: CLUSTER, name: 'farm', owner: 'acc_1', login: 'alice', keyring: undefined, signedAt: 0, revision: 1 },
     groups: [],
-    ...{ isEnding: false, definition, definitionVersion: 1, signedDefinition: '', document: '', cloud: name, machines },
-    ...{ drained: [], isPaused: false, leaving: [], bundle: undefined, amendment: undefined, failovers: [] },
+    ...{
+      isTerminating: false,
+      definition,
+      definitionVersion: 1,
+      signedDefinition: '',
+      document: '',
+      cloud: name,
+      machines,
+    },
+    ...{ drained: [], isPaused: false, evacuatingClouds: [], bundle: undefined, amendment: undefined, failovers: [] },
   }
 }
 

@@ -1,4 +1,4 @@
-import { budgetUsed, firstDayOf, formatBudgetUsage } from '@muster/clusters/costs/budget.ts'
+import { budgetUsed, firstDayOf, formatBudgetStatusWithUsage } from '@muster/clusters/costs/budget.ts'
 import { costOverview, formatHours, formatMoney, type NamedCosts } from '@muster/clusters/costs/format-costs.ts'
 import { isRealTime } from '@muster/protocol/time/is-real-time.ts'
 import { Day } from '@muster/protocol/wire/clusters/costs.ts'
@@ -58,7 +58,7 @@ async function cost(deps: CliDeps, reference: string, { via, ...flags }: CostFla
     terminal.print([services, table('CLOUD', parts.clouds), table('DAY', parts.days)].join('\n\n'))
   }
   const use = budget && { ...budget, used: budgetUsed(budget, days, now) }
-  if (use !== undefined) terminal.print(`\nBudget: ${formatBudgetUsage(use, use.used, now)}.`)
+  if (use !== undefined) terminal.print(`\nBudget: ${formatBudgetStatusWithUsage(use, use.used, now)}.`)
   terminal.printJson({ since, total, ...parts, days: selectedDays, budget: use })
   return EXIT.done
 }

@@ -49,14 +49,14 @@ async function doctor(io: AgentIo, flags: DoctorFlags): Promise<ExitCode> {
 
 async function runChecks(io: AgentIo, flags: AgentFlags): Promise<readonly CheckResult[]> {
   let settings: AgentSettings | undefined
-  const configuration = await tryCheck('configuration', async () => {
+  const configurationCheck = await tryCheck('configuration', async () => {
     settings = await loadAgentSettings(flags)
     return `the driver is ${requireDriver(settings, flags.config).name}`
   })
   // All other checks need the settings.
-  if (settings === undefined) return [configuration]
+  if (settings === undefined) return [configurationCheck]
   return [
-    configuration,
+    configurationCheck,
     ...(await checkEnrollment(settings, io.signal)),
     ...(await checkCloud(settings, io)),
     await checkAddresses(settings),

@@ -9,19 +9,19 @@ export async function checkEnrollment(
   { stateFolder }: AgentSettings,
   signal: AbortSignal,
 ): Promise<readonly CheckResult[]> {
-  const state = await tryCheck('state folder', async () => {
+  const stateFolderCheck = await tryCheck('state folder', async () => {
     // There are no keys to check before the first enrollment.
     const existing = await readEnrollment(stateFolder)
     if (existing !== undefined) await requireAgentKeys(stateFolder, existing)
     return stateFolder
   })
   let enrollment: Enrollment | undefined
-  const enrolled = await tryCheck('enrollment', async () => {
+  const enrollmentCheck = await tryCheck('enrollment', async () => {
     enrollment = await requireEnrollment(stateFolder)
     return `cloud ${enrollment.agent.name} at ${enrollment.coordinatorUrl}`
   })
-  if (enrollment === undefined) return [state, enrolled]
-  return [state, enrolled, await checkCoordinator(enrollment, signal)]
+  if (enrollment === undefined) return [stateFolderCheck, enrollmentCheck]
+  return [stateFolderCheck, enrollmentCheck, await checkCoordinator(enrollment, signal)]
 }
 
 async function checkCoordinator({ coordinatorUrl, agent }: Enrollment, signal: AbortSignal): Promise<CheckResult> {

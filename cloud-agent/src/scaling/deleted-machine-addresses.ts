@@ -9,7 +9,7 @@ import type { RecordChange } from '../lifecycle/agent-state.ts'
  * Persists the addresses of machines that the cloud has confirmed as deleted. A new head needs them: its queue may
  * still have jobs on machines that were lost before it started.
  */
-export interface DeletedAddresses {
+export interface DeletedMachineAddresses {
   /** The addresses, oldest first. A newer machine may have reused one. */
   of(cluster: string): readonly string[]
   /** Stores the address when a record reaches `gone`. @param services - the services of the record's cluster */
@@ -22,9 +22,9 @@ const KEY_PREFIX = 'gone '
 const MAX_ADDRESSES = 1000
 const Addresses = Type.Array(Type.String())
 
-export function openDeletedAddresses(
+export function openDeletedMachineAddresses(
   journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>,
-): DeletedAddresses {
+): DeletedMachineAddresses {
   const read = (key: string) => decodeJson(Addresses, JSON.stringify(journal.getEntry(key))) ?? []
   const cache = new Map(journal.entryKeys(KEY_PREFIX).map((key) => [key, read(key)]))
   const addressesOf = (cluster: string): readonly string[] => cache.get(KEY_PREFIX + cluster) ?? []

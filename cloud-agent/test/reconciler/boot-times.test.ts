@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Phase } from '../../src/lifecycle/instance-record.ts'
-import { type BootTimes, createBootTimes } from '../../src/reconciler/boot-timeout.ts'
+import { type BootTimes, createBootTimes } from '../../src/reconciler/boot-times.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 
 const MINUTE = 60_000

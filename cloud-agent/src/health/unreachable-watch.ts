@@ -1,4 +1,4 @@
-import type { Silence, SilenceReport } from '../lifecycle/liveness.ts'
+import type { UnreachableReport, UnreachableSince } from '../lifecycle/liveness.ts'
 import type { MemberUpdates } from './member-updates.ts'
 
 /**
@@ -13,19 +13,19 @@ const MAX_GAP_MS = 60_000
  *
  * @returns a function that takes the names of the currently unreachable records and the time in epoch milliseconds
  */
-export function createSilenceWatch(): (current: Omit<MemberUpdates, 'updates'>, now: number) => SilenceReport {
-  let report: SilenceReport = { silent: new Map(), suspected: new Map() }
+export function createUnreachableWatch(): (current: Omit<MemberUpdates, 'updates'>, now: number) => UnreachableReport {
+  let report: UnreachableReport = { unreachableSince: new Map(), suspectedSince: new Map() }
   let checkedAt = Number.NEGATIVE_INFINITY
   return ({ unreachable, suspected }, now) => {
     const isGap = Math.abs(now - checkedAt) > MAX_GAP_MS
     checkedAt = now
-    const withStartTimes = (names: readonly string[], before: Silence): Silence =>
+    const withStartTimes = (names: readonly string[], before: UnreachableSince): UnreachableSince =>
       names.length + before.size === 0
         ? before
         : new Map(names.map((name) => [name, isGap ? now : (before.get(name) ?? now)]))
     report = {
-      silent: withStartTimes(unreachable, report.silent),
-      suspected: withStartTimes(suspected, report.suspected),
+      unreachableSince: withStartTimes(unreachable, report.unreachableSince),
+      suspectedSince: withStartTimes(suspected, report.suspectedSince),
     }
     return report
   }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { openDeletedAddresses } from '../../src/scaling/deleted-addresses.ts'
+import { openDeletedMachineAddresses } from '../../src/scaling/deleted-machine-addresses.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 import { createMemoryEntries } from './memory-entries.ts'
 
@@ -11,15 +11,15 @@ const gone = (address: string | undefined) => ({
 
 test('an agent that starts again still knows which machines are gone', () => {
   const journal = createMemoryEntries()
-  const known = openDeletedAddresses(journal)
+  const known = openDeletedMachineAddresses(journal)
   for (const address of ['10.0.0.1', undefined, '10.0.0.2', '10.0.0.1']) known.observe(gone(address), SERVICES)
-  expect(openDeletedAddresses(journal).of('clu_1')).toEqual(['10.0.0.2', '10.0.0.1'])
+  expect(openDeletedMachineAddresses(journal).of('clu_1')).toEqual(['10.0.0.2', '10.0.0.1'])
   known.forget('clu_1')
-  expect(openDeletedAddresses(journal).of('clu_1')).toEqual([])
+  expect(openDeletedMachineAddresses(journal).of('clu_1')).toEqual([])
 })
 
 test('only the newest are kept, and none where no queue asks for them', () => {
-  const known = openDeletedAddresses(createMemoryEntries())
+  const known = openDeletedMachineAddresses(createMemoryEntries())
   known.observe(gone('10.0.0.1'), [])
   expect(known.of('clu_1')).toEqual([])
   for (let index = 0; index <= 1000; index += 1) known.observe(gone(`vm-${index}`), SERVICES)
