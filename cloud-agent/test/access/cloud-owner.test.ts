@@ -16,7 +16,7 @@ const BOB = 'acc_01jd0000000000000000000009'
 const CLOUD = `cld_${'1'.repeat(26)}`
 const AGENT = { owner: OWNER, cloudId: CLOUD, token: 'msc_first' }
 
-/** The cloud belongs to `OWNER`, whose laptop offers it to bob; he has a phone. */
+/** `OWNER` owns the cloud and offers it to Bob from a laptop. Bob's client is a phone. */
 async function start() {
   const [laptop, phone] = [await drawClient(), await drawClient()]
   const entries = new Map<string, unknown>()
@@ -50,7 +50,7 @@ async function start() {
   return { laptop, phone, agent, open, list, pendingTransfer, accept, applyTransfer }
 }
 
-test('only what the owner has offered and the heir has accepted gives the cloud another owner', async () => {
+test('ownership changes only when the owner has offered the transfer and the recipient has accepted it', async () => {
   const { phone, agent, list, pendingTransfer, accept, applyTransfer, laptop } = await start()
   applyTransfer(list(1, laptop), accept(1))
   applyTransfer(pendingTransfer(2, phone), accept(2))
@@ -63,7 +63,7 @@ test('only what the owner has offered and the heir has accepted gives the cloud 
   expect(agent.owner.id()).toBe(BOB)
 })
 
-test('the new owner alone lets others in, also after a restart, until the agent is enrolled anew', async () => {
+test('only the new owner can grant access, even after a restart, until the agent is re-enrolled', async () => {
   const { laptop, phone, agent, open, list, pendingTransfer, accept, applyTransfer } = await start()
   agent.signedUsers.apply(list(1, laptop))
   applyTransfer(pendingTransfer(2), accept(2))
@@ -77,7 +77,7 @@ test('the new owner alone lets others in, also after a restart, until the agent 
   expect(open({ ...AGENT, token: 'msc_second' }).owner.id()).toBe(OWNER)
 })
 
-test('an offer that was accepted once does not count again after the cloud has come back', async () => {
+test('an accepted transfer cannot be replayed after the cloud is transferred back', async () => {
   const { laptop, phone, agent, pendingTransfer, accept, applyTransfer } = await start()
   const [first, accepted] = [pendingTransfer(1), accept(1)]
   applyTransfer(first, accepted)
@@ -88,7 +88,7 @@ test('an offer that was accepted once does not count again after the cloud has c
   expect(agent.owner.id()).toBe(OWNER)
 })
 
-test('clients that the coordinator has made up for the heir before count no longer', async () => {
+test('a transfer discards clients that the coordinator forged for the recipient earlier', async () => {
   const { phone, agent, list, pendingTransfer, accept, applyTransfer } = await start()
   const stranger = await drawClient()
   const madeUp = signKeyring(keyringOf(9, [stranger], BOB), stranger.signer)
@@ -102,7 +102,7 @@ test('clients that the coordinator has made up for the heir before count no long
   expect(agent.signedUsers.all()).toHaveLength(1)
 })
 
-test('an agent that was away follows its new owner, though the client that has signed the offer is gone', async () => {
+test('an agent that was offline accepts its new owner even if the client that signed the offer has been removed', async () => {
   const { laptop, agent, pendingTransfer, accept } = await start()
   const orderHandler = await drawClient()
   const apply = (takeOver: string, keyrings: string[] = []) =>

@@ -23,7 +23,7 @@ function open(text: string, entries = new Map<string, unknown>(), signed: readon
   return openCloudUsers(mergeSignedUsers(users, { all: () => signed }), () => OWNER.owner, journal)
 }
 
-test('without a word of its owner, a cloud is his alone', () => {
+test('by default, only the owner can use a cloud', () => {
   const users = open('')
   expect(users.refusalOf(OWNER)).toBeUndefined()
   expect(users.userOf(OWNER).allowance).toEqual(NO_LIMIT)
@@ -31,7 +31,7 @@ test('without a word of its owner, a cloud is his alone', () => {
   expect(users.userOf(ALICE).allowance).toBeUndefined()
 })
 
-test('others come by name or id, each with limits', () => {
+test('other users are allowed by name or ID, each with their own limits', () => {
   const users = open(`users = alice, ${CAROL.owner}\n[user.alice]\nmax_machines = 5\nmax_money_per_month = 200 EUR`)
   expect([users.refusalOf(ALICE), users.refusalOf(CAROL)]).toEqual([undefined, undefined])
   const moneyPerMonth = { amount: 200, currency: 'EUR' }
@@ -39,7 +39,7 @@ test('others come by name or id, each with limits', () => {
   expect(users.userOf(CAROL).allowance).toEqual(NO_LIMIT)
 })
 
-test('a name stands for the account that came first, also when somebody else gets it', () => {
+test('a login name stays bound to the first account that used it, even if another account takes the name', () => {
   const entries = new Map()
   open('users = alice', entries).refusalOf(ALICE)
   const users = open('users = alice', entries)
@@ -48,7 +48,7 @@ test('a name stands for the account that came first, also when somebody else get
   expect([users.userOf(heir).allowance, users.userOf(ALICE).allowance]).toEqual([undefined, NO_LIMIT])
 })
 
-test('whom the owner has signed may come as well; the file has the last word on those whom it names', () => {
+test('users on the signed access list are also allowed, and the config file takes precedence', () => {
   const allowance = { ...NO_LIMIT, machines: 50 }
   const signed = [
     { account: 'alice', id: ALICE.owner, allowance, isSigned: true },
@@ -57,7 +57,7 @@ test('whom the owner has signed may come as well; the file has the last word on 
   const users = open('users = alice\n[user.alice]\nmax_machines = 5', new Map(), signed)
   expect([users.refusalOf(ALICE), users.refusalOf(CAROL)]).toEqual([undefined, undefined])
   expect([users.userOf(ALICE).allowance?.machines, users.userOf(CAROL).allowance?.machines]).toEqual([5, 50])
-  // Somebody else has got her name.
+  // Another account has taken her login name.
   expect(users.refusalOf({ ...CAROL, owner: 'acc_heir' })).toContain("the cloud's owner can allow acc_heir")
   const report = users.report({ records: new Map(), spending: new Map() }, NOW, () => ({ account: '', allowance }))
   expect(report.map(({ account, isSigned }) => [account, isSigned])).toEqual([
@@ -66,7 +66,7 @@ test('whom the owner has signed may come as well; the file has the last word on 
   ])
 })
 
-test('the members of a group share its limits, unless they have some of their own', () => {
+test("group members share the group's limits unless they have their own", () => {
   const text =
     'users = alice, bob/pool, cern:atlas users\n[user.bob/pool]\nmax_machines = 5\n[user.cern:atlas users]\nmax_cpus = 8'
   const users = open(text)
@@ -80,7 +80,7 @@ test('the members of a group share its limits, unless they have some of their ow
   expect(users.userOf({ ...ALICE, groups })).toEqual({ account: ALICE.owner, allowance: NO_LIMIT })
 })
 
-test('the owner of a cloud sees what each of them uses, in steps of ten minutes', () => {
+test("the cloud's owner sees each user's usage, updated in ten-minute steps", () => {
   const users = open('users = alice, dave')
   users.refusalOf(ALICE)
   const price = { amount: 0.5, currency: 'EUR' }

@@ -24,7 +24,7 @@ async function start(entries = new Map<string, unknown>()) {
   return { laptop, phone, clock, entries, open, signed }
 }
 
-test('each account has a list of its own, which only its own clients change', async () => {
+test('each account has its own keyring, which only its own clients can change', async () => {
   const { laptop, phone, open, signed } = await start()
   const keyrings = open()
   keyrings.importFrom({ owner: OWNER, keyring: signed(1, [phone], phone, BOB) })
@@ -35,7 +35,7 @@ test('each account has a list of its own, which only its own clients change', as
   for (const known of [keyrings, open()]) {
     expect([known.of(OWNER)?.version, known.of(BOB)?.version]).toEqual([1, 5])
   }
-  // What is not believed is not asked for again and again.
+  // A rejected version is not requested again.
   expect(keyrings.latestVersionsOf([OWNER, BOB, 'acc_other'])).toEqual([
     { account: CLOUD_OWNER, version: 0 },
     { account: OWNER, version: 2 },
@@ -43,7 +43,7 @@ test('each account has a list of its own, which only its own clients change', as
   ])
 })
 
-test('the first list of the owner of the cloud is believed once, without a cluster', async () => {
+test("the cloud owner's first keyring is trusted on first use and kept without a cluster", async () => {
   const { laptop, phone, clock, open, signed } = await start()
   const keyrings = open()
   keyrings.apply([signed(3, [laptop], laptop, CLOUD_OWNER), signed(4, [laptop, phone], laptop, CLOUD_OWNER)])
@@ -55,7 +55,7 @@ test('the first list of the owner of the cloud is believed once, without a clust
   expect(open().of(CLOUD_OWNER)?.version).toBe(4)
 })
 
-test('a deployment does not hide the versions that lead to its list', async () => {
+test('a newer keyring in a deployment does not stop the agent from fetching the versions in between', async () => {
   const { laptop, phone, open, signed } = await start()
   const keyrings = open()
   keyrings.importFrom({ owner: OWNER, keyring: signed(1, [laptop], laptop) })
@@ -65,7 +65,7 @@ test('a deployment does not hide the versions that lead to its list', async () =
   expect(keyrings.of(OWNER)?.version).toBe(3)
 })
 
-test('a list is forgotten a month after the last cluster of its account, also over restarts', async () => {
+test("a keyring is pruned a month after the account's last cluster, across restarts", async () => {
   const { laptop, phone, clock, open, signed, entries } = await start()
   const first = open()
   first.importFrom({ owner: OWNER, keyring: signed(1, [laptop], laptop) })
@@ -88,7 +88,7 @@ test('a list is forgotten a month after the last cluster of its account, also ov
   expect([...entries.keys()]).toEqual([`keyring ${OWNER}`])
 })
 
-test('the one list of an earlier version becomes that of its account', async () => {
+test('migrates the single keyring of an earlier release to its account', async () => {
   const client = await drawClient()
   const { open, entries } = await start(new Map([['keyring', keyringOf(3, [client])]]))
   expect(open().of(OWNER)?.version).toBe(3)

@@ -35,7 +35,7 @@ async function start() {
   return { laptop, phone, stranger, know, open, list, namesIn }
 }
 
-test('only lists of the owner for this cloud count, the highest one of them, also after a restart', async () => {
+test("accepts only the owner's access lists for this cloud, and keeps the newest across a restart", async () => {
   const { laptop, stranger, open, list, namesIn } = await start()
   const users = open()
   expect(users.apply(list(3, ['alice', 'bob'], laptop))).toBe(true)
@@ -47,13 +47,13 @@ test('only lists of the owner for this cloud count, the highest one of them, als
   for (const known of [users, open()]) {
     expect([namesIn(known), known.version()]).toEqual([['alice', 'bob'], 3])
   }
-  // What is not believed is not asked for again and again.
+  // A rejected version is not requested again.
   expect(users.latestVersion()).toBe(9)
   users.apply(list(10, [], laptop))
   expect([namesIn(open()), open().version()]).toEqual([[], 10])
 })
 
-test('a list counts as long as its signer is a client of the owner, and from then on when it becomes one', async () => {
+test("an access list is valid only while its signer is one of the owner's clients", async () => {
   const { laptop, phone, know, open, list, namesIn } = await start()
   const users = open()
   users.apply(list(1, ['alice'], laptop))

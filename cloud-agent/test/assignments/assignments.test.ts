@@ -69,14 +69,14 @@ const fetchAssignment = async (peer: string, request: Partial<AssignmentRequest>
   return assignment
 }
 
-test('each machine gets the context of its own service, with the secrets that it names', async () => {
+test("each machine gets its service's context and the secrets that the context references", async () => {
   const [head, worker] = [await fetchAssignment('peer-1'), await fetchAssignment('peer-2')]
   expect([head.context?.name, worker.context?.name]).toEqual(['head', 'worker'])
   expect(worker.secrets).toEqual({ worker: clusterSecret(new Secret(BUNDLE.seed), 'worker').reveal() })
   expect(worker.context).toEqual({ name: 'worker', version: 2, text: expect.stringContaining('cluster.secret') })
 })
 
-test('who holds no place gets nothing, also not with a wait', async () => {
+test('a peer without an instance record is refused, even after waiting', async () => {
   const refused = expect(fetchAssignment('stranger')).rejects.toMatchObject({ code: 'refused' })
   await clock.advance(10_000)
   await refused
@@ -85,7 +85,7 @@ test('who holds no place gets nothing, also not with a wait', async () => {
   })
 })
 
-test('the answer for a machine that is gone ends with it', async () => {
+test('a pending request is aborted when its machine disconnects', async () => {
   const { digest } = await fetchAssignment('peer-1')
   const gone = new AbortController()
   const waiting = send('peer-1', { received: digest, waitMs: 50_000 }, gone.signal)
@@ -94,14 +94,14 @@ test('the answer for a machine that is gone ends with it', async () => {
   expect(clock.pending).toBe(0)
 })
 
-test('a machine that asks before it was written down is answered as soon as it is', async () => {
+test('a request that arrives before the machine is recorded gets its response as soon as the record exists', async () => {
   const early = fetchAssignment('peer-3')
   await clock.advance(1000)
   setRecords(recordOf('worker', 'peer-3'))
   expect((await early).context?.name).toBe('worker')
 })
 
-test('an answer waits for something new: here, that the machine is to drain', async () => {
+test('a long poll returns when something changes, such as the start of a drain', async () => {
   const { digest: holding } = await fetchAssignment('peer-2')
   let response: AssignmentResponse | undefined
   const waiting = fetchAssignment('peer-2', { received: holding, context: 'configured', waitMs: 50_000 }).then(
@@ -121,7 +121,7 @@ test('an answer waits for something new: here, that the machine is to drain', as
   expect(response?.isDraining).toBe(true)
 })
 
-test('what a context has come to is known after a restart, until its machine is gone', async () => {
+test("a context's status survives a restart and is removed with its machine", async () => {
   const { digest: holding } = await fetchAssignment('peer-2')
   const reported = send('peer-2', { received: holding, context: 'configured' })
   await clock.advance(1)
@@ -134,7 +134,7 @@ test('what a context has come to is known after a restart, until its machine is 
   expect([...entries.keys()].filter((name) => name.endsWith(recordOf('worker', '').name))).toEqual([])
 })
 
-test('a machine that its owner has drained is told like one that leaves, and works again when it is resumed', async () => {
+test('a cordoned machine is notified to drain, and works again when it is resumed', async () => {
   const { digest: working } = await fetchAssignment('peer-2')
   setRecords({ ...recordOf('worker', 'peer-2'), maintenance: 'draining' })
   const { digest: draining, isDraining } = await fetchAssignment('peer-2', { received: working })
@@ -144,7 +144,7 @@ test('a machine that its owner has drained is told like one that leaves, and wor
   expect(drained).toEqual([])
 })
 
-test('a machine that was drained for its owner counts as drained at once when its end is wanted', async () => {
+test('a machine that was drained for maintenance counts as drained immediately when it is scaled down', async () => {
   const joined = recordOf('worker', 'peer-2')
   setRecords({ ...joined, maintenance: 'draining' })
   const { digest: holding } = await fetchAssignment('peer-2')
@@ -157,19 +157,19 @@ test('a machine that was drained for its owner counts as drained at once when it
   expect(await waiting).toHaveLength(0)
 })
 
-test('a machine is drained when it says so of the order to drain, not of an older one', async () => {
+test('a machine counts as drained only when it confirms the drain assignment, not an older one', async () => {
   const { digest: working } = await fetchAssignment('peer-2')
   setRecords({ ...recordOf('worker', 'peer-2'), phase: 'draining' })
   const { digest: draining } = await fetchAssignment('peer-2', { received: working, isDrained: true })
   expect(drained).toEqual([])
   const last = send('peer-2', { received: draining, isDrained: true })
   await clock.advance(1)
-  // There is nothing new for it.
+  // The assignment has not changed.
   expect(await last).toHaveLength(0)
   expect(drained).toEqual(['worker'])
 })
 
-test('what a machine says about its end is passed on, and what it does not know is none', async () => {
+test("a machine's eviction status is forwarded, whether it is unknown, empty or a notice", async () => {
   evictions.length = 0
   const endsAt = '2026-01-02T03:04:05.000Z'
   for (const eviction of [undefined, null, { from: 'EC2', endsAt }])
@@ -177,7 +177,7 @@ test('what a machine says about its end is passed on, and what it does not know 
   expect(evictions).toEqual([undefined, null, { from: 'EC2', endsAt }])
 })
 
-test('what there is to say about a context reaches its machines, which have the same context as before', async () => {
+test('a context notice reaches the machines without changing their context', async () => {
   const id = 'ctx_1'
   const received = openContextNotices({
     getEntry: () => [{ id, version: 2, isWithdrawn: true }],
@@ -191,7 +191,7 @@ test('what there is to say about a context reaches its machines, which have the 
   expect(after.digest).not.toBe(before.digest)
 })
 
-test('a worker hears each new answer to its wish to be moved once, and an older one none', async () => {
+test('a worker receives each new status of its move request once, and an older worker receives none', async () => {
   const { digest: holding } = await fetchAssignment('peer-2')
   moveStatus = { state: 'accepted' }
   expect(await fetchAssignment('peer-2', { received: holding, move: {}, moveStatus: null })).toMatchObject({

@@ -1,7 +1,7 @@
 import { openContextNotices } from '@muster/cloud-agent/assignments/context-notices.ts'
 import { expect, test } from 'vitest'
 
-test('what is said about a version of a context is kept over a restart, until it is no longer said', () => {
+test('a notice about a context version survives a restart until it is withdrawn', () => {
   const entries = new Map<string, unknown>()
   const open = () =>
     openContextNotices({

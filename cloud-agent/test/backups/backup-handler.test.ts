@@ -31,7 +31,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
-/** Two agents and their machines, which reach each other unless one is silent. */
+/** Two agents and their machines. All are reachable unless listed in `silent`. */
 function createWorld() {
   const clock = createVirtualClock()
   const members = new Map<string, ClusterSlot>()
@@ -65,14 +65,14 @@ function createWorld() {
     clock,
     silent,
     events,
-    /** An agent dies when it is asked this. */
+    /** Kills an agent when it receives a matching request. */
     killAt: (agent: string, isFatal: (request: BackupRequest) => boolean) => void deaths.set(agent, isFatal),
     restart(agent: string) {
       deaths.delete(agent)
       silent.delete(agent)
       handlers[agent] = handlerOf(agent)
     },
-    /** A machine of a place, as its certificate says. */
+    /** A machine whose certificate names this slot. */
     machine(slot: ClusterSlot): BackupClient {
       const peer = `${slot.service} ${slot.cloud} ${slot.generation}`
       members.set(peer, slot)
@@ -96,7 +96,7 @@ const store = (agent: string, text: string, slot: ClusterSlot, takenAt?: string)
 const newest = (agent: string, slot: ClusterSlot, except: readonly string[] = []) =>
   world.machine(slot).newest(agent, slot, except, signal)
 
-test('the next machine of a place gets the newest copy of all agents, in whichever cloud it is', async () => {
+test('the next machine in a slot gets the newest backup of any agent, in any cloud', async () => {
   await store('north', 'old', slotOf(1))
   await store('south', 'newer', slotOf(1), '2026-01-02T00:00:00Z')
   const next = slotOf(2, 'south')
@@ -108,13 +108,13 @@ test('the next machine of a place gets the newest copy of all agents, in whichev
   }
 })
 
-test('places of a service in each cloud have copies of their own', async () => {
+test('a per-cloud service has separate backups in each cloud', async () => {
   await store('north', 'mine', slotOf(1, 'north', 'cache'))
   expect(await newest('north', slotOf(2, 'south', 'cache'))).toEqual({ type: 'newest', isWaiting: false })
   expect((await newest('north', slotOf(2, 'north', 'cache'))).copy?.bytes).toBe(4)
 })
 
-test('a damaged copy is told, and the older one given; one that could not be opened is not given again', async () => {
+test('a corrupted backup is reported and the older one is served; one that failed to open is not served again', async () => {
   await store('north', 'older', slotOf(1))
   await store('north', 'newer', slotOf(1), '2026-01-02T00:00:00Z')
   const { digest } = copyOf('newer', slotOf(1))
@@ -124,7 +124,7 @@ test('a damaged copy is told, and the older one given; one that could not be ope
   expect((await newest('north', slotOf(2), [copyOf('older', slotOf(1)).digest])).copy).toBeUndefined()
 })
 
-test('without any copy, a machine waits a while for agents that are silent; the first of its place does not', async () => {
+test('without a backup, a machine waits a while for unreachable agents, unless it is the first in its slot', async () => {
   world.silent.add('south')
   expect(await newest('north', slotOf(1))).toEqual({ type: 'newest', isWaiting: false })
   expect(await newest('north', slotOf(2))).toEqual({ type: 'newest', isWaiting: true })
@@ -134,12 +134,12 @@ test('without any copy, a machine waits a while for agents that are silent; the 
   expect(world.events).toEqual([expect.stringContaining('the agent of south is unreachable')])
 })
 
-test('a machine that has lost its notes does not get its own folders back: they are newer on its disk', async () => {
+test('a machine that lost its local state does not get its own backup, because its disk is newer', async () => {
   await store('north', 'own', slotOf(2))
   expect((await newest('north', slotOf(2))).copy).toBeUndefined()
 })
 
-test('machines reach copies of their own place alone, and a former one adds nothing', async () => {
+test("a machine can access only its own slot's backups, and a replaced machine cannot store any", async () => {
   await store('north', 'new', slotOf(2))
   const refused = { code: 'refused' }
   await expect(store('north', 'late', slotOf(1))).rejects.toMatchObject(refused)
@@ -154,7 +154,7 @@ test('machines reach copies of their own place alone, and a former one adds noth
 const TWO_PIECES = 'x'.repeat(CHUNK_BYTES + 1)
 const isSecondPiece = (request: BackupRequest) => 'offset' in request && request.offset > 0
 
-test('an agent that dies between two pieces gives the copy before, and takes the next one even in its last place', async () => {
+test('after a crash between two chunks, an agent serves the previous backup and accepts the next, even at its slot limit', async () => {
   await store('north', 'before', slotOf(1))
   for (let slot = 1; slot < 15; slot += 1) await store('north', 'other', { ...slotOf(1, 'north', 'cache'), slot })
   const last = slotOf(1, 'north', 'cache')
@@ -168,7 +168,7 @@ test('an agent that dies between two pieces gives the copy before, and takes the
   await expect(store('north', 'too many', { ...last, slot: 15 })).rejects.toMatchObject({ code: 'refused' })
 })
 
-test('a machine waits for the only agent with a copy when that one dies after it has named the copy', async () => {
+test('a machine waits when the only agent with a backup crashes after listing it', async () => {
   await store('south', 'queue', slotOf(1))
   world.killAt('south', ({ type }) => type === 'read')
   expect(await newest('north', slotOf(2))).toEqual({ type: 'newest', isWaiting: true })
@@ -176,7 +176,7 @@ test('a machine waits for the only agent with a copy when that one dies after it
   expect((await newest('north', slotOf(2))).copy).toEqual(copyOf('queue', slotOf(1)))
 })
 
-test('a copy that was fetched for a machine is there for the next one when machine and agents die', async () => {
+test('a fetched backup is still available to the next machine after the machine and the agents crash', async () => {
   await store('south', 'queue', slotOf(1))
   await newest('north', slotOf(2))
   world.silent.add('south')

@@ -26,7 +26,7 @@ const textsOf = async () => {
   return await Promise.all(all.map(async ({ digest }) => String(await backups.read(digest, 0))))
 }
 
-test('the last two copies are kept, also when the clock of the machine was set back', async () => {
+test("keeps the last two backups, even if the machine's clock was set back", async () => {
   await store('first', 1, '2027-01-01T00:00:00Z')
   await store('second')
   await store('third')
@@ -38,7 +38,7 @@ test('the last two copies are kept, also when the clock of the machine was set b
   for (const name of readdirSync(folder)) expect(statSync(join(folder, name)).mode & 0o777).toBe(0o600)
 })
 
-test('a copy in pieces counts once it is whole, and goes on or begins again after a restart', async () => {
+test('a chunked backup counts only when complete, and resumes or starts over after a restart', async () => {
   const copy = copyOf('abcdef')
   const add = (offset: number, text: string) => openBackupStore(folder).add(copy, offset, Buffer.from(text))
   expect(await add(0, 'abc')).toBe(3)
@@ -53,7 +53,7 @@ test('a copy in pieces counts once it is whole, and goes on or begins again afte
   expect(await add(3, 'defg')).toBe(6)
 })
 
-test('a damaged copy is noticed, told and gone; the older one stays', async () => {
+test('a corrupted backup is detected, reported and removed, and the older one is kept', async () => {
   await store('older')
   await store('newer')
   writeFileSync(join(folder, `${copyOf('newer').digest}.copy`), 'nEwer')
@@ -66,7 +66,7 @@ const THIRD = copyOf('third')
 const THIRD_HEAD = JSON.stringify({ order: 3, copy: THIRD })
 const STORED = { [`${THIRD.digest}.copy`]: 'third', [`${THIRD.digest}.json`]: THIRD_HEAD }
 
-/** What an agent with two copies has written, and removed, when it dies while it takes a third one. */
+/** Files written and removed by an agent that has two backups and crashes while receiving a third. */
 const DEATHS: Readonly<Record<string, { readonly files: Record<string, string>; readonly removed?: string }>> = {
   'in the middle of a piece': { files: { arriving: 'th' } },
   'after the last piece': { files: { arriving: 'third' } },
@@ -77,7 +77,7 @@ const DEATHS: Readonly<Record<string, { readonly files: Record<string, string>; 
 }
 
 test.each(Object.entries(DEATHS))(
-  'an agent that dies %s has a whole copy, takes the next one, and keeps nothing else',
+  'an agent that crashes %s has a complete backup, accepts the next one, and leaves no stray files',
   async (_, { files, removed }) => {
     await store('first')
     await store('second')
@@ -86,7 +86,7 @@ test.each(Object.entries(DEATHS))(
     const newest = files === STORED ? 'third' : 'second'
     expect(await openBackupStore(folder).removeDamaged()).toEqual([])
     expect((await textsOf())[0]).toBe(newest)
-    // A machine seals its folders anew for each try.
+    // A machine seals its folders again for each attempt.
     await store('fourth')
     expect(await textsOf()).toEqual(['fourth', newest])
     expect(readdirSync(folder)).toHaveLength(4)

@@ -35,7 +35,7 @@ beforeEach(() => {
 })
 afterEach(() => stop.abort())
 
-/** The agent of a cloud with one machine, as it runs. */
+/** Starts the budget controller of a cloud with one machine. */
 function start(change: Partial<Deployment> = {}, entries = createMemoryEntries()) {
   const deployment = sampleDeployment({ definition: DEFINITION, ...change })
   const requestedAt = clock.now()
@@ -57,7 +57,7 @@ function start(change: Partial<Deployment> = {}, entries = createMemoryEntries()
   return () => watch.refusalOf(deployment, undefined)
 }
 
-test('counts the machines of all clouds, warns, and lets workers come again with the next day', async () => {
+test('counts machines in all clouds, warns, and resumes worker launches the next day', async () => {
   await clock.advance(24 * HOUR - (clock.now() % (24 * HOUR)))
   const refusal = start()
   await clock.advance(2 * HOUR)
@@ -68,7 +68,7 @@ test('counts the machines of all clouds, warns, and lets workers come again with
   hoursThere = 8
   await clock.advance(2 * MINUTE)
   expect(refusal()).toContain('is spent; worker launches resume at')
-  // The last word of an agent that falls silent holds.
+  // The last report of an unreachable agent still counts.
   hoursThere = undefined
   await clock.advance(5 * MINUTE)
   expect(refusal()).toContain('is spent')
@@ -77,7 +77,7 @@ test('counts the machines of all clouds, warns, and lets workers come again with
   expect(reported.slice(1)).toEqual([expect.stringContaining('is spent'), 'Worker launches have resumed'])
 })
 
-test('tells people once, by the first agent that answers, and not again after a restart', async () => {
+test('only the first reachable agent emits the event, and does not repeat it after a restart', async () => {
   hoursThere = 20
   const entries = createMemoryEntries()
   start({ cloud: 'there' })

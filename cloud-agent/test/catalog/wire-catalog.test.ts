@@ -13,13 +13,13 @@ const CATALOG: CloudCatalog = {
 }
 const inputs = { defaultImage: undefined, maxUserDataBytes: 1000, hasSpot: false }
 
-test('the owner names the usual image by id or name', () => {
+test('the default image can be set by ID or name', () => {
   expect(toWireCatalog(CATALOG, { ...inputs, defaultImage: 'Debian' }).defaultImage).toBe('i-1')
   expect(toWireCatalog(CATALOG, { ...inputs, defaultImage: 'i-1' }).defaultImage).toBe('i-1')
   expect(toWireCatalog(CATALOG, { ...inputs, defaultImage: 'other' })).not.toHaveProperty('defaultImage')
 })
 
-test('whatever a cloud says, the coordinator takes the offer', () => {
+test('any catalog from a cloud converts to one that the coordinator accepts', () => {
   const text = fc.string({ maxLength: 300 })
   const number = fc.option(fc.nat(), { nil: undefined })
   const tags = fc.array(text, { maxLength: 60 })

@@ -3,7 +3,7 @@ import type { Cloud } from '../../src/cloud/cloud.ts'
 import { CloudError } from '../../src/cloud/cloud-error.ts'
 import { withCredentialReload } from '../../src/cloud/credential-reload.ts'
 
-/** A cloud that takes one password, and a file that has it, another one or none. */
+/** A cloud that accepts one password, and a credentials file that is correct, wrong or missing. */
 function lockedCloud() {
   const world = { password: 'old', file: 'old' as string | undefined, owner: 'us', opened: 0 }
   const open = async () => {
@@ -22,7 +22,7 @@ function lockedCloud() {
   return { world, open }
 }
 
-test('new credentials in the same file count after the former ones were refused, but not those of another account', async () => {
+test('reloads the credentials file after an auth failure, but rejects credentials for another account', async () => {
   const { world, open } = lockedCloud()
   const cloud = await withCredentialReload(open)
   const account = () => cloud.account(new AbortController().signal).then(({ id }) => id)

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { memoryCloud } from '../../simulator/memory-cloud.ts'
 import { createInstanceCache } from '../../src/cloud/instance-cache.ts'
 
-test('an address that a machine gets later is told after the next look and the next list, though no place changes', async () => {
+test('reports a newly assigned address after the next get or list, even if no instance record changes', async () => {
   const { cloud, instances } = memoryCloud()
   const reported: (readonly string[] | undefined)[] = []
   const seen = createInstanceCache(cloud, () => reported.push(seen.instance('vm')?.addresses))

@@ -19,7 +19,7 @@ test.each([
     'image',
   ],
   [{ instance: undefined }, 'disappeared', "the cloud's dashboard"],
-] as const)('says at which step a machine was lost: %#', (change, message, hint) => {
+] as const)('reports the step at which the test machine failed: %#', (change, message, hint) => {
   const verdict = toCheckResult({ ...OUTCOME, ...change })
   expect(verdict).toMatchObject({ isOk: false, details: 'login:' })
   expect([verdict.message, verdict.hint]).toEqual([expect.stringContaining(message), expect.stringContaining(hint)])

@@ -3,7 +3,7 @@ import { decodeAgentSettings, requireDriver } from '../../src/config/agent-setti
 
 const decode = (text: string) => decodeAgentSettings(text, 'agent.conf')
 
-test('reads the driver with its section, and the limits of the owner', () => {
+test("reads the driver, its section, and the owner's limits", () => {
   const settings = decode(`driver = openstack
 max_machines = 20
 announce = /ip4/198.51.100.4/tcp/4002, /dns/agent.example.org/tcp/4002
@@ -16,7 +16,7 @@ network = private
   expect(settings.announce).toHaveLength(2)
 })
 
-test('without a file there are defaults, and no driver', () => {
+test('an empty config has defaults and no driver', () => {
   const settings = decode('')
   expect(settings).toMatchObject({ stateFolder: '/var/lib/muster-cloud-agent', listen: ['/ip4/0.0.0.0/tcp/4002'] })
   expect(() => requireDriver(settings)).toThrow(expect.objectContaining({ code: 'missing' }))
@@ -32,7 +32,7 @@ test.each([
   expect(() => decode(text)).toThrow(message)
 })
 
-test('reads who else may use the cloud, each with limits', () => {
+test("reads the cloud's other users and their limits", () => {
   const text = `users = alice, carol/pool, cern:atlas users, acc_01jd0000000000000000000000
 driver = process
 [user.alice]
@@ -59,7 +59,7 @@ max_money_per_month = 199.5 EUR
 })
 
 test.each(['-0.5', '-2', '−2', '+1', '.5', '1.', '0.0.5', '1e-3', '0,5', '$0.5', '0.5€', '0.5 EUR'])(
-  '%j is no price, and does not become part of a name',
+  '%j is rejected as a price and is not parsed as part of a name',
   (price) => {
     expect(() => decode(`prices = tiny 0.1, small ${price}, large 2`)).toThrow(
       `agent.conf:1:10: prices has the invalid price "${price}"; use a number such as 0.0416`,
@@ -75,7 +75,7 @@ test.each([
   ],
   ['Tier - 2, Tier - 3  0.5, Tier -4 0', { 'Tier - 2': undefined, 'Tier - 3': 0.5, 'Tier -4': 0 }],
   ['1 2,3 4', { 1: 2, 3: 4 }],
-])('names of flavors may have spaces and numbers: %s', (text, prices) => {
+])('flavor names can contain spaces and numbers: %s', (text, prices) => {
   expect(decode(`prices = ${text}`).prices.hourly).toEqual(new Map(Object.entries(prices)))
 })
 
@@ -90,6 +90,6 @@ test.each([
   ['launches_per_minute = -1', '1:23: launches_per_minute must be a whole number from 1 to'],
   ['max_money_per_month = -5 EUR', '1:23: max_money_per_month must be an amount'],
   ['users = alice\nmax_machines = 9\n[user.alice]\nmax_machines = -1', '4:16: user.alice.max_machines must be'],
-])('what is negative is refused with line and column: %j', (text, message) => {
+])('rejects a negative value with its line and column: %j', (text, message) => {
   expect(() => decode(text)).toThrow(`agent.conf:${message}`)
 })

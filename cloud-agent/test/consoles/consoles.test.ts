@@ -30,8 +30,8 @@ const readConsole = (console: Cloud['console'], hasConsoles = true) => {
 }
 const login = readConsole(async (id) => `${id} login:`)
 
-describe('the console of a machine', () => {
-  test('is that of its instance, from the end if it is long', async () => {
+describe("reading a machine's console", () => {
+  test("returns the instance's output, truncated to the end if it is long", async () => {
     expect(await login(SAMPLE_CLUSTER, worker(0), signal)).toBe('vm-0 login:')
     const long = readConsole(async () => `${'x'.repeat(MAX_CONSOLE_CHARS)}end`)
     const text = await long(SAMPLE_CLUSTER, worker(0), signal)
@@ -58,12 +58,12 @@ describe('the console of a machine', () => {
       }),
       worker(0),
     ],
-  ])('is refused with the next step: %s', async (code, read, machine) => {
+  ])('fails with a hint: %s', async (code, read, machine) => {
     const refused = expect(read(SAMPLE_CLUSTER, machine, signal)).rejects
     await refused.toMatchObject({ code, hint: expect.stringMatching(/\.$/) })
   })
 
-  test('is not waited for longer than a person waits', async () => {
+  test('times out if the cloud does not respond', async () => {
     const silent = readConsole(
       (_, limit) => new Promise((_resolve, reject) => limit.addEventListener('abort', () => reject(limit.reason))),
     )
@@ -73,7 +73,7 @@ describe('the console of a machine', () => {
   })
 })
 
-describe('a question through the coordinator', async () => {
+describe('a console request through the coordinator', async () => {
   const random = createSeededRandom(3)
   const [owner, coordinator] = [
     await openParty(await generateParty(random)),
@@ -94,26 +94,26 @@ describe('a question through the coordinator', async () => {
     return { sealed, response: decodeJson(ConsoleResponse, await openSealed(signer.identity, sealed)) }
   }
 
-  test('is answered for the client that has signed it, and for nobody else', async () => {
+  test('gets a response that only the signing client can open', async () => {
     const { sealed, response } = await send(owner)
     expect(response).toEqual({ type: 'console', text: 'vm-0 login:' })
     await expect(openSealed(coordinator.identity, sealed)).rejects.toMatchObject({ code: 'forged' })
   })
 
-  test('brings nothing to those whom the agent does not know as the owner', async () => {
+  test('is refused unless it comes from a known client of the owner', async () => {
     const refused = { response: { type: 'refused', code: 'unknown-client' } }
     expect(await send(coordinator)).toMatchObject(refused)
     expect(await send(owner, {}, { keyringOf: () => undefined })).toMatchObject(refused)
     expect(await send(owner, {}, { keyringOf: () => ({ ...keyring, clients: [] }) })).toMatchObject(refused)
   })
 
-  // Clients let a question expire in 45 seconds.
-  test.each([-150_000, 150_000])('is answered while the clocks differ by %d ms', async (skewMs) => {
+  // Client requests expire after 45 seconds.
+  test.each([-150_000, 150_000])('succeeds with a clock skew of %d ms', async (skewMs) => {
     const expiresAt = new Date(NOW + skewMs + 45_000).toISOString()
     expect(await send(owner, { expiresAt })).toMatchObject({ response: { type: 'console' } })
   })
 
-  test('is answered again only for as long as the coordinator may wait for it', async () => {
+  test("can be repeated only within the coordinator's timeout", async () => {
     const own = createVirtualClock(NOW)
     const known = { requireFresh: createReplayGuard(own) }
     await send(owner, {}, known)
@@ -125,12 +125,12 @@ describe('a question through the coordinator', async () => {
     expect(await send(owner, { expiresAt }, known)).toMatchObject({ response: { type: 'console' } })
   })
 
-  test.each([-150_000, 210_001])('that is kept back or valid for long is not answered (%d ms)', async (leftMs) => {
+  test.each([-150_000, 210_001])('is refused if it is stale or valid for too long (%d ms)', async (leftMs) => {
     const expiresAt = new Date(NOW + leftMs).toISOString()
     expect(await send(owner, { expiresAt })).toMatchObject({ response: { type: 'refused', code: 'expired' } })
   })
 
-  test('that nobody has signed is none', async () => {
+  test('is ignored if it is unsigned', async () => {
     expect(await handleConsoleRequest('c2lnbmVk', deps, signal)).toBeUndefined()
   })
 })

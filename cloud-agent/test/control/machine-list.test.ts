@@ -14,7 +14,7 @@ const instanceOf = (id: string, name: string, agent: string): Instance => ({
   createdAt: undefined,
 })
 
-test('journal and cloud stand side by side, also what only one of them knows', () => {
+test("merges the journal with the cloud's list, including machines that appear in only one", () => {
   const [found, lost, request] = [recordAt(0, 'vm-0'), recordAt(1, 'vm-1'), recordAt(2, undefined)]
   const instances = [
     instanceOf('vm-0', found.name, 'us'),

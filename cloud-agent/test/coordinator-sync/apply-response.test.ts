@@ -7,7 +7,7 @@ import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
 import { CLUSTER, drawParties, signOrder } from '../deployments/signed-deployment.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 
-test('a word that nobody has signed ends no machine; without machines the cluster is forgotten', async () => {
+test('an unsigned "ended" message deletes no machines, and a cluster without machines is forgotten', async () => {
   const parties = await drawParties()
   const entries = new Map<string, unknown>()
   const deployments = await openDeployments({

@@ -23,7 +23,7 @@ const RECORDS = [
   sampleRecord({ slot: { slot: 2 }, phase: 'pending', size }),
 ]
 
-test('a cluster tells what it has and wants, and what its queue needs', () => {
+test("reports a cluster's running and desired counts and its queue's demand", () => {
   const targets = [{ service: 'worker', count: 2, idle: [], why: [] }]
   const known = { generation: 1, number: 1, at: 0, targets, loads: [{ service: 'worker', waiting: 9, unused: 0 }] }
   const use = { desired: 3, running: 2, draining: 1, hourly: [{ amount: 1.5, currency: 'EUR' }] }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { createDuplicateAgentDetector } from '../../src/coordinator-sync/duplicate-agent.ts'
 
-test('an earlier run is no rival; one that comes between two requests is, until it has been silent for 5 minutes', () => {
+test('an earlier run is not a duplicate agent; one seen between two requests is, until it is silent for 5 minutes', () => {
   const hasDuplicate = createDuplicateAgentDetector('mine')
   expect(hasDuplicate('earlier', 0)).toBe(false)
   expect(hasDuplicate('mine', 1000)).toBe(false)

@@ -13,7 +13,7 @@ const STATUS: AgentStatus = {
 }
 const reportOf = (cluster: string, revision: number): ClusterReport => ({ cluster, revision, machines: [] })
 
-test('tells all at first, then what has changed, and nothing while nothing has', () => {
+test('sends everything first, then only changes, and nothing when nothing has changed', () => {
   const status = { ...STATUS, clusters: [reportOf('a', 1), reportOf('b', 1)] }
   const first = nextExchange(status, NOTHING_ACKNOWLEDGED)
   expect(first).toMatchObject({ hasChanged: true, body: { catalog: STATUS.catalog, clusters: status.clusters } })
@@ -24,7 +24,7 @@ test('tells all at first, then what has changed, and nothing while nothing has',
   expect(nextExchange({ ...status, catalog: undefined }, second.acknowledged).hasChanged).toBe(false)
 })
 
-test('tells of large clusters one by one, since the coordinator takes no request without end', () => {
+test('sends large clusters one at a time, because the coordinator limits the request size', () => {
   const reason = 'x'.repeat(1000)
   const machine = { service: 'worker', generation: 1, phase: 'pending', since: '', addresses: [], reason } as const
   const machines = Array.from({ length: 1200 }, (_, slot) => ({ ...machine, slot, addresses: [] }))
@@ -37,7 +37,7 @@ test('tells of large clusters one by one, since the coordinator takes no request
   expect(reported).toEqual([['a'], ['b'], ['c']])
 })
 
-test('who follows all answers knows the newest state, however often requests are lost', () => {
+test('the coordinator converges on the latest state, however many requests are lost', () => {
   const steps = fc.array(fc.record({ cluster: fc.constantFrom('a', 'b', 'c'), isLost: fc.boolean() }), {
     maxLength: 40,
   })

@@ -12,7 +12,7 @@ const CLUSTER = SAMPLE_CLUSTER
 const recordOf = (slot: number, change: Partial<Omit<InstanceRecord, 'slot'>> = {}) =>
   sampleRecord({ slot: { slot }, ...change })
 
-test('a cluster is told with its addresses and reasons, in the order of its machines', () => {
+test('a cluster report lists machines in order, with their addresses and reasons', () => {
   const failure = { code: 'quota', message: 'limit 5' } as const
   const records = [
     recordOf(2, { phase: 'deleting', termination: terminationOf('refused', failure) }),
@@ -50,12 +50,12 @@ test.each([
     true,
   ],
   [recordOf(0, { phase: 'deleting', termination: terminationOf('scale-down') }), { phase: 'gone' }, 'is gone', false],
-] as const)('people are told of a change: %#', (before, change, text, isProblem) => {
+] as const)('a phase change emits an event: %#', (before, change, text, isProblem) => {
   const event = eventOfChange({ before, after: { ...before, ...change } }, 0)
   expect(event).toMatchObject({ machine: 'worker-0', text, isProblem })
 })
 
-test('people are told what a context has come to, once it has', () => {
+test('applying a context emits an event only when it succeeds or fails', () => {
   const reported = (state: 'applying' | 'configured' | 'failed', errorCode?: string) => {
     const counts = { changes: 0, warnings: 0, notDone: 0, durationMs: 0 }
     const summary = { finishedAt: '2026-01-31T12:00:00Z', outcome: 'rolled-back', ...counts } as const
@@ -71,7 +71,7 @@ test('people are told what a context has come to, once it has', () => {
   })
 })
 
-test('small steps are no events', () => {
+test('minor changes emit no event', () => {
   const record = recordOf(0, { phase: 'booting' })
   expect(eventOfChange({ before: record, after: { ...record, instance: 'vm' } }, 0)).toBeUndefined()
   expect(eventOfChange({ before: undefined, after: record }, 0)).toMatchObject({
@@ -79,7 +79,7 @@ test('small steps are no events', () => {
   })
 })
 
-test('trouble is told with its start and the next step, the longest first', () => {
+test('problems are reported with their start time and a hint, oldest first', () => {
   const backoff = { until: 9, failures: 1, code: 'capacity', message: 'no room' } as const
   const reported = cloudProblems(
     {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { scalingTargetReport } from '../../src/coordinator-sync/scaling-report.ts'
 import { sampleDeployment } from '../deployments/sample-deployment.ts'
 
-test('an agent tells what holds workers back, by the price of their flavor, before the head has asked for more', () => {
+test("reports what blocks workers, based on their flavor's price, before the head requests more", () => {
   const deployment = sampleDeployment({
     machines: [{ service: 'worker', cloud: 'here', count: 0, flavor: 'small', image: 'debian' }],
   })

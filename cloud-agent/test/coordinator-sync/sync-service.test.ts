@@ -10,7 +10,7 @@ import { createSyncService } from '../../src/coordinator-sync/sync-service.ts'
 const REPORT = { driver: 'process', program: 'p', addresses: [], problems: [], machines: 0 }
 const STATUS = { report: REPORT, catalog: undefined, clusters: [], events: [], received: [], isEnabled: true }
 
-/** Runs an exchange with a coordinator that does as it is told. */
+/** Runs the sync service against a stubbed coordinator. */
 function startExchange(exchange: () => Promise<AgentExchangeResponse>, onTokenRejected = () => Promise.resolve()) {
   const clock = createVirtualClock()
   const stop = new AbortController()
@@ -30,7 +30,7 @@ function startExchange(exchange: () => Promise<AgentExchangeResponse>, onTokenRe
   return { clock, stop, ended }
 }
 
-test('gives the cloud up only when the coordinator itself does not know the agent', async () => {
+test("gives up the cloud only when the coordinator itself rejects the agent's token", async () => {
   let code = 'bad-response'
   let request = 0
   const replaced = new Error('the cloud has another agent')
@@ -46,7 +46,7 @@ test('gives the cloud up only when the coordinator itself does not know the agen
   expect(await ended).toBe(replaced)
 })
 
-test('tells its news again while the disk of the coordinator is full, and follows the answers all the same', async () => {
+test("resends events while the coordinator's disk is full, and still applies the responses", async () => {
   const clock = createVirtualClock()
   const stop = new AbortController()
   const event = { number: 7, cluster: 'clu_1', at: '2026-01-31T12:00:00Z', text: 'is gone', isProblem: false }
@@ -87,7 +87,7 @@ test('tells its news again while the disk of the coordinator is full, and follow
   await ended
 })
 
-test('is there again within seconds, however long the coordinator was away', async () => {
+test('reconnects within seconds, however long the coordinator was down', async () => {
   let isAway = true
   let responded = 0
   const { clock, stop, ended } = startExchange(async () => {

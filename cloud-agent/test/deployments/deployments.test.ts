@@ -9,7 +9,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { createMemoryEntries } from '../scaling/memory-entries.ts'
 import { CLUSTER, drawParties, SERVICES, signOrder } from './signed-deployment.ts'
 
-test('keeps the newest deployment over restarts, never goes back, and counts what it refuses', async () => {
+test('keeps the newest deployment across restarts, never rolls back, and counts refusals', async () => {
   const parties = await drawParties()
   const folder = mkdtempSync(join(tmpdir(), 'muster-deployments-'))
   const path = join(folder, 'journal.db')
@@ -43,7 +43,7 @@ test('keeps the newest deployment over restarts, never goes back, and counts wha
   expect((await open()).all().size).toBe(0)
 })
 
-test('a stored deployment that somebody has changed is not followed', async () => {
+test('ignores a stored deployment that was tampered with', async () => {
   const parties = await drawParties()
   const stored = { ...(await signOrder(parties)), document: '{}' }
   const deployments = await openDeployments({
@@ -61,7 +61,7 @@ test('a stored deployment that somebody has changed is not followed', async () =
   expect(deployments.all().size).toBe(0)
 })
 
-test('ends a cluster at its time without the coordinator, until it is deployed again', async () => {
+test('terminates a cluster at its end time without the coordinator, until it is redeployed', async () => {
   const parties = await drawParties()
   const changes: string[] = []
   const deployments = await openDeployments({
@@ -84,7 +84,7 @@ test('ends a cluster at its time without the coordinator, until it is deployed a
   expect(endingAt('2026-01-31T12:00:20Z')).toEqual([0, false])
 })
 
-test('machines of a removed service keep its time to drain, over further changes and restarts', async () => {
+test('machines of a removed service keep its drain timeout across later revisions and restarts', async () => {
   const parties = await drawParties()
   const deps = {
     ...{ journal: createMemoryEntries(), recipient: parties.recipient, users: { refusalOf: () => undefined } },

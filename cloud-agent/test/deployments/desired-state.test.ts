@@ -13,7 +13,7 @@ const desiredFor = async (options: SignOptions, readyIn: (service: string, cloud
     readyIn,
   )
 
-test('wants what the deployment says of this cloud, with the order of the definition', async () => {
+test("contains this cloud's part of the deployment, in definition order", async () => {
   const { cloud, services } = await desiredFor({
     machines: [machines('worker', 3), machines('head', 1), machines('worker', 7, 'there')],
   })
@@ -24,13 +24,13 @@ test('wants what the deployment says of this cloud, with the order of the defini
   ])
 })
 
-test('wants the signed machines drained, and none for a deployment from before that was possible', async () => {
+test('cordons the machines that the deployment lists as drained, and none if the list is absent', async () => {
   const slot = { service: 'worker', cloud: 'here', slot: 1, generation: 4 }
   expect((await desiredFor({ drained: [slot] })).cordoned).toEqual(new Set([instanceName(CLUSTER, slot)]))
   expect((await desiredFor({})).cordoned.size).toBe(0)
 })
 
-test('machines are replaced for another image or flavor, not for another count', async () => {
+test('the spec hash changes with the image or flavor, but not with the count', async () => {
   const specHashOf = async (change: object) =>
     (await desiredFor({ machines: [{ ...machines('worker', 3), ...change }] })).services[1]?.specHash
   const specHash = await specHashOf({})
@@ -39,13 +39,13 @@ test('machines are replaced for another image or flavor, not for another count',
   expect(await specHashOf({ flavor: 'large' })).not.toBe(specHash)
 })
 
-test('a cluster that ends, and a service that left this cloud, want none', async () => {
+test('the desired count is zero for a terminating cluster and for a service that left this cloud', async () => {
   const counts = async (options: SignOptions) => (await desiredFor(options)).services.map(({ count }) => count)
   expect(await counts({ isEnding: true })).toEqual([0, 0])
   expect(await counts({ machines: [machines('head', 1)] })).toEqual([1, 0])
 })
 
-test('knows how many workers other clouds are still to have, and no others', async () => {
+test('counts only workers that are not yet ready in other clouds', async () => {
   const readyIn = (_: string, cloud: string) => (cloud === 'there' ? 1 : 0)
   const moved = [machines('head', 1, 'there'), machines('worker', 3, 'there'), machines('worker', 1, 'beyond')]
   const awaited = async (options: SignOptions) =>

@@ -1,6 +1,6 @@
 import type { Deployment } from '@muster/cloud-agent/deployments/open-deployment.ts'
 
-/** A deployment to the cloud `here`, as if it had been opened. It has no services unless they are given. */
+/** An opened deployment to the cloud `here`. It has no services by default. */
 export function sampleDeployment(change: Partial<Deployment>): Deployment {
   return {
     cluster: 'clu_1',

@@ -16,7 +16,7 @@ import { createSeededRandom } from '@muster/runtime/time/random.ts'
 export const CLUSTER = 'clu_01jd0000000000000000000000'
 const random = createSeededRandom(7)
 
-/** A coordinator and an agent with their keys. */
+/** Generates keys for a coordinator and an agent. */
 export async function drawParties() {
   const coordinator = createIdentity(random.bytes(32))
   const seed = random.bytes(32)
@@ -31,7 +31,7 @@ export const SERVICES: readonly ClusterService[] = [
   { name: 'worker', kind: 'scalable', min: 0, max: 9, context: 'worker@2', dependsOn: ['head'] },
 ]
 
-/** Machines of one service in the cloud `here`. */
+/** Machines of one service, in the cloud `here` by default. */
 export function machines(service: string, count: number, cloud = 'here'): DeployedMachines {
   return { service, cloud, count, flavor: 'small', image: 'debian' }
 }
@@ -51,7 +51,7 @@ export const BUNDLE: ContextBundle = {
   contexts: ['head@1', 'worker@2'].map(contextOf),
 }
 
-/** What differs from an ordinary deployment. */
+/** Overrides for the default deployment. */
 export interface SignOptions {
   readonly cluster?: string
   readonly revision?: number
@@ -63,17 +63,17 @@ export interface SignOptions {
   readonly agent?: string
   readonly owner?: string
   readonly keyring?: string
-  /** Agent of a second cloud, `there`. */
+  /** The agent of a second cloud, `there`. */
   readonly peerAgent?: string
-  /** Of the parcel, besides this agent. */
+  /** Recipients of the context bundle in addition to this agent. */
   readonly recipients?: readonly string[]
-  /** Name of the account that the cluster belongs to. */
+  /** Login name of the cluster's owner. */
   readonly login?: string
-  /** When its machines end by themselves. */
+  /** When the cluster is terminated automatically. */
   readonly endsAt?: string
 }
 
-/** A deployment as a coordinator hands it over. */
+/** Builds a signed deployment request, as the coordinator sends it. */
 export async function signOrder(
   { coordinator, recipient, sealing }: Awaited<ReturnType<typeof drawParties>>,
   options: SignOptions = {},

@@ -22,7 +22,7 @@ const fail = (error: unknown) => {
   throw error
 }
 
-test('numbers go on after a restart, and what was confirmed is not told again', () => {
+test('event numbers continue after a restart, and acknowledged events are not resent', () => {
   using stack = new DisposableStack()
   const open = temporaryJournal(stack)
   const first = open()
@@ -37,7 +37,7 @@ test('numbers go on after a restart, and what was confirmed is not told again', 
     [3, 'three'],
     [4, 'four'],
   ])
-  // Also when nothing is left of them: the coordinator passes over numbers that it knows.
+  // This also applies when no events are left, because the coordinator skips numbers that it has seen.
   reopened.confirm(4)
   second.close()
   const third = open()
@@ -47,7 +47,7 @@ test('numbers go on after a restart, and what was confirmed is not told again', 
   third.close()
 })
 
-test('is bounded while the coordinator is away: the oldest go, and of a console its start', () => {
+test('stays bounded while the coordinator is down, dropping the oldest events and the start of console output', () => {
   using stack = new DisposableStack()
   const { events, close } = temporaryJournal(stack)()
   const log = openEventLog(events, fail)
@@ -62,7 +62,7 @@ test('is bounded while the coordinator is away: the oldest go, and of a console 
   close()
 })
 
-test('a cluster with many events drives out its own only', () => {
+test('a cluster with many events evicts only its own', () => {
   using stack = new DisposableStack()
   const journal = temporaryJournal(stack)()
   const log = openEventLog(journal.events, fail)
@@ -79,7 +79,7 @@ test('a cluster with many events drives out its own only', () => {
   journal.close()
 })
 
-test('begins above the numbers of a journal that was lost, and goes on from its own', () => {
+test("starts numbering above a lost journal's events, then continues from its own", () => {
   using stack = new DisposableStack()
   const lost = temporaryJournal(stack)()
   const log = openEventLog(lost.events, fail, 1_000_000)

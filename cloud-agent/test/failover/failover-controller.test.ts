@@ -38,12 +38,12 @@ const definition: ClusterDefinition = {
 }
 const document = JSON.stringify({ apiVersion: 'muster/v1', kind: 'Cluster', metadata: { name: 'farm' }, ...definition })
 
-/** Three clouds with their real agents, as far as they decide where the head is. Each may close, or be full of a worker. */
+/** Three clouds that run the real failover logic. Each can be closed or filled by a worker. */
 async function createWorld() {
   const clock = createVirtualClock()
   const [silent, closed, crowded] = [new Set<string>(), new Set<string>(), new Set<string>()]
   const events: string[] = []
-  /** Deployments on their way to an agent. */
+  /** Deployments in flight to an agent. */
   const coming = new Set<Promise<unknown>>()
   const generations: number[] = []
 
@@ -94,7 +94,7 @@ async function createWorld() {
         const inputs = { state: state(), limits: limits(), now: clock.now() }
         return found && capacityFor(found, service, inputs, { quota: QUOTA, flavors: [SAMPLE_SIZE] })
       },
-      /** What its keeper would do now. */
+      /** Does what the agent's reconciler would do now. */
       act() {
         const found = deployment()
         if (found === undefined || (machinesHere(found, 'head')?.count ?? 0) === 0) record = undefined
@@ -112,7 +112,7 @@ async function createWorld() {
           generations.push(last)
         }
       },
-      /** Its cloud says that the machine is gone. */
+      /** The cloud reports that the machine is gone. */
       lose() {
         record = undefined
         changed.notify()
@@ -169,7 +169,7 @@ async function createWorld() {
     heads: () => CLOUDS.filter((cloud) => agents.get(cloud)?.hasHead()),
     deploy: (cloud: string) => publish(withFormerClouds({ ...newest, definition }, machinesFor(cloud))),
     receive: (cloud: string) => newest.order && agents.get(cloud)?.accept(newest.order),
-    /** An agent tells the coordinator what was handed over. */
+    /** An agent reports its failovers to the coordinator. */
     async report(cloud: string) {
       const known = agents.get(cloud)?.deployment()?.failovers ?? []
       const machines = currentMachines({ ...newest, definition }, known)
@@ -201,7 +201,7 @@ const WORKER = sampleRecord({ phase: 'joined' })
 
 type World = Awaited<ReturnType<typeof createWorld>>
 
-test('a head that is lost in a full cloud comes back in another one, and the next deployment knows it', async () => {
+test('a head lost in a full cloud fails over to another cloud, and the next deployment reflects that', async () => {
   const world = await createWorld()
   expect(world.heads()).toEqual(['a'])
   world.closed.add('a').add('b')
@@ -213,7 +213,7 @@ test('a head that is lost in a full cloud comes back in another one, and the nex
   expect(world.events).toEqual([
     expect.stringMatching(/^a: head is failing over to c because it cannot start here: the owner of/),
   ])
-  // Whoever has seen nothing of it deploys again.
+  // Someone who is unaware of the failover redeploys.
   await world.deploy('a')
   world.closed.clear()
   for (const cloud of CLOUDS) await world.receive(cloud)
@@ -229,7 +229,7 @@ test('a head that is lost in a full cloud comes back in another one, and the nex
   world.stop()
 })
 
-test('a deployment by somebody who does not know where the head is waits until it has left from there', async () => {
+test('a deployment made without knowing of a failover waits until the head has left its current cloud', async () => {
   const world = await createWorld()
   world.silent.add('b')
   world.closed.add('a')
@@ -250,7 +250,7 @@ test('a deployment by somebody who does not know where the head is waits until i
   world.stop()
 })
 
-test('a head goes where a worker has to leave for it only if there is no room anywhere', async () => {
+test('a head fails over to a cloud that must preempt a worker only if no cloud has free capacity', async () => {
   const world = await createWorld()
   const loseHead = async () => {
     const [cloud = ''] = world.heads()
@@ -267,14 +267,14 @@ test('a head goes where a worker has to leave for it only if there is no room an
   world.crowded.clear()
   await world.later()
   expect(world.heads()).toEqual(['b'])
-  // In its own cloud a worker would leave, too.
+  // Its own cloud could also preempt a worker.
   world.crowded.add('b').add('c')
   world.closed.delete('c')
   expect(await loseHead()).toEqual([])
   world.stop()
 })
 
-/** What may happen, in any order. */
+/** Events that can happen in any order. */
 const STEPS: readonly ((world: World, cloud: string) => unknown)[] = [
   (world, cloud) => world.agents.get(cloud)?.lose(),
   (world, cloud) => {
@@ -298,7 +298,7 @@ const STEPS: readonly ((world: World, cloud: string) => unknown)[] = [
   (world) => world.later(60_000),
 ]
 
-test('whatever is lost, closed, silent or deployed anew: never two heads, and one in the end', async () => {
+test('under any mix of losses, closures, outages and redeployments, there are never two heads and eventually one', async () => {
   const step = fc.tuple(fc.constantFrom(...STEPS), fc.constantFrom(...CLOUDS))
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 40 }), async (steps) => {
@@ -313,7 +313,7 @@ test('whatever is lost, closed, silent or deployed anew: never two heads, and on
       for (const cloud of CLOUDS) await world.receive(cloud)
       await world.later(120_000)
       expect(world.heads()).toHaveLength(1)
-      // By its generation, members know the head that counts.
+      // Members identify the current head by its generation.
       expect(world.generations).toEqual([...new Set(world.generations)].toSorted((one, other) => one - other))
       world.stop()
     }),

@@ -21,11 +21,11 @@ const definition: ClusterDefinition = {
   clouds: CLOUDS.map((name) => ({ name, agents: [{ peer: name, addresses: [] }] })),
 }
 
-/** Agents of three clouds, which carry out what they may. The test says who hears of what, and who is away. */
+/** The agents of three clouds. The test controls which deployments each receives and which are unreachable. */
 function createWorld() {
   const clock = createVirtualClock()
   const silent = new Set<string>()
-  /** They answer, and cannot write down what they are told: a full disk. */
+  /** Agents with a full disk: they respond, but cannot store deployments. */
   const full = new Set<string>()
   const events: string[] = []
   let newest: Deployment = sampleDeployment({ definition, revision: 0, cloud: '' })
@@ -66,7 +66,7 @@ function createWorld() {
       state,
       deployment: () => deployment,
       hasHead: () => record !== undefined,
-      /** What its keeper would do now. */
+      /** Does what the agent's reconciler would do now. */
       act() {
         const own = deployment?.machines.find((one) => one.cloud === cloud)
         const isDesired = (own?.count ?? 0) > 0
@@ -115,7 +115,7 @@ function createWorld() {
 
 type World = ReturnType<typeof createWorld>
 
-/** What may happen, in any order. */
+/** Events that can happen in any order. */
 const STEPS: readonly ((world: World, cloud: string) => unknown)[] = [
   (world, cloud) => world.deploy(cloud),
   (world, cloud) => {
@@ -131,7 +131,7 @@ const STEPS: readonly ((world: World, cloud: string) => unknown)[] = [
   (world) => world.later(),
 ]
 
-test('whoever hears of what, is away or starts again: never two heads, and one in the end', async () => {
+test('under any mix of deliveries, outages and restarts, there are never two heads and eventually one', async () => {
   const step = fc.tuple(fc.constantFrom(...STEPS), fc.constantFrom(...CLOUDS))
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 40 }), async (steps) => {
@@ -154,7 +154,7 @@ test('whoever hears of what, is away or starts again: never two heads, and one i
   )
 }, 60_000)
 
-test('while the former agent is silent, the owner is told once, and his word counts', async () => {
+test('while the previous agent is unreachable, the owner is notified once and can force the replacement', async () => {
   const world = createWorld()
   world.deploy('a')
   for (const name of CLOUDS) world.receive(name)
@@ -183,7 +183,7 @@ test('while the former agent is silent, the owner is told once, and his word cou
   for (const agent of world.agents.values()) agent.stop()
 })
 
-test('after a lost journal a service has left only when no machine of the former agent is there', () => {
+test('after a lost journal, a service counts as departed only when no orphaned machines remain', () => {
   const deployment = sampleDeployment({ definition, revision: 2, cloud: 'a', machines: [] })
   const request = { type: 'left', cluster: deployment.cluster, service: 'head', revision: 2, amendment: 0 } as const
   const isLeft = (machines: readonly Orphan[]) => {

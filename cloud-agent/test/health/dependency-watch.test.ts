@@ -16,7 +16,7 @@ const DEPLOYMENT = {
   machines: [{ service: 'worker', cloud: 'here', count: 2, flavor: 'small', image: 'debian' }],
 } as unknown as Deployment
 
-test('a service that waits in vain for another one is told of once, and again after that has worked', () => {
+test('reports a service blocked by a dependency once, and again if it fails after recovering', () => {
   const watch = createDependencyWatch()
   const slot = { service: 'head', cloud: 'here', slot: 0, generation: 1 }
   const check = (seconds: number, isReady: boolean, phase: 'booting' | 'joined' = 'joined') =>

@@ -7,22 +7,26 @@ const HOUR = 3_600_000
 const after = (ms: number) => ({ lastSeenAt: ms, now: 1000 + ms })
 
 test.each([
-  ['was told a moment ago', { now: 2000 }, undefined],
-  ['never spoke', { now: 1000 + DRAIN_HEARTBEAT_TIMEOUT_MS }, 'it was unreachable for 10 min while draining'],
+  ['has just started draining', { now: 2000 }, undefined],
   [
-    'could not speak, since the agent was away',
+    'never sent a heartbeat',
+    { now: 1000 + DRAIN_HEARTBEAT_TIMEOUT_MS },
+    'it was unreachable for 10 min while draining',
+  ],
+  [
+    'could not send a heartbeat because the agent was down',
     { agentStartedAt: 5000, now: 1000 + DRAIN_HEARTBEAT_TIMEOUT_MS },
     undefined,
   ],
-  ['still works, and says so', after(23 * HOUR), undefined],
-  ['works for more than a day', after(24 * HOUR), 'it did not finish draining within 24 h'],
-  ['has three days for its work', { ...after(71 * HOUR), service: { drainSeconds: 72 * 3600 } }, undefined],
+  ['is still busy and sends heartbeats', after(23 * HOUR), undefined],
+  ['is busy for more than a day', after(24 * HOUR), 'it did not finish draining within 24 h'],
+  ['has a drain timeout of three days', { ...after(71 * HOUR), service: { drainSeconds: 72 * 3600 } }, undefined],
   [
-    'has an hour for it',
+    'has a drain timeout of one hour',
     { ...after(HOUR), service: { drainSeconds: 3600 } },
     'it did not finish draining within 60 min',
   ],
-])('a machine that %s', (_, some, why) => {
+])('drain timeout of a machine that %s', (_, some, why) => {
   const inputs = { service: undefined, lastSeenAt: undefined, agentStartedAt: 0, ...some }
   expect(whyDrainTimedOut(RECORD, inputs)?.split(';')[0]).toBe(why)
   expect(whyDrainTimedOut({ ...RECORD, phase: 'joined' }, inputs)).toBeUndefined()

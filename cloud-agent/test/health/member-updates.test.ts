@@ -14,29 +14,29 @@ const updatesOf = (record: Partial<InstanceRecord>, one: Partial<MemberView>, si
   memberUpdates([member(one)], [{ ...RECORD, ...record }], new Set(silent), isWorker).updates.map(({ event }) => event)
 const JOINED = { type: 'joined', peer: 'peer', address: '10.0.0.7', isWorker: true }
 
-test('a member that holds a place has joined, once', () => {
+test('a member that matches an instance record emits "joined" once', () => {
   expect(updatesOf({ phase: 'booting', instance: 'vm' }, {})).toEqual([JOINED])
   const joined = { phase: 'joined', instance: 'vm', peer: 'peer' } as const
   expect(updatesOf({ ...joined, address: '10.0.0.7' }, {})).toEqual([])
   expect(updatesOf(joined, { address: undefined })).toEqual([])
-  // It knows its address a moment later.
+  // Its address becomes known a moment later.
   expect(updatesOf(joined, {})).toEqual([JOINED])
   expect(updatesOf({}, { slot: { ...SLOT, generation: 1 } })).toEqual([])
 })
 
-test('its address is waited for while nobody knows which instance it is', () => {
+test("waits for a member's address while its instance is unknown", () => {
   expect(updatesOf({ phase: 'ambiguous' }, { address: undefined })).toEqual([])
   expect(updatesOf({ phase: 'ambiguous' }, {})).toEqual([JOINED])
 })
 
-test('one that falls silent is looked for at the cloud, once', () => {
+test('a member that becomes unreachable triggers one lookup in the cloud', () => {
   const joined = { phase: 'joined', instance: 'vm', peer: 'peer', address: '10.0.0.7' } as const
   expect(updatesOf(joined, { status: 'gone' })).toEqual([{ type: 'unlisted' }])
   expect(updatesOf(joined, { status: 'gone' }, [RECORD.name])).toEqual([])
   expect(updatesOf(joined, { status: 'suspect' })).toEqual([])
 })
 
-test('a machine that has joined is heard or not, whether the mesh remembers it or not', () => {
+test('a joined machine is unreachable when it is gone, whether or not the mesh still lists it', () => {
   const unreachable = (members: readonly MemberView[], phase: InstanceRecord['phase'] = 'joined') =>
     memberUpdates(members, [{ ...RECORD, phase, peer: 'peer' }], new Set(), isWorker).unreachable
   expect(unreachable([member({})])).toEqual([])
@@ -46,7 +46,7 @@ test('a machine that has joined is heard or not, whether the mesh remembers it o
   expect(unreachable([coordinator], 'draining')).toEqual([])
 })
 
-test('its silence is doubted while the mesh only suspects it, or hears nobody at all', () => {
+test('a machine is only suspected while the mesh suspects it or reaches no one at all', () => {
   const missed = (...members: readonly MemberView[]) => {
     const all = [member({ peer: 'self', isSelf: true }), ...members]
     const { unreachable, suspected } = memberUpdates(
@@ -63,7 +63,7 @@ test('its silence is doubted while the mesh only suspects it, or hears nobody at
   expect(missed(member({ status: 'gone' }), member({ peer: 'far', status: 'suspect' }))).toEqual(suspected)
 })
 
-test('silence counts from its begin, and anew when the agent itself was asleep', () => {
+test('silence is measured from its start, and resets after the agent itself was suspended', () => {
   const watch = createUnreachableWatch()
   const silenceOf = (unreachable: readonly string[], now: number) =>
     watch({ unreachable, suspected: [] }, now).unreachableSince

@@ -33,14 +33,14 @@ describe('a service with probes', () => {
   const isReady = (counts: Record<string, number>, ...responses: ReturnType<typeof response>[]) =>
     isServiceReady(deploymentOf(PROBED, counts), 'proxy', inputsOf({ resolve: () => responses }))
 
-  test('is ready when as many as wanted in this cloud state that they pass', () => {
+  test('is ready when the desired number of machines in this cloud pass them', () => {
     expect(isReady({ here: 2 }, response('here', 'passing'), response('there', 'passing'))).toBe(false)
     expect(isReady({ here: 2 }, response('here', 'passing'), response('here', 'unknown'))).toBe(false)
     expect(isReady({ here: 2 }, response('here', 'passing'), response('here', 'passing', 'gone'))).toBe(false)
     expect(isReady({ here: 2 }, response('here', 'passing'), response('here', 'passing', 'suspect'))).toBe(true)
   })
 
-  test('a singleton may be in another cloud', () => {
+  test('can be ready in another cloud if it is a singleton', () => {
     const deployment = deploymentOf({ ...PROBED, kind: 'singleton' }, { there: 1 })
     const resolve = () => [response('there', 'passing')]
     expect(isServiceReady(deployment, 'proxy', inputsOf({ resolve }))).toBe(true)
@@ -48,7 +48,7 @@ describe('a service with probes', () => {
   })
 })
 
-test('without probes its machines have to be there, with their context applied', () => {
+test('a service without probes is ready when its machines have joined and applied their context', () => {
   const members = [member('a')]
   const isContextPending = () => true
   const ready = (service: Partial<ClusterService>, inputs: Partial<ReadinessInputs>) =>
@@ -59,6 +59,6 @@ test('without probes its machines have to be there, with their context applied',
   expect(ready({}, { members: [member('a', 'here', 'left')] })).toBe(false)
 })
 
-test('a service that the definition does not have is never ready', () => {
+test('a service that is not in the definition is never ready', () => {
   expect(isServiceReady(deploymentOf({}, { here: 1 }), 'other', inputsOf({ members: [member('a')] }))).toBe(false)
 })

@@ -46,7 +46,7 @@ function stateWithRecords(count: number): AgentState {
   }
 }
 
-test('gives back what was saved, without what has ended and without its request', () => {
+test('loads what was saved, without removed records and their requests', () => {
   const full = stateWithRecords(3)
   const [name = ''] = full.records.keys()
   const first = openJournal(path)
@@ -63,7 +63,7 @@ test('gives back what was saved, without what has ended and without its request'
   second.close()
 })
 
-test('is read by its owner alone, and by one process at a time', () => {
+test('is readable only by its owner, and by one process at a time', () => {
   const journal = openJournal(path)
   journal.save(EMPTY_STATE, stateWithRecords(1))
   for (const suffix of ['', '-wal']) expect(statSync(path + suffix).mode & 0o077).toBe(0)
@@ -71,7 +71,7 @@ test('is read by its owner alone, and by one process at a time', () => {
   journal.close()
 })
 
-test('goes on after a write that was cut off, and refuses what is damaged in the middle', () => {
+test('recovers from a truncated write, and rejects corruption in the middle', () => {
   const journal = openJournal(path)
   journal.save(EMPTY_STATE, stateWithRecords(1))
   const wal = readFileSync(`${path}-wal`)

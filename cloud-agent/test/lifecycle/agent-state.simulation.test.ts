@@ -3,14 +3,14 @@ import { problemsOf } from '../../simulator/chaos-run.ts'
 import type { DisabledSafeguard } from '../../simulator/disabled-safeguard.ts'
 import { World } from '../../simulator/world.ts'
 
-/** Of 10,000 in `npm run bench -- lifecycle`. */
+/** `npm run bench -- lifecycle` runs 10,000. */
 const SEEDS = 200
 const RELIABLE = { lostResponses: 0, refusals: 0, listDelayMs: 0, omissions: 0, badBoots: 0 }
 /** One hour in steps of 5 s. */
 const HOUR = 720
 const MINUTE = HOUR / 60
 
-test('an honest cloud gives what is wanted, the head first, and nothing else', () => {
+test('a reliable cloud converges on exactly the desired state, head first', () => {
   const world = new World(1, RELIABLE)
   world.desired(8)
   world.run(HOUR / 3)
@@ -24,11 +24,11 @@ test('an honest cloud gives what is wanted, the head first, and nothing else', (
   expect([world.state.records.size, world.cloud.existingMachines(world.now).length]).toEqual([0, 0])
 })
 
-test(`whatever a cloud loses or hides and whenever the agent dies, the end is what was wanted (${SEEDS} seeds)`, () => {
+test(`converges on the desired state despite lost responses, incomplete lists and agent crashes (${SEEDS} seeds)`, () => {
   for (let seed = 0; seed < SEEDS; seed += 1) expect(problemsOf(seed), `seed ${seed}`).toEqual([])
 })
 
-test('a silent machine is replaced after three minutes and deleted after ten, the only one of its kind in turn', () => {
+test('an unreachable machine is replaced after three minutes and deleted after ten; a singleton is deleted first', () => {
   const world = new World(2, RELIABLE)
   world.desired(8)
   world.run(HOUR / 3)
@@ -47,7 +47,7 @@ test('a silent machine is replaced after three minutes and deleted after ten, th
   expect(world.cloud.existingMachines(world.now)).toHaveLength(9)
 })
 
-test('an agent that hears nobody any more does nothing, and goes on when it hears them again', () => {
+test('an agent that is cut off from all members changes nothing, and resumes when they are reachable again', () => {
   const world = new World(2, RELIABLE)
   world.desired(8)
   world.run(HOUR / 3)
@@ -63,7 +63,7 @@ test('an agent that hears nobody any more does nothing, and goes on when it hear
   expect(before.isSubsetOf(new Set(world.state.records.keys()))).toBe(true)
 })
 
-test('two agents with one key stop making and ending machines; else they would fight over them', () => {
+test('two agents with the same key stop creating and deleting machines instead of fighting over them', () => {
   const machinesAfter = (isNoticed: boolean) => {
     const one = new World(1, RELIABLE)
     one.desired(4)
@@ -80,7 +80,7 @@ test('two agents with one key stop making and ending machines; else they would f
   expect(machinesAfter(false)).toBeGreaterThan(9)
 })
 
-test('steps in which an agent would hear nothing new are left out, and nothing else becomes of it', () => {
+test('skipping simulation steps without new input does not change the outcome', () => {
   const runOf = (isAlwaysStepped: boolean) => {
     const world = new World(4, {
       lostResponses: 0.3,
@@ -92,7 +92,7 @@ test('steps in which an agent would hear nothing new are left out, and nothing e
     for (const workers of [6, 2, 7, 0, 3]) {
       world.desired(workers)
       for (let step = 0; step < HOUR / 4; step += 1) {
-        // Other wishes, though they say the same.
+        // A new desired state object with the same content.
         if (isAlwaysStepped) world.desired(workers)
         world.run(1, 0.1)
       }
@@ -103,7 +103,7 @@ test('steps in which an agent would hear nothing new are left out, and nothing e
 })
 
 test.each<DisabledSafeguard>(['journal', 'lock', 'by-id'])(
-  'without the protection "%s" it would go wrong',
+  'the simulation fails without the safeguard "%s"',
   (missing) => {
     const seeds = Array.from({ length: SEEDS }, (_, seed) => seed)
     expect(seeds.some((seed) => problemsOf(seed, missing).length > 0)).toBe(true)

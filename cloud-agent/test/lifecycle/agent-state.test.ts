@@ -26,7 +26,7 @@ const INSTANCE = {
   createdAt: 0,
 } as const
 
-test('a machine that is to go is asked again in time, however often it is listed', () => {
+test('a deletion is retried on schedule, however often the machine is listed', () => {
   const termination = terminationOf('scale-down')
   const record = sampleRecord({ phase: 'deleting', instance: 'vm', termination, dueAt: 5000, tries: 4 })
   const rules = { ...RULES, now: 4000 }
@@ -34,7 +34,7 @@ test('a machine that is to go is asked again in time, however often it is listed
   expect(nextRecord(listed, { type: 'tick' }, { ...rules, now: 5000 }).effects).toEqual(['delete'])
 })
 
-test('a list that shows nothing new changes no place, so that none is written to the disk again', () => {
+test('an unchanged list changes no records, so nothing is rewritten to disk', () => {
   const record = sampleRecord({ phase: 'joined', peer: 'a', instance: 'vm' })
   const state = { ...EMPTY_STATE, records: new Map([[record.name, record]]) }
   const instance = { ...INSTANCE, tags: { name: record.name, agent: RULES.agentTag } }
@@ -43,7 +43,7 @@ test('a list that shows nothing new changes no place, so that none is written to
   expect(step.state.records).toBe(state.records)
 })
 
-/** Scopes that wait after the cloud has shown the machine of a place as broken. */
+/** Returns the scopes that back off after the cloud reports a record's machine as failed. */
 function backoffsAfterFailure(record: Partial<InstanceRecord>): readonly string[] {
   const broken = sampleRecord({ instance: 'vm', ...record })
   const failure = { code: 'unavailable', message: 'its host has died' } as const
@@ -54,12 +54,12 @@ function backoffsAfterFailure(record: Partial<InstanceRecord>): readonly string[
   return [...state.backoffs.keys()]
 }
 
-test('a machine that breaks on its way makes others wait; one that had worked is replaced at once', () => {
+test('a machine that fails while booting causes a backoff; one that had joined is replaced immediately', () => {
   expect(backoffsAfterFailure({ phase: 'booting' })).toEqual(['cloud'])
   expect(backoffsAfterFailure({ phase: 'joined', peer: 'peer' })).toEqual([])
 })
 
-test('in a full account, a silent machine makes room for the next one at once', () => {
+test('when the quota is exhausted, an unreachable machine is deleted immediately to free it', () => {
   const [silent, reachable] = [0, 1].map((slot) =>
     sampleRecord({ slot: { slot }, phase: 'joined', peer: 'a', instance: 'vm' }),
   )
@@ -85,7 +85,9 @@ test('in a full account, a silent machine makes room for the next one at once', 
   expect(nextState(full, gone, rules).state.backoffs.get('quota')?.until).toBe(rules.now)
 })
 
-/** An agent with ten members that is told at each minute how many of them it has missed since the begin. */
+/**
+ * Runs an agent with ten members. Each entry gives a minute and how many have been silent or suspected since the start.
+ */
 function afterSilence(minutes: readonly (readonly [minute: number, unreachable: number, suspected: number])[]) {
   const members = Array.from({ length: 10 }, (_, slot) =>
     sampleRecord({ slot: { slot }, phase: 'joined', peer: `peer ${slot}`, instance: `vm ${slot}` }),
@@ -103,13 +105,13 @@ function afterSilence(minutes: readonly (readonly [minute: number, unreachable: 
   return [state.alarm?.reason, [...state.records.values()].filter(({ phase }) => phase === 'deleting').length]
 }
 
-test('machines that the mesh only suspects count for the alarm, and are never ended for it', () => {
+test('suspected machines count toward the alarm, but are never deleted on suspicion', () => {
   expect(afterSilence([[15, 1, 0]])).toEqual([undefined, 1])
   expect(afterSilence([[15, 1, 9]])).toEqual(['many-silent', 0])
   expect(afterSilence([[15, 0, 3]])).toEqual([undefined, 0])
 })
 
-test('after an alarm, machines have their whole time to be heard again', () => {
+test('after an alarm, machines get the full timeout to reconnect', () => {
   const comeBack = [
     [2, 10, 0],
     [15, 10, 0],
@@ -120,7 +122,7 @@ test('after an alarm, machines have their whole time to be heard again', () => {
   expect(afterSilence([...comeBack, [26, 3, 0]])).toEqual([undefined, 3])
 })
 
-/** Follows events in order, and gives what is deleted without a place. */
+/** Applies events in order, and returns the instances without a record that were reported or deleted. */
 function follow(events: readonly StateEvent[], from: AgentState = EMPTY_STATE) {
   let state = from
   const removed: string[] = []
@@ -134,7 +136,7 @@ function follow(events: readonly StateEvent[], from: AgentState = EMPTY_STATE) {
   return { state, removed, reported }
 }
 
-/** Machines as an agent without its journal finds them, by the name of their place. */
+/** Instances as an agent without a journal finds them, identified by their name tags. */
 function found(cluster: string, slots: readonly Partial<Slot>[]) {
   return slots.map((slot, index) => {
     const at = { service: 'worker', cloud: 'here', slot: 0, generation: 7, ...slot }
@@ -147,7 +149,7 @@ const desiredFor = (cluster: string, count: number): StateEvent => ({
   readiness: { isReady: () => true },
 })
 
-test('an agent that has lost its journal takes over the machines of clusters that are deployed, and touches no others', () => {
+test('an agent that lost its journal adopts the machines of deployed clusters and leaves all others alone', () => {
   const instances = [...found('clu_a', [{}, { slot: 3, generation: 2 }, { service: 'gone' }]), ...found('clu_b', [{}])]
   const listed = { type: 'listed', instances } as const
   const first = follow([listed, { type: 'deployed', cluster: 'clu_a' }, listed])
@@ -159,14 +161,14 @@ test('an agent that has lost its journal takes over the machines of clusters tha
     ['clu_a 0', 'joined', 0, 7],
     ['clu_a 1', 'joined', 3, 2],
   ])
-  // Only what its owner was told of is deleted.
+  // Only instances that were reported to the owner are deleted.
   const third = follow([listed, desiredFor('clu_a', 3)], second.state)
   expect([third.removed, third.state.records.size]).toEqual([['clu_a 2'], 3])
-  // The word that the other one is over is as good as a deployment.
+  // A message that the other cluster has ended has the same effect as a deployment.
   expect(follow([{ type: 'terminated', cluster: 'clu_b' }, listed], third.state).removed).toContain('clu_b 0')
 })
 
-test('a machine that was found finishes its work before it goes, though its member was not known yet', () => {
+test('an adopted machine drains before it is deleted, even if its peer was not known yet', () => {
   const listed = { type: 'listed', instances: found('clu_a', [{}]) } as const
   const { state } = follow([listed, desiredFor('clu_a', 1), desiredFor('clu_a', 0)])
   const [record] = state.records.values()
@@ -178,14 +180,14 @@ test('a machine that was found finishes its work before it goes, though its memb
   })
 })
 
-test('the cloud is asked at once for the addresses of a machine to which people log in, and not for those of each worker', () => {
+test('addresses are fetched immediately for machines that people log in to, but not for workers', () => {
   const record = sampleRecord({ phase: 'booting', instance: 'vm' })
   const joined = { type: 'joined', peer: 'peer', address: undefined } as const
   expect(nextRecord(record, { ...joined, isWorker: false }, RULES).effects).toEqual(['get'])
   expect(nextRecord(record, { ...joined, isWorker: true }, RULES).effects).toEqual([])
 })
 
-test('a cloud that lists its machines takes the credentials again, whatever it has refused before', () => {
+test('a successful list clears the auth backoff, but not the quota backoff', () => {
   const backoff = { since: 0, until: 3_600_000, failures: 1, message: '' } as const
   const backoffs = new Map([
     ['cloud', { ...backoff, code: 'auth' }],
@@ -195,7 +197,7 @@ test('a cloud that lists its machines takes the credentials again, whatever it h
   expect([...state.backoffs.keys()]).toEqual(['quota'])
 })
 
-describe('of two machines for one place', () => {
+describe('two instances for one record', () => {
   const joined = sampleRecord({
     phase: 'joined',
     peer: 'peer',
@@ -211,7 +213,7 @@ describe('of two machines for one place', () => {
   const unlisted = [1, 2, 3, 4].map((slot) => ({ ...joined, name: `place-${slot}`, instance: `unlisted-${slot}` }))
   const crowded = { ...from, records: new Map([joined, ...unlisted].map((record) => [record.name, record])) }
 
-  test('the member stays, though the journal has found the other one first; one list is enough', () => {
+  test('the mesh member is kept after a single list, even if the journal recorded the other instance', () => {
     const { state, removed } = follow([listed], from)
     expect([state.records.get(joined.name)?.instance, removed]).toEqual(['vm-2', ['vm-1']])
   })
@@ -219,12 +221,12 @@ describe('of two machines for one place', () => {
   test.each<RecordEvent>([
     { type: 'seen', instance: { ...machine(1), state: 'ending' } },
     { type: 'confirmed-gone', instance: 'vm-1' },
-  ])('the member goes on after the late answer $type about the other one', (event) => {
+  ])('the member is unaffected by a late $type response about the other instance', (event) => {
     const { state } = follow([listed, { type: 'record', update: { record: joined.name, event } }], from)
     expect(state.records.get(joined.name)).toMatchObject({ instance: 'vm-2', phase: 'joined' })
   })
 
-  test('one goes also while the list leaves out many others, and nothing else does', () => {
+  test('only the duplicate is deleted while the list omits many other machines', () => {
     const stray = {
       ...machine(3),
       tags: { name: instanceName(joined.cluster, { ...joined.slot, slot: 9 }), agent: 'me' },
@@ -234,18 +236,18 @@ describe('of two machines for one place', () => {
     expect([state.records.get(joined.name)?.instance, removed]).toEqual(['vm-2', ['vm-1']])
   })
 
-  test('both stay while such a list does not tell which one the member is', () => {
+  test('both are kept while such a list does not show which one is the member', () => {
     const instances = listed.instances.map((instance) => ({ ...instance, addresses: [] }))
     expect(follow([{ ...listed, instances }], crowded).removed).toEqual([])
   })
 
-  test.each(['other-account', 'other-agent'] as const)('both stay during the alarm %s', (reason) => {
+  test.each(['other-account', 'other-agent'] as const)('both are kept during the %s alarm', (reason) => {
     const alarm = { reason, since: 0 }
     expect([from, crowded].flatMap((state) => follow([listed], { ...state, alarm }).removed)).toEqual([])
   })
 })
 
-test('generations of a cluster that has ended are forgotten', () => {
+test('the generations of a terminated cluster are forgotten', () => {
   const generations = new Map([
     ['clu_a/worker/0', 3],
     ['clu_b/worker/0', 2],

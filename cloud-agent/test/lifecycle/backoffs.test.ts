@@ -11,14 +11,14 @@ import {
 test.each([
   ['not-admitted', false],
   ['unavailable', true],
-] as const)('after "%s", machines of another cluster wait: %s', (code, isWaiting) => {
+] as const)('after "%s", another cluster\'s machines also back off: %s', (code, isWaiting) => {
   const failed = { service: 'a/worker', flavor: 'small' }
   const backoffs = backOffAfter(new Map(), { ...failed, code, message: '' }, 0, 0.5)
   expect(backoffOf(backoffs, failed, new Set(), 1)).toBeDefined()
   expect(backoffOf(backoffs, { ...failed, service: 'b/worker' }, new Set(), 1) !== undefined).toBe(isWaiting)
 })
 
-test('what waits for people is tried again once they may have set it right; what waits for the cloud is not', () => {
+test('operator action clears the backoffs that need an operator, but not those that wait for the cloud', () => {
   const launchKey = { service: 'a/worker', flavor: 'small', message: '' }
   const codes = ['auth', 'quota', 'invalid', 'not-joined', 'capacity', 'throttled'] as const
   const left = codes.filter(
@@ -27,7 +27,7 @@ test('what waits for people is tried again once they may have set it right; what
   expect(left).toEqual(['capacity', 'throttled'])
 })
 
-test('spot machines that cannot be had keep no ordinary ones waiting, and the other way round', () => {
+test('spot and on-demand machines back off independently', () => {
   const [ordinary, spot] = [false, true].map((isSpot) => ({ service: 'a/worker', flavor: 'small', isSpot })) as [
     LaunchKey,
     LaunchKey,
@@ -48,14 +48,14 @@ test('spot machines that cannot be had keep no ordinary ones waiting, and the ot
 const WORKER = { service: 'a/worker', flavor: 'small' }
 const FULL = { ...WORKER, code: 'quota', message: '' } as const
 
-test('requests that fail together count as one; the pause doubles when the next try fails', () => {
+test('concurrent failures count as one, and the backoff doubles when the next attempt fails', () => {
   const after = (...times: readonly number[]) =>
     times.reduce((backoffs, now) => backOffAfter(backoffs, FULL, now, 0.5), new Map() as Backoffs).get('quota')?.until
   expect(after(0, 0, 200, 900)).toBe(180_000)
   expect(after(0, 0, 180_000)).toBe(180_000 + 360_000)
 })
 
-test('a machine that was asked for before the cloud was full does not end the pause', () => {
+test('a machine requested before the quota was exhausted does not clear the backoff', () => {
   const full = backOffAfter(new Map(), FULL, 5_000, 0.5)
   expect([4_000, 5_000, 5_001].map((requestedAt) => clearAfterCreate(full, WORKER, requestedAt).size)).toEqual([
     1, 1, 0,

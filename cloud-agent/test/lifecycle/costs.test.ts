@@ -37,7 +37,7 @@ const endOf = (record: InstanceRecord): StateEvent => ({
 const costsIn = (state: AgentState, now: number) =>
   clusterCosts(state, SAMPLE_CLUSTER, recordsOf(state, SAMPLE_CLUSTER), now)
 
-test('each day has the hours and the money of its machines, those that are gone too', () => {
+test('each day totals the hours and cost of its machines, including deleted ones', () => {
   const leaving = worker(0, NOON - 15 * HOUR, { phase: 'deleting', termination: terminationOf('scale-down') })
   const before = stateOf(leaving, worker(1, NOON - HOUR), worker(2, NOON - HOUR, { instance: undefined }))
   const state = next(before, endOf(leaving), NOON)
@@ -50,7 +50,7 @@ test('each day has the hours and the money of its machines, those that are gone 
   ])
 })
 
-test('a machine that its cloud may take back costs what the spot market asks', () => {
+test('a spot machine is charged at the spot price', () => {
   const size = { ...SIZE, spotPrice: { amount: 0.5, currency: 'EUR' } }
   const state = stateOf(worker(0, NOON - 2 * HOUR, { size, capacityType: 'spot' }))
   expect(costsIn(state, NOON)[0]?.services[0]?.money).toEqual([{ amount: 1, currency: 'EUR' }])
@@ -61,14 +61,14 @@ test('a machine without a price is counted in hours', () => {
   expect(costsIn(state, NOON)[0]?.services).toMatchObject([{ seconds: 7200, unpricedSeconds: 7200, money: [] }])
 })
 
-test('idle time is kept beside it, until the cluster is over', () => {
+test('idle time is tracked separately until the cluster is terminated', () => {
   const idle = { type: 'idle', cluster: SAMPLE_CLUSTER, idleMs: new Map([['worker', 90_000]]) } as const
   const state = next(next(stateOf(), idle, NOON), idle, NOON)
   expect(costsIn(state, NOON)[0]?.services).toMatchObject([{ seconds: 0, idleSeconds: 180 }])
   expect(next(state, { type: 'terminated', cluster: SAMPLE_CLUSTER }, NOON).costs.size).toBe(0)
 })
 
-test('nothing is counted twice or lost, whenever machines begin and end', () => {
+test('no time is lost or counted twice, whenever machines start and stop', () => {
   const lives = fc.array(fc.tuple(fc.integer({ min: 0, max: 2000 }), fc.integer({ min: 0, max: 2000 })), {
     maxLength: 20,
   })

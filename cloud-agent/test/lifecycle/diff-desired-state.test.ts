@@ -8,7 +8,7 @@ import { SAMPLE_CLUSTER, SAMPLE_INPUTS, SAMPLE_SERVICE, sampleRecord } from './s
 
 const joined = (slot: number) => sampleRecord({ slot: { slot }, phase: 'joined', peer: `peer ${slot}` })
 
-/** Numbers of the machines that are asked to leave. */
+/** Returns the slots of the machines that are selected for removal. */
 function leaving(
   desired: Pick<ServiceSpec, 'count' | 'notReadyElsewhere'> & Partial<ServiceSpec>,
   records: readonly InstanceRecord[],
@@ -22,23 +22,23 @@ function leaving(
   return updates.map(({ record }) => records.find(({ name }) => name === record)?.slot.slot)
 }
 
-test('machines whose successors are in another cloud leave as those join, with the highest numbers first', () => {
+test('machines leave as their replacements join in another cloud, highest slot first', () => {
   const records = [joined(0), joined(1), joined(2), sampleRecord({ slot: { slot: 3 }, phase: 'booting' })]
   expect(leaving({ count: 0, notReadyElsewhere: 3 }, records)).toEqual([3])
   expect(leaving({ count: 0, notReadyElsewhere: 2 }, records.slice(0, 3))).toEqual([2])
   expect(leaving({ count: 0, notReadyElsewhere: 0 }, records)).toEqual([3, 2, 1, 0])
   expect(leaving({ count: 2, notReadyElsewhere: 0 }, records.slice(0, 3))).toEqual([2])
-  // A service that has left this cloud has no build here.
+  // A service that has left this cloud has no spec hash here.
   expect(leaving({ count: 0, notReadyElsewhere: 2, specHash: 'none' }, records.slice(0, 3))).toEqual([2])
 })
 
-test('a machine that boots stays while another one of the same service still waits for its cloud', () => {
+test('scale-down removes a pending machine before a booting one', () => {
   const records = [0, 1, 2].map((slot) => sampleRecord({ slot: { slot }, phase: slot === 0 ? 'pending' : 'booting' }))
   expect(leaving({ count: 2, notReadyElsewhere: 0 }, records)).toEqual([0])
   expect(leaving({ count: 1, notReadyElsewhere: 0 }, records)).toEqual([0, 2])
 })
 
-test('a machine that its queue names as idle leaves before others that wait or boot', () => {
+test('scale-down removes a machine that the queue reports as idle before pending or booting ones', () => {
   const records = [
     joined(0),
     joined(1),
@@ -48,7 +48,7 @@ test('a machine that its queue names as idle leaves before others that wait or b
   expect(leaving({ count: 3, notReadyElsewhere: 0, idle: new Set([0]) }, records)).toEqual([0])
 })
 
-test('a machine gives way to a new one only when that may be started', () => {
+test('an outdated machine drains only when its replacement is allowed to launch', () => {
   const services = [{ ...SAMPLE_SERVICE, isFixed: true, isSingleton: true, count: 1, specHash: 'new' }]
   const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, cordoned: new Set<string>() }
   const eventsWhen = (isSuspended: boolean) =>
@@ -58,7 +58,7 @@ test('a machine gives way to a new one only when that may be started', () => {
   expect([eventsWhen(false), eventsWhen(true)]).toEqual([['drain'], []])
 })
 
-test('a worker that drains since its cloud is left says so, and can be taken back like any that is too many', () => {
+test('a worker draining for an evacuation has its own message, but is an ordinary, reversible scale-down', () => {
   const endingsIn = (leaving: readonly string[]) => {
     const deployment = sampleDeployment({
       definition: { services: [{ name: 'worker', kind: 'scalable' }], clouds: [] },

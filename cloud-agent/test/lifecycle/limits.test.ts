@@ -18,7 +18,7 @@ const stateOf = (...records: readonly InstanceRecord[]): AgentState => ({
   records: new Map(records.map((record) => [record.name, record])),
 })
 
-/** A machine that has worked for some hours. */
+/** A machine that has been running for the given number of hours. */
 const worked = (slot: number, hours: number, change: Partial<Omit<InstanceRecord, 'slot'>> = {}) =>
   sampleRecord({
     slot: { slot },
@@ -29,7 +29,7 @@ const worked = (slot: number, hours: number, change: Partial<Omit<InstanceRecord
     ...change,
   })
 
-/** The clusters of alice with limits of their own; all others belong to the owner of the cloud. */
+/** Alice's cluster has its own limits. All other clusters belong to the cloud's owner. */
 const limitsOf = (allowance: Partial<Allowance> | undefined): CloudLimits => ({
   ...DEFAULT_LIMITS,
   userOf: (cluster) =>
@@ -41,7 +41,7 @@ const limitsOf = (allowance: Partial<Allowance> | undefined): CloudLimits => ({
 const why = (state: AgentState, limits: CloudLimits, next = sampleRecord({ slot: { slot: 9 }, size: SIZE })) =>
   whyPending(state, usageOf(state, NOW, limits.userOf), next, { limits, now: NOW })
 
-describe('limits of one account', () => {
+describe('per-account limits', () => {
   const state = stateOf(worked(0, 1), worked(1, 1, { cluster: 'clu_of_bob' }))
 
   test.each([
@@ -54,18 +54,18 @@ describe('limits of one account', () => {
     ],
     [{ moneyPerMonth: { amount: 9, currency: 'USD' } }, 'the price of small in USD is unknown'],
     [undefined, 'the owner of this cloud has revoked your access'],
-  ] as const)('%j keep its next machine waiting', (allowance, message) => {
+  ] as const)('%j keep the next machine pending', (allowance, message) => {
     expect(why(state, limitsOf(allowance))).toContain(message)
   })
 
-  test('count its own machines, and no others', () => {
+  test("count only that account's machines", () => {
     const enough = { machines: 2, cpus: 4, memoryMiB: 2048, moneyPerMonth: { amount: 2.01, currency: 'EUR' } }
     expect(why(state, limitsOf(enough))).toBeUndefined()
     const ofBob = sampleRecord({ cluster: 'clu_of_bob', size: SIZE })
     expect(why(state, limitsOf({ machines: 0 }), ofBob)).toBeUndefined()
   })
 
-  test('add to those of the whole cloud', () => {
+  test("apply in addition to the cloud's limits", () => {
     const limits = { ...limitsOf({ machines: 5 }), machines: 2 }
     expect(why(state, limits)).toBe('the owner of this cloud allows 2 machines')
   })
@@ -77,7 +77,7 @@ describe('money', () => {
   const spentIn = ({ records, spending }: AgentState, now = NOW): readonly Price[] =>
     moneySpent(spending.values(), records.values(), now)
 
-  test('of machines that are gone is kept until the month is over', () => {
+  test('spent on deleted machines counts until the end of the month', () => {
     const record = worked(0, 3, { phase: 'deleting', termination: terminationOf('scale-down') })
     const gone: StateEvent = {
       type: 'record',
@@ -90,7 +90,7 @@ describe('money', () => {
     expect(spentIn(state, NOW + 12 * HOUR)).toEqual([])
   })
 
-  test('counts from the first of the month, and not for what the cloud has not made', () => {
+  test('counts from the first of the month, and only for instances that were created', () => {
     const first = Date.parse('2026-01-01T01:00:00Z')
     const old = worked(0, 0, { requestedAt: first - 100 * HOUR })
     expect(spentIn(stateOf(old, worked(1, 5, { instance: undefined })), first)).toEqual([
@@ -98,7 +98,7 @@ describe('money', () => {
     ])
   })
 
-  test('that is spent lets workers finish and go, while fixed machines stay', () => {
+  test('running out drains the workers and keeps the fixed machines', () => {
     const records = [sampleRecord({ ...worked(0, 1), slot: { service: 'head' }, name: 'head' }), worked(0, 1)]
     const service = { count: 1, dependsOn: [], specHash: '', size: SIZE, isSingleton: false, notReadyElsewhere: 0 }
     const services = [

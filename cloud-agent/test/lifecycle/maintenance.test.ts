@@ -14,23 +14,23 @@ const seen = (state: 'stopped' | 'running'): RecordEvent => ({
   instance: { id: 'vm-0', tags: undefined, state, failure: undefined, addresses: [], createdAt: 0 },
 })
 
-describe('a machine that its owner has drained', () => {
+describe('a machine drained by its owner', () => {
   const drained = after(worker(0), { type: 'cordon', isCordoned: true }, { type: 'drained' })
 
-  test('stays when it has no more work, where one that is to end goes', () => {
+  test('is kept when its work is done, unlike one that is scaled down', () => {
     expect(drained).toMatchObject({ phase: 'joined', maintenance: 'drained', termination: undefined })
     const leaving = after(worker(0), { type: 'drain', termination: terminationOf('scale-down') }, { type: 'drained' })
     expect(leaving.phase).toBe('deleting')
   })
 
-  test('may be switched off for days; one that works may not', () => {
+  test('can be powered off for days, unlike an active machine', () => {
     const daysLater = { ...RULES, now: RULES.now + 3 * 86_400_000 }
     const stopped = (record: InstanceRecord) =>
       nextRecord(after(record, seen('stopped')), seen('stopped'), daysLater).record.phase
     expect([stopped(drained), stopped(worker(0))]).toEqual(['joined', 'deleting'])
   })
 
-  test('goes at once when fewer are wanted, since nothing runs there', () => {
+  test('is deleted immediately on scale-down, because nothing runs on it', () => {
     expect(after(drained, { type: 'drain', termination: terminationOf('scale-down') }).phase).toBe('deleting')
   })
 
@@ -57,18 +57,18 @@ describe('a cluster with drained machines', () => {
     return { added: added.length, updates: updates.map(({ record, event }) => [slotOf(record), event.type]) }
   }
 
-  test('starts none in their place', () => {
+  test('launches no replacements for them', () => {
     expect(changes(3, [1])).toEqual({ added: 0, updates: [[1, 'cordon']] })
   })
 
-  test('gives them up first when fewer are desired', () => {
+  test('removes them first on scale-down', () => {
     const own = [worker(0, { maintenance: 'drained' }), worker(1), worker(2)]
     expect(changes(2, [0], {}, own).updates).toEqual([[0, 'drain']])
-    // A queue that is shorter says nothing about the work on a machine.
+    // A shorter queue does not mean that the drained machine is no longer needed.
     expect(changes(2, [0], { idle: new Set([1]) }, own).updates).toEqual([[1, 'drain']])
   })
 
-  test('misses none that is silent, since it may be switched off', () => {
+  test('does not replace an unreachable one, because it may be powered off', () => {
     const own = [worker(0, { maintenance: 'drained' }), worker(1)]
     const isLost = ({ slot }: InstanceRecord) => slot.slot === 0
     expect(changes(2, [0], {}, own, { ...SAMPLE_INPUTS, isLost })).toEqual({ added: 0, updates: [] })
@@ -81,7 +81,7 @@ describe('a cluster with drained machines', () => {
     expect(changes(1, [], { specHash: 'other' }, own)).toEqual({ added: 1, updates: [[0, 'cordon']] })
   })
 
-  test('replaces one that is gone by one that works', () => {
+  test('replaces a deleted one with an active machine', () => {
     const own = [worker(0, { maintenance: 'drained', phase: 'deleting', termination: terminationOf('deleted') })]
     expect(changes(1, [0], {}, own)).toEqual({ added: 1, updates: [] })
   })

@@ -10,7 +10,7 @@ test.each<RecordEvent>([
   { type: 'created', instance: 'vm-1' },
   { type: 'seen', instance: { ...INSTANCE, state: 'running' } },
   { type: 'seen', instance: { ...INSTANCE, state: 'stopped' } },
-])('a machine that nobody wants any more when its cloud has made it is deleted: $type', (response) => {
+])('a machine that is no longer needed by the time it is created is deleted: $type', (response) => {
   const excess = nextRecord(
     sampleRecord({ phase: 'requested' }),
     { type: 'terminate', termination: terminationOf('scale-down') },
@@ -21,7 +21,7 @@ test.each<RecordEvent>([
   expect([record.phase, record.instance, effects]).toEqual(['deleting', 'vm-1', ['delete']])
 })
 
-test('a machine that boots gets more time when others have turned out to be slow', () => {
+test('a booting machine gets more time when the boot timeout has grown', () => {
   const { record } = nextRecord(sampleRecord({ phase: 'requested' }), { type: 'created', instance: 'vm-1' }, RULES)
   const due = (one: typeof record, bootTimeoutMs: number) =>
     nextRecord(one, { type: 'tick' }, { ...RULES, now: one.dueAt, bootTimeoutMs }).record

@@ -14,7 +14,7 @@ const head = (since: number) => sampleRecord({ slot: { service: 'head' }, phase:
 const worker = (slot: number, change: Partial<InstanceRecord> = {}) =>
   sampleRecord({ slot: { slot }, phase: 'joined', instance: `vm-${slot}`, peer: `peer ${slot}`, ...change })
 
-/** The phases of the workers after the agent has looked at the wishes of the cluster, in a cloud with room for three machines. */
+/** Returns the workers' phases after one reconciliation, in a cloud limited to three machines. */
 function check(records: readonly InstanceRecord[], change: Partial<StateInputs> = {}, state: Partial<AgentState> = {}) {
   const services = [
     { ...SAMPLE_SERVICE, service: 'head', isFixed: true, isSingleton: true, count: 1 },
@@ -44,23 +44,23 @@ function check(records: readonly InstanceRecord[], change: Partial<StateInputs> 
   return workers.map(({ slot, phase }) => `${slot.slot} ${phase}`)
 }
 
-test('an idle worker leaves for a head that finds no room, and those that wait are given up', () => {
+test('an idle worker is preempted for a head without capacity, and pending workers are canceled', () => {
   const waiting = worker(3, { phase: 'pending', instance: undefined, peer: undefined })
   expect(check([waiting, worker(0), worker(1), worker(2), head(LATE)])).toEqual(['0 joined', '1 draining', '2 joined'])
 })
 
-test('another cloud may take the head first', () => {
+test('preemption waits so that the head can fail over to another cloud first', () => {
   const workers = [worker(0), worker(1), worker(2)]
   expect(check([...workers, head(LATE + 1)])).toEqual(['0 joined', '1 joined', '2 joined', '3 pending', '4 pending'])
 })
 
-test('no second worker leaves while the first one ends its jobs, for ten minutes', () => {
+test('a preempted worker gets ten minutes to finish its jobs, and no second worker is preempted', () => {
   const leavingSince = (since: number) =>
     worker(1, { phase: 'draining', since, termination: terminationOf('preempted') })
   const others = [worker(0), worker(2), head(LATE)]
   expect(check([leavingSince(NOW - 9 * MINUTE), ...others])).toEqual(['1 draining', '0 joined', '2 joined'])
   expect(check([leavingSince(NOW - 10 * MINUTE), ...others])).toEqual(['1 deleting', '0 joined', '2 joined'])
-  // Once there is room, it has all the time that it needs.
+  // Once capacity is available, the worker can take as long as it needs.
   const limits = { ...DEFAULT_LIMITS, machines: 4 }
   expect(check([leavingSince(NOW - 10 * MINUTE), ...others], { limits })).toEqual([
     '1 draining',
@@ -69,7 +69,7 @@ test('no second worker leaves while the first one ends its jobs, for ten minutes
   ])
 })
 
-test('where account or cloud is full, one worker leaves; where something else is wrong, none', () => {
+test('quota and capacity errors preempt one worker; other errors preempt none', () => {
   const workers = [worker(0), worker(1), worker(2)]
   const after = (code: 'quota' | 'capacity' | 'invalid', scope: BackoffScope) => {
     const backoff = { since: LATE, until: NOW + MINUTE, failures: 1, code, message: '' }
@@ -86,7 +86,7 @@ test('where account or cloud is full, one worker leaves; where something else is
   ])
 })
 
-test('as many workers leave as the head is large, and none if that is not enough', () => {
+test('preempts enough workers to fit the head, and none if it still would not fit', () => {
   const size = { flavor: 'large', cpus: 4, memoryMiB: 1024 }
   const records = [worker(0), worker(1), worker(2), { ...head(LATE), size }]
   const limitsOf = (cpus: number) => ({ limits: { ...DEFAULT_LIMITS, cpus } })

@@ -5,7 +5,7 @@ import { type InstanceRecord, newRecord } from '../../src/lifecycle/instance-rec
 export const SAMPLE_CLUSTER = 'clu_01jd0000000000000000000000'
 export const SAMPLE_SIZE = { flavor: 'small', cpus: 2, memoryMiB: 1024 }
 
-/** A place of the cloud `here`, `worker-0` if nothing else is said. */
+/** An instance record in the cloud `here`, `worker-0` by default. */
 export function sampleRecord({
   slot,
   ...change
@@ -14,7 +14,7 @@ export function sampleRecord({
   return { ...newRecord({ cluster: SAMPLE_CLUSTER, slot: at, specHash: '', size: SAMPLE_SIZE }, 0), ...change }
 }
 
-/** No workers. */
+/** A worker service with a desired count of zero. */
 export const SAMPLE_SERVICE: ServiceSpec = {
   service: 'worker',
   isFixed: false,
@@ -26,7 +26,7 @@ export const SAMPLE_SERVICE: ServiceSpec = {
   size: SAMPLE_SIZE,
 }
 
-/** All is well, and nothing was there before. */
+/** Inputs for a healthy cluster with no earlier machines. */
 export const SAMPLE_INPUTS: DiffInputs = {
   now: 0,
   isReady: () => true,

@@ -11,20 +11,20 @@ const evicted = {
 }
 const draining = (termination: InstanceRecord['termination']) => sampleRecord({ phase: 'draining', termination })
 
-test('the first notice drains a machine, and the same one again changes nothing', () => {
+test('the first eviction notice drains a machine, and repeating it changes nothing', () => {
   expect(evictionEvent(sampleRecord({ phase: 'joined' }), NOTICE)).toEqual({ type: 'drain', termination: evicted })
   expect(evictionEvent(draining({ ...evicted, reason: 'evicted' }), NOTICE)).toBeUndefined()
-  // One that only fewer are wanted of must not be taken back for growth any more.
+  // A machine that was draining for a scale-down must no longer be reused for a scale-up.
   expect(evictionEvent(draining(terminationOf('scale-down')), NOTICE)).toEqual({ type: 'drain', termination: evicted })
 })
 
-test('only a machine that was given up for a notice works again when there is none', () => {
+test('withdrawing a notice resumes only a machine that was draining because of it', () => {
   expect(evictionEvent(draining({ ...evicted, reason: 'evicted' }), null)).toEqual({ type: 'resume' })
   expect(evictionEvent(draining({ ...evicted, reason: 'evicted' }), undefined)).toBeUndefined()
   expect(evictionEvent(draining(terminationOf('scale-down')), null)).toBeUndefined()
   expect(evictionEvent(sampleRecord({ phase: 'joined' }), null)).toBeUndefined()
 })
 
-test('a machine that its owner works on is left to him', () => {
+test('an eviction notice is ignored for a machine under maintenance', () => {
   expect(evictionEvent(sampleRecord({ phase: 'joined', maintenance: 'drained' }), NOTICE)).toBeUndefined()
 })

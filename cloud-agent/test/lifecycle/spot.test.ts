@@ -7,13 +7,13 @@ import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
 import type { RecordEvent } from '../../src/lifecycle/next-record.ts'
 import { SAMPLE_CLUSTER, SAMPLE_SERVICE } from './sample-record.ts'
 
-/** The ledger of an agent that makes workers, a millisecond at a time. */
+/** The state of an agent that launches workers. Each event advances time by one millisecond. */
 class Workers {
-  /** The cloud has listed its machines: there are none. */
+  /** The first list has completed and was empty. */
   state: AgentState = { ...EMPTY_STATE, orphans: new Map() }
   now = 1000
 
-  /** Asks for so many workers, and starts what may start. */
+  /** Sets the desired worker count and launches whatever is allowed. */
   setDesired(count: number, spot: SpotSpec | undefined): this {
     const services = [{ ...SAMPLE_SERVICE, count, ...(spot === undefined ? {} : { spot }) }]
     const desired = { cluster: SAMPLE_CLUSTER, cloud: 'here', services, cordoned: new Set<string>() }
@@ -36,7 +36,7 @@ class Workers {
     return this
   }
 
-  /** Tells places in a phase, at most so many. */
+  /** Dispatches an event to at most `most` records in a phase. */
   dispatchFor(phase: InstanceRecord['phase'], event: RecordEvent, most = Infinity): this {
     const names = this.records(phase).map(({ name }) => name)
     for (const record of names.slice(0, most)) this.dispatch({ type: 'record', update: { record, event } })
@@ -62,26 +62,26 @@ test.each([
   [{ share: 0.8 }, 1, 0],
   [{ share: 0.8 }, 4, 3],
   [{ share: 0.8 }, 5, 4],
-  // 0.29 · 100 is a little less than 29 in floating point.
+  // 0.29 · 100 is slightly less than 29 in floating point.
   [{ share: 0.29 }, 100, 29],
   [{ share: 1 }, 4, 4],
-])('of %j, %i workers have %i on spot', (spot, count, expected) => {
+])('with %j, %i workers include %i on spot', (spot, count, expected) => {
   const workers = new Workers().setDesired(count, spot)
   expect(workers.records().filter(({ capacityType }) => capacityType === 'spot')).toHaveLength(expected)
-  // One by one, it comes to the same.
+  // Scaling up one at a time gives the same result.
   const slow = new Workers()
   for (let next = 1; next <= count; next += 1) slow.setDesired(next, spot)
   expect(slow.records().filter(({ capacityType }) => capacityType === 'spot')).toHaveLength(expected)
 })
 
 test.each(['capacity', 'quota'] as const)(
-  'without spot machines (%s), ordinary ones take over where allowed',
+  'falls back to on-demand machines when spot is unavailable (%s) and fallback is enabled',
   (code) => {
     const spot = { share: 1, fallback: true }
     const workers = new Workers().setDesired(8, spot)
     expect(workers.capacityTypes('requested')).toEqual(Array.from({ length: 5 }, () => 'spot-first'))
     workers.dispatchFor('requested', refused(code), 1).dispatchFor('deleting', { type: 'released' }).setDesired(8, spot)
-    // The four that were asked for before the refusal go on; those that waited are asked for in the other market.
+    // The four requested before the refusal continue. The pending ones are requested as on-demand.
     expect(workers.capacityTypes('requested')).toEqual([
       'on-demand',
       'spot-first',
@@ -94,10 +94,10 @@ test.each(['capacity', 'quota'] as const)(
   },
 )
 
-test('where nothing else is allowed, workers wait for spot machines, and the ordinary part does not', () => {
+test('without fallback, spot workers wait for capacity and on-demand workers do not', () => {
   const spot = { share: 0.5 }
   const workers = new Workers().setDesired(2, spot)
-  // Those on spot come first.
+  // Spot workers are requested first.
   workers
     .dispatchFor('requested', refused('capacity'), 1)
     .dispatchFor('deleting', { type: 'released' })
@@ -107,7 +107,7 @@ test('where nothing else is allowed, workers wait for spot machines, and the ord
   expect(workers.dispatch({ type: 'tick' }).capacityTypes('requested')).toEqual(['on-demand', 'spot'])
 })
 
-test('a spot machine that worked and was taken back is replaced at once', () => {
+test('a spot machine that is evicted after joining is replaced immediately', () => {
   const workers = new Workers()
     .setDesired(1, { share: 1 })
     .dispatchFor('requested', { type: 'created', instance: 'vm' })

@@ -12,7 +12,7 @@ import { type Deployment, openDeployment } from '../../src/deployments/open-depl
 import { createClusterNodes } from '../../src/mesh/cluster-nodes.ts'
 import { CLUSTER, drawParties, signOrder } from '../deployments/signed-deployment.ts'
 
-/** An agent that takes part in one deployed cluster; `nextError` resolves with what it complains of next. */
+/** An agent in one deployed cluster. `nextError` resolves with the next error that it logs. */
 async function startClusters(folder: string, stack: AsyncDisposableStack) {
   const parties = await drawParties()
   const deployment = await openDeployment(await signOrder(parties), parties.recipient)
@@ -68,10 +68,10 @@ function temporaryFolder(stack: AsyncDisposableStack): string {
   return folder
 }
 
-test('a cluster whose mesh cannot be opened admits nobody, and says why', async () => {
+test('a cluster whose mesh cannot be opened admits no one and reports why', async () => {
   await using stack = new AsyncDisposableStack()
   const folder = temporaryFolder(stack)
-  // Where a file of the issuer is to be.
+  // A folder blocks the path of the issuer's journal file.
   mkdirSync(join(folder, 'mesh', CLUSTER, 'issuer-journal'), { recursive: true, mode: 0o700 })
   const { clusters, opened, begin } = await startClusters(folder, stack)
   await begin()
@@ -79,13 +79,13 @@ test('a cluster whose mesh cannot be opened admits nobody, and says why', async 
   expect(clusters.problemOf(CLUSTER)).toContain('issuer-journal')
 })
 
-test('files of an ended cluster that cannot be deleted are tried again, and nothing else stops', async () => {
+test("failing to delete a terminated cluster's files is retried and stops nothing else", async () => {
   await using stack = new AsyncDisposableStack()
   const folder = temporaryFolder(stack)
   const { clusters, deployments, changed, begin, nextError } = await startClusters(folder, stack)
   await begin()
   expect(clusters.nodeOf(CLUSTER)).toBeDefined()
-  // No folder can be looked into below a file.
+  // Paths below a regular file cannot be accessed.
   rmSync(join(folder, 'mesh'), { recursive: true })
   writeFileSync(join(folder, 'mesh'), '')
   deployments.clear()

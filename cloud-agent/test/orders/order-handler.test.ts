@@ -16,7 +16,7 @@ async function start() {
 }
 type World = Awaited<ReturnType<typeof start>>
 
-/** What the agent answers to an order as this client has signed it. */
+/** Sends an order signed by the client, and returns the agent's response. */
 async function send({ clock, client }: World, agent: TestAgent, change: Partial<ClusterOrder>, by: Party = client) {
   const order: ClusterOrder = {
     agent: agent.peer,
@@ -35,7 +35,7 @@ async function send({ clock, client }: World, agent: TestAgent, change: Partial<
 const refused = (code: string) => ({ type: 'refused', code })
 
 describe('an order', () => {
-  test('of the owner is answered with the cluster in all its clouds', async () => {
+  test("from the owner returns the cluster's state in all its clouds", async () => {
     const world = await start()
     const view = await world.speak(world.here).show()
     expect(view).toMatchObject({ id: CLUSTER, name: 'farm', amendment: 0 })
@@ -50,7 +50,7 @@ describe('an order', () => {
     expect((await world.speak(world.here).show()).deployment.clouds[1]).toMatchObject({ isOnline: false })
   })
 
-  test('and its amendment are obeyed while the clock of the owner is ahead or behind', async () => {
+  test("and its amendment are accepted when the owner's clock is ahead or behind", async () => {
     for (const skewMs of [150_000, -150_000]) {
       const world = await start()
       const client = world.speak(world.here, world.client, OWNER, skewMs)
@@ -59,7 +59,7 @@ describe('an order', () => {
     }
   })
 
-  test('for its costs is answered with those of all clouds, from the wished day on', async () => {
+  test('for costs returns those of all clouds, starting on the requested day', async () => {
     const world = await start()
     const costs = await world.speak(world.here).costs('2026-01-31')
     expect(costs.map(({ cloud, day }) => `${cloud} ${day}`)).toEqual(['here 2026-01-31', 'there 2026-01-31'])
@@ -67,7 +67,7 @@ describe('an order', () => {
     expect(await world.speak(world.here).costs('2026-01-01')).toHaveLength(2)
   })
 
-  test('for a console is passed on to the agent of that cloud', async () => {
+  test("for a console is forwarded to that cloud's agent", async () => {
     const { here, there, speak, silent } = await start()
     const owner = speak(here)
     const sendToPeer = (cloud: string) => owner.console({ cloud, request: 'abc' })
@@ -77,7 +77,7 @@ describe('an order', () => {
     await expect(sendToPeer('there')).rejects.toMatchObject({ details: { reason: 'agent-silent' } })
   })
 
-  test('is refused when it was altered, or signed for something else', async () => {
+  test('is refused if it was altered or signed for another purpose', async () => {
     const world = await start()
     const { bytes, sendToPeer } = await send(world, world.here, {})
     for (let index = 0; index < bytes.length; index += 7) {
@@ -97,7 +97,7 @@ describe('an order', () => {
     expect(world.here.orderHandler.refusals().get('forged')).toBeGreaterThan(10)
   })
 
-  test('is obeyed once, also when the agent has started anew', async () => {
+  test('cannot be replayed, even after the agent restarts', async () => {
     const world = await start()
     const view = await world.speak(world.here).show()
     await world.clock.advance(10)
@@ -111,7 +111,7 @@ describe('an order', () => {
   })
 
   test.each<[string, string, (world: World) => Partial<ClusterOrder>]>([
-    ['too late', 'expired', ({ clock }) => ({ expiresAt: new Date(clock.now() - 1).toISOString() })],
+    ['expired', 'expired', ({ clock }) => ({ expiresAt: new Date(clock.now() - 1).toISOString() })],
     ['valid for days', 'expired', ({ clock }) => ({ expiresAt: new Date(clock.now() + 86_400_000).toISOString() })],
     ['for another agent', 'forged', ({ there }) => ({ agent: there.peer })],
     ['for another cluster', 'unknown-cluster', () => ({ cluster: 'factory' })],
@@ -121,7 +121,7 @@ describe('an order', () => {
     expect(world.here.orderHandler.refusals()).toEqual(new Map([[code, 1]]))
   })
 
-  test('of somebody else, or of a former client, is refused, and says nothing of the cluster', async () => {
+  test('from a stranger or a removed client is refused without revealing anything about the cluster', async () => {
     const world = await start()
     const [stranger, second] = [await drawClient(), await drawClient()]
     const nobody = refused('unknown-client')
@@ -137,7 +137,7 @@ describe('an order', () => {
     expect((await send(world, world.here, { number: world.clock.now() + 5 })).response).toMatchObject(nobody)
   })
 
-  test('reaches only the clusters of the account that gives it, though others have clusters of this name', async () => {
+  test("reaches only the sender's clusters, even if another account has a cluster with the same name", async () => {
     const world = await start()
     const { here, there, client, speak } = world
     const bob = { cluster: 'clu_01jd0000000000000000000009', account: 'acc_01jd0000000000000000000009' }
@@ -153,7 +153,7 @@ describe('an order', () => {
     }
     const byId = { account: bob.account, cluster: CLUSTER, number: world.clock.now() + 9 }
     expect((await send(world, here, byId, phone)).response).toMatchObject(refused('unknown-cluster'))
-    // An amendment names its cluster itself.
+    // An amendment carries its own cluster ID.
     const foreign = { ...(await speak(here).show()), id: bob.cluster }
     await world.clock.advance(10)
     await expect(speak(here).amend(foreign, { type: 'end' })).rejects.toMatchObject({ details: { reason: 'forged' } })
@@ -163,8 +163,8 @@ describe('an order', () => {
   })
 })
 
-describe('a change', () => {
-  test('is followed at once, told to people, and still followed after a restart', async () => {
+describe('an amendment', () => {
+  test('is applied immediately, emits an event, and survives a restart', async () => {
     const world = await start()
     const { here, countsAt } = world
     const view = await world.speak(here).show()
@@ -176,7 +176,7 @@ describe('a change', () => {
     expect(countsAt(await world.openHere())).toEqual([1, 4, 0])
   })
 
-  test('may be a pause, which keeps the machines as they are', async () => {
+  test('can pause the cluster without changing its machines', async () => {
     const world = await start()
     const { here, countsAt } = world
     const owner = world.speak(here)
@@ -189,7 +189,7 @@ describe('a change', () => {
     expect(texts).toEqual([expect.stringContaining('launches paused'), expect.stringContaining('launches resumed')])
   })
 
-  test('reaches the agent of the other cloud as soon as it answers, and ends with the next deployment', async () => {
+  test('reaches the peer agent as soon as it is reachable, and is discarded by the next deployment', async () => {
     const world = await start()
     const { here, there, countsAt, clock, silent } = world
     const ending = new AbortController()
@@ -202,7 +202,7 @@ describe('a change', () => {
     silent.clear()
     await clock.advance(20_000)
     expect(countsAt(there)).toEqual([1, 1, 5])
-    // A further change may be given to any of them.
+    // A further amendment can be sent to either agent.
     await world.speak(there).amend(changed, { type: 'end' })
     expect(there.deployments.all().get(CLUSTER)?.isTerminating).toBe(true)
     await world.deploy(2)
@@ -214,7 +214,7 @@ describe('a change', () => {
     await running
   })
 
-  test('brings an agent the deployment that the coordinator could not give it any more, unless that ends the cluster', async () => {
+  test('also delivers a deployment that the peer agent missed, unless it terminates the cluster', async () => {
     const world = await start()
     const { here, there, countsAt, clock } = world
     await world.deploy(2, [here])
@@ -222,11 +222,11 @@ describe('a change', () => {
     const running = here.run(ending.signal)
     const seen = await world.speak(here).show()
     await world.speak(here).amend(seen, desiredWorkers(3, 3))
-    // Opening its contexts takes time of the computer, not of the clock.
+    // Opening the contexts takes real time, not virtual time.
     for (let turn = 0; turn < 1000 && countsAt(there)?.[1] !== 3; turn += 1) await clock.advance(0)
     expect([there.deployments.all().get(CLUSTER)?.revision, countsAt(there)]).toEqual([2, [1, 3, 3]])
     await world.deploy(3, [here], true)
-    // A cloud that a cluster leaves gets such an end, which is not for the others.
+    // A cloud that is removed from a cluster gets such a termination, which must not reach the other clouds.
     const order = here.deployments.rawRequestOf(CLUSTER)
     const request = new TextEncoder().encode(JSON.stringify({ type: 'deployment', order }))
     await there.orderHandler.handlePeerRequest(CLUSTER, request, here.peer, new AbortController().signal)
@@ -235,7 +235,7 @@ describe('a change', () => {
     await running
   })
 
-  test('of what was not seen so, or of what ends, is refused', async () => {
+  test('is refused if its counts are invalid, its view is stale, or the cluster is terminating', async () => {
     const world = await start()
     const owner = world.speak(world.here)
     const seen = await owner.show()
@@ -250,7 +250,7 @@ describe('a change', () => {
     await expect(change(latest)).rejects.toMatchObject(reason('ending'))
   })
 
-  test('is made to the newest deployment, also when only another agent has it', async () => {
+  test('applies to the newest deployment, even if only a peer agent has it', async () => {
     const world = await start()
     const { here, there, countsAt } = world
     await world.deploy(2, [there])
@@ -261,7 +261,7 @@ describe('a change', () => {
     expect([here.deployments.all().get(CLUSTER)?.revision, countsAt(here)]).toEqual([2, [1, 3, 3]])
   })
 
-  test('that an agent passes on is believed only when a client of the owner has signed it', async () => {
+  test("forwarded by a peer agent is accepted only if one of the owner's clients signed it", async () => {
     const world = await start()
     const { here, there, countsAt } = world
     const stranger = await drawClient()

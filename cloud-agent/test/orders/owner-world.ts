@@ -19,15 +19,15 @@ import { CLUSTER, drawParties, machines, signOrder } from '../deployments/signed
 export const OWNER = 'acc_01jd0000000000000000000000'
 const random = createSeededRandom(21)
 const WORK = { service: 'worker', seconds: 3600, idleSeconds: 0, unpricedSeconds: 0 }
-/** What each cloud has taken today. */
+/** Today's costs in each cloud. */
 const TODAY = { day: '2026-01-31', services: [{ ...WORK, money: [{ amount: 0.5, currency: 'EUR' }] }] }
 
-/** A browser or command line with its own keys. */
+/** Generates the keys of a browser or CLI client. */
 export async function drawClient(): Promise<Party> {
   return openParty(await generateParty(random))
 }
 
-/** A version of who may give orders. */
+/** A keyring version, which lists the clients that may sign orders. */
 export function keyringOf(version: number, clients: readonly Party[], accountId = OWNER): Keyring {
   const addedAt = '2026-01-31T12:00:00Z'
   return {
@@ -37,25 +37,25 @@ export function keyringOf(version: number, clients: readonly Party[], accountId 
   }
 }
 
-/** An agent with its own journal, which can be closed and opened again. */
+/** An agent with its own journal, which can be reopened. */
 export interface TestAgent {
   readonly peer: string
   readonly orderHandler: OrderHandler
   readonly deployments: Awaited<ReturnType<typeof openDeployments>>
   readonly keyrings: OwnerKeyrings
   readonly events: ReturnType<typeof openEventLog>
-  /** Passes amendments on until the signal aborts. */
+  /** Forwards amendments until the signal aborts. */
   run(signal: AbortSignal): Promise<void>
 }
 
-/** Whose a cluster is, with the client that has deployed it. */
+/** A cluster's owner and the client that deployed it. */
 export interface TestOwner {
   readonly cluster: string
   readonly account: string
   readonly by: Party
 }
 
-/** The agents of the clouds `here` and `there`, whose cluster has a head and two workers here, and a worker there. */
+/** The agents of the clouds `here` (a head and two workers) and `there` (one worker). */
 export async function createOwnerWorld() {
   const clock = createVirtualClock()
   const coordinator = await drawParties()
@@ -87,7 +87,7 @@ export async function createOwnerWorld() {
       ...{ journal, recipient, log: silentLog, onChange: changed.notify },
       users: { refusalOf: () => undefined },
     })
-    // What was told of clusters is not looked at after a restart.
+    // These tests do not read events after a restart.
     const noStore = {
       all: () => [],
       last: () => 0,
@@ -155,7 +155,7 @@ export async function createOwnerWorld() {
     ...{ clock, client, silent, deploy, speak },
     openHere: () => openAgent(here, journals.here),
     openThere: () => openAgent(there, journals.there),
-    /** Machines that an agent follows, in the order of the deployment. */
+    /** An agent's desired machine counts, in deployment order. */
     countsAt: ({ deployments }: TestAgent) =>
       deployments
         .all()
@@ -164,7 +164,7 @@ export async function createOwnerWorld() {
   }
 }
 
-/** Numbers of workers, as an order names them. */
+/** Builds an amendment that sets the worker counts. */
 export function desiredWorkers(here: number, there: number, head = 1) {
   const machinesOf = (service: string, cloud: string, count: number) => ({ service, cloud, count })
   return {

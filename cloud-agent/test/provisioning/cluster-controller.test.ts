@@ -60,7 +60,7 @@ function openReconciler(clock: Clock) {
   }
 }
 
-/** An agent whose machines join at once, and never finish their work. All but the first always answer. */
+/** An agent whose machines join immediately and never finish their work. Only the first can become unhealthy. */
 function startAgent() {
   const clock = createVirtualClock()
   const { instances, ...parts } = openReconciler(clock)
@@ -93,7 +93,7 @@ function startAgent() {
   return { clock, desiredCount: desired, first, events, instances, phases: () => records().map(({ phase }) => phase) }
 }
 
-test('a busy machine is deleted at the drain deadline of its service, not before, and its owner is told', async () => {
+test("a busy machine is deleted at its service's drain deadline, not before, and its owner is notified", async () => {
   const { clock, desiredCount: desired, events, instances, phases } = startAgent()
   await clock.advance(MINUTE)
   expect(phases()).toEqual(['joined', 'joined'])
@@ -109,21 +109,24 @@ test('a busy machine is deleted at the drain deadline of its service, not before
 test.each([
   [{ health: 'failing' }, 'its service is failing its probe'],
   [{ status: 'gone' }, 'it is unreachable'],
-])('the owner is told once of a machine with %o for a minute, and when it works again', async (fault, message) => {
-  const { clock, first, events } = startAgent()
-  const well = { ...first }
-  const lasting = async (state: Partial<typeof first>, minutes: number) => {
-    Object.assign(first, state)
-    await clock.advance(minutes * MINUTE)
-  }
-  await lasting(well, 1)
-  await lasting(fault, 0.5)
-  await lasting(well, 1)
-  expect(events).toEqual([])
-  await lasting(fault, 2)
-  await lasting(well, 1)
-  expect(events).toMatchObject([
-    { machine: 'worker-0', text: `is unhealthy: ${message}`, isProblem: true },
-    { machine: 'worker-0', text: 'is healthy again', isProblem: false },
-  ])
-})
+])(
+  'the owner is notified once when a machine has %o for a minute, and again when it recovers',
+  async (fault, message) => {
+    const { clock, first, events } = startAgent()
+    const well = { ...first }
+    const lasting = async (state: Partial<typeof first>, minutes: number) => {
+      Object.assign(first, state)
+      await clock.advance(minutes * MINUTE)
+    }
+    await lasting(well, 1)
+    await lasting(fault, 0.5)
+    await lasting(well, 1)
+    expect(events).toEqual([])
+    await lasting(fault, 2)
+    await lasting(well, 1)
+    expect(events).toMatchObject([
+      { machine: 'worker-0', text: `is unhealthy: ${message}`, isProblem: true },
+      { machine: 'worker-0', text: 'is healthy again', isProblem: false },
+    ])
+  },
+)

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { whySuspended } from '../../src/provisioning/suspension.ts'
 import { sampleDeployment } from '../deployments/sample-deployment.ts'
 
-test('a pause keeps back all machines, a spent budget only workers', () => {
+test('a pause blocks all launches, and a spent budget blocks only workers', () => {
   const definition = {
     services: [
       { name: 'head', kind: 'singleton' },

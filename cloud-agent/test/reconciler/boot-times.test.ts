@@ -19,7 +19,7 @@ function boot(times: BootTimes, minutes: number, count = 1): void {
   for (let index = 0; index < count; index += 1) times.observe(change, (1 + minutes) * MINUTE)
 }
 
-test('slow boots give later machines more time, also after a restart, until fifty fast ones have followed', () => {
+test('slow boots raise the boot timeout, even across a restart, until fifty fast boots follow', () => {
   const journal = journalWith()
   boot(createBootTimes(journal), 12, 50)
   const restarted = createBootTimes(journal)
@@ -29,7 +29,7 @@ test('slow boots give later machines more time, also after a restart, until fift
   expect([restarted.timeoutMs(), createBootTimes(journal).timeoutMs()]).toEqual([LEAST_MS, LEAST_MS])
 })
 
-test('the slowest of a burst, which join last, do not set the limit', () => {
+test('the slowest boots of a burst, which join last, do not determine the timeout', () => {
   const times = createBootTimes(journalWith())
   const numbers = Array.from({ length: 200 }, (_, number) => number)
   const minutesOf = (number: number) => (number % 20 === 0 ? 14 : 6)
@@ -40,25 +40,25 @@ test('the slowest of a burst, which join last, do not set the limit', () => {
   expect(times.timeoutMs()).toBe(18 * MINUTE)
 })
 
-test('boots that leave the limit as it is are not written', () => {
+test('boots that do not change the timeout are not written to the journal', () => {
   const journal = journalWith()
   boot(createBootTimes(journal), 1, 100)
   expect(journal.written).toEqual([undefined])
 })
 
 test.each([
-  { what: 'was found without the journal', before: undefined, after: recordIn('joined') },
-  { what: 'has joined before', before: recordIn('joined'), after: recordIn('joined') },
-  { what: 'is taken back from draining', before: recordIn('draining'), after: recordIn('joined') },
+  { what: 'was adopted without a journal', before: undefined, after: recordIn('joined') },
+  { what: 'had already joined', before: recordIn('joined'), after: recordIn('joined') },
+  { what: 'resumes after draining', before: recordIn('draining'), after: recordIn('joined') },
   { what: 'never joins', before: recordIn('booting'), after: recordIn('deleting') },
-  { what: 'was asked for at an unknown time', before: recordIn('booting'), after: sampleRecord({ phase: 'joined' }) },
-])('a machine that $what tells nothing about boots', (change) => {
+  { what: 'was requested at an unknown time', before: recordIn('booting'), after: sampleRecord({ phase: 'joined' }) },
+])('a machine that $what does not affect the boot timeout', (change) => {
   const times = createBootTimes(journalWith())
   times.observe(change, 600 * MINUTE)
   expect(times.timeoutMs()).toBe(LEAST_MS)
 })
 
-test('what is no time in the journal is left out', () => {
+test('invalid boot times in the journal are ignored', () => {
   expect(createBootTimes(journalWith({ boots: 1 })).timeoutMs()).toBe(LEAST_MS)
   expect(createBootTimes(journalWith([10 * MINUTE, 'long', null])).timeoutMs()).toBe(30 * MINUTE)
 })

@@ -56,7 +56,7 @@ async function startReconciler(cloud: Cloud, journal: Journal) {
     stop.abort()
     await ended
   }
-  // The first list.
+  // Let the first list complete.
   await clock.advance(0)
   return { reconciler, clock, consoles, stop: end }
 }
@@ -83,7 +83,7 @@ function desired(reconciler: Reconciler, count: number): void {
 
 const phases = (reconciler: Reconciler) => [...reconciler.state().records.values()].map(({ phase }) => phase)
 
-test('asks for what is wanted, keeps its requests, and deletes what is not wanted any more', async () => {
+test('creates the desired machines, journals their requests, and deletes those no longer needed', async () => {
   const { cloud, created, instances } = memoryCloud()
   const journal = openJournal(join(folder, 'journal.db'))
   const { reconciler, clock, stop } = await startReconciler(cloud, journal)
@@ -100,7 +100,7 @@ test('asks for what is wanted, keeps its requests, and deletes what is not wante
   journal.close()
 })
 
-test('after a restart it repeats the journalled request to the byte, and only where its answer is missing', async () => {
+test('after a restart, retries the journaled request byte for byte, and only if its response was lost', async () => {
   const { cloud, created, instances } = memoryCloud()
   const path = join(folder, 'journal.db')
   const lost = new CloudError('ambiguous', 'the connection broke')
@@ -130,7 +130,7 @@ test('after a restart it repeats the journalled request to the byte, and only wh
   reopened.close()
 })
 
-test('creates nothing while the journal cannot be written, and goes on afterwards', async () => {
+test('creates nothing while the journal cannot be written, and resumes afterward', async () => {
   const { cloud, created } = memoryCloud()
   const journal = openJournal(join(folder, 'journal.db'))
   let isFull = true
@@ -155,7 +155,7 @@ test('creates nothing while the journal cannot be written, and goes on afterward
   journal.close()
 })
 
-test('ends at once, though the cloud has never listed its machines', async () => {
+test('stops immediately, even if listing has never succeeded', async () => {
   const { cloud } = memoryCloud()
   const journal = openJournal(join(folder, 'journal.db'))
   const list = () => Promise.reject(new CloudError('unavailable', 'it is down'))
@@ -165,7 +165,7 @@ test('ends at once, though the cloud has never listed its machines', async () =>
   journal.close()
 })
 
-test('asks for nothing before the cloud has listed what an agent before it has left, and then keeps that', async () => {
+test('creates nothing before the first list, then adopts the machines of a previous agent', async () => {
   const { cloud, created, instances } = memoryCloud()
   const slot = { service: 'worker', cloud: 'here', slot: 0, generation: 4 }
   const tags = { name: instanceName('clu_1', slot), agent: 'tester' }
@@ -192,7 +192,7 @@ test('asks for nothing before the cloud has listed what an agent before it has l
   journal.close()
 })
 
-test('replaces a machine that was deleted by hand, and keeps one whose mark was taken away until it is not wanted', async () => {
+test('replaces a manually deleted machine, and keeps an untagged one until it is no longer needed', async () => {
   const { cloud, created, instances } = memoryCloud()
   const journal = openJournal(join(folder, 'journal.db'))
   const { reconciler, clock, stop } = await startReconciler(cloud, journal)
@@ -214,7 +214,7 @@ test('replaces a machine that was deleted by hand, and keeps one whose mark was 
   journal.close()
 })
 
-test('started with the credentials of another account, it takes no machine for lost', async () => {
+test("treats no machine as lost when started with another account's credentials", async () => {
   const { cloud, created } = memoryCloud()
   const path = join(folder, 'journal.db')
   const journal = openJournal(path)

@@ -9,7 +9,7 @@ const gone = (address: string | undefined) => ({
   after: sampleRecord({ cluster: 'clu_1', phase: 'gone', address }),
 })
 
-test('an agent that starts again still knows which machines are gone', () => {
+test('deleted addresses survive a restart', () => {
   const journal = createMemoryEntries()
   const known = openDeletedMachineAddresses(journal)
   for (const address of ['10.0.0.1', undefined, '10.0.0.2', '10.0.0.1']) known.observe(gone(address), SERVICES)
@@ -18,7 +18,7 @@ test('an agent that starts again still knows which machines are gone', () => {
   expect(openDeletedMachineAddresses(journal).of('clu_1')).toEqual([])
 })
 
-test('only the newest are kept, and none where no queue asks for them', () => {
+test('keeps only the newest addresses, and none for a cluster without a queue', () => {
   const known = openDeletedMachineAddresses(createMemoryEntries())
   known.observe(gone('10.0.0.1'), [])
   expect(known.of('clu_1')).toEqual([])

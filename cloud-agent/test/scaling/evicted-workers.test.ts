@@ -21,28 +21,28 @@ const before = sampleRecord({ phase: 'joined', capacityType: 'spot' })
 const after = { ...before, phase: 'draining', termination: terminationOf('evicted') } as const
 const EVICTED = withRecordChange([], { before, after }, DEFINITION)
 
-test('a word of the head settles only the evictions that it has heard of', () => {
+test('a request from the head settles only the evictions that were reported to it', () => {
   expect(countUnreplaced(afterHeadRequest(EVICTED, []), 'worker')).toBe(1)
   expect(countUnreplaced(afterHeadResponse(EVICTED), 'worker')).toBe(1)
   expect(countUnreplaced(afterHeadRequest(afterHeadResponse(EVICTED), [after]), 'worker')).toBe(0)
   expect(afterHeadRequest(afterHeadResponse(EVICTED), [])).toEqual([])
 })
 
-test('a notice that is withdrawn needs no replacement, and a second one is answered here', () => {
+test('a withdrawn notice needs no replacement, and a second notice is handled locally', () => {
   const withdrawn = withRecordChange(EVICTED, { before: after, after: before }, DEFINITION)
   expect(countUnreplaced(withdrawn, 'worker')).toBe(0)
   expect(countUnreplaced(withRecordChange(withdrawn, { before, after }, DEFINITION), 'worker')).toBe(0)
 })
 
-test('without a queue there is no head to wait for', () => {
+test('without a queue, evictions do not wait for a head', () => {
   expect(withRecordChange([], { before, after }, { ...DEFINITION, services: DEFINITION.services.slice(1) })).toEqual([])
 })
 
-test('while the head is silent, an evicted worker is not replaced: nobody knows whether jobs wait', () => {
+test('an evicted worker is not replaced while the head is unreachable, because demand is unknown', () => {
   const target = { service: 'worker', count: 3, idle: [], why: [] }
   const known = { generation: 1, at: 0, targets: [target] }
   expect(effectiveTargetCount({ ...known, evicted: [...EVICTED] }, target, 2, 1000)).toBe(2)
-  // With a fallback the agent replaces it by itself, but only on a recent word.
+  // With fallback, the agent replaces the worker itself, but only if the head's targets are recent.
   expect([effectiveTargetCount(known, target, 2, 119_000), effectiveTargetCount(known, target, 2, 120_000)]).toEqual([
     3, 2,
   ])

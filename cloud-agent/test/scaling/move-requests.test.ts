@@ -13,7 +13,7 @@ const inputsOf = (records: readonly InstanceRecord[], now = 0): MoveRequestInput
 const ONE = worker(0)
 const INPUTS = inputsOf([ONE])
 
-test('a wish is told once, outlives the agent, and can be withdrawn', () => {
+test('a move request is reported once, survives a restart, and can be withdrawn', () => {
   const journal = createMemoryEntries()
   expect(openMoveRequests(journal).process(ONE, undefined, INPUTS)).toBeUndefined()
   expect(openMoveRequests(journal).process(ONE, { reason: 'disk\u001b' }, INPUTS)).toBe('requested a move ("disk�")')
@@ -24,7 +24,7 @@ test('a wish is told once, outlives the agent, and can be withdrawn', () => {
   expect(moveRequests.of(SAMPLE_CLUSTER).size).toBe(0)
 })
 
-test('a machine that keeps changing its mind is no longer heard', () => {
+test('a machine that keeps withdrawing its requests is denied', () => {
   const moveRequests = openMoveRequests(createMemoryEntries())
   const reported = Array.from(
     { length: 100 },
@@ -34,7 +34,7 @@ test('a machine that keeps changing its mind is no longer heard', () => {
   expect(reported.at(-1)).toBe('requested a move, which was denied: it has already withdrawn 3 move requests')
 })
 
-test('when every replacement asks too, the sixth waits for a day', () => {
+test('when every replacement also requests a move, the sixth request is deferred for a day', () => {
   const moveRequests = openMoveRequests(createMemoryEntries())
   const send = (slot: number, now = 0) => moveRequests.process(worker(slot), {}, inputsOf([worker(slot)], now))
   for (const slot of [0, 1, 2, 3, 4]) expect(send(slot)).toBe('requested a move')
@@ -46,14 +46,14 @@ test('when every replacement asks too, the sixth waits for a day', () => {
 test.each([
   [{ kind: 'singleton' }, 'it is not a worker'],
   [{ kind: 'scalable', vacuum: true }, 'vacuum workers shut themselves down instead'],
-] as const)('a machine of %j is refused', (service, why) => {
+] as const)('a request from a machine of %j is denied', (service, why) => {
   const inputs = { ...INPUTS, service: () => ({ name: 'worker', ...service }) }
   expect(openMoveRequests(createMemoryEntries()).process(ONE, {}, inputs)).toBe(
     `requested a move, which was denied: ${why}`,
   )
 })
 
-test('without a head, one at a time is replaced here, and drains when its replacement has joined', () => {
+test('without a head, workers are replaced locally one at a time, and drain once the replacement has joined', () => {
   const old = [worker(0), worker(1)]
   const moveRequest = {
     ...{ cluster: SAMPLE_CLUSTER, cloud: 'here', services: [{ ...SAMPLE_SERVICE, count: 2 }] },

@@ -21,7 +21,7 @@ function open(...services: readonly ClusterService[]) {
   return { scaling, records, report, respond: response }
 }
 
-test('a worker is told what the head has said of its replacement, for as long as that is fresh', () => {
+test("a worker receives the head's status of its replacement while that status is fresh", () => {
   const { scaling, report, respond: response } = open(WORKER, HEAD)
   for (const slot of [0, 1, 2]) report(slot, {})
   const requests = { replacing: [0], noCapacity: [1] }
@@ -36,7 +36,7 @@ test('a worker is told what the head has said of its replacement, for as long as
   expect(response(0)).toBeUndefined()
 })
 
-test('without a queue, its replacement is on its way once a machine boots here', () => {
+test('without a queue, the status becomes "replacing" once a machine is booting in this cloud', () => {
   const { records, report, respond: response } = open(WORKER)
   report(0, {})
   records.push(worker(3, 'pending'))
@@ -45,7 +45,7 @@ test('without a queue, its replacement is on its way once a machine boots here',
   expect(response(0)).toEqual({ state: 'replacing' })
 })
 
-test('one that has to wait, or is refused, is told why', () => {
+test('a deferred or refused request includes the reason', () => {
   const { report, respond: response } = open(WORKER)
   for (const slot of [3, 4, 5, 6, 7, 0]) report(slot, {})
   expect(response(0)).toEqual({ state: 'deferred', why: expect.stringContaining('too many workers') })

@@ -52,7 +52,7 @@ function startAgent() {
   return { clock, lines, members, demand }
 }
 
-test('demand of anybody but the head is counted by its cause', () => {
+test('scale requests from anyone but the head are counted by cause', () => {
   const { lines, demand } = startAgent()
   demand('head', 4)
   for (const peer of ['worker', 'former head', 'stranger'])
@@ -64,7 +64,7 @@ test('demand of anybody but the head is counted by its cause', () => {
   ])
 })
 
-test('an older head whose successor is out of sight is answered, but its numbers are only counted as refused', () => {
+test('an older head whose successor is not visible gets a response, but its targets are refused', () => {
   const { lines, members, demand } = startAgent()
   demand('head', 4)
   members.pop()
@@ -72,7 +72,7 @@ test('an older head whose successor is out of sight is answered, but its numbers
   expect(lines).toMatchObject([{ peer: 'former head', code: 'older-generation', count: 1 }])
 })
 
-test('a flood of demand does not fill the log, and all of it is counted', async () => {
+test('a flood of refused requests is fully counted without flooding the log', async () => {
   const { clock, lines, demand } = startAgent()
   const refuse = () => expect(() => demand('worker', 9)).toThrow("Only the cluster's head")
   for (let turn = 0; turn < 100; turn++) refuse()

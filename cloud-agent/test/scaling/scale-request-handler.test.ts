@@ -68,19 +68,22 @@ const desired = (number: number, count: number): ScaleRequest => ({
 })
 
 describe('the head of a cluster', () => {
-  test('says how many machines there shall be, each time by the last answer', () => {
+  test('sets target counts only with the sequence number of the last response', () => {
     expect(send('head', desired(1, 4))).toMatchObject({ number: 2, services: [{ provisioning: 4, allowed: 4 }] })
     expect(send('head', desired(1, 7), { number: 2 }).number).toBe(3)
     expect(targets.of('clu_1')?.targets[0]?.count).toBe(4)
     expect(received).toEqual(['Scaling worker 0 → 4: pending jobs need 8 slots'])
   })
 
-  test.each(['worker', 'former head', 'stranger'])('is nobody else: a %s is refused and changes nothing', (peer) => {
-    expect(() => send(peer, desired(1, 4))).toThrow("Only the cluster's head may set")
-    expect(targets.of('clu_1')).toBeUndefined()
-  })
+  test.each(['worker', 'former head', 'stranger'])(
+    'is the only allowed sender: a %s is refused and changes nothing',
+    (peer) => {
+      expect(() => send(peer, desired(1, 4))).toThrow("Only the cluster's head may set")
+      expect(targets.of('clu_1')).toBeUndefined()
+    },
+  )
 
-  test('tells that its queue cannot be read: one event of trouble names the program, however often it is said', () => {
+  test('reports an unreadable queue, which emits one problem event however often it is repeated', () => {
     const events: unknown[] = []
     const onTargets: ScaleContext['onTargets'] = (text, isProblem) => void events.push({ text, isProblem })
     const problem = 'squeue cannot read the queue: it timed out'
@@ -91,31 +94,31 @@ describe('the head of a cluster', () => {
     expect(events).toHaveLength(2)
   })
 
-  test('hears which machines of its queue are surely gone, also those that went before it came', () => {
+  test("learns which of its queue's machines are confirmed gone, including those deleted before it started", () => {
     const { services } = DEPLOYMENT.definition
     const record = (slot: number, phase: InstanceRecord['phase']) =>
       sampleRecord({ cluster: 'clu_1', slot: { slot }, phase, address: `10.0.0.${slot}` })
     const records = [record(1, 'gone'), record(2, 'gone'), record(3, 'deleting'), record(4, 'joined')]
     for (const after of records) targets.deletedMachineAddresses.observe({ before: undefined, after }, services)
-    // Another machine has the address of one that is gone.
+    // Another machine has reused the address of a deleted one.
     const present = [...records.slice(2), sampleRecord({ slot: { slot: 5 }, phase: 'joined', address: '10.0.0.2' })]
     const unreachable = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '192.0.2.1']
     expect(send('head', { unreachable }, { records: present }).gone).toEqual(['10.0.0.1'])
     expect(send('head', {}, { records: present }).gone).toBeUndefined()
   })
 
-  test('hears of no worker that is about to leave, as it wishes', () => {
+  test('does not see workers that it is scaling down as live', () => {
     const records = [1, 2, 3].map((slot) => sampleRecord({ slot: { slot }, phase: 'joined' }))
     expect(send('head', desired(1, 2), { records }).services).toMatchObject([{ live: 2, provisioning: 0, allowed: 3 }])
   })
 
-  test('has no say where nobody owns a queue', () => {
+  test('cannot set targets when no service has a queue', () => {
     const services = DEPLOYMENT.definition.services.map(({ demand: _, ...service }) => service)
     const deployment = { ...DEPLOYMENT, definition: { ...DEPLOYMENT.definition, services } }
     expect(() => send('head', desired(1, 4), { deployment })).toThrow("Only the cluster's head may set")
   })
 
-  test('hears at once when the owner wants no more machines', () => {
+  test('learns immediately when launches are suspended', () => {
     const whySuspended: ScaleContext['whySuspended'] = (service, price) =>
       `${service} at ${price?.amount}: budget spent`
     expect(send('head', {}, { catalog: CATALOG, whySuspended }).services).toMatchObject([
@@ -123,11 +126,11 @@ describe('the head of a cluster', () => {
     ])
   })
 
-  test('hears how much memory the chosen flavor has', () => {
+  test('receives the memory size of the chosen flavor', () => {
     expect(send('head', {}, { catalog: CATALOG }).services).toMatchObject([{ memoryMiB: 4096 }])
   })
 
-  test('hears how many machines there can be at once, by the narrowest limit, and with how many the cloud was full', () => {
+  test('receives the maximum count under the tightest limit, and the count at which the cloud was full', () => {
     const records = [
       sampleRecord({ phase: 'joined', instance: 'vm-1' }),
       sampleRecord({ slot: { slot: 1 }, phase: 'requested' }),
@@ -145,14 +148,14 @@ describe('the head of a cluster', () => {
     expect(stateWith({ backoffOf: () => ({ since: 0, code: 'auth', message: 'who?' }) })?.countWhenFull).toBeUndefined()
   })
 
-  test('hears of no room that is meant for machines to come', () => {
+  test('receives a quota that excludes machines about to be launched', () => {
     expect(send('head', {}, { catalog: CATALOG }).quota).toBe(QUOTA)
     expect(send('head', desired(1, 2), { catalog: CATALOG }).quota).toBe(QUOTA - 2)
     const desiredCount = sampleRecord({ phase: 'pending', since: NOW })
     expect(send('head', {}, { catalog: CATALOG, records: [desiredCount] }).quota).toBe(QUOTA - 2)
   })
 
-  test('hears how many machines there are, and why the cloud makes no more', () => {
+  test('receives the machine counts and the reason why launches are blocked', () => {
     const record = (slot: number, change: Partial<InstanceRecord>) => sampleRecord({ slot: { slot }, ...change })
     const records = [
       record(0, { phase: 'joined' }),
@@ -177,7 +180,7 @@ describe('the head of a cluster', () => {
     expect(response.machines).toBe(5)
   })
 
-  test('counts no machine that was lost: another one is on its way in its place', () => {
+  test('does not see a lost machine, only its replacement', () => {
     const records = [
       sampleRecord({ slot: { slot: 0 }, phase: 'joined', peer: 'lost' }),
       sampleRecord({ slot: { slot: 0, generation: 2 }, phase: 'booting' }),
@@ -186,7 +189,7 @@ describe('the head of a cluster', () => {
     expect(services).toMatchObject([{ live: 0, provisioning: 1 }])
   })
 
-  test('hears at once that the cloud is full, and of other trouble when it lasts', () => {
+  test('learns of a full cloud immediately, and of other errors only when they persist', () => {
     const refusalAfter = (ms: number, code: 'quota' | 'throttled') => {
       const backoff = { since: NOW - ms, code, message: 'no' } as const
       return send('head', {}, { backoffOf: () => backoff }).services[0]?.refusal
@@ -195,7 +198,7 @@ describe('the head of a cluster', () => {
     expect([30_000, 31_000].map((ms) => refusalAfter(ms, 'throttled'))).toEqual([undefined, 'throttled: no'])
   })
 
-  test('opens and closes a cloud that others can spare; the next head hears of it', () => {
+  test('opens and closes an overflow cloud, whose phase is reported to the next head', () => {
     const services = [...DEPLOYMENT.definition.services, { name: 'proxy', kind: 'per-cloud' } as const]
     const clouds = [{ name: 'home' }, { name: 'here' }]
     const deployment = {

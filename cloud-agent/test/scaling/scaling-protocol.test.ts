@@ -9,12 +9,12 @@ const serve = scalingProtocolHandler(({ number = 0 }) => ({
 }))
 const send = (text: string) => serve(new TextEncoder().encode(text), 'head', new AbortController().signal)
 
-test('a request is answered in JSON', async () => {
+test('a request gets a JSON response', async () => {
   expect(JSON.parse(new TextDecoder().decode(await send('{"number":4}')))).toMatchObject({ number: 5 })
 })
 
 test.each(['', '[]', '{"number":-1}', '{"targets":[{"service":"worker","count":1e9,"idle":[],"why":[]}]}'])(
-  'one that cannot be read is refused: %j',
+  'a malformed request is refused: %j',
   async (text) => {
     await expect(send(text)).rejects.toMatchObject({ code: 'malformed' })
   },

@@ -14,7 +14,7 @@ const received = (generation: number, count: number): StoredTargets => ({
   targets: [{ service: 'worker', count, idle: [3], why: [] }],
 })
 
-test('numbers of a head that was replaced are not taken; the others outlive the agent', () => {
+test('rejects targets from a replaced head, and keeps the others across a restart', () => {
   const journal = createMemoryEntries()
   const targets = openScalingTargets(journal)
   expect(targets.apply('clu_1', received(1, 4))).toBe(true)
@@ -27,7 +27,7 @@ test('numbers of a head that was replaced are not taken; the others outlive the 
   expect(openScalingTargets(journal).of('clu_1')).toBeUndefined()
 })
 
-test('a wish has the numbers of the queue; while the head is silent, none is added', () => {
+test("the desired state uses the queue's targets, and does not grow while the head is unreachable", () => {
   const record = sampleRecord({ phase: 'joined' })
   const desired: DesiredState = {
     cluster: record.cluster,

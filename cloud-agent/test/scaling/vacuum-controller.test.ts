@@ -21,7 +21,7 @@ function createCloud(journal = createMemoryEntries()) {
     clock,
     reported,
     events,
-    /** Lets the agent decide. @returns the number that it wants */
+    /** Runs one scaling decision. @returns the target count */
     fill(records: readonly InstanceRecord[], change: Parameters<typeof sampleDeployment>[0] = {}) {
       state = { ...EMPTY_STATE, records: new Map(records.map((record) => [record.name, record])) }
       const definition = { services: [PILOT], clouds: [{ name: 'here' }] }
@@ -44,7 +44,7 @@ function createCloud(journal = createMemoryEntries()) {
 
 const worker = (change: Partial<InstanceRecord> = {}) => sampleRecord({ cluster: CLUSTER, phase: 'joined', ...change })
 
-test('a pause after machines without work outlives the agent, and ends when the cluster is changed', () => {
+test('the pause after a fizzle survives a restart, and ends when the cluster is changed', () => {
   const journal = createMemoryEntries()
   const before = createCloud(journal)
   expect(before.fill([])).toBe(2)
@@ -58,7 +58,7 @@ test('a pause after machines without work outlives the agent, and ends when the 
   expect(after.fill([])).toBe(2)
 })
 
-test('a machine that powered off is deleted at once', () => {
+test('a machine that powered off is deleted immediately', () => {
   const cloud = createCloud()
   const off = worker({ stoppedSince: 1 })
   cloud.fill([off, worker({ name: 'other' })])
@@ -66,11 +66,11 @@ test('a machine that powered off is deleted at once', () => {
   expect(cloud.reported).toEqual([{ type: 'record', update: { record: off.name, event } }])
 })
 
-test('a cloud that its owner leaves has no such machines', () => {
+test('a cloud that is being evacuated has a target of zero', () => {
   expect(createCloud().fill([worker()], { evacuatingClouds: ['here'] })).toBe(0)
 })
 
-test('all clouds together never have more than the most, by their weights', () => {
+test('the maximum is divided among the clouds by weight and never exceeded', () => {
   const clouds = [{ name: 'a', weight: 3 }, { name: 'b' }, { name: 'off', max: 0 }, { name: 'c', weight: 3 }]
   const sharesOf = (max: number, evacuatingClouds: readonly string[] = []) =>
     clouds.map(({ name }) => shareOf({ max }, { definition: { services: [], clouds }, cloud: name, evacuatingClouds }))

@@ -7,7 +7,7 @@ const SECOND = 1000
 const MINUTE = 60 * SECOND
 const FIZZLE = 10 * MINUTE
 const BOOT = MINUTE
-/** After it, a machine without work switches itself off. */
+/** Idle time after which a machine powers itself off. */
 const PATIENCE = 2 * MINUTE
 
 interface Minute {
@@ -16,7 +16,7 @@ interface Minute {
   readonly why: string
 }
 
-/** A cloud in virtual time, with work for at most `jobsAt` machines at a moment. */
+/** Simulates a cloud in virtual time, with work for at most `jobsAt` machines in each minute. */
 function simulate(minutes: number, jobsAt: (minute: number) => number, { maxCount = 30, quota = Infinity } = {}) {
   let records: readonly InstanceRecord[] = []
   let fizzle: Fizzle | undefined
@@ -55,7 +55,7 @@ function simulate(minutes: number, jobsAt: (minute: number) => number, { maxCoun
   return log
 }
 
-test('a few machines come first, and more once they have had work for a while, a tenth of the most in a minute', () => {
+test('starts a few machines, then adds a tenth of the maximum per minute once they stay busy', () => {
   const log = simulate(40, () => Infinity)
   expect(log.slice(0, 11).map(({ running }) => running)).toEqual(Array(11).fill(3))
   expect(log[0]?.why).toBe('the first machines are checking for work; more launch once one stays busy for 10 min')
@@ -67,30 +67,30 @@ test('a few machines come first, and more once they have had work for a while, a
   })
 })
 
-test('without work, one machine looks after each pause, and growth goes on once it has found some', () => {
+test('without work, one machine checks after each pause, and scale-up resumes once it finds some', () => {
   const log = simulate(120, (minute) => (minute < 60 ? 0 : Infinity))
   const total = (from: number, to: number) => log.slice(from, to).reduce((sum, { started }) => sum + started, 0)
   expect(total(0, 1)).toBe(3)
   expect(log[5]?.why).toBe('a machine exited after 2 min without finding work; pausing launches for 10 min')
   expect(total(1, 13)).toBe(0)
-  // One in each 13 minutes: boot, patience and pause.
+  // One every 13 minutes: boot, idle timeout and pause.
   expect([total(13, 26), total(26, 39), total(39, 52)]).toEqual([1, 1, 1])
   expect(Math.max(...log.slice(4, 60).map(({ running }) => running))).toBe(1)
   expect(log.at(-1)?.running).toBe(30)
 })
 
-test('when the work gets less, those without any end, and none takes their place', () => {
+test('when work decreases, idle machines exit and are not replaced', () => {
   const log = simulate(90, (minute) => (minute < 35 ? Infinity : 12))
   expect(log[34]?.running).toBeGreaterThan(25)
   expect(log.slice(50).every(({ running }) => running >= 12 && running <= 13)).toBe(true)
 })
 
-test('a full cloud is not asked for more', () => {
+test('no more machines are requested when the quota is exhausted', () => {
   const log = simulate(40, () => Infinity, { quota: 5 })
   expect(log.at(-1)).toMatchObject({ running: 5, why: expect.stringContaining("; the cloud's quota is exhausted") })
 })
 
-test('only a machine that ended by itself, and early, has found no work', () => {
+test('only a machine that shut itself down early counts as a fizzle', () => {
   const record = sampleRecord({ phase: 'joined', since: 5 * MINUTE })
   const endsAt = (now: number, change: Partial<InstanceRecord> = {}, fizzle?: Fizzle) =>
     fizzleAfter(

@@ -10,7 +10,7 @@ import {
 import type { WaitingJobs } from '../../src/autoscaler/queue-report.ts'
 import { NO_MACHINES } from '../../src/autoscaler/scaling-view.ts'
 
-/** Its workers have 6800 and 54,400 MiB for jobs. */
+/** The workers have 6800 and 54,400 MiB available for jobs. */
 const DEFINITION: ClusterDefinition = {
   services: [
     {
@@ -27,7 +27,7 @@ const DEFINITION: ClusterDefinition = {
 
 interface Scene {
   readonly workers?: readonly QueueWorker[]
-  /** By `SERVICE CLOUD`, besides the workers. */
+  /** Overrides keyed by `SERVICE CLOUD`, applied in addition to `workers`. */
   readonly states?: Readonly<Record<string, Partial<ScaleState>>>
   readonly responses?: Readonly<Record<string, Partial<ScaleResponse>>>
   readonly state?: AutoscalerState
@@ -69,37 +69,37 @@ describe('memory', () => {
     [4000, { 'small a': 12 }],
     [7000, { 'large a': 3 }],
     [20_000, { 'large a': 6 }],
-  ])('12 jobs of %i MiB bring the smallest workers that run them, as many as they fill', (memoryMiB, counts) => {
+  ])('12 jobs of %i MiB launch just enough of the smallest workers that fit them', (memoryMiB, counts) => {
     expect(decide([jobs(12, { memoryMiB })]).counts).toEqual(counts)
   })
 
-  test('jobs that need more than any worker has start none, and their owner is told', () => {
+  test('jobs that are too large for every worker launch none, and the reason is reported', () => {
     const { counts, why } = decide([jobs(2, { memoryMiB: 60_000 })])
     expect(counts).toEqual({})
     expect(why?.[1]).toMatch(/^too large for every worker: 2 jobs \(up to 60000 MiB of memory; .* has 54400 MiB/)
   })
 
-  test('free slots of a worker whose memory is taken are no room for them', () => {
+  test("free slots do not count when the worker's memory is in use", () => {
     const workers = [worker({ usedSlots: 1, memoryMiB: 7000, usedMemoryMiB: 4000 })]
     expect(decide([jobs(3, { memoryMiB: 1000 })], { workers }).counts).toEqual({ 'small a': 1 })
     const full = [0, 1].map((slot) => worker({ slot, usedSlots: 1, memoryMiB: 7000, usedMemoryMiB: 4000 }))
     expect(decide([jobs(1, { memoryMiB: 4000 })], { workers: full }).counts).toEqual({ 'small a': 3 })
   })
 
-  test('the flavor that a cloud has chosen counts, and the job gets its machine there', () => {
+  test('a job gets its machine in the cloud whose flavor has enough memory', () => {
     const states = { 'large b': { memoryMiB: 128_000 }, 'small b': { memoryMiB: 16_000 } }
     expect(decide([jobs(1, { memoryMiB: 60_000 })], { states }).counts).toEqual({ 'large b': 1 })
-    // It would wait while that one cloud is full.
+    // Otherwise the job would wait whenever that one cloud is full.
     expect(decide([jobs(1, { memoryMiB: 10_000 })], { states }).counts).toEqual({ 'large a': 1 })
   })
 
-  test('a worker with less than was expected is not started again for the job, until the flavor changes', () => {
+  test('a worker with less memory than expected is not relaunched for the job until the flavor changes', () => {
     const waiting = [jobs(1, { memoryMiB: 6000 })]
     const workers = [worker({ memoryMiB: 5000 })]
     const seen = decide(waiting, { workers })
     expect(seen.counts).toEqual({ 'small a': 1, 'large a': 1 })
     expect(decide(waiting, { state: seen.state }).counts).toEqual({ 'large a': 1 })
-    // The worker of the former flavor is still there for a while, and says nothing about the next ones.
+    // The worker with the old flavor remains for a while, but does not predict the size of new ones.
     const states = { 'small a': { memoryMiB: 16_000 } }
     const changed = decide(waiting, { workers, states, state: seen.state })
     const later = decide(waiting, { workers, states, state: changed.state })
@@ -107,14 +107,14 @@ describe('memory', () => {
   })
 })
 
-test('what a broken worker has shown counts for an hour after it', () => {
+test('the size reported by a faulty worker expires an hour after the worker is gone', () => {
   const waiting = [jobs(1, { memoryMiB: 6000 })]
   const left = decide([], { state: decide([], { workers: [worker({ memoryMiB: 1 })] }).state })
   const countsAt = (now: number) => decide(waiting, { state: left.state, now }).counts
   expect([countsAt(3_599_000), countsAt(3_600_000)]).toEqual([{ 'large a': 1 }, { 'small a': 1 }])
 })
 
-describe('jobs for several machines', () => {
+describe('multi-machine jobs', () => {
   test('get that many workers, however little they need of each, and share them', () => {
     expect(decide([jobs(1, { machines: 4 })]).counts).toEqual({ 'small a': 4 })
     expect(decide([jobs(4, { machines: 4 })]).counts).toEqual({ 'small a': 4 })
@@ -122,20 +122,20 @@ describe('jobs for several machines', () => {
     expect(decide([jobs(1, { machines: 4 })], { workers: [worker()] }).counts).toEqual({ 'small a': 4 })
   })
 
-  test('start none when no service may have that many, and their owner is told', () => {
+  test('launch nothing when no service allows that many machines, and the reason is reported', () => {
     const { counts, why } = decide([jobs(2, { machines: 61 })])
     expect(counts).toEqual({})
     expect(why?.[1]).toMatch(/^more machines needed at once than "max" allows: 2 jobs \(up to 61\)/)
   })
 
-  /** Only the cloud `a` has room. */
+  /** Only the cloud `a` has capacity. */
   const only = (a: Partial<ScaleState>) => {
     const none = { maxCount: 0 }
     return { 'small a': a, 'large a': none, 'small b': none, 'large b': none, 'small c': none, 'large c': none }
   }
   const five = [jobs(1, { machines: 5 })]
 
-  test('start none while the quota is too small, unlike other jobs, and their owner is told', () => {
+  test('launch nothing while the quota is too small, unlike other jobs, and the reason is reported', () => {
     const { counts, why } = decide([...five, jobs(1, { memoryMiB: 1 })], { states: only({ maxCount: 4 }) })
     expect(counts).toEqual({ 'small a': 1 })
     expect(why?.[1]).toMatch(
@@ -147,7 +147,7 @@ describe('jobs for several machines', () => {
     expect(decide(five, { states: two, responses: { a: { quota: 4 } } }).counts).toEqual({ 'small a': 4, 'small b': 1 })
   })
 
-  test('are not tried again after a refusal until there may be more room', () => {
+  test('are not retried after a refusal until more capacity may be available', () => {
     const workers = [0, 1, 2].map((slot) => worker({ slot }))
     const refused = decide(five, {
       workers,
@@ -164,20 +164,23 @@ describe('jobs for several machines', () => {
     expect([later(3_600_000, 9), later(600_000, 10)]).toEqual([{ 'small a': 5 }, { 'small a': 5 }])
   })
 
-  test.each([five, [jobs(1, { machines: 5, needs: [['a'], ['b']] })]])('open a cloud for a single machine', (job) => {
-    const phase = { state: 'closed', since: 0, failures: 0, why: '' } as const
-    const workers = [0, 1, 2, 3].map((slot) => worker({ slot }))
-    const scene = { workers, responses: { a: { quota: 0 }, b: { phase }, c: { quota: 0 } } }
-    let last = decide([job], scene)
-    for (const now of [60_000, 120_000]) last = decide([job], { ...scene, now, state: last.state })
-    expect(last.phases.get('b')?.state).toBe('opening')
-  })
+  test.each([five, [jobs(1, { machines: 5, needs: [['a'], ['b']] })]])(
+    'open an overflow cloud for a single missing machine',
+    (job) => {
+      const phase = { state: 'closed', since: 0, failures: 0, why: '' } as const
+      const workers = [0, 1, 2, 3].map((slot) => worker({ slot }))
+      const scene = { workers, responses: { a: { quota: 0 }, b: { phase }, c: { quota: 0 } } }
+      let last = decide([job], scene)
+      for (const now of [60_000, 120_000]) last = decide([job], { ...scene, now, state: last.state })
+      expect(last.phases.get('b')?.state).toBe('opening')
+    },
+  )
 })
 
 describe('features', () => {
   const inB = (count: number) => jobs(count, { needs: [['b']] })
 
-  test('choose the service and the cloud', () => {
+  test('determine the service and the cloud', () => {
     expect(decide([jobs(4, { needs: [['ssd']] })]).counts).toEqual({ 'large a': 1 })
     expect(decide([jobs(4, { needs: [['fast', 'c'], ['gpu']] })]).counts).toEqual({ 'large c': 1 })
     const { counts, why } = decide([inB(8), jobs(4)])
@@ -185,7 +188,7 @@ describe('features', () => {
     expect(why).toEqual(['pending jobs restricted to b need 8 slots; other pending jobs need 4 slots; no slot is free'])
   })
 
-  test('only what is free or on its way in their cloud helps such jobs, and counts once', () => {
+  test('jobs restricted to a cloud count only its free and provisioning workers, and count them once', () => {
     const elsewhere = { workers: [worker()], states: { 'small c': { provisioning: 1 } } }
     expect(decide([inB(4)], elsewhere).counts).toEqual({ 'small a': 1, 'small b': 1, 'small c': 1 })
     const there = { workers: [worker({ cloud: 'b' })], states: { 'small b': { provisioning: 2 } } }
@@ -193,19 +196,19 @@ describe('features', () => {
     expect(decide([inB(12), jobs(4)], there).counts).toEqual({ 'small a': 1, 'small b': 3 })
   })
 
-  test('no machines come elsewhere while their cloud is full', () => {
+  test('no machines launch elsewhere while the required cloud is full', () => {
     const { counts, why } = decide([inB(8)], { responses: { b: { quota: 0 } } })
     expect(counts).toEqual({})
     expect(why).toEqual(['pending jobs restricted to b need 8 slots', 'b: no capacity left'])
   })
 
-  test('the limits hold for all jobs together', () => {
+  test('limits apply to all jobs combined', () => {
     expect(decide([inB(80), jobs(1000)]).counts).toEqual({ 'small a': 12, 'small b': 20 })
     const states = { 'small b': { provisioning: 20 }, 'small a': { provisioning: 25 } }
     expect(decide([inB(92), jobs(1000)], { states }).counts).toEqual({ 'small a': 27, 'small b': 23 })
   })
 
-  test('a worker does not leave their cloud for price while they wait', () => {
+  test('a worker does not move for price while jobs are pending for its cloud', () => {
     const priced = (price: number) => ({ price, currency: 'EUR' })
     const states = { 'small a': priced(1), 'small b': { ...priced(5), aged: [0] } }
     const scene = { workers: [worker({ cloud: 'b', usedSlots: 4 })], states }
@@ -213,7 +216,7 @@ describe('features', () => {
     expect(decide([inB(4)], scene).why?.[0]).not.toContain('moving for price')
   })
 
-  test('a closed cloud is opened for one job that asks for it, and no other one', () => {
+  test('one job that requires a closed cloud opens that cloud and no other', () => {
     const phase = { state: 'closed', since: 0, failures: 0, why: '' } as const
     const responses = { b: { phase }, c: { phase } }
     const waiting = [jobs(1, { needs: [['c']] })]
@@ -223,7 +226,7 @@ describe('features', () => {
     expect(Array.from(last.phases, ([cloud, { state }]) => `${cloud} ${state}`)).toEqual(['b closed', 'c opening'])
   })
 
-  test('one that nobody has starts nothing and is told, until a worker has shown it', () => {
+  test('an unknown feature launches nothing and is reported, until a worker advertises it', () => {
     const waiting = [jobs(8, { needs: [['gpu']] })]
     const { counts, why } = decide(waiting)
     expect(counts).toEqual({})
@@ -232,13 +235,13 @@ describe('features', () => {
     expect(decide(waiting, { state }).counts).toEqual({ 'small a': 2 })
   })
 
-  test('one that a single host has starts no more workers, also when that one is the last', () => {
+  test('a feature of a single host launches no more workers, even when that host is the last one', () => {
     const odd = worker({ usedSlots: 4, features: ['a', 'avx512'] })
     const { state } = decide([], { workers: [odd, worker({ slot: 1, features: ['a'] })] })
     expect(decide([jobs(8, { needs: [['avx512']] })], { workers: [odd], state }).counts).toEqual({ 'small a': 1 })
   })
 
-  test('one that the workers turn out to lack starts no more of them', () => {
+  test('a feature that the workers turn out to lack launches no more of them', () => {
     const { state } = decide([], { workers: [worker({ service: 'large', cloud: 'b', features: ['b'] })] })
     expect(decide([jobs(1, { needs: [['b', 'fast']] })], { state }).counts).toEqual({})
   })

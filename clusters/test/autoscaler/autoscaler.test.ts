@@ -61,7 +61,7 @@ const waiting = (slots: number, jobs: number) => ({
   unlisted: [],
 })
 
-test('jobs bring the smallest machines that can run them, spread by weight', () => {
+test('jobs launch the smallest machines that can run them, spread by weight', () => {
   const clouds = new Map([
     ['a', snapshot()],
     ['b', snapshot()],
@@ -76,7 +76,7 @@ test('jobs bring the smallest machines that can run them, spread by weight', () 
   })
 })
 
-test('jobs that no worker can run start none, and their owner is told', () => {
+test('jobs that no worker can run launch nothing, and the reason is reported', () => {
   const queue = { ...waiting(17, 3), unfit: 1 }
   const { counts, targets } = decide({ queue, clouds: new Map([['a', snapshot()]]) })
   expect(counts).toEqual({ a: { small: 0, large: 0 } })
@@ -87,7 +87,7 @@ test('jobs that no worker can run start none, and their owner is told', () => {
   ])
 })
 
-test('machines that a cloud refuses are asked for elsewhere', () => {
+test('machines that one cloud refuses are requested in another', () => {
   const clouds = new Map([
     ['a', snapshot({ live: 2, refusal: 'quota: no more instances' })],
     ['b', snapshot()],
@@ -98,7 +98,7 @@ test('machines that a cloud refuses are asked for elsewhere', () => {
   expect(targets.get('a')?.[0]?.why[0]).toBe('pending jobs need 8 slots; no slot is free')
 })
 
-test('a silent cloud keeps what it had, which still counts; after 15 minutes it is given up', () => {
+test("an unreachable cloud's machines count as capacity for 15 minutes", () => {
   const clouds = new Map([
     ['a', snapshot({ provisioning: 4 })],
     ['b', snapshot()],
@@ -112,7 +112,7 @@ test('a silent cloud keeps what it had, which still counts; after 15 minutes it 
   expect(later(900_000)).toEqual({ b: { small: 4, large: 0 } })
 })
 
-test('machines of a silent cloud count against the most until their owner takes it out: they may all be there', () => {
+test("an unreachable cloud's machines count against max until the owner removes the cloud", () => {
   const now = START + 3_600_000
   const clouds = new Map([
     ['a', snapshot({ live: 15, provisioning: 2 })],
@@ -131,7 +131,7 @@ test('machines of a silent cloud count against the most until their owner takes 
   expect(decide({ now, definition, queue: { ...waiting(1, 40), readAt: now }, clouds }).counts['b']?.small).toBe(20)
 })
 
-test('what a cloud was told and has not confirmed counts as on its way there, and is told once', () => {
+test('unconfirmed targets count as provisioning in their cloud and are sent only once', () => {
   const scene = [{ service: 'small', count: 6, idle: [], why: [] }]
   const clouds = new Map([
     ['a', { ...snapshot({ live: 1, provisioning: 1 }), sentTargets: scene }],
@@ -141,7 +141,7 @@ test('what a cloud was told and has not confirmed counts as on its way there, an
   expect(decide({ queue: waiting(1, 16), clouds }).counts).toEqual({ b: { small: 2, large: 0 } })
 })
 
-test('a new head learns from any agent what clouds may have that it does not reach', () => {
+test('a new head learns the allowances of unreachable clouds from any agent', () => {
   const allowances = [{ service: 'small', cloud: 'a', count: 18 }]
   const clouds = new Map([['b', snapshot({}, { allowances })]])
   const countAfter = (ms: number, jobs: number) => {
@@ -151,11 +151,11 @@ test('a new head learns from any agent what clouds may have that it does not rea
   }
   expect(decide({ queue: waiting(2, 18), clouds }).allowances).toEqual(allowances)
   expect([countAfter(0, 18), countAfter(0, 30)]).toEqual([0, 2])
-  // Then others do its work, as far as there may be more machines.
+  // After the timeout, other clouds take over the work, up to max.
   expect([countAfter(900_000, 1), countAfter(900_000, 18)]).toEqual([1, 2])
 })
 
-test('machines without work for long enough leave, those with work stay', () => {
+test('workers are removed after the idle timeout, and busy workers stay', () => {
   const worker = (slot: number, usedSlots: number): QueueWorker => ({
     service: 'small',
     cloud: 'a',
@@ -183,7 +183,7 @@ test('machines without work for long enough leave, those with work stay', () => 
   expect(fourth.targets.get('a')?.[0]).toMatchObject({ service: 'small', count: 2, idle: [2] })
 })
 
-test('machines that their owner has drained stay, and others come for the jobs', () => {
+test('machines drained by their owner stay, and others are launched for the jobs', () => {
   const clouds = new Map([['a', snapshot({ live: 1, drained: 2 })]])
   const worker = { service: 'small', cloud: 'a', slot: 0, slots: 2, usedSlots: 2 }
   expect(decide({ queue: { ...waiting(1, 4), workers: [worker] }, clouds }).counts).toEqual({
@@ -195,7 +195,7 @@ test('machines that their owner has drained stay, and others come for the jobs',
   })
 })
 
-test('without a queue that answers, everything stays as it is', () => {
+test('nothing changes while the queue cannot be read', () => {
   const { counts, targets } = decide({
     queue: undefined,
     clouds: new Map([['a', snapshot({ live: 3, provisioning: 1 })]]),
@@ -204,7 +204,7 @@ test('without a queue that answers, everything stays as it is', () => {
   expect(targets.get('a')?.[0]?.why[0]).toBe('the queue has not been read yet')
 })
 
-test('machines that have joined are on their way until the queue knows them, and go when it never does', () => {
+test('joined machines count as provisioning until they register with the queue, and are deleted if they never do', () => {
   const unlisted = [0, 1, 2].map((slot) => ({ service: 'small', cloud: 'a', slot }))
   const step = (minutes: number, state: AutoscalerState, jobs: number) => {
     const now = START + 60_000 * minutes
@@ -218,7 +218,7 @@ test('machines that have joined are on their way until the queue knows them, and
   expect(later.targets.get('a')?.[0]?.why[1]).toBe('a: deleting machines that are not registered with the queue: 3')
 })
 
-test('busy workers leave a cloud a few at a time, once others can take over; idle ones go at once', () => {
+test('busy workers leave a cloud a few at a time once others can take over; idle ones leave immediately', () => {
   const busy = (cloud: string, count: number) =>
     Array.from({ length: count }, (_, slot) => ({ service: 'small', cloud, slot, slots: 2, usedSlots: 2 }))
   const step = (a: Partial<ScaleState>, b: Partial<ScaleState>, jobs: number, idle = 0) => {
@@ -231,17 +231,17 @@ test('busy workers leave a cloud a few at a time, once others can take over; idl
     const { counts } = decide({ queue: { ...waiting(1, jobs), workers: seen }, clouds })
     return [counts['a']?.small, counts['b']?.small]
   }
-  // No job waits: nobody misses them.
+  // No jobs are pending, so no replacements are needed.
   expect(step({ live: 20 }, {}, 0)).toEqual([18, 0])
   expect(step({ live: 18, draining: 2 }, {}, 0)).toEqual([18, 0])
-  // There may be 20, and jobs wait: others come first.
+  // The cluster is at its max of 20 and jobs are pending, so replacements launch first.
   expect(step({ live: 20 }, {}, 90)).toEqual([20, 2])
   expect(step({ live: 20 }, { provisioning: 2 }, 90)).toEqual([20, 2])
   expect(step({ live: 20 }, { live: 2 }, 90)).toEqual([18, 2])
   expect(step({ live: 5, provisioning: 3 }, {}, 0, 4)).toEqual([1, 0])
 })
 
-test('clouds are left in peace while nothing moves, and asked often while jobs wait or machines come', () => {
+test('clouds are polled less often when idle, and more often while jobs are pending or machines are changing', () => {
   const quiet = (small: Partial<ScaleState>, queue = waiting(1, 0)) =>
     decide({ queue, clouds: new Map([['a', snapshot(small)]]) }).quietMs
   expect(quiet({})).toBe(30_000)

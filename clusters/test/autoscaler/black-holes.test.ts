@@ -14,7 +14,7 @@ const worker = (slot: number, ended: number, failed: number): QueueWorker => {
   return { service: 'worker', cloud: 'a', slot, slots: 1, usedSlots: 0, ended, failed }
 }
 
-/** A head that sees these workers and 100 waiting jobs, minute by minute. */
+/** A head that sees the given workers and 100 pending jobs at each minute. */
 function createHead() {
   let state = INITIAL_AUTOSCALER_STATE
   return (minute: number, workers: readonly QueueWorker[], provisioning = 0) => {
@@ -31,7 +31,7 @@ function createHead() {
   }
 }
 
-test('new workers that fail every job at once leave, and after five of them no more are started', () => {
+test('new workers that fail every job immediately are removed, and launches stop after five of them', () => {
   const poll = createHead()
   const four = [0, 1, 2, 3].map((slot) => worker(slot, 3, 3))
   const first = poll(1, four)
@@ -43,7 +43,7 @@ test('new workers that fail every job at once leave, and after five of them no m
     'a: all jobs failed within seconds on 5 new workers; one trial worker will be launched in 30 min',
   )
   expect(poll(31, []).count).toBe(0)
-  // One is tried, and no other one before it has shown what it is.
+  // One trial worker is launched, and no other until its result is known.
   expect(poll(32, []).count).toBe(1)
   expect(poll(33, [], 1).count).toBe(1)
   expect(poll(34, [worker(0, 0, 0)]).count).toBe(1)
@@ -52,14 +52,14 @@ test('new workers that fail every job at once leave, and after five of them no m
   expect(poll(66, [worker(0, 1, 0)]).count).toBeGreaterThan(1)
 })
 
-test('machines on their way to a cloud where all jobs fail are ended: they would fail more', () => {
+test('provisioning machines are canceled in a cloud where all jobs fail', () => {
   const poll = createHead()
   const five = [0, 1, 2, 3, 4].map((slot) => worker(slot, 3, 3))
   expect(poll(1, [worker(0, 0, 0)], 20).count).toBeGreaterThan(20)
   expect(poll(2, five, 15).count).toBe(0)
 })
 
-test('old workers, and those with one good job, are not to blame for jobs that fail', () => {
+test('old workers and workers with a successful job are not black holes', () => {
   const poll = createHead()
   const workers = [0, 1, 2, 3, 4, 5]
   expect(

@@ -11,17 +11,17 @@ import { NO_MACHINES } from '../../src/autoscaler/scaling-view.ts'
 
 const START = 1_000_000
 
-/** Of a cloud that was never used. */
+/** The phase of a cloud that has never been used. */
 export const CLOSED: CloudPhase = { state: 'closed', since: 0, failures: 0, why: '' }
 
-/** One cloud: what the definition says of it, what its agent answers, and how its workers are. */
+/** One cloud: its settings in the definition, its agent's response, and the state of its workers. */
 export interface CloudScene extends Omit<ClusterCloud, 'name'> {
   readonly response?: Partial<ScaleResponse>
   readonly workers?: Partial<ScaleState>
 }
 
 interface Situation {
-  /** Each needs a worker. @default 0 */
+  /** Pending jobs, each of which needs one worker. @default 0 */
   readonly jobs?: number
   /** Slots in use on each worker. @default 1 */
   readonly usedSlots?: number
@@ -30,7 +30,7 @@ interface Situation {
   readonly state?: AutoscalerState
 }
 
-/** One decision of the head of a cluster with one kind of workers, whose agents have all just answered. */
+/** Runs one autoscaler decision for a cluster with one worker service, with fresh responses from all agents. */
 export function decideIn(scene: Readonly<Record<string, CloudScene>>, situation: Situation = {}) {
   const { jobs = 0, usedSlots = 1, service, afterMs = 0, state = INITIAL_AUTOSCALER_STATE } = situation
   const now = START + afterMs

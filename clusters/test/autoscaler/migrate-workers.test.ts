@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { decideScaling, INITIAL_AUTOSCALER_STATE } from '../../src/autoscaler/autoscaler.ts'
 import { NO_MACHINES } from '../../src/autoscaler/scaling-view.ts'
 
-/** A cloud; `used` has the busy slots of each of its workers, of four. */
+/** A cloud. `used` lists the busy slots of each worker, out of four. */
 interface Cloud extends Partial<ScaleState> {
   readonly used?: readonly number[]
   readonly weight?: number
@@ -46,7 +46,7 @@ const BY_PRICE = { moveForPrice: true }
 const DEAR = { used: [4, 4], price: 1, currency: 'EUR', aged: [0, 1] }
 const CHEAP = { price: 0.79, currency: 'EUR' }
 
-test('a worker that requested a move drains once others have room for its work', () => {
+test('a worker that requested a move drains once others have capacity for its work', () => {
   const a = { used: [4, 3], moveRequested: [1] }
   expect(decide({}, { a, b: { used: [2] } })).toEqual({
     ...{ counts: [2, 2], moves: [] },
@@ -57,13 +57,13 @@ test('a worker that requested a move drains once others have room for its work',
   expect(decide({}, { a, b: { used: [2, 0] } })).toMatchObject({ counts: [1, 2], moves: [1], requests: undefined })
 })
 
-test('an idle one is replaced first when min needs it', () => {
+test('an idle worker gets a replacement first when min requires it', () => {
   const a = { used: [0], moveRequested: [0] }
   expect(decide({ min: 1 }, { a, b: {} })).toMatchObject({ counts: [1, 1], moves: [] })
   expect(decide({}, { a, b: {} })).toMatchObject({ counts: [0, 0], moves: [0] })
 })
 
-test('it stays while no cloud has room, and it and its owner are told', () => {
+test('a worker stays while no cloud has capacity, and both the worker and its owner are notified', () => {
   const { counts, why, requests } = decide({}, { a: { used: [4], moveRequested: [0], quota: 0 }, b: { quota: 0 } })
   expect([counts, why?.[1]]).toEqual([
     [1, 0],
@@ -72,7 +72,7 @@ test('it stays while no cloud has room, and it and its owner are told', () => {
   expect(requests).toEqual({ replacing: [], noCapacity: [0] })
 })
 
-test('all moves share one budget, and a worker that moves is not taken back', () => {
+test('all moves share one disruption budget, and a moving worker is not reused', () => {
   const b = { draining: 1, moving: 1, quota: 0 }
   expect(decide({}, { a: { used: [4], moveRequested: [0] }, b }).counts).toEqual([1, 0])
   expect(decide({}, { a: { used: [4], isLeaving: true }, b }).counts).toEqual([1, 0])
@@ -80,26 +80,26 @@ test('all moves share one budget, and a worker that moves is not taken back', ()
 })
 
 test.each([
-  ['21 % are saved', BY_PRICE, DEAR, CHEAP, [2, 1]],
-  ['the definition does not ask for it', {}, DEAR, CHEAP, [2, 0]],
-  ['20 % are saved', BY_PRICE, DEAR, { ...CHEAP, price: 0.8 }, [2, 0]],
-  ['the workers are young', BY_PRICE, { ...DEAR, aged: [] }, CHEAP, [2, 0]],
-  ['they are about to leave anyway', BY_PRICE, { ...DEAR, used: [0, 0] }, CHEAP, [2, 0]],
-  ['they are idle, and kept for min', { ...BY_PRICE, min: 2 }, { ...DEAR, used: [0, 0] }, CHEAP, [2, 1]],
+  ['the saving is 21 percent', BY_PRICE, DEAR, CHEAP, [2, 1]],
+  ['the definition does not enable it', {}, DEAR, CHEAP, [2, 0]],
+  ['the saving is 20 percent', BY_PRICE, DEAR, { ...CHEAP, price: 0.8 }, [2, 0]],
+  ['the workers are too new', BY_PRICE, { ...DEAR, aged: [] }, CHEAP, [2, 0]],
+  ['the workers are about to be removed anyway', BY_PRICE, { ...DEAR, used: [0, 0] }, CHEAP, [2, 0]],
+  ['the workers are idle and kept for min', { ...BY_PRICE, min: 2 }, { ...DEAR, used: [0, 0] }, CHEAP, [2, 1]],
   ['the cheap cloud is full', BY_PRICE, { ...DEAR, used: [1, 1] }, { ...CHEAP, quota: 0 }, [2, 0]],
-  ['it has no weight', BY_PRICE, DEAR, { ...CHEAP, weight: 0 }, [2, 0]],
-  ['it takes spot machines back', BY_PRICE, DEAR, { ...CHEAP, isEvicting: true }, [2, 0]],
-  ['it has no price', BY_PRICE, DEAR, {}, [2, 0]],
-])('a move for price when %s', (_, service, a, b, counts) => {
+  ['the cheap cloud has zero weight', BY_PRICE, DEAR, { ...CHEAP, weight: 0 }, [2, 0]],
+  ['the cheap cloud is evicting spot machines', BY_PRICE, DEAR, { ...CHEAP, isEvicting: true }, [2, 0]],
+  ['the other cloud has no price', BY_PRICE, DEAR, {}, [2, 0]],
+])('decides whether to move for price when %s', (_, service, a, b, counts) => {
   expect(decide(service, { a, b }).counts).toEqual(counts)
 })
 
-test('prices in two currencies move nobody, and their owner is told', () => {
+test('prices in different currencies move no workers, and the reason is reported', () => {
   const { counts, why } = decide(BY_PRICE, { a: DEAR, b: { ...CHEAP, currency: 'CHF' } })
   expect([counts, why?.[1]]).toEqual([[2, 0], '"moveForPrice" has no effect: prices in CHF and EUR cannot be compared'])
 })
 
-test('new workers go to the cheapest cloud with room, or they would be moved again in an hour', () => {
+test('new workers go to the cheapest cloud with capacity, so that they are not moved an hour later', () => {
   const clouds = { a: { ...DEAR, used: [], weight: 9 }, b: { ...CHEAP, quota: 7 } }
   expect(decide(BY_PRICE, clouds, 40).counts).toEqual([3, 7])
   expect(decide({}, clouds, 40).counts).toEqual([9, 1])

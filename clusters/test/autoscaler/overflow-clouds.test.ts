@@ -39,7 +39,7 @@ beforeEach(() => {
   state = INITIAL_PHASE_STATE
 })
 
-/** Decides after so many minutes. */
+/** Runs one decision at the given minute. */
 function step(minutes: number, clouds: readonly CloudView[], view: Partial<PhaseInput> = {}) {
   const now = START + minutes * MINUTE
   const decision = decidePhases({ now, clouds, shortages: [], growing: new Set(), ...view }, state)
@@ -47,7 +47,7 @@ function step(minutes: number, clouds: readonly CloudView[], view: Partial<Phase
   return Object.fromEntries(Array.from(decision.phases, ([name, phase]) => [name, phase]))
 }
 
-test('a cloud is opened when two machines have found no room elsewhere for two minutes', () => {
+test('an overflow cloud is opened when at least two machines have lacked capacity for two minutes', () => {
   const clouds = [cloud('cern', { live: 3 }, { quota: 0 }), cloud('torino', {}, overflow())]
   expect(step(0, clouds, { shortages: FIVE })['torino']?.state).toBe('closed')
   expect(step(1, clouds, { shortages: FIVE })['torino']?.state).toBe('closed')
@@ -57,7 +57,7 @@ test('a cloud is opened when two machines have found no room elsewhere for two m
   })
 })
 
-test('one machine is not worth a cloud, unless there is none at all', () => {
+test('a shortage of one machine opens a cloud only if it is urgent', () => {
   const clouds = [cloud('cern', {}, { quota: 0 }), cloud('torino', {}, overflow())]
   const after = (isUrgent: boolean) => {
     state = INITIAL_PHASE_STATE
@@ -69,7 +69,7 @@ test('one machine is not worth a cloud, unless there is none at all', () => {
   expect([after(false), after(true)]).toEqual(['closed', 'opening'])
 })
 
-test('a lack that is gone for a moment only goes on: machines that a full cloud will refuse seem to be on their way', () => {
+test('a brief gap does not reset a shortage, because launches that a full cloud will refuse look like provisioning', () => {
   const clouds = [cloud('cern'), cloud('torino', {}, overflow())]
   step(0, clouds, { shortages: FIVE })
   step(0.5, clouds)
@@ -82,7 +82,7 @@ test('a lack that is gone for a moment only goes on: machines that a full cloud 
   expect(step(2, clouds, { shortages: FIVE })['torino']?.state).toBe('closed')
 })
 
-test('the cheapest is opened, then the heaviest, never one that cannot help, and one at a time', () => {
+test('clouds open one at a time, by lowest price and then highest weight, skipping those that cannot help', () => {
   const first = (...clouds: readonly CloudView[]) => {
     state = INITIAL_PHASE_STATE
     const all = [cloud('cern', {}, { quota: 0 }), ...clouds]
@@ -98,7 +98,7 @@ test('the cheapest is opened, then the heaviest, never one that cannot help, and
   expect(first(cloud('a', {}, opening), cloud('b', {}, overflow()))).toEqual(['a'])
 })
 
-test('one whose services never work is closed, and tried again later and later, after the others', () => {
+test('a cloud whose services never become ready is closed, and retried with backoff after the others', () => {
   const failed = step(15, [cloud('torino', {}, overflow({ state: 'opening', since: START }))])['torino']
   expect(failed).toMatchObject({
     state: 'closed',
@@ -115,7 +115,7 @@ test('one whose services never work is closed, and tried again later and later, 
   expect(opensAfter(10, [cloud('zagreb', { price: 9 }, overflow())])?.[0]).toBe('zagreb')
 })
 
-test('a cloud without workers for long enough is closed, and none that gets or has some', () => {
+test('a cloud is closed after a period without workers, but not while it has or is getting any', () => {
   const open = overflow({ state: 'open', since: START })
   const working = { ...open, isReady: true }
   const stateAt = (minutes: number, here: Partial<ServiceInCloud>, growing: readonly string[] = []) =>

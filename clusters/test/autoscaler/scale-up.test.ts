@@ -33,18 +33,18 @@ function ordersOf(scalingView: ScalingView): readonly string[] {
   return decideScaleUp(scalingView).requests.map(({ cloud: where, count }) => `${count} ${where}`)
 }
 
-describe('the growth of a cluster', () => {
-  test('follows waiting jobs, less what is free and what is on its way', () => {
+describe('scale-up', () => {
+  test('covers pending jobs, minus free slots and provisioning machines', () => {
     expect(ordersOf(view({ waiting: 30, free: 5 }, [cloud('cern', { live: 3, provisioning: 2 })]))).toEqual(['5 cern'])
     expect(ordersOf(view({ waiting: 30, free: 5 }, [cloud('cern', { live: 3, provisioning: 7 })]))).toEqual([])
   })
 
-  test('begins with machines that were about to leave, and with the cheapest', () => {
+  test('reuses draining machines first, starting with the cheapest', () => {
     const clouds = [cloud('dear', { draining: 3, price: 2 }), cloud('cheap', { draining: 1, price: 1 })]
     expect(ordersOf(view({ waiting: 10 }, clouds))).toEqual(['1 cheap', '2 dear'])
   })
 
-  test('is spread by weight, and goes on elsewhere where there is no room', () => {
+  test('is spread by weight, and spills over when a cloud has no capacity', () => {
     const waiting = { waiting: 40 }
     expect(ordersOf(view(waiting, [cloud('a', {}, { weight: 4 }), cloud('b')]))).toEqual(['8 a', '2 b'])
     expect(ordersOf(view(waiting, [cloud('a', {}, { quota: 3 }), cloud('b', {}, { weight: 0 })]))).toEqual([
@@ -53,7 +53,7 @@ describe('the growth of a cluster', () => {
     ])
   })
 
-  test('says why a cloud takes no more machines', () => {
+  test('reports why a cloud accepts no more machines', () => {
     const clouds = [
       cloud('full', {}, { quota: 0 }),
       cloud('new', {}, { isReady: false }),
@@ -68,13 +68,13 @@ describe('the growth of a cluster', () => {
     ])
   })
 
-  test('needs fresh numbers; the least is kept without them', () => {
+  test('requires fresh queue data, but maintains min without it', () => {
     const old = view({ waiting: 100, readAt: NOW - 91_000 }, [cloud('a', { live: 1 })], { ...WORKER, min: 3 })
     expect(ordersOf(old)).toEqual(['2 a'])
     expect(decideScaleUp(old).reasons[0]?.need).toBe('the queue is not responding; "min" is 3')
   })
 
-  test('is limited, so that one wrong number does not fill a cloud', () => {
+  test('is capped per step, so that one bad report cannot fill a cloud', () => {
     const scaleUp = decideScaleUp(view({ waiting: 1_000_000 }, [cloud('a')]))
     expect(scaleUp.requests).toEqual([{ service: 'worker', cloud: 'a', count: 32 }])
     expect(scaleUp.nextMs).toBe(SHORT_DECISION_INTERVAL_MS)
@@ -84,7 +84,7 @@ describe('the growth of a cluster', () => {
     ])
   })
 
-  test('never exceeds the bounds of service and clouds, whatever is seen', () => {
+  test('never exceeds the limits of the service or the clouds, for any input', () => {
     const few = fc.nat(60)
     const buildCloudView = fc
       .record({
@@ -117,21 +117,21 @@ describe('the growth of a cluster', () => {
   })
 })
 
-test('idle workers leave down to the least, and not all within a minute', () => {
+test('idle workers scale down to min, with a limit per minute', () => {
   expect(decideScaleDown({ live: 10, min: 3, idle: 10, removedLastMinute: 0 })).toBe(7)
   expect(decideScaleDown({ live: 100, min: 0, idle: 100, removedLastMinute: 0 })).toBe(50)
   expect(decideScaleDown({ live: 50, min: 0, idle: 50, removedLastMinute: 50 })).toBe(0)
   expect(decideScaleDown({ live: 2, min: 3, idle: 1, removedLastMinute: 0 })).toBe(0)
 })
 
-test('a machine that its cloud holds back is not said to be on the way', () => {
+test('a machine blocked by its cloud is not reported as starting', () => {
   const needWith = (here: Partial<ServiceInCloud>) =>
     decideScaleUp(view({ waiting: 4 }, [cloud('cern', { provisioning: 1, ...here })])).reasons[0]?.need
   expect(needWith({})).toContain('1 machine is starting')
   expect(needWith({ refusal: 'the cluster is paused' })).toContain('1 machine is already requested')
 })
 
-test('what keeps a cluster from its max is named before the max', () => {
+test('other obstacles are listed before max', () => {
   const { reasons } = decideScaleUp(
     view({ waiting: 30 }, [cloud('cern', { live: 1 }, { quota: 0 })], { ...WORKER, max: 4 }),
   )

@@ -24,7 +24,7 @@ const day = (date: string, hours: number, currency = 'EUR'): DayCosts => ({
   ],
 })
 
-test('a budget counts the days of its own period, in its own unit', () => {
+test('a budget counts only the days in its period, in its own unit', () => {
   const days = [day('2026-11-30', 999), day('2026-12-01', 100), day('2026-12-31', 300), day('2026-12-31', 70, 'USD')]
   expect([firstDayOf(DAILY, NOW), firstDayOf(MONTHLY, NOW)]).toEqual(['2026-12-31', '2026-12-01'])
   expect([budgetUsed(DAILY, days, NOW), budgetUsed(MONTHLY, days, NOW)]).toEqual([30, 470])
@@ -34,11 +34,11 @@ test.each([
   [39, 'open', '39.00 EUR of 50.00 EUR a day used'],
   [40, 'near', '40.00 EUR of 50.00 EUR a day used; no workers are launched once it is spent'],
   [50, 'spent', "the cluster's budget of 50.00 EUR a day is spent; worker launches resume at 2027-01-01 00:00 UTC"],
-])('with %d of 50 EUR used it is %s', (used, level, text) => {
+])('with %d of 50 EUR used, the budget is %s', (used, level, text) => {
   expect([budgetLevel(DAILY, used), formatBudgetStatus(DAILY, used, NOW)]).toEqual([level, text])
 })
 
-test('a plan says how long a budget lasts', () => {
+test('the forecast shows how long a budget lasts', () => {
   const hourly = (amount: number) => [{ amount, currency: 'EUR' }]
   expect(budgetForecast(DAILY, hourly(2), 4)).toBe('50.00 EUR a day, which is enough for these machines')
   expect(budgetForecast(DAILY, hourly(10), 4)).toContain('use up in 5 h')
@@ -47,14 +47,14 @@ test('a plan says how long a budget lasts', () => {
   )
 })
 
-test('money in another currency cannot be counted, hours can', () => {
+test('a money budget requires prices in its currency, and a machine-hour budget does not', () => {
   const dollars = { amount: 1, currency: 'USD' }
   expect(budgetMismatch(DAILY, dollars)).toContain('prices here are in USD')
   expect(budgetMismatch(DAILY, undefined)).toContain('no price is known here')
   expect([budgetMismatch(MONTHLY, dollars), budgetMismatch(undefined, dollars)]).toEqual([undefined, undefined])
 })
 
-describe('a definition', () => {
+describe('a budget in a definition', () => {
   const problemsOf = (budget: string) => {
     const text = `apiVersion: muster/v1
 kind: Cluster
@@ -69,7 +69,7 @@ budget: ${budget}
   }
 
   test.each(['{ amount: 50, currency: EUR, per: day }', '{ machineHours: 500, per: month }'])(
-    'may have %s',
+    'accepts %s',
     (budget) => {
       expect(problemsOf(budget)).toEqual([])
     },
@@ -86,7 +86,7 @@ budget: ${budget}
     ],
     ['{ amount: 5, currency: EUR, machineHours: 4, per: day }', '6:9 error A budget is either money or machine hours'],
     ['{ amount: 5, currency: EUR, per: week }', '6:42 error per must be day or month'],
-  ])('with %s is refused, with line and column', (budget, problem) => {
+  ])('rejects %s, with line and column', (budget, problem) => {
     expect(problemsOf(budget)).toEqual([problem])
   })
 })

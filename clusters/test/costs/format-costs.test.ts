@@ -9,7 +9,7 @@ const costs = (cloud: string, day: string, service: string, hours: number, curre
   return { cloud, day, services: [part] }
 }
 
-test('costs are added by service, cloud and day, each currency by itself', () => {
+test('costs are summed by service, cloud and day, separately for each currency', () => {
   const { total, services, clouds, days } = costOverview([
     costs('cern', '2026-01-30', 'worker', 10, 'CHF'),
     costs('cern', '2026-01-31', 'head', 24, 'CHF'),

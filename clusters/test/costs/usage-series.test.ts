@@ -12,7 +12,7 @@ const point = (minute: number, change: Omit<UsagePoint, 'at'> = {}): UsagePoint 
   ...change,
 })
 
-test('clouds are added from moment to moment, with the reasons of all', () => {
+test('usage is summed across clouds at each point in time, with the reasons from every cloud', () => {
   const { moments, decisions } = usageSeries(
     [
       {
@@ -35,7 +35,7 @@ test('clouds are added from moment to moment, with the reasons of all', () => {
   expect(decisions).toEqual([{ at: FROM + 20 * 60_000, why: 'here: jobs wait' }])
 })
 
-test('nobody knows the sum while an agent with machines is silent', () => {
+test('the total is unknown while an agent with machines is unreachable', () => {
   const silent = (desired: number) => [point(0, { use: use(desired) }), point(10), point(20, { use: use(desired) })]
   const desiredWith = (there: number) =>
     usageSeries(

@@ -8,7 +8,7 @@ const cluster: ClusterDefinition = {
   clouds: [{ name: 'north' }],
 }
 
-test('services and clouds that are new, different or gone are named with what they say', () => {
+test('lists added, changed and removed services and clouds with their details', () => {
   const next: ClusterDefinition = {
     services: [
       { ...worker, max: 50, context: 'alice/worker@3', flavor: { cpus: 4, memoryMiB: 8192 } },
@@ -42,13 +42,13 @@ test('services and clouds that are new, different or gone are named with what th
   ])
 })
 
-test('who admits machines, the order of services, and the description make no difference', () => {
+test('ignores agents, the order of services, and the description', () => {
   const agents = [{ peer: '12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5', addresses: [] }]
   const same = { ...cluster, description: 'other words', services: cluster.services.toReversed() }
   expect(compareDefinitions(cluster, { ...same, clouds: [{ name: 'north', agents }] })).toEqual([])
 })
 
-/** Two values of each key that mean something else. */
+/** Two different values for each key. */
 const SERVICE_VALUES: Readonly<Record<string, readonly [unknown, unknown]>> = {
   kind: ['singleton', 'per-cloud'],
   provides: [[{ name: 'web', port: 80 }], [{ name: 'web', port: 80, probe: { type: 'http', path: '/health' } }]],
@@ -80,7 +80,7 @@ const CLOUD_VALUES: Readonly<Record<string, readonly [unknown, unknown]>> = {
   closeAfterSeconds: [60, 90],
 }
 
-test('each key of a service and of a cloud makes a difference', () => {
+test('detects a change to any key of a service or cloud', () => {
   expect(Object.keys(ClusterService.properties).toSorted()).toEqual(['name', ...Object.keys(SERVICE_VALUES)].toSorted())
   for (const [key, values] of Object.entries(SERVICE_VALUES)) {
     const kind = key === 'min' || key === 'max' ? 'scalable' : 'singleton'

@@ -16,12 +16,12 @@ const EXAMPLES = PAGES.flatMap((page) =>
   ),
 )
 
-test('the published schema is that of the program; written by `vitest run -u`', async () => {
+test('the published schema matches the code (update with `vitest run -u`)', async () => {
   const text = `${JSON.stringify(CLUSTER_FILE_SCHEMA, undefined, 2)}\n`
   await expect(text).toMatchFileSnapshot(fileURLToPath(new URL('reference/cluster.schema.json', DOCS)))
 })
 
-test('the examples of the documentation are right, by the schema and by the program', () => {
+test("the documentation's examples pass both the schema and the parser", () => {
   expect(EXAMPLES).toHaveLength(PAGES.length)
   for (const text of EXAMPLES) {
     expect(Value.Errors(CLUSTER_FILE_SCHEMA, parse(text)), text).toEqual([])
@@ -34,7 +34,7 @@ test.each([
   ['type: fixed', 'type: fixd'],
   ['context:', 'contxt:'],
   ['agent:', 'name:'],
-])('a file with another "%s" is marked', (right, wrong) => {
+])('the schema rejects a file with an incorrect "%s"', (right, wrong) => {
   const [text = ''] = EXAMPLES
   expect(Value.Check(CLUSTER_FILE_SCHEMA, parse(text.replace(right, wrong)))).toBe(false)
 })

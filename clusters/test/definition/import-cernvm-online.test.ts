@@ -4,7 +4,7 @@ import { decodeClusterFile } from '../../src/definition/parse-definition.ts'
 
 const base64 = (text: string) => Buffer.from(text).toString('base64')
 const WORKER = '[amiconfig]\nplugins=cernvm\n[cernvm]\nenvironment=HEAD=%ipv4%\n'
-/** As the site wrote it: a script before the sections, and one more behind. */
+/** As CernVM Online wrote it, with a script before the sections. */
 const HEAD = `#!/bin/sh
 echo ready
 exit
@@ -37,7 +37,7 @@ function imported(text: string, clouds = ['cern', 'torino']) {
   return result
 }
 
-test('a stored cluster becomes a definition that can be used, with the contexts of head and workers', () => {
+test('a stored cluster becomes a valid definition with head and worker contexts', () => {
   const { name, definition, contexts } = imported(STORED)
   const { cluster, diagnostics } = decodeClusterFile(definition)
   expect([name, diagnostics]).toEqual(['alice-analysis', []])
@@ -57,7 +57,7 @@ test('a stored cluster becomes a definition that can be used, with the contexts 
   ])
 })
 
-test('each setting is told with its line, and no value that may be a secret', () => {
+test('each setting is reported with its line, without values that may be secret', () => {
   const { notes } = imported(HEAD)
   const lines = HEAD.split('\n')
   for (const { line, key } of notes) expect(lines[line - 1]).toMatch(new RegExp(`^${key}=`))
@@ -67,13 +67,13 @@ test('each setting is told with its line, and no value that may be a secret', ()
   expect(JSON.stringify(imported(HEAD))).not.toContain('hush')
 })
 
-test('a limit that no service can have is left out, and said', () => {
+test('an invalid limit is omitted and reported', () => {
   const { notes, definition } = imported('[elastiq-setup]\nquota_max_vms=many\nelastiq_idle_for_time_s=1\n')
   expect(notes.map(({ text }) => text)).toEqual(['must be between 0 and 100000', 'must be between 10 and 604800'])
   expect(decodeClusterFile(definition).cluster?.services[1]).toMatchObject({ min: 0, max: 2 })
 })
 
-test('other texts are refused with the next step', () => {
+test('other input is rejected with a hint', () => {
   expect([
     isCernvmOnlineCluster(STORED),
     isCernvmOnlineCluster(HEAD),

@@ -19,8 +19,8 @@ const lines = (text: string) =>
       `${span.start.line}:${span.start.column} ${severity} ${message}${hint ? ` (${hint})` : ''}`,
   )
 
-describe('the definition file of a cluster', () => {
-  test('is read whole, with what later parts need', () => {
+describe('a cluster definition file', () => {
+  test('is parsed with all its fields', () => {
     const { cluster, diagnostics } = decodeClusterFile(EXAMPLE)
     expect(diagnostics).toEqual([])
     expect(cluster).toEqual({
@@ -62,7 +62,7 @@ describe('the definition file of a cluster', () => {
     })
   })
 
-  test('may be JSON', () => {
+  test('can be JSON', () => {
     const text = JSON.stringify({
       apiVersion: 'muster/v1',
       kind: 'Cluster',
@@ -77,7 +77,7 @@ describe('the definition file of a cluster', () => {
     })
   })
 
-  test('tells everything that is wrong, each at its place, and warns of keys that nothing reads', () => {
+  test('gets an error at the location of each problem, and warnings for unknown keys', () => {
     const text = `apiVersion: muster/v2
 kind: Cluster
 metadata: { name: Analysis }
@@ -103,7 +103,7 @@ clouds:
     expect(decodeClusterFile(text).cluster).toBeUndefined()
   })
 
-  test('tells what does not fit together also when fields are wrong, and marks names that do not belong there', () => {
+  test('is checked for inconsistencies and misplaced keys even when other fields are invalid', () => {
     const text = `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: farm }
@@ -119,7 +119,7 @@ clouds: [{ agent: north }]
     ])
   })
 
-  test('says where a field of the other type of service belongs', () => {
+  test('gets a hint when a field belongs to the other service type', () => {
     const text = `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: farm }
@@ -136,7 +136,7 @@ clouds: [{ agent: north }]
     ])
   })
 
-  test('names the list of a wrong entry, and takes a misspelled type as it was meant', () => {
+  test('gets errors that name the list of an invalid entry and suggest a fix for a misspelled type', () => {
     const text = `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: farm }
@@ -151,7 +151,7 @@ clouds: [{ agent: north }]
     ])
   })
 
-  test('tells what does not fit together', () => {
+  test('is checked for inconsistencies', () => {
     const text = EXAMPLE.replace('dependsOn: [proxy, head]', 'dependsOn: [proxi]').replace(
       'agent: aws',
       'agent: cern-openstack',
@@ -162,7 +162,7 @@ clouds: [{ agent: north }]
     ])
   })
 
-  test('tells what is missing, on every level, with a line that can be copied', () => {
+  test('gets an error with an example for each missing field, at every level', () => {
     const file = (rest: string) => `apiVersion: muster/v1\nkind: Cluster\n${rest}`
     expect(lines(file('metadata: {}\nservices: [{ type: fixed }, { name: a }]\nclouds:\n'))).toEqual([
       '3:11 error name is missing (For example: metadata: { name: analysis })',
@@ -179,7 +179,7 @@ clouds: [{ agent: north }]
     ])
   })
 
-  test('is usable with a warning', () => {
+  test('is still usable when it has a warning', () => {
     const { cluster, diagnostics } = decodeClusterFile(EXAMPLE.replace('weight: 3', 'weight: 3, color: blue'))
     expect(diagnostics.map(({ severity }) => severity)).toEqual(['warning'])
     expect(cluster?.clouds[0]).toEqual({ name: 'cern-openstack', weight: 3 })
@@ -189,15 +189,15 @@ clouds: [{ agent: north }]
     ['nothing', ''],
     ['a list', '- a\n- b\n'],
     ['broken YAML', 'services: [\n'],
-    ['a key twice', 'kind: Cluster\nkind: Cluster\n'],
+    ['a duplicate key', 'kind: Cluster\nkind: Cluster\n'],
     [
-      'aliases that multiply',
+      'exponentially expanding aliases',
       `a: &a [x, x, x, x, x, x, x, x, x, x]\nb: &b [${'*a, '.repeat(20)}]\nc: [${'*b, '.repeat(20)}]\n`,
     ],
-    ['too much', ' '.repeat(300_000)],
+    ['too much text', ' '.repeat(300_000)],
     ['no services', 'apiVersion: muster/v1\nkind: Cluster\nmetadata: { name: a }\nclouds: [{ agent: n }]\n'],
-    ['texts for maps', 'apiVersion: muster/v1\nkind: Cluster\nmetadata: a\nservices: [b]\nclouds: [c]\n'],
-  ])('that is %s is refused with a place', (_name, text) => {
+    ['strings instead of maps', 'apiVersion: muster/v1\nkind: Cluster\nmetadata: a\nservices: [b]\nclouds: [c]\n'],
+  ])('with %s is rejected with a location', (_name, text) => {
     const { cluster, diagnostics } = decodeClusterFile(text)
     expect(cluster).toBeUndefined()
     expect(diagnostics.some(({ severity }) => severity === 'error')).toBe(true)

@@ -14,7 +14,7 @@ const DEFINITION: ClusterDefinition = {
 const LATER = 1000
 
 let tokens = 0
-/** Entries of one token: given out, and used when there is a peer. */
+/** Journal entries for one token: issued, and also used if a peer is given. */
 function token(service: string, cloud: string, slot: number, generation = 0, peer?: string): readonly SlotEntry[] {
   tokens += 1
   const hash = String(tokens).padStart(64, '0')
@@ -35,14 +35,14 @@ const code = (run: () => unknown) => {
   }
 }
 
-describe('the place of the next machine', () => {
-  test('is the lowest that nobody holds or was promised', () => {
+describe("the next machine's slot", () => {
+  test('is the lowest that is neither occupied nor reserved', () => {
     const entries = [token('free', 'north', 0, 0, 'a'), token('free', 'north', 1), token('free', 'north', 3, 0, 'b')]
     expect(chooseSlot({ service: 'free', cloud: 'north' }, facts(entries))).toMatchObject({ slot: 2, generation: 0 })
     expect(chooseSlot({ service: 'free', cloud: 'south' }, facts(entries))).toMatchObject({ slot: 0, generation: 0 })
   })
 
-  test('is free again when its token has expired, or its holder was revoked, whose successor is fenced from it', () => {
+  test('is free again when its token expires, or with a new generation when its holder is revoked', () => {
     const request = { service: 'proxy', cloud: 'north' }
     const open = facts([token('proxy', 'north', 0), token('proxy', 'north', 1)])
     expect(code(() => chooseSlot(request, open))).toBe('no-free-slot')
@@ -55,7 +55,7 @@ describe('the place of the next machine', () => {
     })
   })
 
-  test('that is named is filled anew, once more when that token was lost, also when all are taken', () => {
+  test('can be named for replacement, even after a lost token or when all slots are taken', () => {
     const request = { service: 'head', cloud: 'north', slot: 0 }
     expect(chooseSlot(request, facts([token('head', 'north', 0, 0, 'a')]))).toMatchObject({ generation: 1 })
     const replacing = facts([token('head', 'north', 0, 0, 'a'), token('head', 'north', 0, 1)])
@@ -63,7 +63,7 @@ describe('the place of the next machine', () => {
     expect(code(() => chooseSlot({ ...request, slot: 1 }, replacing))).toBe('no-such-slot')
   })
 
-  test('counts a singleton and workers over all clouds, and never goes beyond what a cloud may have', () => {
+  test("respects singleton and worker limits across all clouds, and each cloud's max", () => {
     const head = facts([token('head', 'north', 0, 0, 'a')])
     expect(code(() => chooseSlot({ service: 'head', cloud: 'south' }, head))).toBe('no-free-slot')
     const workers = facts([0, 1, 2].map((slot) => token('worker', 'north', slot, 0, `w${slot}`)))
@@ -73,12 +73,12 @@ describe('the place of the next machine', () => {
     expect(chooseSlot({ service: 'free', cloud: 'south', slot: 0 }, full)).toMatchObject({ generation: 1 })
   })
 
-  test('is in the definition', () => {
+  test('must belong to a service and cloud in the definition', () => {
     expect(code(() => chooseSlot({ service: 'none', cloud: 'north' }, facts([])))).toBe('no-such-slot')
     expect(code(() => chooseSlot({ service: 'free', cloud: 'none' }, facts([])))).toBe('no-such-slot')
   })
 
-  test('is awaited until its machine has joined or its token has expired', () => {
+  test('is pending until its machine joins or its token expires', () => {
     const entries = [token('free', 'north', 0, 0, 'a'), token('free', 'north', 1)].flat()
     expect(pendingSlots(entries, 0)).toEqual([
       { service: 'free', cloud: 'north', slot: 1, generation: 0, expiresAt: LATER },

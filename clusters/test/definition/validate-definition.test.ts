@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { decodeClusterFile } from '../../src/definition/parse-definition.ts'
 import { findClusterProblems } from '../../src/definition/validate-definition.ts'
 
-test('a cluster names no more addresses than somebody should dial', () => {
+test('limits the number of agent addresses in a cluster', () => {
   const agents = (count: number) =>
     Array.from({ length: count }, (_, index) => ({ peer: `peer ${index}`, addresses: Array(8).fill('/ip4/192.0.2.1') }))
   const definition = (count: number) => ({ services: [], clouds: [{ name: 'here', agents: agents(count) }] })
@@ -12,7 +12,7 @@ test('a cluster names no more addresses than somebody should dial', () => {
   ])
 })
 
-test('one queue, on one machine, decides how many workers there are', () => {
+test('a cluster has at most one valid queue, on a single machine', () => {
   const head = { name: 'head', kind: 'singleton', demand: { source: 'slurm' } } as const
   const problemsOf = (...services: Parameters<typeof findClusterProblems>[0]['services']) =>
     findClusterProblems({ services, clouds: [] }).map(({ message }) => message)
@@ -27,7 +27,7 @@ test('one queue, on one machine, decides how many workers there are', () => {
   expect(problemsOf({ ...head, demand: { source: 'slurm', command: ['x'] } })).toEqual(['"slurm" takes no command'])
 })
 
-test('workers without a queue have no settings for jobs, and no queue beside them', () => {
+test('vacuum workers cannot be combined with a queue or its settings', () => {
   const text = `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: farm }
@@ -52,7 +52,7 @@ clouds: [{ agent: here }]
   expect(findClusterProblems({ services: [pilot], clouds: [] })).toEqual([])
 })
 
-test('only workers that follow a queue move for price', () => {
+test('moveForPrice requires a queue', () => {
   const worker = { name: 'worker', kind: 'scalable', moveForPrice: true } as const
   const head = { name: 'head', kind: 'singleton', demand: { source: 'slurm' } } as const
   expect(findClusterProblems({ services: [head, worker], clouds: [] })).toEqual([])
@@ -61,7 +61,7 @@ test('only workers that follow a queue move for price', () => {
   ])
 })
 
-test('a service keeps folders of its own, each once', () => {
+test('kept folders cannot overlap or be system folders, and require a fixed service with a context', () => {
   const problemsOf = (...keep: string[]) => {
     const head = { name: 'head', kind: 'singleton', context: 'head', keep } as const
     return findClusterProblems({ services: [head], clouds: [] }).map(({ path, message }) => [path.at(-1), message])
@@ -87,7 +87,7 @@ test.each([
   ['2027-04-31T00:00:00Z', false],
   ['2027-13-01T00:00:00Z', false],
   ['2027-01-01T25:00:00Z', false],
-])('that a cluster can end at %s is %s', (endsAt, isReal) => {
+])('the end time %s is valid: %s', (endsAt, isReal) => {
   const { diagnostics } = decodeClusterFile(`apiVersion: muster/v1
 kind: Cluster
 metadata: { name: farm }

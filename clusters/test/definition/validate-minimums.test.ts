@@ -11,7 +11,7 @@ const OTHERS: ClusterService[] = [
 const problemsOf = (services: ClusterService[], clouds: ClusterCloud[]) =>
   findClusterProblems({ services, clouds }).map(({ path, message }) => `${path.join('.')}: ${message}`)
 
-test('clouds may keep all workers that a service may have', () => {
+test("the clouds' min values can add up to the service's max", () => {
   expect(
     problemsOf(
       [HEAD, ...OTHERS],
@@ -23,7 +23,7 @@ test('clouds may keep all workers that a service may have', () => {
   ).toEqual([])
 })
 
-test('a min that can never be kept is refused at its place', () => {
+test('a min that can never be met is rejected at its location', () => {
   expect(problemsOf(OTHERS, [{ name: 'a' }, { name: 'b', min: 1 }])).toEqual([
     'clouds.1.min: A cloud\'s "min" requires workers that scale with a queue',
   ])

@@ -17,13 +17,13 @@ const DEFINITION: ClusterDefinition = {
   clouds: [{ name: 'home', weight: 2 }, { name: 'no' }],
 }
 
-test('a definition that is written as a file is read back as it was', () => {
+test('a definition survives a round trip through a file', () => {
   const { cluster, diagnostics } = decodeClusterFile(writeClusterFile('analysis', DEFINITION))
   expect(diagnostics).toEqual([])
   expect(cluster).toEqual({ name: 'analysis', ...DEFINITION })
 })
 
-test('a copy says where it comes from', () => {
+test('a copy records its origin', () => {
   const text = writeClusterFile('analysis', DEFINITION, 'alice/farm@3')
   expect(decodeClusterFile(text)).toMatchObject({
     cluster: { name: 'analysis' },
@@ -37,7 +37,7 @@ test('a copy says where it comes from', () => {
   })
 })
 
-test('the file of a deployed cluster does not name its agents', () => {
+test('the file of a deployed cluster omits its agents', () => {
   const agents = [{ peer: '12D3KooWAwGGhbEud18fiMbb2fmehejoTXoirFtp9iixcfaZa4Zq', addresses: [] }]
   const deployed = { ...DEFINITION, clouds: DEFINITION.clouds.map((cloud) => ({ ...cloud, agents })) }
   expect(writeClusterFile('analysis', deployed)).toBe(writeClusterFile('analysis', DEFINITION))

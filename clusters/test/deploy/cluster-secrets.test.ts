@@ -5,7 +5,7 @@ import { clusterSecret, secretNamesIn } from '../../src/deploy/cluster-secrets.t
 
 const SEED = 'AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8'
 
-test('a secret is the HKDF of seed and name, as another implementation computes it', () => {
+test('a secret is the HKDF of the seed and name, and matches an independent implementation', () => {
   const expected = hkdfSync('sha256', Buffer.from(SEED, 'base64url'), '', 'munge', 32)
   expect(clusterSecret(new Secret(SEED), 'munge').reveal()).toBe(Buffer.from(expected).toString('hex'))
   expect(clusterSecret(new Secret(SEED), 'other').reveal()).not.toBe(clusterSecret(new Secret(SEED), 'munge').reveal())

@@ -9,7 +9,7 @@ const BUNDLE: ContextBundle = {
   seed: 'A'.repeat(43),
 }
 
-test('a parcel is opened by each agent and each client of its owner, and by nobody else', async () => {
+test("a context bundle can be opened only by its agents and the owner's clients", async () => {
   const [agent, client, stranger] = [await newParty(1), await newParty(2), await newParty(3)]
   const sealed = await sealBundle(BUNDLE, [agent.keys.sealing, client.keys.sealing, client.keys.sealing])
   expect(sealed).not.toContain('amiconfig')
@@ -18,7 +18,7 @@ test('a parcel is opened by each agent and each client of its owner, and by nobo
   await expect(openBundle(stranger.identity, sealed)).rejects.toMatchObject({ code: 'secrets-sealed' })
 })
 
-test('contexts that are too large together are refused before they are sent', async () => {
+test('contexts whose combined size is too large are rejected before they are sent', async () => {
   const { keys } = await newParty(1)
   const contexts = [1, 2].map((version) => ({
     ...{ reference: `big@${version}`, name: 'big', version },

@@ -14,13 +14,13 @@ const check = (value: string) => () => {
   requireKnownReferences({ services }, [{ reference: 'worker@1', name: 'worker', version: 1, text }])
 }
 
-test('contexts may name the services and ports of their cluster, and other values', () => {
+test("contexts can reference their cluster's services and ports, and other values", () => {
   for (const name of ['service.head.address', 'service.head.queue', 'cluster.name', 'self.address']) {
     expect(check(`{{${name}}}`)).not.toThrow()
   }
 })
 
-test('a service or port that the cluster does not have is refused, with the one that was meant', () => {
+test('a reference to an unknown service or port is rejected with a suggestion', () => {
   expect(check('{{service.hed.address}}')).toThrow(
     'worker@1 uses {{service.hed.address}}, but there is no service "hed"',
   )

@@ -17,7 +17,7 @@ environment=SLOTS={{parameter.workers}},FAST={{parameter.fast}}
 users=pool:pool:{{parameter.key}}
 `
 
-test('a service fills its context in, and secrets are those of the cluster', () => {
+test("a service's parameters are substituted into its context, and secret parameters use cluster secrets", () => {
   const { text = '' } = renderServiceContext(POOL, { parameters: { workers: 8, fast: true } })
   expect(text).toContain('environment=SLOTS=8,FAST=on\nusers=pool:pool:{{cluster.secret.key}}\n')
   expect(text).toContain("PARAMETER_KEY='{{cluster.secret.key}}'\n")
@@ -27,7 +27,7 @@ test('a service fills its context in, and secrets are those of the cluster', () 
   expect(renderServiceContext(plain, {}).text).toBe(plain)
 })
 
-test('a value that is missing or wrong is told before the cluster is deployed', () => {
+test('a missing or invalid value is reported before the cluster is deployed', () => {
   const contexts = [{ reference: 'pool@2', name: 'pool', version: 2, text: POOL }]
   const check = (parameters: Readonly<Record<string, string | number>>) => () =>
     requireParameterValues({ services: [{ name: 'head', kind: 'singleton', context: 'pool@2', parameters }] }, contexts)

@@ -19,7 +19,7 @@ const failover = (by: string, cloud: string, generation: number) => ({
   signature: '',
 })
 
-test('a cloud that gets the head has its services too, and only who has the head gives it away', () => {
+test("a failover also starts the target cloud's per-cloud services, and only the head's cloud can initiate it", () => {
   const before = [
     machines('cache', 'a', 2),
     machines('cache', 'b', 0),
@@ -30,6 +30,6 @@ test('a cloud that gets the head has its services too, and only who has the head
     applyFailovers({ definition, machines: before }, failovers).map(({ count }) => count)
   expect(countsAfter(failover('a', 'b', 2))).toEqual([2, 2, 0, 1])
   expect(countsAfter(failover('b', 'b', 2))).toEqual([2, 0, 1, 0])
-  // In whichever order they come.
+  // The order of arrival does not matter.
   expect(countsAfter(failover('b', 'a', 5), failover('a', 'b', 2))).toEqual([2, 2, 1, 0])
 })

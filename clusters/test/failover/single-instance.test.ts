@@ -9,13 +9,13 @@ const services: ClusterDefinition['services'] = [
   { name: 'worker', kind: 'scalable' },
 ]
 const kind = { flavor: 'small', image: 'debian' }
-/** `head 1 0 0`: machines of a service in three clouds. */
+/** Parses lines such as `head 1 0 0`: a service's machine counts in three clouds. */
 const machinesOf = (...lines: readonly string[]): readonly DeployedMachines[] =>
   lines.flatMap((line) => {
     const [service = '', ...counts] = line.split(' ')
     return counts.map((count, index) => ({ service, cloud: 'abc'[index] ?? '', count: Number(count), ...kind }))
   })
-/** `b5`: left in revision 5 · `b5!` lost · `c` is there. */
+/** Notation: `b5` means left in revision 5, `b5!` means lost, and `c` is the current cloud. */
 const cloudsOf = (machines: readonly DeployedMachines[], desired = 'head') =>
   machines
     .filter(({ service, count, leftIn }) => service === desired && (count > 0 || leftIn !== undefined))
@@ -27,7 +27,7 @@ const deployed = (revision: number, machines: readonly DeployedMachines[]) => ({
   machines,
 })
 
-test('the next cloud of the one machine knows all clouds before it, until it is there again', () => {
+test('a single-instance service records each cloud that it left, until it returns there', () => {
   let machines = withFormerClouds(deployed(0, []), machinesOf('head 1 0 0'))
   expect(cloudsOf(machines)).toEqual(['a'])
   machines = withFormerClouds(deployed(4, machines), machinesOf('head 0 1 0'))
@@ -40,7 +40,7 @@ test('the next cloud of the one machine knows all clouds before it, until it is 
   expect(cloudsOf(machines)).toEqual(['a', 'b8', 'c9'])
 })
 
-test('services with several machines move as they like, and marks of a client do not count', () => {
+test('multi-machine services move freely, and markers set by a client are ignored', () => {
   const before = machinesOf('pair 2 0 0', 'worker 3 0 0')
   const next = withFormerClouds(
     deployed(1, before),
@@ -49,7 +49,7 @@ test('services with several machines move as they like, and marks of a client do
   expect([...cloudsOf(next, 'pair'), ...cloudsOf(next, 'worker')]).toEqual(['b', 'b'])
 })
 
-test('after the word of its owner, a lost machine starts elsewhere, or where it waits already', () => {
+test('when the owner declares a machine lost, it starts in another cloud or where it is already pending', () => {
   const machines = machinesOf('head 1 0 0', 'worker 0 2 0')
   const replace = (all: readonly DeployedMachines[], cloud?: string) =>
     cloudsOf(replaceLostMachine(deployed(2, all), { service: 'head', ...(cloud === undefined ? {} : { cloud }) }))

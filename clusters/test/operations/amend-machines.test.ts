@@ -29,11 +29,11 @@ const running = (one: number, two: number) => [
 ]
 const worker = (cloud: string, count: number) => ({ service: 'worker', cloud, count })
 
-describe('numbers without a plan', () => {
+describe('machine counts without a plan', () => {
   test.each([
     ['grow by weight', { count: 8 }, [6, 2]],
-    ['leave machines where they are', { count: 4 }, [2, 2]],
-    ['are given for one cloud', { count: 5, cloud: 'two' }, [2, 5]],
+    ['keep existing machines where they are', { count: 4 }, [2, 2]],
+    ['can be set for one cloud', { count: 5, cloud: 'two' }, [2, 5]],
   ])('%s', (_, request, [one, two]) => {
     const counted = countMachines({ definition, machines: running(2, 2) }, [{ service: 'worker', ...request }])
     expect(counted).toEqual([
@@ -43,7 +43,7 @@ describe('numbers without a plan', () => {
     ])
   })
 
-  test('are what was asked for, within the bounds of definition and clouds, and take no machine away to put it elsewhere', () => {
+  test('match the request, respect the service and cloud limits, and never move a machine between clouds', () => {
     fc.assert(
       fc.property(fc.nat(14), fc.nat(6), fc.integer({ min: 1, max: 20 }), (one, two, count) => {
         const cluster = { definition, machines: running(one, two) }
@@ -63,7 +63,7 @@ describe('numbers without a plan', () => {
     ['fewer', { service: 'worker', count: 0 }, 'count-refused'],
     ['a fixed service', { service: 'head', count: 2 }, 'count-refused'],
     ['an unknown service', { service: 'wroker', count: 2 }, 'unknown-service'],
-    ['more than a cloud may have', { service: 'worker', count: 9, cloud: 'two' }, 'machines-missing'],
+    ['more than a cloud allows', { service: 'worker', count: 9, cloud: 'two' }, 'machines-missing'],
   ])('are refused for %s', (_, request, code) => {
     expect(() => countMachines({ definition, machines: running(2, 2) }, [request])).toThrow(
       expect.objectContaining({ code }),
@@ -71,7 +71,7 @@ describe('numbers without a plan', () => {
   })
 })
 
-test('workers that follow a queue have no number of anybody else', () => {
+test('the count of workers that scale with a queue cannot be set manually', () => {
   const services = definition.services.map((one) =>
     one.name === 'head' ? { ...one, demand: { source: 'slurm' } } : one,
   )
@@ -83,10 +83,13 @@ test('workers that follow a queue have no number of anybody else', () => {
 
 test.each([
   ['changes a fixed service', [worker('one', 4)]],
-  ['has more than the definition allows', [{ service: 'head', cloud: 'one', count: 1 }, worker('one', 21)]],
-  ['names a place whose machines nobody knows', [{ service: 'head', cloud: 'one', count: 1 }, worker('left', 2)]],
-  ['names a place twice', [{ service: 'head', cloud: 'one', count: 1 }, worker('one', 2), worker('one', 2)]],
-])('an amendment is refused that %s', (_, desired) => {
+  ["exceeds the definition's max", [{ service: 'head', cloud: 'one', count: 1 }, worker('one', 21)]],
+  ['names a cloud where the service is not deployed', [{ service: 'head', cloud: 'one', count: 1 }, worker('left', 2)]],
+  [
+    'names the same service and cloud twice',
+    [{ service: 'head', cloud: 'one', count: 1 }, worker('one', 2), worker('one', 2)],
+  ],
+])('an amendment is refused if it %s', (_, desired) => {
   expect(() => amendMachines({ definition, machines: running(2, 2) }, desired)).toThrow(
     expect.objectContaining({ code: 'count-refused' }),
   )

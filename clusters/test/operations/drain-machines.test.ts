@@ -13,8 +13,8 @@ const cloud = (name: string, ...machines: readonly MachineReport[]): DeployedClo
 })
 const clouds = [cloud('north', machine(0), machine(1, 4), machine(1, 5)), cloud('south', machine(0))]
 
-describe('a machine is found by service and number', () => {
-  test('in its newest generation, and by its cloud where several have one', () => {
+describe('finding a machine by service and slot', () => {
+  test('returns the newest generation, and uses the cloud to disambiguate', () => {
     expect(findMachine({ clouds }, 'batch-worker-1').machine.generation).toBe(5)
     expect(findMachine({ clouds }, 'batch-worker-0@south').cloud.name).toBe('south')
   })
@@ -28,7 +28,7 @@ describe('a machine is found by service and number', () => {
   })
 })
 
-test('a console is shown without what would steer the terminal', () => {
+test('terminal control sequences are stripped from console output', () => {
   const console =
     '\u001b[2J\u001b[1;1H[\u001b[0;32m  OK  \u001b[0m] Started\r\n[  0.1] a\u001b]0;title\u0007b\u001b(B\u0000\tc'
   expect(plainLines(console)).toBe('[  OK  ] Started\n[  0.1] ab\tc')

@@ -17,7 +17,7 @@ const machines = (service: string, cloud: string, count: number): DeployedMachin
 const WORKERS = [machines('worker', 'cern', 3), machines('worker', 'torino', 1)]
 const HEAD = machines('head', 'cern', 1)
 
-test('a cloud without a singleton is left altogether', () => {
+test('a cloud without a singleton is removed entirely', () => {
   const cluster = { definition: DEFINITION, machines: WORKERS }
   expect(planManualMove(cluster, { from: 'cern', to: undefined })).toEqual({ on: ['torino', 'bob/big'], counts: [] })
   expect(planManualMove(cluster, { from: 'cern', to: 'torino' })).toEqual({
@@ -30,7 +30,7 @@ test('a cloud without a singleton is left altogether', () => {
   })
 })
 
-test('a head stays, and its workers go where the most weight is', () => {
+test("the head stays, and its cloud's workers move to the cloud with the highest weight", () => {
   const cluster = { definition: DEFINITION, machines: [HEAD, ...WORKERS] }
   expect(pinnedServices(cluster, 'cern')).toEqual(['head'])
   expect(planManualMove(cluster, { from: 'cern', to: undefined })).toEqual({
@@ -42,14 +42,14 @@ test('a head stays, and its workers go where the most weight is', () => {
   })
 })
 
-test('workers of a queue leave a cloud until they are sent back', () => {
+test('queue workers stay out of an evacuated cloud until they are moved back', () => {
   expect(planMigration(DEFINITION, [], { from: 'cern', to: undefined })).toEqual({ leaving: ['cern'] })
   expect(planMigration(DEFINITION, ['cern'], { from: 'torino', to: 'cern' })).toEqual({ leaving: ['torino'] })
   expect(cancelEvacuation(DEFINITION, ['cern', 'torino'], 'cern')).toEqual(['torino'])
   expect(() => cancelEvacuation(DEFINITION, ['cern'], 'cerm')).toThrow('The cluster has no cloud "cerm"')
 })
 
-test('workers of a queue go to the cloud that is named, by its name in the definition', () => {
+test('the destination of queue workers is resolved to its name in the definition', () => {
   const head = { name: 'queue', kind: 'singleton', demand: { source: 'slurm' } } as const
   const definition = { ...DEFINITION, services: [...DEFINITION.services, head] }
   expect(planMigration(definition, [], { from: 'cern', to: 'bob/big' })).toEqual({
@@ -59,9 +59,9 @@ test('workers of a queue go to the cloud that is named, by its name in the defin
 })
 
 test.each([
-  ['a cloud that it does not have', 'cerm', undefined, 'The cluster has no cloud "cerm"'],
-  ['the cloud that is left as the new one', 'torino', 'torino', 'Without torino, the cluster has no cloud'],
-  ['its last cloud', 'torino', undefined, 'Without torino, the cluster has no cloud for its workers'],
+  ['an unknown cloud', 'cerm', undefined, 'The cluster has no cloud "cerm"'],
+  ['a move to the same cloud', 'torino', 'torino', 'Without torino, the cluster has no cloud'],
+  ['leaving the last cloud', 'torino', undefined, 'Without torino, the cluster has no cloud for its workers'],
 ])('%s is refused', (_, from, to, message) => {
   expect(() => planMigration(DEFINITION, ['cern', 'shared'], { from, to })).toThrow(message)
   const definition = { ...DEFINITION, clouds: [{ name: 'torino' }] }

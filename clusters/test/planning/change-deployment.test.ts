@@ -38,7 +38,7 @@ const at = (service: string, cloud: string, count: number, flavor = 'f1'): Deplo
   image: 'debian',
 })
 
-/** A cluster that does not stand where a first plan would put it. */
+/** A cluster whose placement differs from what an initial plan would choose. */
 const MACHINES = [
   ...[at('proxy', 'north', 1), at('proxy', 'south', 1)],
   ...[at('head', 'north', 0), at('head', 'south', 1)],
@@ -68,8 +68,8 @@ function withService(name: string, fields: Partial<ClusterDefinition['services']
   return { ...DEFINITION, services }
 }
 
-describe('a cluster that runs', () => {
-  test('stays as it is under the same definition, even if the clouds are full, offer better flavors, or are silent', () => {
+describe('a running cluster', () => {
+  test('is unchanged by the same definition, even if the clouds are full, unreachable, or have better flavors', () => {
     const better = { ...CATALOG, flavors: [{ ...CATALOG.flavors[0], id: 'f0' }, ...CATALOG.flavors] } as CloudCatalog
     const silent = new Map<string, CatalogResult>([
       ['north', { catalog: CATALOG }],
@@ -80,7 +80,7 @@ describe('a cluster that runs', () => {
     }
   })
 
-  test('gives drained machines up first, wherever they are', () => {
+  test('removes drained machines first, in any cloud', () => {
     const fewer = (drained: readonly string[]) => {
       const slots = drained.map((cloud, slot) => ({ service: 'worker', cloud, slot, generation: 1 }))
       const counts = [{ service: 'worker', count: 3 }]
@@ -91,7 +91,7 @@ describe('a cluster that runs', () => {
     expect(fewer(['north', 'south'])).toEqual([0, 3])
   })
 
-  test('has machines replaced whose flavor is no longer what the definition asks for', () => {
+  test('replaces machines whose flavor no longer matches the definition', () => {
     const { changes, steps } = plan(withService('head', { flavor: { cpus: 4 } }))
     expect(changes).toEqual(['replace 1 head south'])
     expect(steps.find(({ kind }) => kind === 'replace')?.change).toBe('flavor f1 → f2')
@@ -101,14 +101,14 @@ describe('a cluster that runs', () => {
     ])
   })
 
-  test('gets another context in place', () => {
+  test('gets a new context in place', () => {
     const { steps } = plan(withService('head', { context: 'head@2' }))
     expect(steps.filter(({ kind }) => kind !== 'keep')).toEqual([
       { kind: 'context', service: 'head', cloud: 'south', count: 1, change: 'head@1 → head@2' },
     ])
   })
 
-  test('is scaled as a whole, or in one cloud', () => {
+  test('can be scaled as a whole or in one cloud', () => {
     expect(plan(DEFINITION, { counts: [{ service: 'worker', count: 8 }] }).changes).toEqual(['add 3 worker north'])
     expect(plan(DEFINITION, { counts: [{ service: 'worker', count: 2 }] }).changes).toEqual(['remove 3 worker south'])
     expect(plan(DEFINITION, { counts: [{ service: 'worker', count: 2, cloud: 'north' }] }).changes).toEqual([
@@ -120,7 +120,7 @@ describe('a cluster that runs', () => {
     expect(() => plan(DEFINITION, { counts: [{ service: 'worker', count: 0 }] })).toThrow('its "min" is 1')
   })
 
-  test('leaves a cloud that the definition no longer names, which stays in it until then', () => {
+  test('leaves a removed cloud, which stays in the definition with max 0 until then', () => {
     const moved = withRemovedClouds(replaceClouds(DEFINITION, ['north']), MACHINES)
     expect(moved.clouds).toEqual([
       { name: 'north', weight: 3 },
@@ -136,7 +136,7 @@ describe('a cluster that runs', () => {
     })
   })
 
-  test('is never given more than there is room for, and lacks nothing that was possible', () => {
+  test('never exceeds the quota, and uses all of it before reporting missing machines', () => {
     fc.assert(
       fc.property(fc.nat(12), fc.nat(12), fc.integer({ min: 1, max: 8 }), (north, south, count) => {
         const catalogs = new Map<string, CatalogResult>([
@@ -155,8 +155,8 @@ describe('a cluster that runs', () => {
   })
 })
 
-describe('numbers of machines', () => {
-  test('of fixed services stand in the definition', () => {
+describe('machine counts', () => {
+  test('of fixed services are written to the definition', () => {
     const { services } = withCounts(DEFINITION, [{ service: 'proxy', count: 2 }])
     expect(services[0]).toMatchObject({ name: 'proxy', count: 2 })
   })
@@ -181,7 +181,7 @@ describe('numbers of machines', () => {
   })
 })
 
-test('names of flavors and images go with their clouds', () => {
+test('flavor and image names are removed along with their clouds', () => {
   const names = { north: 'small', south: 'large' }
   const definition = {
     ...DEFINITION,
@@ -193,7 +193,7 @@ test('names of flavors and images go with their clouds', () => {
   })
 })
 
-test("clouds of other people are chosen with their owner, and keep apart from one's own", () => {
+test("other users' clouds are selected by owner, and get names that do not collide with one's own", () => {
   const chosen = replaceClouds(DEFINITION, ['north', 'bob/north', 'a.b/desy'])
   expect(chosen.clouds).toEqual([
     { name: 'north', weight: 3 },

@@ -12,7 +12,7 @@ const cloud = (name: string, fields: Partial<Cloud> = {}): Cloud => ({
   ...fields,
 })
 
-test('every cloud answers or says why not, and one that hangs holds up no other', async () => {
+test('every cloud yields a catalog or a reason, and a hanging cloud blocks no other', async () => {
   await using server = await startServer(({ url }, response) => {
     if (url.includes('cld_hangs')) return
     if (url.includes('cld_new')) {
@@ -42,7 +42,7 @@ test('every cloud answers or says why not, and one that hangs holds up no other'
   )
 })
 
-test("of somebody else's cloud there is as much room as the owner allows, and the plan can say so", async () => {
+test("a shared cloud's quota is capped by the owner's allowance, which the plan can show", async () => {
   await using server = await startServer((_request, response) => {
     const quota = { instances: 10, memoryMiB: 1024 }
     sendJson(response, 200, { catalog: { ...CATALOG, quota }, reportedAt: NOW })
@@ -70,7 +70,7 @@ test("of somebody else's cloud there is as much room as the owner allows, and th
   expect(await availableQuota(200)).toMatchObject({ catalog: { quota: { instances: 0 } }, limit })
 })
 
-test('a cloud of somebody else is used only when a definition says whose it is', async () => {
+test("another user's cloud is used only when the definition names its owner", async () => {
   await using server = await startServer((_request, response) => {
     sendJson(response, 200, { catalog: CATALOG, reportedAt: NOW })
   })

@@ -37,7 +37,7 @@ const worker = (fields: Partial<ClusterService> = {}): ClusterService => ({
   ...fields,
 })
 
-describe('a machine of a cloud', () => {
+describe('choosing a flavor and image', () => {
   test.each<[Partial<ClusterService>, unknown]>([
     [{}, { flavor: { name: 'small' }, image: { name: 'debian-12' } }],
     [{ flavor: { cpus: 2 } }, { flavor: { name: 'large' } }],
@@ -48,12 +48,12 @@ describe('a machine of a cloud', () => {
     [{ image: { cernvm: '4' } }, { image: { name: 'CernVM 4.6.1' } }],
     [{ image: { cernvm: '4.5' } }, { image: { name: 'CernVM 4.5' } }],
     [{ image: { cernvm: '5' } }, { refusal: 'no image matches: CernVM 5' }],
-  ])('is the cheapest that has what %j asks for', (fields, expected) => {
+  ])('selects the cheapest match for %j', (fields, expected) => {
     expect(chooseFlavorAndImage(worker(fields), 'here', CATALOG)).toMatchObject(expected as object)
   })
 })
 
-describe('the plan of a deployment', () => {
+describe('a deployment plan', () => {
   const definition: ClusterDefinition = {
     services: [
       { name: 'proxy', kind: 'per-cloud', count: 1 },
@@ -63,7 +63,7 @@ describe('the plan of a deployment', () => {
     clouds: [{ name: 'one', weight: 3 }, { name: 'two' }, { name: 'three' }],
   }
 
-  test('spreads workers by weight and room, keeps the head where the weight is, and names who is silent', () => {
+  test('spreads workers by weight and quota, puts the head in the highest-weight cloud, and reports unreachable clouds', () => {
     const catalogs = new Map<string, CatalogResult>([
       ['one', { catalog: CATALOG }],
       ['two', { catalog: { ...CATALOG, quota: { instances: 2 } } }],
@@ -84,7 +84,7 @@ describe('the plan of a deployment', () => {
     expect(plan.prices).toEqual([{ currency: 'EUR', amount: expect.closeTo(0.15) }])
   })
 
-  test('leaves workers to the queue, wherever they may be', () => {
+  test('leaves the worker count to the queue in every cloud that allows workers', () => {
     const services = [{ name: 'head', kind: 'singleton', demand: { source: 'slurm' } } as const, worker()]
     const clouds = [{ name: 'here' }, { name: 'closed', max: 0 }]
     const { machines } = planDeployment(
@@ -99,7 +99,7 @@ describe('the plan of a deployment', () => {
     ])
   })
 
-  test('tells of workers that could never come, although none is needed yet', () => {
+  test('reports workers that could never launch, even if none is needed yet', () => {
     const head = { name: 'head', kind: 'singleton', demand: { source: 'slurm' } } as const
     const plan = (cpus: number) =>
       planDeployment(
@@ -112,7 +112,7 @@ describe('the plan of a deployment', () => {
     expect(impossibleServices(plan(99))).toEqual([{ service: 'worker', reasons: ['here: no flavor has 99 CPUs'] }])
   })
 
-  test('says how many workers are on spot and what they cost, and which cloud has none', () => {
+  test('shows the number and price of spot workers, and which clouds have no spot machines', () => {
     const spotPrice = { amount: 0.004, currency: 'EUR' }
     const catalog = { ...CATALOG, hasSpot: true, flavors: [{ ...flavor('small', 1, 1024, 0.01), spotPrice }] }
     const clouds = [{ name: 'one' }, { name: 'two' }]
@@ -129,7 +129,7 @@ describe('the plan of a deployment', () => {
     expect(plan.prices).toEqual([{ currency: 'EUR', amount: expect.closeTo(2 * 0.004 + 4 * 0.01) }])
   })
 
-  test('never plans more than there is room for', () => {
+  test('never exceeds the quota', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(6), { minLength: 3, maxLength: 3 }), fc.nat(20), (quotas, min) => {
         const catalogs = new Map(
@@ -152,7 +152,7 @@ describe('the plan of a deployment', () => {
   })
 })
 
-test('a cluster with a queue begins where its head is; services of other clouds cost nothing until jobs need them', () => {
+test("a cluster with a queue starts in its head's cloud, and other clouds' services start only when jobs need them", () => {
   const services: readonly ClusterService[] = [
     { name: 'proxy', kind: 'per-cloud', count: 2 },
     { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },
@@ -182,7 +182,7 @@ test('a cluster with a queue begins where its head is; services of other clouds 
   expect(plan(full, full).missing).not.toEqual([])
 })
 
-describe('a budget of money in a plan', () => {
+describe('a money budget in a plan', () => {
   const head: ClusterService = { name: 'head', kind: 'singleton' }
   const catalogs = new Map<string, CatalogResult>([
     ['priced', { catalog: CATALOG }],
@@ -202,7 +202,7 @@ describe('a budget of money in a plan', () => {
     ],
     [[head, worker()], ['priced'], 'which is enough for these machines'],
     [[head], ['free'], 'which cannot be applied to these machines: no price in EUR is known for them'],
-  ])('says what becomes of %j in %j', (services, names, text) => {
+  ])('describes the effect on %j in %j', (services, names, text) => {
     const budget = { amount: 5, currency: 'EUR', per: 'day' } as const
     const plan = planDeployment({ services, clouds: names.map((name) => ({ name })), budget }, catalogs)
     expect(plan.budget).toBe(`5.00 EUR a day, ${text}`)

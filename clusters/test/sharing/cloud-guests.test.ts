@@ -14,7 +14,7 @@ const reportOf = (access: number, ...users: CloudUser[]): CloudReport => ({
 const FEW = { machines: 3 }
 const MANY = { machines: 30 }
 
-test('an agent that has not heard of the latest list is behind for those alone who are concerned', () => {
+test('when an agent has an outdated access list, only the affected users are shown as waiting or ending', () => {
   const report = reportOf(
     1,
     userOf('ann', FEW),
@@ -38,7 +38,7 @@ test('an agent that has not heard of the latest list is behind for those alone w
   ])
 })
 
-test('whoever does not want to use the cloud is marked, also when the file of the agent names her by id', () => {
+test("a user who declined the cloud is flagged, even if the agent's config lists them by ID", () => {
   const id = `acc_${'0'.repeat(26)}`
   const bob = { account: 'bob', allowance: FEW }
   const declined = [
@@ -52,7 +52,7 @@ test('whoever does not want to use the cloud is marked, also when the file of th
   ])
 })
 
-test('people on a list that no longer counts are named, and a guest sees the own line as it is', () => {
+test('users on a void access list are shown, and a guest sees their own entry unchanged', () => {
   const users = [{ account: 'bob', allowance: FEW }]
   expect(guestsOf({ report: reportOf(1) }, { version: 1, users: [], void: users })).toMatchObject([{ state: 'void' }])
   expect(guestsOf({ owner: 'alice', report: reportOf(1, userOf('bob', FEW)) }, undefined)).toMatchObject([

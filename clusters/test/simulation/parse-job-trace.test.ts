@@ -12,7 +12,7 @@ test.each([
     text: 'Submit|ElapsedRaw|AllocCPUS\n2026-11-02T08:01:00|30|4\n2026-11-02T08:00:00|600|1\n2026-11-02T08:00:00|0|0\n',
   },
   { source: 'condor_history -af', text: '1762070400 600.0 1\n1762070460 30.0 4\n' },
-  { source: 'a table with commas', text: '# my jobs\nslots, submitted, seconds\n1, 0, 600\n4, 60, 30\n' },
+  { source: 'a comma-separated table', text: '# my jobs\nslots, submitted, seconds\n1, 0, 600\n4, 60, 30\n' },
   {
     source: 'the Standard Workload Format',
     text: '; Version: 2.2\n  1 100 5 600 1 -1 -1 1 700 -1 1 3 1 -1 1 -1 -1 -1\n  2 160 0 30 4 -1 -1 4 60 -1 1 3 1 -1 1 -1 -1 -1\n',
@@ -21,7 +21,7 @@ test.each([
   expect(parseJobTrace(text)).toMatchObject({ jobs: TWO, problems: [] })
 })
 
-test('lines that are no jobs are named, and the others are used', () => {
+test('invalid lines are reported, and valid ones are used', () => {
   const { jobs, problems, leftOut } = parseJobTrace(
     '0 600 1\nyesterday 30 1\n60 long 1\n60 30 half\n\n60 30 4\n60 30 1 much\n',
   )
@@ -35,11 +35,11 @@ test('lines that are no jobs are named, and the others are used', () => {
   ])
 })
 
-test.each(['4096', '4G', '4GB', '4GiB', '2Gc'])('%s is the memory of a job with two slots', (memory) => {
+test.each(['4096', '4G', '4GB', '4GiB', '2Gc'])('%s is parsed as 4096 MiB for a job with two slots', (memory) => {
   expect(parseJobTrace(`0 600 2 ${memory}`).jobs).toMatchObject([{ memoryMiB: 4096 }])
 })
 
-test('a trace of years is cut, and says so', () => {
+test('a trace that spans years is truncated, with a note', () => {
   const { jobs, leftOut } = parseJobTrace('0 600\n100000000 600\n')
   expect(jobs).toHaveLength(1)
   expect(leftOut).toEqual([{ lines: 1, why: 'submitted more than 31 days after the first job' }])
@@ -56,13 +56,13 @@ test.each([
   expect(parseJobTrace(text).jobs.map(({ memoryMiB }) => memoryMiB)).toEqual(memory)
 })
 
-test('a job of more than a month is named, and not simulated', () => {
+test('a job longer than a month is reported and not simulated', () => {
   const { jobs, problems } = parseJobTrace('0 2678400\n0 2678401\n')
   expect(jobs).toHaveLength(1)
   expect(problems).toEqual([{ line: 2, text: '2678401 seconds exceeds the maximum run time of 31 days' }])
 })
 
-test('a day that the calendar has not is no time', () => {
+test('a nonexistent date is rejected', () => {
   expect(parseJobTrace('2026-02-30T08:00:00 600\n').problems).toEqual([
     { line: 1, text: '"2026-02-30T08:00:00" is not a valid time' },
   ])

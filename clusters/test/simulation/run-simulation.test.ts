@@ -15,26 +15,26 @@ function simulate(services: ClusterService[], count: number, need: { readonly me
   return simulateCluster({ services, clouds: [{ name: 'north' }] }, jobs, options)
 }
 
-test('jobs that need much memory bring more workers', () => {
+test('memory-heavy jobs launch more workers', () => {
   expect(simulate([SMALL], 4, {}).started).toBe(1)
   expect(simulate([SMALL], 4, { memoryMiB: 3000 })).toMatchObject({ started: 2, neverUsed: 0, unserved: 0 })
 })
 
-test('a job waits for memory although slots are free, and begins when another one ends', () => {
+test('a job waits for memory even when slots are free, and starts when another job ends', () => {
   const { waits } = simulate([{ ...SMALL, max: 1 }], 2, { memoryMiB: 4000 })
   expect(waits).toEqual([60_000, 60_000 + RUN_MS])
 })
 
-test('a job goes to the smallest workers that have its memory, less what the system needs', () => {
+test("a job runs on the smallest workers with enough memory after the system's reserve", () => {
   expect(simulate([SMALL], 6, { memoryMiB: 8000 })).toMatchObject({ tooLarge: 6, started: 0 })
   expect(simulate([SMALL, LARGE], 6, { memoryMiB: 8000 })).toMatchObject({ tooLarge: 0, unserved: 0, started: 1 })
 })
 
-test('a job whose memory keeps all others off its worker keeps all of that worker busy', () => {
+test('a job whose memory blocks all other jobs counts the whole worker as busy', () => {
   expect(simulate([SMALL], 1, { memoryMiB: 4000 }).busyMs).toBe(4 * simulate([SMALL], 1, {}).busyMs)
 })
 
-test('a simulation ends when only the workers are left that a cloud keeps', () => {
+test("a simulation ends when only a cloud's min workers remain", () => {
   const jobs = Array.from({ length: 20 }, () => ({ submittedAt: 0, runMs: RUN_MS, slots: 1 }))
   const options = { boots: { medianMs: 60_000, spread: 0, lost: 0 }, random: () => 0.5 }
   const { started, samples } = simulateCluster(
@@ -47,7 +47,7 @@ test('a simulation ends when only the workers are left that a cloud keeps', () =
   expect(samples.at(-1)?.at).toBeLessThan(2 * RUN_MS)
 })
 
-test('jobs of weeks run to their end, also when others are given up', () => {
+test('week-long jobs run to completion, even when other jobs are abandoned', () => {
   const services = scalableServices([SMALL])
   const jobs = Array.from({ length: 3 }, () => ({ submittedAt: 0, runMs: 8 * DAY_MS, slots: 4 }))
   const options = { boots: { medianMs: 60_000, spread: 0, lost: 0 }, random: () => 0.5 }
@@ -62,7 +62,7 @@ test('jobs of weeks run to their end, also when others are given up', () => {
   })
 })
 
-test('a budget of machine hours counts fixed services, ends no job, and keeps workers back until the next day', () => {
+test('a machine-hour budget counts fixed services, kills no jobs, and blocks workers until the next day', () => {
   const jobs = [0, 2.5 * HOUR_MS].map((submittedAt) => ({ submittedAt, runMs: 2 * HOUR_MS, slots: 1 }))
   const { waits, budgetSpentMs } = simulateCluster(
     {

@@ -29,7 +29,7 @@ function deploymentOf(machines: readonly MachineReport[], fields: Partial<Deploy
     ],
     clouds: [
       { name: 'north', isOnline: true, revision, machines: [...machines] },
-      // It has nothing to do, so nothing depends on what it has heard.
+      // This cloud has no machines, so its revision does not matter.
       { name: 'south', isOnline: false, machines: [] },
     ],
     ...fields,
@@ -52,7 +52,7 @@ function progress(...given: Parameters<typeof deploymentOf>) {
 
 const WORKERS = [machine('worker', 0), machine('worker', 1)]
 
-test('a machine is ready once it has joined and has the context of the definition', () => {
+test("a machine is ready once it has joined and applied the definition's context", () => {
   expect(progress([])).toMatchObject({
     counts: [
       ['head', 1, 0, 0, 0, 0, 0],
@@ -74,19 +74,19 @@ test('a machine is ready once it has joined and has the context of the definitio
   expect(progress([head(2, 'configured'), ...WORKERS])).toMatchObject({ isDone: true, isStuck: false })
 })
 
-test('a machine that has worked is not starting while it gets a newer context', () => {
+test('a running machine counts as updating, not starting, while it applies a newer context', () => {
   const joined = { ...head(2, 'applying'), since: '2026-01-31T11:59:00Z' }
   expect(progress([joined, ...WORKERS]).counts[0]).toEqual(['head', 1, 0, 0, 1, 0, 0])
 })
 
-test('a deployment is not done while its agent follows an older one, or machines are leaving', () => {
+test('a deployment is not done while an agent has an older revision or machines are leaving', () => {
   const ready = [head(2, 'configured'), ...WORKERS]
   expect(progress(ready, {}, 2).isDone).toBe(false)
   expect(progress([...ready, machine('worker', 2, { phase: 'draining' })]).isDone).toBe(false)
   expect(progress([...ready, machine('old', 0)])).toMatchObject({ isDone: false })
 })
 
-test('a drained machine is as it shall be, whatever its context', () => {
+test('a drained machine counts as done, regardless of its context', () => {
   const drained = machine('worker', 1, { maintenance: 'draining' })
   const { services, isDone } = deploymentProgress(
     deploymentOf([head(2, 'configured'), machine('worker', 0), drained]),
@@ -95,11 +95,11 @@ test('a drained machine is as it shall be, whatever its context', () => {
   expect([services[1], isDone]).toMatchObject([{ desired: 2, ready: 1, drained: 1 }, true])
 })
 
-test('it is stuck when a context has failed and all else is done', () => {
+test('a deployment is stuck when a context has failed and everything else is done', () => {
   expect(progress([head(2, 'failed'), ...WORKERS])).toMatchObject({ isDone: false, isStuck: true })
 })
 
-test('nothing is wanted of a cluster that ends', () => {
+test('a terminating cluster has a desired count of zero', () => {
   expect(progress([machine('worker', 0)], { state: 'ending' })).toMatchObject({
     counts: [['worker', 0, 0, 0, 0, 0, 1]],
     isDone: false,
@@ -107,7 +107,7 @@ test('nothing is wanted of a cluster that ends', () => {
   expect(progress([], { state: 'ending' })).toMatchObject({ counts: [], isDone: true })
 })
 
-test('services of a cloud are wanted while it is used', () => {
+test('per-cloud services are desired only while their cloud is open', () => {
   const definition = { ...DEFINITION, services: [{ name: 'proxy', kind: 'per-cloud', count: 2 } as const] }
   const machines = [{ service: 'proxy', cloud: 'south', count: 0, flavor: 'f', image: 'i' }]
   const desired = (state: 'closed' | 'open') => {

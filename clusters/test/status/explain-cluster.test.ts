@@ -29,7 +29,7 @@ const workersOf = (clouds: DeployedCloud[], change: Partial<Deployment> = {}, de
     ...change,
   }).find(({ service }) => service === 'worker')
 
-test('a queue that has what it needs', () => {
+test('explains a queue that has all the workers it needs', () => {
   const here = cloud('here', { machines: [machine(0), machine(1)], ...needs(2, 'no jobs are pending') })
   expect(workersOf([here])).toEqual({
     ...{ service: 'worker', desired: 2, ready: 2, waiting: 0, starting: 0, leaving: 0 },
@@ -41,29 +41,29 @@ test('a queue that has what it needs', () => {
 
 test.each([
   [
-    'the most that its definition allows',
+    'reaching max',
     {},
     needs(4, 'jobs wait', 'worker is limited to 4 machines'),
     'Raise "max" for worker (currently 4)',
   ],
-  ['the fewest', {}, needs(1, 'nothing waits'), 'Lower "min" for worker (currently 1)'],
+  ['reaching min', {}, needs(1, 'nothing waits'), 'Lower "min" for worker (currently 1)'],
   ['a pause', { isPaused: true }, needs(2, 'jobs wait', 'here: the cluster is paused'), 'Resume the cluster.'],
   ['a spent budget', {}, needs(2, 'jobs wait', `here: ${formatBudgetStatus(BUDGET, 5, 0)}`), 'Raise the budget'],
-  ['no room', {}, needs(2, 'jobs wait', 'here: no capacity left'), 'Add a cloud with free capacity.'],
-] as const)('%s has its own way out', (_, change, needed, way) => {
+  ['a lack of capacity', {}, needs(2, 'jobs wait', 'here: no capacity left'), 'Add a cloud with free capacity.'],
+] as const)('%s has its own suggested action', (_, change, needed, way) => {
   const explained = workersOf([cloud('here', needed)], change)
   expect(explained?.ways).toEqual([expect.stringContaining(way)])
   expect(explained?.obstacles).toHaveLength(needed.needed[0]?.why.length === 2 ? 1 : 0)
 })
 
-test('a cloud whose last worker leaves needs no higher max', () => {
+test('does not suggest a higher max for a cloud whose last worker is leaving', () => {
   const there = cloud('there', { machines: [machine(0, { phase: 'draining' })] })
   expect(workersOf([cloud('here', needs(2, 'no jobs are pending')), there])?.ways).toEqual([
     'The service scales up when more jobs are pending.',
   ])
 })
 
-test('without a queue people have said it, and machines say themselves why they wait', () => {
+test("without a queue, shows the requested count and each pending machine's reason", () => {
   const services = DEFINITION.services.map(({ demand: _, ...service }) => service)
   const desired = { service: 'worker', cloud: 'there', count: 3, flavor: 'small', image: 'debian' }
   const waiting = [1, 2].map((slot) => machine(slot, { phase: 'pending', reason: 'quota: 1 instance' }))
@@ -75,7 +75,7 @@ test('without a queue people have said it, and machines say themselves why they 
   })
 })
 
-test('without a queue, each cloud says why it has so many', () => {
+test("for vacuum workers, shows each cloud's reason for its count", () => {
   const definition = {
     services: [{ name: 'worker', kind: 'scalable', max: 9, vacuum: true }],
     clouds: [{ name: 'here' }, { name: 'there' }],
@@ -91,7 +91,7 @@ test('without a queue, each cloud says why it has so many', () => {
   })
 })
 
-test('a service that is not begun says what it waits for', () => {
+test('a service that has not started shows what it is waiting for', () => {
   const services = DEFINITION.services.map((one) => (one.name === 'worker' ? { ...one, dependsOn: ['head'] } : one))
   const machines = [{ service: 'worker', cloud: 'here', count: 1, flavor: 'small', image: 'debian' }]
   const obstacles = (there: readonly MachineReport[]) =>
@@ -100,12 +100,12 @@ test('a service that is not begun says what it waits for', () => {
   expect(obstacles([machine(0)])).toEqual([])
 })
 
-test('a cloud that its owner has left can be used again', () => {
+test('suggests using an evacuated cloud again', () => {
   const needed = needs(1, 'jobs wait', 'there: the workers were moved out of this cloud')
   expect(workersOf([cloud('here', needed)], { leaving: ['there'] })?.ways).toContain('Use the cloud there again.')
 })
 
-test('machines that drain are named with their reason, a few for each', () => {
+test('lists a few draining machines for each reason', () => {
   const draining = (slot: number, reason: string) => machine(slot, { phase: 'draining', reason })
   const machines = [
     draining(0, 'it moves on request'),
@@ -118,7 +118,7 @@ test('machines that drain are named with their reason, a few for each', () => {
   ])
 })
 
-test('a spent budget is named while the head still blames max, and what it holds back is not starting', () => {
+test('reports a spent budget while the head still cites max, and does not count blocked machines as starting', () => {
   const blockedReason = formatBudgetStatus(BUDGET, 5, 0)
   const maxCount = 'worker is limited to 4 machines'
   const running = [0, 1, 2].map((slot) => machine(slot))
@@ -136,7 +136,7 @@ test('a spent budget is named while the head still blames max, and what it holds
   expect(explained(running, 'jobs wait', maxCount, `here: ${blockedReason}`)).toMatchObject(named)
 })
 
-test('a machine that does not work is named, and is not ready', () => {
+test('an unhealthy machine is listed and does not count as ready', () => {
   const machines = [machine(0), machine(1, { reason: 'it does not answer' })]
   expect(workersOf([cloud('here', { machines, ...needs(2, 'no jobs are pending') })])).toMatchObject({
     ready: 1,

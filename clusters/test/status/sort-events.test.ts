@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { sortByTime } from '../../src/status/sort-events.ts'
 
-test('what two agents have kept during an outage is merged, and events of one moment keep their order', () => {
+test('merges the events that two agents buffered during an outage, and keeps the order of simultaneous events', () => {
   const arrived = [
     { at: '2026-01-31T12:00:10Z', text: 'drains' },
     { at: '2026-01-31T12:00:10Z', text: 'is deleted' },

@@ -6,10 +6,10 @@ import { until } from '../../until.ts'
 import type { Fault, PlayedServer } from '../fakes/fake-server.ts'
 import { newOrder } from './conformance.ts'
 
-/** Lists that are wrong. */
+/** Ways in which a paginated list can be broken. */
 export type ListFault = 'repeats its token' | 'never ends'
 
-/** A played cloud that can answer badly. */
+/** A fake cloud that can return bad responses. */
 export interface BadCloud {
   readonly server: PlayedServer & {
     machines(): readonly { readonly id: string }[]
@@ -20,10 +20,10 @@ export interface BadCloud {
   }
   readonly flavor: string
   readonly image: string
-  /** Requests that make a machine, and those that ask for machines. */
+  /** Patterns that match create requests and read requests. */
   readonly creating: RegExp
   readonly reading: RegExp
-  /** By how many minutes the cloud's clock may be off until it refuses every signature. */
+  /** Clock skews, in minutes, at which the cloud rejects every signature. */
   readonly refusedClocks: readonly number[]
   open(clock: Clock): Promise<Cloud>
 }
@@ -32,9 +32,9 @@ const BROKEN: readonly Fault[] = ['reset', 'status 503', 'web page', 'half', 'fl
 const LATE_LISTS_MS = 240_000
 const LONG_MS = 300_000
 
-/** What a driver makes of answers that no cloud should give, but some do. */
+/** Tests how a driver handles responses that no cloud should return, but some do. */
 export function describeBadResponses(name: string, start: () => Promise<BadCloud>): void {
-  describe(`${name} with bad answers`, { timeout: LONG_MS }, () => {
+  describe(`${name} with bad responses`, { timeout: LONG_MS }, () => {
     const signal = AbortSignal.timeout(10 * 60_000)
     let bad: BadCloud
     let cloud: Cloud
@@ -44,14 +44,14 @@ export function describeBadResponses(name: string, start: () => Promise<BadCloud
     })
     afterAll(() => bad?.server.close())
 
-    /** Clouds that could make a second machine are asked for the first, all others for the same again. */
+    /** Repeats the request if create is idempotent. Otherwise, looks up the machine that was already created. */
     const recover = async (order: ReturnType<typeof newOrder>) => {
       const reservation = order.kept()
       if (cloud.traits.isCreateRepeatable) return cloud.create({ ...order, reservation }, signal)
       return until('it is found', async () => (await cloud.find(order.tags, reservation, signal))[0]?.id)
     }
 
-    /** Orders a machine whose answer is lost, and has it in spite of that. */
+    /** Recovers from a lost create response, and verifies that only one machine exists. */
     const createTwice = async (order: ReturnType<typeof newOrder>, first: Promise<string>) => {
       const before = bad.server.machines().length
       await expect(first).rejects.toMatchObject({ name: 'CloudError', code: 'ambiguous' })
@@ -62,7 +62,7 @@ export function describeBadResponses(name: string, start: () => Promise<BadCloud
       await until('it is gone', async () => ((await cloud.get(id, signal)) === undefined ? true : undefined))
     }
 
-    test.each(BROKEN)('a machine is made once, though the answer to its request was: %s', async (fault) => {
+    test.each(BROKEN)('creates a machine only once when the response is: %s', async (fault) => {
       const order = newOrder(bad)
       const failed = bad.server.failNext(fault, bad.creating)
       const first = cloud.create(order, signal)
@@ -70,8 +70,8 @@ export function describeBadResponses(name: string, start: () => Promise<BadCloud
       await createTwice(order, first)
     })
 
-    test('a machine is made once, though its request was never answered', async () => {
-      // Signatures hold the time.
+    test('creates a machine only once when the request gets no response', async () => {
+      // Signatures include the current time.
       const clock = createVirtualClock(systemClock.now())
       const impatient = await bad.open(clock)
       const order = newOrder(bad)
@@ -83,25 +83,22 @@ export function describeBadResponses(name: string, start: () => Promise<BadCloud
       await createTwice(order, first)
     })
 
-    test.each(BROKEN)(
-      'a machine is not taken for gone, nor a list for empty, when the answer was: %s',
-      async (fault) => {
-        void bad.server.failNext(fault, bad.reading)
-        await expect(cloud.list(signal)).rejects.toMatchObject({ name: 'CloudError', code: 'unavailable' })
-        const id = await cloud.create(newOrder(bad), signal)
-        void bad.server.failNext(fault, bad.reading)
-        await expect(cloud.get(id, signal)).rejects.toMatchObject({ name: 'CloudError', code: 'unavailable' })
-        await cloud.delete(id, signal)
-      },
-    )
+    test.each(BROKEN)('does not treat a machine as gone or a list as empty when the response is: %s', async (fault) => {
+      void bad.server.failNext(fault, bad.reading)
+      await expect(cloud.list(signal)).rejects.toMatchObject({ name: 'CloudError', code: 'unavailable' })
+      const id = await cloud.create(newOrder(bad), signal)
+      void bad.server.failNext(fault, bad.reading)
+      await expect(cloud.get(id, signal)).rejects.toMatchObject({ name: 'CloudError', code: 'unavailable' })
+      await cloud.delete(id, signal)
+    })
 
-    test.each(['repeats its token', 'never ends'] as const)('a list that %s is given up', async (fault) => {
+    test.each(['repeats its token', 'never ends'] as const)('aborts a list that %s', async (fault) => {
       bad.server.spoilLists(fault)
       await expect(cloud.list(signal)).rejects.toMatchObject({ name: 'CloudError', code: 'unavailable' })
       bad.server.spoilLists(undefined)
     })
 
-    test('a machine that lists leave out is there when asked for by its id', async () => {
+    test('gets a machine by ID even when lists omit it', async () => {
       bad.server.delayLists(LATE_LISTS_MS)
       const id = await cloud.create(newOrder(bad), signal)
       expect((await cloud.list(signal)).map((one) => one.id)).not.toContain(id)
@@ -115,7 +112,7 @@ export function describeBadResponses(name: string, start: () => Promise<BadCloud
       await cloud.delete(id, signal)
     })
 
-    test('a full account that is told by a failed machine is a quota, until somebody removes the machine', async () => {
+    test('reports an exhausted quota as a failed machine until that machine is deleted', async () => {
       bad.server.limit(0, true)
       const id = await cloud.create(newOrder(bad), signal)
       const failed = await until('it has failed', async () => {
@@ -128,7 +125,7 @@ export function describeBadResponses(name: string, start: () => Promise<BadCloud
       bad.server.limit(undefined)
     })
 
-    test('a clock of this computer that spoils the signatures is named', async () => {
+    test('reports clock skew when it invalidates signatures', async () => {
       for (const minutes of bad.refusedClocks) {
         bad.server.setClock(minutes * 60_000)
         const where = minutes > 0 ? 'behind' : 'ahead of'

@@ -53,7 +53,7 @@ describeBadResponses('CloudStack', async () => {
   return { server, flavor: OFFERING, image: TEMPLATE, ...requests, refusedClocks: [10], open }
 })
 
-test('a machine of an account that may not wipe is deleted all the same', async () => {
+test('deletes a machine even if the account is not allowed to expunge', async () => {
   const server = await startCloudstackServer()
   try {
     server.forbidExpunge()
@@ -63,7 +63,7 @@ test('a machine of an account that may not wipe is deleted all the same', async 
     const id = await cloud.create(order, signal)
     await cloud.delete(id, signal)
     await until('it is gone', async () => ((await cloud.get(id, signal)) === undefined ? true : undefined))
-    // Its name stays taken, and no machine has it: nobody can say that the request was carried out.
+    // The name is still taken but no machine has it, so the request cannot be treated as successful.
     await expect(cloud.create(order, signal)).rejects.toMatchObject({ code: 'conflict' })
   } finally {
     await server.close()

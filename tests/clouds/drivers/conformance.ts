@@ -5,40 +5,40 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { until } from '../../until.ts'
 
-/** One cloud to try a driver on, real or played, and what only its tests can see. */
+/** A real or fake cloud to test a driver against, with hooks that only tests can use. */
 export interface CloudBed {
   readonly cloud: Cloud
-  /** The smallest that works there. */
+  /** The smallest flavor that works in this cloud. */
   readonly flavor: string
   readonly image: string
-  /** The user-data that an instance gets, as its programs would read it. */
+  /** Returns an instance's user-data as its programs would read it. */
   userDataOf(id: string): Promise<string>
-  /** Names of things that were made for places and are still there: instances, ports, disks, seeds. */
+  /** Lists the resources that the driver created and that still exist: instances, ports, disks and seeds. */
   leftovers(): Promise<readonly string[]>
-  /** Lets the account have at most so many instances; undefined takes the limit away. */
+  /** Sets the account's instance quota. `undefined` removes the limit. */
   limitInstances(count: number | undefined): Promise<void>
-  /** The same cloud with credentials that it refuses; undefined where it has none. */
+  /** The same cloud with invalid credentials, or undefined if it uses no credentials. */
   readonly withWrongCredentials: Cloud | undefined
-  /** Faults that only a played cloud can have. */
+  /** Fault injection, available only for fake clouds. */
   readonly faults?: CloudFaults
   close(): Promise<void>
 }
 
-/** What a played cloud can be told to do wrong. */
+/** Faults that can be injected into a fake cloud. */
 export interface CloudFaults {
-  /** The next instance is made, but the answer never comes. */
+  /** Creates the next instance but drops the response. */
   dropNextResponse(): void
-  /** New instances are in no list for so long. */
+  /** Omits new instances from lists for this long. */
   delayLists(ms: number): void
-  /** Lists have pages of so many entries. */
+  /** Sets the number of entries per page. */
   pageSize(count: number): void
 }
 
 const LIMIT = { timeout: 300_000 }
 
-/** What every driver has to keep, whatever its cloud. Instances are made one after the other: real clouds are slow. */
+/** The conformance suite for all drivers. Instances are created one at a time, because real clouds are slow. */
 export function describeCloud(name: string, open: () => Promise<CloudBed>): void {
-  describe(`the driver of ${name}`, LIMIT, () => {
+  describe(`the driver for ${name}`, LIMIT, () => {
     let bed: CloudBed
     const signal = AbortSignal.timeout(15 * 60_000)
     beforeAll(async () => {
@@ -48,7 +48,7 @@ export function describeCloud(name: string, open: () => Promise<CloudBed>): void
       await bed?.close()
     })
 
-    test('says whose account it is and what can be had there', async () => {
+    test('returns the account and the catalog', async () => {
       const account = await bed.cloud.account(signal)
       const catalog = await bed.cloud.catalog(signal)
       expect(account.id).not.toBe('')
@@ -58,7 +58,7 @@ export function describeCloud(name: string, open: () => Promise<CloudBed>): void
       expect(catalog.images.map(({ id }) => id)).toContain(bed.image)
     })
 
-    test('makes an instance that bears its mark, gets its user-data to the byte, and can be found in each way', async () => {
+    test('creates a tagged instance with the exact user-data, and finds it with get, find and list', async () => {
       const order = newOrder(bed)
       const id = await bed.cloud.create(order, signal)
       const instance = await running(bed.cloud, id, signal)
@@ -71,7 +71,7 @@ export function describeCloud(name: string, open: () => Promise<CloudBed>): void
       expect(await bed.leftovers()).toEqual([])
     })
 
-    test('never makes a second instance for one place', async () => {
+    test('never creates a second instance for a repeated request', async () => {
       if (!bed.cloud.traits.isCreateRepeatable) return
       const order = newOrder(bed)
       const first = await bed.cloud.create(order, signal)
@@ -81,7 +81,7 @@ export function describeCloud(name: string, open: () => Promise<CloudBed>): void
       await ended(bed.cloud, order, first, signal)
     })
 
-    test('removing and releasing what is gone or never was there is fine', async () => {
+    test('delete and release succeed for resources that are gone or never existed', async () => {
       const order = newOrder(bed)
       const id = await bed.cloud.create(order, signal)
       await bed.cloud.delete(id, signal)
@@ -95,7 +95,7 @@ export function describeCloud(name: string, open: () => Promise<CloudBed>): void
       expect(await bed.leftovers()).toEqual([])
     })
 
-    test('an image that does not exist is refused for good, and the answer repeats no user-data', async () => {
+    test('rejects a nonexistent image as invalid, without leaking user-data', async () => {
       const order = { ...newOrder(bed), image: 'no-such-image' }
       const refusal = await bed.cloud.create(order, signal).catch((error: unknown) => error)
       expect(refusal).toMatchObject({ name: 'CloudError', code: 'invalid' })
@@ -108,7 +108,7 @@ export function describeCloud(name: string, open: () => Promise<CloudBed>): void
       expect(await bed.leftovers()).toEqual([])
     })
 
-    test('a full account is a quota, told at once or by the instance', async () => {
+    test('reports an exhausted quota, either immediately or as a failed instance', async () => {
       await bed.limitInstances(0)
       const order = newOrder(bed)
       const code = await bed.cloud.create(order, signal).then(
@@ -128,14 +128,14 @@ export function describeCloud(name: string, open: () => Promise<CloudBed>): void
       expect(await bed.leftovers()).toEqual([])
     })
 
-    test('refused credentials are told as such', async () => {
+    test('reports rejected credentials as an auth error', async () => {
       const { withWrongCredentials: cloud } = bed
       if (cloud === undefined) return
       await expect(cloud.account(signal)).rejects.toMatchObject({ name: 'CloudError', code: 'auth' })
       await expect(cloud.list(signal)).rejects.toMatchObject({ name: 'CloudError', code: 'auth' })
     })
 
-    test('an instance whose answer was lost is found by its place', async () => {
+    test('finds an instance by its tags after the create response was lost', async () => {
       if (bed.faults === undefined) return
       const order = newOrder(bed)
       bed.faults.dropNextResponse()
@@ -147,7 +147,7 @@ export function describeCloud(name: string, open: () => Promise<CloudBed>): void
       await ended(bed.cloud, order, instance?.id ?? '', signal)
     })
 
-    test('lists are read to their end, with the marks of other agents', async () => {
+    test("lists all pages, including other agents' tags", async () => {
       if (bed.faults === undefined) return
       bed.faults.pageSize(2)
       const orders = [1, 2, 3, 4, 5].map((number) => newOrder(bed, `other${number}`))
@@ -161,9 +161,9 @@ export function describeCloud(name: string, open: () => Promise<CloudBed>): void
   })
 }
 
-/** An order whose driver's reservations are kept. */
+/** A create request that stores the driver's reservation. */
 export interface KeptOrder extends CreateRequest {
-  /** What the driver has reserved so far. */
+  /** Returns what the driver has reserved so far. */
   kept(): Reservation | undefined
 }
 
@@ -172,7 +172,7 @@ function newTags(agent = 'conformance'): InstanceTags {
   return { name: instanceName(cluster, { service: 'worker', cloud: 'here', slot: 0, generation: 1 }), agent }
 }
 
-/** User-data with all that is lost when somebody treats it as text of another kind. */
+/** Builds a create request whose user-data contains characters that incorrect encoding would corrupt. */
 export function newOrder({ flavor, image }: Pick<CloudBed, 'flavor' | 'image'>, agent?: string): KeptOrder {
   let kept: Reservation | undefined
   const secret = createHash('sha256').update(randomBytes(8)).digest('hex')
@@ -205,7 +205,7 @@ function found(cloud: Cloud, order: KeptOrder, signal: AbortSignal): Promise<rea
   })
 }
 
-/** For `until`: true, or undefined as long as it is there. */
+/** For `until`: true when the instance is gone, and undefined while it exists. */
 async function isGone(cloud: Cloud, id: string, signal: AbortSignal): Promise<true | undefined> {
   return (await cloud.get(id, signal)) === undefined ? true : undefined
 }

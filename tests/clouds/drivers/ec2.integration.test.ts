@@ -45,7 +45,7 @@ describeCloud('EC2', async () => {
   }
 })
 
-describe('spot machines of EC2', () => {
+describe('EC2 spot instances', () => {
   const signal = AbortSignal.timeout(60_000)
   const openSpot = async () => {
     const server = await startEc2Server()
@@ -55,13 +55,13 @@ describe('spot machines of EC2', () => {
     return { server, cloud, order }
   }
 
-  test('have a price: that of the dearest zone', async () => {
+  test('are priced at the most expensive zone', async () => {
     const { cloud } = await openSpot()
     const [flavor] = (await cloud.catalog(signal)).flavors
     expect(flavor).toMatchObject({ price: { amount: 0.0208 }, spotPrice: { amount: EC2_SPOT_PRICE, currency: 'USD' } })
   })
 
-  test('are refused alone when there are none, and say so when they are taken back', async () => {
+  test('can run out without affecting on-demand instances, and report interruptions', async () => {
     const { server, cloud, order } = await openSpot()
     server.spot.setQuota(false)
     await expect(cloud.create(order(), signal)).rejects.toMatchObject({ code: 'capacity' })

@@ -15,7 +15,7 @@ import { OPENSTACK_FLAVOR, OPENSTACK_IMAGE } from '../fakes/openstack-compute.ts
 import { openstackUserVariables, startOpenstackServer } from '../fakes/openstack-server.ts'
 import { newOrder } from './conformance.ts'
 
-/** Debian's own: another one may be first on the search path. */
+/** Debian's binary, because another one may come first in PATH. */
 const AWS = '/usr/bin/aws'
 const PYTHON = '/usr/bin/python3'
 const CS_PACKAGE = '/usr/lib/python3/dist-packages/cs'
@@ -24,12 +24,12 @@ const OPENSTACK = '/usr/bin/openstack'
 const run = promisify(execFile)
 const LIMIT = { timeout: 300_000 }
 
-/** A played cloud is right when a client that was written for the real one needs no special case. */
-describe('the played clouds serve clients that were written for real ones', LIMIT, () => {
+/** A fake cloud is accurate if a client written for the real cloud works without special cases. */
+describe('the fake clouds work with clients written for the real ones', LIMIT, () => {
   let server: PlayedServer | undefined
   afterEach(() => server?.close())
 
-  test.skipIf(!existsSync(AWS))('awscli makes, lists and deletes a machine on EC2', async () => {
+  test.skipIf(!existsSync(AWS))('awscli creates, lists and deletes a machine on EC2', async () => {
     const ec2 = await startEc2Server()
     server = ec2
     const env = {
@@ -51,7 +51,7 @@ describe('the played clouds serve clients that were written for real ones', LIMI
     expect(await aws('terminate-instances', '--instance-ids', id, '--query', states)).toContain('shutting-down')
   })
 
-  test.skipIf(!existsSync(CS_PACKAGE))('python3-cs makes, lists and deletes a machine on CloudStack', async () => {
+  test.skipIf(!existsSync(CS_PACKAGE))('python3-cs creates, lists and deletes a machine on CloudStack', async () => {
     const cloudstack = await startCloudstackServer()
     server = cloudstack
     const { apikey, secretkey } = CLOUDSTACK_KEYS

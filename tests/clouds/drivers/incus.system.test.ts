@@ -14,19 +14,19 @@ import { until } from '../../until.ts'
 import { type LxdCloud, type LxdClouds, lxdMissing, startLxdClouds } from '../lxd/lxd-clouds.ts'
 import { describeCloud, newOrder } from './conformance.ts'
 
-/** The first run on a machine makes a Debian tree. */
+/** Timeout for building the image. The first run on a host bootstraps a Debian tree. */
 const IMAGE_LIMIT_MS = 900_000
 const LIMIT = { timeout: 300_000 }
 const FLAVORS = 'tiny 1 256MiB, roomy 1 300MiB 4GiB 0.01'
 
-/** How a test differs from an agent that works. */
+/** Deviations from a correctly configured agent. */
 interface Differences {
-  /** The file of another client; undefined for one without a certificate. */
+  /** Another client's credentials file, or undefined for a client without a certificate. */
   readonly credentials?: string | undefined
   readonly spoil?: (http: CloudHttp) => CloudHttp
 }
 
-/** The cloud over its network, as an agent elsewhere uses it. */
+/** Opens the cloud over the network, as a remote agent would. */
 function openCloud(cloud: LxdCloud, differences: Differences = {}): Cloud {
   const { name, url, socketPath, fingerprint } = cloud
   const { credentials, spoil }: Differences = { credentials: cloud.credentials, ...differences }
@@ -37,7 +37,7 @@ function openCloud(cloud: LxdCloud, differences: Differences = {}): Cloud {
   return createIncusCloud(createIncusClient(url, name, spoil === undefined ? http : spoil(http)), settings)
 }
 
-describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('two clouds of a real LXD', LIMIT, () => {
+describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('two clouds on a real LXD', LIMIT, () => {
   const signal = AbortSignal.timeout(15 * 60_000)
   let bed: LxdClouds
   let image: string
@@ -69,7 +69,7 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('two clouds of a
     }
   })
 
-  test('an order whose answer was lost is finished by the next one, on the disk of its flavor', async () => {
+  test("a retry completes a create request whose response was lost, with the flavor's disk size", async () => {
     const [, cloud] = bed.clouds
     const dropResponse = (http: CloudHttp) => async (request: Parameters<CloudHttp>[0]) => {
       const response = await http(request)
@@ -80,7 +80,7 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('two clouds of a
     const first = openCloud(cloud, { spoil: dropResponse }).create(order, signal)
     await expect(first).rejects.toMatchObject({ code: 'ambiguous' })
     const driver = openCloud(cloud)
-    // It is made, but nobody has started it.
+    // The instance has been created but not started.
     await until('it is made', async () => {
       const [found] = await driver.find(order.tags, undefined, signal)
       return found?.state === 'stopped' ? found : undefined
@@ -95,27 +95,27 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('two clouds of a
     expect(await driver.list(signal)).toEqual([])
   })
 
-  test('the client of one cloud has no right in the other', async () => {
+  test("one cloud's client is denied access to the other", async () => {
     const [cloud, other] = bed.clouds
     const driver = openCloud(cloud, { credentials: other.credentials })
     await expect(driver.list(signal)).rejects.toMatchObject({ name: 'CloudError', code: 'denied' })
   })
 
-  test('a socket of this computer needs no certificate', async () => {
+  test('a local socket needs no certificate', async () => {
     const [{ name }] = bed.clouds
     const text = `endpoint = unix:${join(bed.folder, 'lxd/unix.socket')}\nproject = ${name}`
     const driver = await openIncusCloud(decodeConfigText(text, 'incus.conf', INCUS_FIELDS), systemClock)
     expect(await driver.account(signal)).toMatchObject({ id: name })
   })
 
-  test('a project that is not there is a wrong setting', async () => {
+  test('a nonexistent project is reported as an invalid setting', async () => {
     const text = `endpoint = unix:${join(bed.folder, 'lxd/unix.socket')}\nproject = elsewhere`
     const driver = await openIncusCloud(decodeConfigText(text, 'incus.conf', INCUS_FIELDS), systemClock)
     const message = expect.stringContaining('Project not found')
     await expect(driver.catalog(signal)).rejects.toMatchObject({ name: 'CloudError', code: 'invalid', message })
   })
 
-  test('a cloud that is cut off is unavailable, while the other works', async () => {
+  test('a partitioned cloud is unavailable while the other keeps working', async () => {
     const [cloud, other] = bed.clouds
     bed.cut({ [cloud.name]: 'interface' })
     const impatient = AbortSignal.timeout(500)
@@ -126,7 +126,7 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)('two clouds of a
   })
 })
 
-/** While it is still being made, its name is taken. */
+/** Ignores the name conflict that occurs while the instance is still being created. */
 function onlyConflict(error: unknown): undefined {
   if (!(error instanceof CloudError) || error.code !== 'conflict') throw error
 }

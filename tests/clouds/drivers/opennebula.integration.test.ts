@@ -56,7 +56,7 @@ describeBadResponses('OpenNebula', async () => {
   return { server, flavor: FLAVOR, image: OPENNEBULA_TEMPLATE, ...requests, refusedClocks: [], open }
 })
 
-test('a machine that people reach has a second network card', async () => {
+test('a public machine gets a second network interface', async () => {
   const server = await startOpennebulaServer()
   onTestFinished(() => server.close())
   const cloud = openCloud(server, OPENNEBULA_SESSION, systemClock, 'network = 4\npublic_network = 9')
@@ -66,7 +66,7 @@ test('a machine that people reach has a second network card', async () => {
   expect((await cloud.get(id, AbortSignal.timeout(300_000)))?.addresses).toEqual(['10.4.0.1', '10.9.0.1'])
 })
 
-test('machines of a server that is too old for the extended list are found', async () => {
+test('lists machines on a server that is too old for the extended list', async () => {
   const server = await startOpennebulaServer()
   onTestFinished(() => server.close())
   server.forget('one.vmpool.infoextended')
@@ -97,7 +97,7 @@ for wrong in (lambda: one.vm.explode(session, vm), lambda: one.vm.info(session, 
 print('fine')
 `
 
-test.skipIf(!hasProgram('python3'))("the played server works with Python's own client", async () => {
+test.skipIf(!hasProgram('python3'))("the fake server works with Python's XML-RPC client", async () => {
   const server = await startOpennebulaServer()
   onTestFinished(() => server.close())
   const python = startProgram('python3', ['-c', PYTHON, `${server.url}/RPC2`, OPENNEBULA_SESSION])

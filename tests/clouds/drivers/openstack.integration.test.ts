@@ -61,21 +61,21 @@ describeBadResponses('OpenStack', async () => {
   return { server, ...MACHINE, ...requests, refusedClocks: [], open }
 })
 
-describe('the driver of OpenStack', () => {
+describe('the OpenStack driver', () => {
   const start = async () => {
     const server = await startOpenstackServer()
     onTestFinished(() => server.close())
     return { server, cloud: openCloud(openstackUserVariables(server)) }
   }
 
-  test('signs in again when the cloud has forgotten its token', async () => {
+  test('signs in again when its token is no longer valid', async () => {
     const { server, cloud } = await start()
     const id = await cloud.create(newOrder(MACHINE), signal)
     server.forgetTokens()
     expect((await cloud.list(signal)).map((one) => one.id)).toEqual([id])
   })
 
-  test('tells a wrong project from a wrong password, and names the right one', async () => {
+  test('distinguishes a wrong project from a wrong password, and suggests the right project', async () => {
     const { server } = await start()
     const open = (differences: OpenstackVariables) => openCloud({ ...openstackUserVariables(server), ...differences })
     await expect(open({ OS_PROJECT_NAME: 'chemistry' }).account(signal)).rejects.toMatchObject({
@@ -86,14 +86,14 @@ describe('the driver of OpenStack', () => {
     await expect(open({ OS_PASSWORD: 'wrong' }).account(signal)).rejects.toMatchObject({ code: 'auth' })
   })
 
-  test('says which role is missing when it may only look', async () => {
+  test('reports the missing role when it has read-only access', async () => {
     const { server, cloud } = await start()
     server.giveRole('reader')
     const hint = expect.stringContaining('`member`')
     await expect(cloud.account(signal)).rejects.toMatchObject({ code: 'denied', hint })
   })
 
-  test('gives a machine that people reach an address outside, and takes it back', async () => {
+  test('assigns a floating IP to a public machine, and releases it', async () => {
     const { server, cloud } = await start()
     const order = { ...newOrder(MACHINE), isPublic: true }
     const id = await cloud.create(order, signal)
@@ -108,7 +108,7 @@ describe('the driver of OpenStack', () => {
     expect(server.networkParts()).toEqual([])
   })
 
-  test('deletes the port of a machine in a cloud without addresses outside', async () => {
+  test("deletes a machine's port in a cloud without floating IPs", async () => {
     const { server, cloud } = await start()
     server.removeRouters()
     const order = newOrder(MACHINE)
@@ -117,7 +117,7 @@ describe('the driver of OpenStack', () => {
     expect(server.networkParts()).toEqual([])
   })
 
-  test('never sends an order again that has a port', async () => {
+  test('never resends a create request that already has a port', async () => {
     const { server, cloud } = await start()
     const order = newOrder(MACHINE)
     await cloud.create(order, signal)
@@ -126,7 +126,7 @@ describe('the driver of OpenStack', () => {
     expect(server.machines()).toHaveLength(1)
   })
 
-  test('finds a machine by its port while lists do not show it', async () => {
+  test('finds a machine by its port while lists omit it', async () => {
     const { server, cloud } = await start()
     const order = newOrder(MACHINE)
     server.delayLists(240_000)
@@ -135,7 +135,7 @@ describe('the driver of OpenStack', () => {
     expect(await cloud.find(order.tags, order.kept(), signal)).toMatchObject([{ id }])
   })
 
-  test('tells of refused user-data without repeating it', async () => {
+  test('reports rejected user-data without leaking it', async () => {
     const { cloud } = await start()
     const userData = new Secret('secret '.repeat(10_000))
     const refusal = await cloud.create({ ...newOrder(MACHINE), userData }, signal).catch((error: unknown) => error)

@@ -11,11 +11,11 @@ import { PROJECT_ROOT } from '../../program.ts'
 import { until } from '../../until.ts'
 import { describeCloud, newOrder } from './conformance.ts'
 
-describeCloud('machines that are processes', async () => {
+describeCloud('local processes', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'muster-process-cloud-'))
   const settings = { folder, agentProgram: join(PROJECT_ROOT, 'bin/muster-agent'), maxInstances: undefined }
   let cloud = createProcessCloud(settings, systemClock)
-  // The limit can change while machines are there.
+  // The limit can change while machines exist.
   const current: Cloud = new Proxy(cloud, { get: (_, key) => Reflect.get(cloud, key) })
   return {
     cloud: current,
@@ -33,7 +33,7 @@ describeCloud('machines that are processes', async () => {
 
 const { signal } = new AbortController()
 
-/** A folder for one test, and a program in it that plays a machine: it says that it has begun, and sleeps. */
+/** Creates a temporary folder with a fake machine program, which records that it started and then sleeps. */
 function playedMachine() {
   const folder = mkdtempSync(join(tmpdir(), 'muster-played-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
@@ -42,7 +42,7 @@ function playedMachine() {
   return { folder, program }
 }
 
-test('an order that is repeated does not start the machine again', async () => {
+test('a repeated create request does not start the machine again', async () => {
   const { folder, program } = playedMachine()
   const settings = { folder: join(folder, 'machines'), agentProgram: program, maxInstances: undefined }
   const cloud = createProcessCloud(settings, systemClock)
@@ -55,7 +55,7 @@ test('an order that is repeated does not start the machine again', async () => {
   await cloud.delete(id, signal)
 })
 
-test('a machine begins only when it is written down which process it is', async () => {
+test('a machine starts only after its process identity is saved', async () => {
   const { folder, program } = playedMachine()
   let known: ProcessIdentity | undefined
   const keep = async (process: ProcessIdentity) => {
@@ -70,7 +70,7 @@ test('a machine begins only when it is written down which process it is', async 
   expect(existsSync(join(folder, 'begun'))).toBe(false)
 })
 
-test('a cloud without the program that plays its machines says so before one is asked for', async () => {
+test('a missing agent program is reported before any machine is requested', async () => {
   const settings = { folder: tmpdir(), agentProgram: '/nowhere/muster-agent', maxInstances: undefined }
   await expect(createProcessCloud(settings, systemClock).catalog(signal)).rejects.toMatchObject({
     code: 'invalid',

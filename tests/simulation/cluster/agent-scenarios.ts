@@ -2,7 +2,7 @@ import { World } from '@muster/cloud-agent/simulator/world.ts'
 import { atMost, FAULTY, MINUTE, made, RELIABLE, SECOND, scenario, submit } from './scenario.ts'
 
 const agentsDie = scenario({
-  name: 'agents are killed between any two of their steps: nothing is made twice, and nothing is left',
+  name: 'agents crash between any two steps: nothing is created twice or left behind',
   faults: FAULTY,
   async play(cluster) {
     cluster.agentDeaths = 0.2
@@ -13,7 +13,7 @@ const agentsDie = scenario({
 })
 
 const lostJournal = scenario({
-  name: 'an agent begins anew without its journal: it takes its machines over, and makes none of them again',
+  name: 'an agent restarts without its journal: it adopts its machines and recreates none',
   async play(cluster) {
     submit(cluster, 8, 16)
     await cluster.run(8 * MINUTE)
@@ -27,7 +27,7 @@ const lostJournal = scenario({
 })
 
 const blindAgent = scenario({
-  name: 'an agent hears nobody any more: it ends none of its machines',
+  name: 'an agent is cut off from all members: it deletes none of its machines',
   async play(cluster) {
     submit(cluster, 20, 40)
     await cluster.run(8 * MINUTE)
@@ -48,7 +48,7 @@ const blindAgent = scenario({
 })
 
 const duplicateAgents = scenario({
-  name: 'two agents have one key: neither makes or ends a machine until the other one is gone',
+  name: 'two agents share a key: neither creates or deletes a machine until the other is gone',
   async play(cluster) {
     submit(cluster, 8, 16)
     await cluster.run(7 * MINUTE)

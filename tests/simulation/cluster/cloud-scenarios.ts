@@ -17,7 +17,7 @@ import {
 } from './scenario.ts'
 import type { Site } from './site.ts'
 
-/** The others are opened when the first is full, in this order, and closed soon after their last worker. */
+/** The other clouds open in this order when the first is full, and close soon after their last worker is gone. */
 const OVERFLOW_CLOUDS: ClusterDefinition = {
   ...CLUSTER_WITH_PROXIES,
   clouds: [
@@ -30,14 +30,14 @@ const SPOT_WORKERS = 20
 
 const NOTICE_MS = 2 * MINUTE
 
-/** A machine that a list leaves out stays for a minute more, and no time would hold for all seeds. */
+/** No omissions: each one keeps a machine for another minute, so no deadline would be met for every seed. */
 const LATE_LISTS = { ...FAULTY, omissions: 0, duplicates: 0.5 }
 
-/** All that its cloud has ever made, oldest first. */
+/** All machines that the cloud has ever created, oldest first. */
 const machinesOf = ({ world }: Site) => [...world.cloud.machines.values()]
 
 const fullCloud = scenario({
-  name: 'a cloud is full: the next one gets its proxy, then workers, and is left again; the full one is not asked in vain',
+  name: 'a cloud is full: the next one gets a proxy, then workers, and closes again; the full one is rarely retried',
   definition: OVERFLOW_CLOUDS,
   async play(cluster) {
     const [cern, torino] = [cluster.site('cern'), cluster.site('torino')]
@@ -50,7 +50,8 @@ const fullCloud = scenario({
     await runUntil(cluster, 40 * MINUTE, () => torino.world.state.records.size === 0)
     return [
       ...atMost(150, ((proxy?.createdAt ?? Infinity) - refusedAt) / SECOND, 'seconds until the next cloud is asked'),
-      // The real agent acts at once, the simulated one in its next step: when the proxy joins, and when the head has spoken.
+      // The real agent acts immediately, but the simulated one waits a step after the proxy joins and after the head's
+      // request.
       ...atMost(
         30 + 10,
         ((worker?.createdAt ?? Infinity) - (proxy?.bootsAt ?? 0)) / SECOND,
@@ -65,7 +66,7 @@ const fullCloud = scenario({
 })
 
 const brokenProxy = scenario({
-  name: 'the proxy of the next cloud never works: no worker is made there, and the third cloud does the work',
+  name: "the next cloud's proxy never becomes ready: no workers launch there, and the third cloud takes over",
   definition: OVERFLOW_CLOUDS,
   async play(cluster) {
     const [torino, zagreb] = [cluster.site('torino'), cluster.site('zagreb')]
@@ -91,7 +92,7 @@ const brokenProxy = scenario({
 })
 
 const lostProxy = scenario({
-  name: 'the proxy of a cloud is lost: another one comes before any further worker, and workers stay',
+  name: "a cloud's proxy is lost: it is replaced before any more workers launch, and existing workers stay",
   definition: CLUSTER_WITH_PROXIES,
   async play(cluster) {
     submit(cluster, 10, 32)
@@ -111,7 +112,7 @@ const lostProxy = scenario({
 })
 
 const lostResponses = scenario({
-  name: 'clouds lose answers, refuse, and hide machines for minutes: nothing is made twice',
+  name: 'clouds lose responses, refuse requests, and omit machines for minutes: nothing is created twice',
   faults: FAULTY,
   async play(cluster) {
     submit(cluster, 20)
@@ -120,7 +121,7 @@ const lostResponses = scenario({
 })
 
 const duplicates = scenario({
-  name: 'clouds make two machines of one request: one is gone within 90 s after they list both',
+  name: 'clouds create two machines for one request: the duplicate is deleted within 90 s of being listed',
   faults: LATE_LISTS,
   async play(cluster) {
     submit(cluster, 20)
@@ -135,14 +136,14 @@ const duplicates = scenario({
   },
 })
 
-/** Names of places for which a cloud would list two machines now. */
+/** Names of the records for which the cloud currently lists two machines. */
 function listedTwice({ cloud, now }: World): readonly string[] {
   const names = cloud.existingMachines(now).flatMap(({ tags, listedFrom }) => (listedFrom <= now ? tags.name : []))
   return names.filter((name, at) => names.indexOf(name) < at)
 }
 
 const orphans = scenario({
-  name: 'agents are killed while clouds make machines twice: what has no place is gone within 120 s after they list it',
+  name: 'agents crash while clouds create duplicates: machines without a record are deleted within 120 s of being listed',
   faults: LATE_LISTS,
   unownedMs: 120 * SECOND,
   async play(cluster) {
@@ -152,16 +153,16 @@ const orphans = scenario({
   },
 })
 
-/** @param fallback - whether ordinary machines replace them; else the head chooses another cloud */
+/** @param fallback - whether on-demand machines replace evicted ones; otherwise the head chooses another cloud */
 const spotWave = (fallback: boolean) =>
   scenario({
-    name: 'a cloud takes most of its workers back, one without notice: others are asked for at once, and only its jobs are lost',
+    name: 'a cloud evicts most of its workers, one without notice: replacements launch immediately, and only that one loses jobs',
     definition: clusterWith({ max: SPOT_WORKERS, spot: { share: 1, fallback } }),
-    // A worker whose notice is withdrawn works on beside its replacement for a moment.
+    // A worker whose notice is withdrawn briefly runs alongside its replacement.
     surge: 1,
     async play(cluster) {
       const { sites, queue, random } = cluster
-      // Shorter than a notice: who is told in time loses nothing.
+      // Jobs are shorter than the notice period, so a notified worker loses none.
       submit(cluster, 8 * SPOT_WORKERS, 1)
       await runUntil(cluster, 10 * MINUTE, () => queue.used.size >= SPOT_WORKERS)
       const { world } = cluster.site('torino')
@@ -172,7 +173,7 @@ const spotWave = (fallback: boolean) =>
       world.cloud.hasSpotCapacity = random.fraction() < 0.5
       world.evictions.announce(silent, world.now, false)
       for (const record of reported) world.evictions.announce(record, world.now + NOTICE_MS, true)
-      // The agent hears of it in the first step.
+      // The agent receives the notices in the first step.
       for (let step = 0; step < 3; step += 1) {
         await cluster.run(5 * SECOND)
         for (const name of names()) if (!before.has(name)) after.add(name)
@@ -187,7 +188,7 @@ const spotWave = (fallback: boolean) =>
 
 const [withFallback, withoutFallback] = [spotWave(true), spotWave(false)]
 
-/** Seeds take turns in pairs: even and odd ones differ in their clouds already. */
+/** Alternates by pairs of seeds, because even and odd seeds already differ in their clouds. */
 const evictions: Scenario = {
   name: withFallback.name,
   run: (seed, variant) => (seed % 4 < 2 ? withFallback : withoutFallback).run(seed, variant),

@@ -4,15 +4,15 @@ import type { Network, Travel } from './network.ts'
 import type { Site } from './site.ts'
 
 /**
- * How the head and the agents of a simulated cluster learn who is there: by a model, which is fast, or by the real mesh core.
- * Each list stays the same array until something in it changes.
+ * Provides membership to the head and agents of a simulated cluster, from either a fast model or the real mesh core.
+ * Each list keeps its identity until its content changes.
  */
 export interface ClusterMesh {
-  /** Lets one step pass, in which members learn what has become of the machines. */
+  /** Advances one step, during which members learn of changes to the machines. */
   step(ms: number): void
-  /** The members that the head knows. */
+  /** The members known to the head. */
   viewOfHead(): readonly MemberView[]
-  /** The members that the agent of a cloud knows; the model leaves out workers, as its agents see their own ones directly. */
+  /** The members known to a cloud's agent. The model omits workers, because its agents see their own directly. */
   viewOfAgent(cloud: string): readonly MemberView[]
 }
 
@@ -20,10 +20,10 @@ export interface ClusterMesh {
 export interface ClusterMeshOptions {
   readonly seed: number
   readonly random: Random
-  /** The head is in the first one. */
+  /** The head runs in the first site. */
   readonly sites: readonly Site[]
   readonly network: Pick<Network, 'isOpen'>
   readonly travel: Travel
-  /** By how much the clock of the head is ahead of the others. */
+  /** How far the head's clock is ahead of the others. */
   readonly headAheadMs: number
 }

@@ -3,7 +3,11 @@ import { ScaleRequest, ScaleResponse } from '@muster/protocol/wire/clusters/scal
 import type { Static, TSchema } from 'typebox'
 import type { ScaleHandler } from './network.ts'
 
-/** The same agent, with requests and answers that travel as JSON. @throws {TypeError} one of them breaks its schema */
+/**
+ * Wraps a handler so that requests and responses pass through JSON.
+ *
+ * @throws {TypeError} if a message violates its schema
+ */
 export function encoded(handle: ScaleHandler): ScaleHandler {
   return (request) => asReceived(ScaleResponse, handle(asReceived(ScaleRequest, request)))
 }

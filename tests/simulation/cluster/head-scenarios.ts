@@ -16,13 +16,14 @@ import {
 import type { SimulatedCluster } from './simulated-cluster.ts'
 
 const burst = scenario({
-  name: 'many jobs at once, and some machines never boot: no more are made than are needed',
+  name: 'a burst of jobs, and some machines never boot: no more machines launch than are needed',
   faults: { ...RELIABLE, badBoots: 0.05 },
   async play(cluster) {
     submit(cluster, 50)
   },
   judge(cluster) {
-    // One that replaces a machine which never booted may come when its jobs are done: nobody knows when others end theirs.
+    // The replacement for a machine that never booted may arrive after the jobs are done, because run times are
+    // unknown.
     const late = Math.max(1, neverBooted(cluster))
     return [
       ...atMost(52, made(cluster), 'workers made'),
@@ -32,8 +33,8 @@ const burst = scenario({
 })
 
 const largeBurst = scenario({
-  name: '400 jobs of an hour at once, and some machines never boot: at most one in a hundred is never used',
-  // The limit must not be what stops it.
+  name: 'a burst of 400 one-hour jobs, and some machines never boot: at most one machine in a hundred is never used',
+  // High enough that max is not what stops the scale-up.
   definition: clusterWith({ max: 200 }),
   faults: { ...RELIABLE, badBoots: 0.05 },
   async play(cluster) {
@@ -45,7 +46,7 @@ const largeBurst = scenario({
   ],
 })
 
-/** Submits jobs for twenty workers, and starts the head again five times while they boot. */
+/** Submits jobs for twenty workers, and restarts the head five times while they boot. */
 async function restartWhileBooting(cluster: SimulatedCluster): Promise<undefined> {
   submit(cluster, 20)
   for (let restart = 0; restart < 5; restart += 1) {
@@ -55,20 +56,20 @@ async function restartWhileBooting(cluster: SimulatedCluster): Promise<undefined
 }
 
 const headRestarts = scenario({
-  name: 'the head starts again while machines boot: nothing is asked for twice',
+  name: 'the head restarts while machines boot: nothing is requested twice',
   play: restartWhileBooting,
   judge: (cluster) => atMost(20, made(cluster), 'workers made'),
 })
 
 const lossyHead = scenario({
-  name: 'a fifth of all messages is lost, and the head starts again while machines boot: nothing is asked for twice',
+  name: 'a fifth of all messages are lost, and the head restarts while machines boot: nothing is requested twice',
   travel: { lost: 0.2, repeated: 0, late: 0 },
   play: restartWhileBooting,
   judge: (cluster) => atMost(20, made(cluster), 'workers made'),
 })
 
 const lateCloud = scenario({
-  name: 'the head starts again, and one cloud answers only after minutes: its machines are not made elsewhere',
+  name: 'the head restarts, and one cloud is unreachable for minutes: its machines are not launched elsewhere',
   async play(cluster) {
     submit(cluster, 20, 16)
     await cluster.run(MINUTE)
@@ -81,7 +82,7 @@ const lateCloud = scenario({
 
 const wrongClock = (agentAheadMs: number) =>
   scenario({
-    name: 'the clock of one agent is two minutes off, and the head starts again: its cloud does its part, and nothing is asked for twice',
+    name: "one agent's clock is off by two minutes, and the head restarts: its cloud gets its share, and nothing is requested twice",
     agentAheadMs,
     play: restartWhileBooting,
     judge: (cluster) => [
@@ -101,7 +102,7 @@ const agentClock: Scenario = {
 }
 
 const move = scenario({
-  name: 'the workers of a cloud are moved elsewhere while agents and head start again: each ends its jobs first, and others take over',
+  name: 'a cloud is evacuated while the agents and head restart: its workers finish their jobs, and others take over',
   async play(cluster) {
     submit(cluster, 30, 16)
     await cluster.run(8 * MINUTE)
@@ -120,7 +121,7 @@ const move = scenario({
 })
 
 const moveRequests = scenario({
-  name: 'workers ask to be moved while agents and head start again: each is replaced once, and no job is lost',
+  name: 'workers request moves while the agents and head restart: each is replaced once, and no job is lost',
   definition: clusterWith({ max: 10 }),
   surge: 1,
   travel: { lost: 0.1, repeated: 0.1, late: 0 },
@@ -143,7 +144,7 @@ const moveRequests = scenario({
 })
 
 const lostTogether = scenario({
-  name: 'workers are lost together with the head: the next one has their jobs begun again at once',
+  name: 'workers are lost along with the head: the next head requeues their jobs immediately',
   async play(cluster) {
     submit(cluster, 20, 36)
     await cluster.run(10 * MINUTE)
@@ -158,7 +159,7 @@ const lostTogether = scenario({
 })
 
 const crowdedOut = scenario({
-  name: 'the head is lost while workers fill all clouds, and somebody takes its room: one of them leaves for it, and no other',
+  name: 'the head is lost while all clouds are full, and its capacity is taken: exactly one worker is preempted',
   async play(cluster) {
     for (const { world } of cluster.sites) world.cloud.quota = 10
     submit(cluster, 40, 44)
@@ -166,7 +167,7 @@ const crowdedOut = scenario({
     const { world } = cluster.site('cern')
     for (const record of world.members('head')) world.evictions.announce(record, world.now, false)
     world.cloud.quota -= 1
-    // A worker may finish its jobs for ten minutes, and then the head has to boot.
+    // The worker has ten minutes to finish its jobs, and then the head must boot.
     await cluster.run(24 * MINUTE)
     const heads = world.members('head').length
     const workers = cluster.sites.reduce((sum, site) => sum + site.world.joinedCount('worker'), 0)
@@ -180,35 +181,35 @@ const crowdedOut = scenario({
 })
 
 const blackHole = scenario({
-  name: 'all jobs fail at once in one cloud: it gets no more of them, and the others do the work',
+  name: 'all jobs fail immediately in one cloud: it gets no more jobs, and the other clouds do the work',
   async play(cluster) {
     cluster.blackHoles.add('torino')
     submit(cluster, 60)
     await cluster.run(15 * MINUTE)
     const { failed } = cluster.queue
     await cluster.run(30 * MINUTE)
-    // Five workers show what they are, up to ten others have joined by then, and each fails ten jobs before it leaves.
+    // Detection takes five workers. Up to ten more have joined by then, and each fails ten jobs before it is removed.
     return [...atMost(150, failed, 'jobs failed'), ...atMost(20, cluster.queue.failed - failed, 'more jobs failed')]
   },
 })
 
 const holesInTurn = scenario({
-  name: 'all jobs fail at once on one worker after the other: their cloud is closed after five',
+  name: 'all jobs fail immediately on one worker after another: their cloud is closed after five',
   definition: clusterWith({ max: 1 }),
   async play(cluster) {
     const { cloud } = cluster.site('torino').world
-    // The head fills it.
+    // The head uses the entire quota.
     cluster.site('cern').world.cloud.quota = 1
     cluster.blackHoles.add('torino')
     submit(cluster, 100)
     await runUntil(cluster, 90 * MINUTE, () => cluster.queue.used.size >= 5)
-    // After half an hour one more is tried.
+    // A trial worker would be launched after half an hour.
     await cluster.run(25 * MINUTE)
     const { waiting, used } = cluster.queue
     cluster.queue.cancel()
     return [
       ...(used.size === 5 ? [] : [`${used.size} workers get jobs, not five`]),
-      // One more is asked for when the fifth leaves, and ended before it boots.
+      // A sixth is requested when the fifth leaves, and is deleted before it boots.
       ...atMost(6, cloud.machines.size, 'workers made'),
       ...(waiting > 0 ? [] : ['the queue is eaten']),
     ]

@@ -7,17 +7,17 @@ import type { SendScaleRequest } from '@muster/vm-agent/demand/peer-requests.ts'
 import { createQueueFollower } from '@muster/vm-agent/demand/queue-follower.ts'
 import type { JobQueue } from './jobs.ts'
 
-/** What a head depends on. */
+/** Dependencies of a head. */
 export interface HeadOptions {
   readonly clock: Clock
   readonly definition: ClusterDefinition
   readonly queue: Pick<JobQueue, 'report' | 'forget'>
-  /** The members that it hears. */
+  /** The members that the head can reach. */
   readonly members: () => readonly MemberView[]
   readonly sendScaleRequest: SendScaleRequest
 }
 
-/** Follows the queue with the real program of the head, until the signal aborts. */
+/** Runs the head's real queue follower until the signal aborts. */
 export async function runHead(options: HeadOptions, signal: AbortSignal): Promise<void> {
   const { clock, definition, queue, members, sendScaleRequest } = options
   const follow = createQueueFollower({

@@ -3,25 +3,25 @@ import type { SimulatedMachine } from '@muster/cloud-agent/simulator/simulated-c
 import type { JobQueue } from './jobs.ts'
 import type { Site } from './site.ts'
 
-/** Agents list their machines each minute, and a list may leave one out. */
+/** Default for `unownedMs`. Agents list their machines every minute, and a list can omit one. */
 const UNOWNED_MS = 360_000
 
-/** What must hold at any moment. */
+/** Inputs to the invariants, which must be true at all times. */
 export interface InvariantsOptions {
   readonly sites: readonly Site[]
   readonly queue: Pick<JobQueue, 'isBusy' | 'wronged' | 'changes'>
-  /** Of the workers. */
+  /** Maximum number of workers. */
   readonly max: number
-  /** How long a machine without a place may stay once its cloud lists it. @default UNOWNED_MS */
+  /** How long a machine without a record may exist once its cloud lists it. @default UNOWNED_MS */
   readonly unownedMs?: number | undefined
 }
 
-/** @returns looks at the cluster, and gives what must not be, as sentences; each once */
+/** @returns a function that checks the cluster and returns a message for each new violation */
 export function createInvariants(options: InvariantsOptions): () => readonly string[] {
   const { sites, queue, max, unownedMs = UNOWNED_MS } = options
   const reported = new Set<string>()
   const unownedSince = new Map<SimulatedMachine, number>()
-  /** Whether a machine without a place may stay for too long, though nothing changes. */
+  /** Whether a machine without a record exists, which can exceed its deadline even if nothing changes. */
   let isAnyUnowned = false
   let queueChanges = -1
 
@@ -58,7 +58,7 @@ export function createInvariants(options: InvariantsOptions): () => readonly str
         return []
       }
       isAnyUnowned = true
-      // During an alarm an agent ends only doubles.
+      // During an alarm, an agent deletes only duplicates.
       const isAlarmed = world.state.alarm !== undefined
       const since = isAlarmed ? world.now : Math.max(unownedSince.get(machine) ?? world.now, listedFrom)
       unownedSince.set(machine, since)
@@ -84,7 +84,7 @@ export function createInvariants(options: InvariantsOptions): () => readonly str
   }
 }
 
-/** Workers with a place there, whatever has become of them. */
+/** The records of a site's workers, in any phase. */
 export function workersOf({ world }: Pick<Site, 'world'>): readonly InstanceRecord[] {
   return [...world.state.records.values()].filter(({ slot }) => slot.service === 'worker')
 }

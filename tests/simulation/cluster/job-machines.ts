@@ -3,16 +3,16 @@ import { workersOf } from './invariants.ts'
 import type { JobMachine } from './jobs.ts'
 import type { Site } from './site.ts'
 
-/** What the queue knows of all machines of a cloud. */
+/** Properties shared by all of a cloud's machines in the queue. */
 export interface JobMachinesOptions {
-  /** Of each machine. */
+  /** Job slots per machine. */
   readonly slots: number
-  /** Whether the queue reaches the cloud now. */
+  /** Whether the queue can currently reach the cloud. */
   readonly isReached: () => boolean
   readonly isBlackHole: () => boolean
 }
 
-/** @returns the workers of a cloud as machines of the queue; the same array as long as nothing changes there */
+/** @returns a function that lists a cloud's workers as queue machines, reusing the array while nothing changes */
 export function createJobMachines(site: Site, { slots, ...now }: JobMachinesOptions): () => readonly JobMachine[] {
   const { world } = site
   let known: { readonly key: number; readonly at: number; readonly machines: readonly JobMachine[] } | undefined

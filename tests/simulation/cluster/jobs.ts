@@ -1,13 +1,13 @@
 import type { QueuePoll } from '@muster/vm-agent/batch/batch-system.ts'
 
-/** A machine that can take jobs. */
+/** A machine that can run jobs. */
 export interface JobMachine {
-  /** No other one ever has the same. */
+  /** Unique, and never reused. */
   readonly address: string
   readonly slots: number
-  /** The queue reaches it, and it does not drain. */
+  /** Whether the machine is reachable from the queue and not draining. */
   readonly takesJobs: boolean
-  /** Each job fails there within seconds. */
+  /** Whether every job fails on it within seconds. */
   readonly isBlackHole: boolean
 }
 
@@ -21,39 +21,41 @@ interface RunningJob extends Job {
   readonly isFailing: boolean
 }
 
-/** The queue of a cluster, with jobs of one slot. It outlives its head, as a copy of it does. */
+/** A cluster's queue of single-slot jobs. It survives the loss of the head, as if restored from a backup. */
 export interface JobQueue {
   submit(count: number, runMs: () => number): void
   /**
-   * Ends jobs, and begins others.
+   * Finishes and starts jobs.
    *
-   * @param machines - all that exist, whether they are heard or not; the same array as long as they are the same
+   * @param machines - all existing machines, reachable or not; the same array while they are unchanged
    */
   advance(now: number, machines: readonly JobMachine[]): void
-  /** Their owner removes all jobs. */
+  /** Cancels all jobs. */
   cancel(): void
   isBusy(address: string): boolean
-  /** The same look again as long as nothing has changed. */
+  /** Returns the same snapshot until something changes. */
   report(): QueuePoll
-  /** How often something has changed. */
+  /** Number of changes so far. */
   readonly changes: number
-  /** Has the jobs of machines that are gone begun again. */
+  /** Requeues the jobs of machines that are gone. */
   forget(addresses: ReadonlySet<string>): void
   readonly waiting: number
   readonly running: number
-  /** Jobs that were begun again, as their machine was gone. */
+  /** Number of jobs that were requeued because their machine was gone. */
   readonly lost: number
   readonly failed: number
-  /** Machines that ever had a job. */
+  /** Machines that have ever run a job. */
   readonly used: ReadonlySet<string>
-  /** Those that were forgotten while they existed. */
+  /** Machines that were removed from the queue while they still existed. */
   readonly wronged: ReadonlySet<string>
 }
 
 const FAILS_AFTER_MS = 5_000
-/** Jobs that end within this time end together: the head decides anew for each end, and a hundred in a row show nothing more. */
+/**
+ * Job end times are rounded up to this interval. Each end triggers a decision, and a hundred in a row test nothing new.
+ */
 const TOGETHER_MS = 30_000
-/** A machine that vanishes is waited for so long if nobody says that it is gone, as by Slurm. */
+/** How long the queue waits for a vanished machine that is not confirmed gone, as Slurm does. */
 const TIMEOUT_MS = 1_200_000
 
 export function createJobQueue(): JobQueue {
@@ -62,9 +64,9 @@ export function createJobQueue(): JobQueue {
   let known: readonly JobMachine[] = []
   const used = new Set<string>()
   const wronged = new Set<string>()
-  /** Machines that the queue waits for. */
+  /** Machines that the queue expects to exist. */
   const awaited = new Set<string>()
-  /** When those of them that do not exist any more were seen last. */
+  /** When each expected machine that no longer exists was last seen. */
   const missedSince = new Map<string, number>()
   let present: ReadonlySet<string> = new Set()
   const ended = new Map<string, { ended: number; failed: number }>()
@@ -72,7 +74,7 @@ export function createJobQueue(): JobQueue {
   const slotsInUse = new Map<string, number>()
   let advancedAt = 0
   let reported: readonly JobMachine[] = []
-  /** When something happens by itself. */
+  /** Time of the next scheduled event. */
   let nextAt = 0
   let [changes, snapshot]: [number, QueuePoll | undefined] = [0, undefined]
 
@@ -115,12 +117,12 @@ export function createJobQueue(): JobQueue {
     })
   }
 
-  /** Takes in which machines there are. */
+  /** Updates the set of existing machines. */
   const see = (machines: readonly JobMachine[]) => {
     present = new Set(machines.map(({ address }) => address))
     for (const address of awaited) {
       if (present.has(address)) missedSince.delete(address)
-      // One that was there until now was seen last when time went on last.
+      // A machine that has just vanished was last seen at the previous step.
       else if (!missedSince.has(address)) missedSince.set(address, advancedAt)
     }
     known = machines.filter(({ takesJobs }) => takesJobs)
@@ -128,7 +130,7 @@ export function createJobQueue(): JobQueue {
     for (const { address } of known) awaited.add(address)
   }
 
-  /** When the next job ends, or the queue has waited for a machine for too long. */
+  /** Returns when the next job ends or the next missing machine times out. */
   const nextMoment = () => {
     let next = Number.POSITIVE_INFINITY
     for (const { address, endsAt } of running) if (endsAt < next && present.has(address)) next = endsAt

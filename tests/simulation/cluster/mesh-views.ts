@@ -3,18 +3,21 @@ import { slotKey } from '@muster/mesh/internal/trust/roster.ts'
 import type { MemberView, PeerId } from '@muster/mesh/mesh.ts'
 import type { World } from '../mesh/world.ts'
 
-/** What `Mesh.members` would give on the members of a simulated mesh. */
+/** What `Mesh.members` would return on each member of a simulated mesh. */
 export interface MeshViews {
-  /** @param view - of a member that is alive, with the names that its cloud has for it @param agent - who has admitted it */
+  /**
+   * @param view - the live member, with the names that its cloud uses for it
+   * @param agent - the agent that admitted it
+   */
   admit(id: PeerId, view: MemberView, agent: PeerId): void
-  /** The same array until something in it changes; empty for a member that has not started. */
+  /** Returns the same array until its content changes, and an empty one for a member that has not started. */
   of(observer: PeerId | undefined): readonly MemberView[]
-  /** Time has passed. */
+  /** Invalidates all views after time has passed. */
   outdate(): void
 }
 
 interface Observer {
-  /** Those whose certificates it has, by slot: a later generation shuts the former one out. */
+  /** The peers whose certificates the observer has, by slot. A later generation fences out the earlier one. */
   readonly roster: Map<string, PeerId>
   view: readonly MemberView[]
   isCurrent: boolean

@@ -3,24 +3,24 @@ import type { ClusterMesh, ClusterMeshOptions } from './cluster-mesh.ts'
 import { createSameList } from './same-list.ts'
 import type { Site } from './site.ts'
 
-/** The real mesh tells of a silent host within this time, and of everything else sooner. */
+/** Maximum delivery delay. The real mesh detects a silent host within this time, and everything else sooner. */
 const LONGEST_DELAY_MS = 13_000
-/** A record that is lost is published again after this time. */
+/** A lost record is republished after this time. */
 const REFRESH_MS = 30_000
 const NOBODY: readonly MemberView[] = []
 
 /** What one member knows of the machines of one cloud. */
 interface Delivery {
-  /** What there is to know. */
+  /** The actual current members. */
   readonly latest: () => readonly MemberView[]
-  /** Part of the records that is lost on the way; undefined when nothing has to travel. */
+  /** Fraction of records lost in transit, or undefined if delivery is local. */
   readonly loss: number | undefined
   known: readonly MemberView[]
-  /** When the news arrive; undefined while there are none. */
+  /** When the pending update arrives, or undefined if there is none. */
   dueAt: number | undefined
 }
 
-/** A model of how records are delivered: late, lost and published again, or not at all across a cut. */
+/** Models record delivery: delayed, lost and republished, or blocked by a partition. */
 export function createModeledMesh({ random, sites, network, travel }: ClusterMeshOptions): ClusterMesh {
   let now = 0
   const deliveries: Delivery[] = []
@@ -34,7 +34,7 @@ export function createModeledMesh({ random, sites, network, travel }: ClusterMes
       const isNear = site.name === cloud
       const members = isAgent ? site.fixedMembers : site.members
       const latest = () => (network.isOpen(site.name, cloud) ? members() : NOBODY)
-      // An agent admits the machines of its cloud itself.
+      // An agent admits its own cloud's machines, so it sees them immediately.
       const nearLoss = isAgent ? undefined : 0
       return { latest, loss: isNear ? nearLoss : travel.lost, known: NOBODY, dueAt: undefined }
     })
@@ -46,7 +46,7 @@ export function createModeledMesh({ random, sites, network, travel }: ClusterMes
   const head = observe(sites[0]?.name ?? '', false)
   const agents = new Map(sites.map(({ name }) => [name, observe(name, true)]))
 
-  /** @returns whether something has arrived */
+  /** @returns whether an update arrived */
   const deliver = (delivery: Delivery, stepMs: number) => {
     const latest = delivery.latest()
     if (latest !== delivery.known) delivery.dueAt ??= delivery.loss === undefined ? now : now + delayMs(delivery.loss)

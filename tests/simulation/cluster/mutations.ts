@@ -3,71 +3,71 @@ import type { ScaleResponse } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { Scenario, Tampering } from './scenario.ts'
 import { SCENARIOS } from './scenarios.ts'
 
-/** A protection that is taken out, and the scenario that must fail without it. */
+/** A disabled safeguard, and the scenario that must fail without it. */
 export interface Mutation {
   readonly without: string
-  /** Made anew for each run: some count. */
+  /** Called for each run, because some tamperings keep counters. */
   readonly tampering: () => Tampering
   readonly scenario: Scenario
-  /** Where the search begins; it only saves time. */
+  /** The seed at which the search starts. This only saves time. */
   readonly firstSeed?: number
 }
 
 export const MUTATIONS: readonly Mutation[] = [
   {
-    without: 'the journal of an agent',
+    without: "the agent's journal",
     tampering: () => ({ missing: 'journal' }),
     scenario: SCENARIOS.agentsDie,
   },
   {
-    without: 'requests that can be repeated',
+    without: 'idempotent create requests',
     tampering: () => ({ missing: 'lock' }),
     scenario: SCENARIOS.lostResponses,
   },
   {
-    without: 'asking for a machine by its id before it counts as gone',
+    without: 'getting a machine by ID before it counts as gone',
     tampering: () => ({ missing: 'by-id' }),
     scenario: SCENARIOS.lostResponses,
   },
   {
-    without: 'tokens with which one machine joins for each place',
+    without: 'tokens that admit only one machine per record',
     tampering: () => ({ missing: 'token' }),
     scenario: SCENARIOS.lostResponses,
   },
   {
-    without: 'waiting for the first list of the cloud',
+    without: "waiting for the cloud's first list",
     tampering: () => ({ missing: 'first-list' }),
     scenario: SCENARIOS.lostJournal,
     firstSeed: 2,
   },
   {
-    without: 'agents that stop when another one has their key',
+    without: 'duplicate agent detection',
     tampering: () => ({ missing: 'duplicate-agent' }),
     scenario: SCENARIOS.duplicateAgents,
   },
   {
-    without: 'the alarm of an agent that hears nobody',
+    without: 'the alarm of an agent that reaches no members',
     tampering: () => ({ missing: 'alarm' }),
     scenario: SCENARIOS.blindAgent,
   },
   {
-    without: 'waiting for jobs before a machine leaves',
+    without: 'draining a machine before it is deleted',
     tampering: () => ({ missing: 'drain' }),
     scenario: SCENARIOS.move,
   },
   {
-    without: 'refusing words of the head that do not follow from the last answer',
+    without: 'rejecting scale requests with a stale sequence number',
     tampering: () => ({ changeExchange: acceptsStaleRequests() }),
     scenario: SCENARIOS.badWay,
   },
   {
-    without: 'counting machines that were allowed and are not there yet',
+    without: 'counting machines that are allowed but do not exist yet',
     tampering: () => ({ changeExchange: changeResponses(onlyPresent) }),
     scenario: SCENARIOS.storm,
     firstSeed: 7,
   },
   {
-    without: 'agents that know what other clouds may have',
+    without: 'agents that store the allowances of other clouds',
     tampering: () => ({ changeExchange: changeResponses(({ allowances: _, ...handle }) => handle) }),
     scenario: SCENARIOS.lateCloud,
   },
@@ -82,7 +82,7 @@ export const MUTATIONS: readonly Mutation[] = [
     scenario: SCENARIOS.lostTogether,
   },
   {
-    without: 'an age limit for the words of the head',
+    without: "a maximum age for the head's targets",
     tampering: () => ({ changeTargets: believesForever }),
     scenario: SCENARIOS.longPartition,
   },

@@ -1,14 +1,14 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { atMost, clusterWith, FAULTY, HOUR, MINUTE, made, SECOND, scenario, submit, TWO_CLOUDS } from './scenario.ts'
 
-/** The same on three clouds, and with fewer workers than jobs could use. */
+/** The default cluster on three clouds, with fewer workers than the jobs could use. */
 const SMALL_CLUSTER: ClusterDefinition = {
   ...clusterWith({ max: 40 }),
   clouds: [...TWO_CLOUDS.clouds, { name: 'geneva' }],
 }
 
 const badWay = scenario({
-  name: 'words of the head are lost, repeated, and come minutes late: old ones change nothing',
+  name: 'scale requests are lost, repeated, and delayed by minutes: stale ones change nothing',
   travel: { lost: 0.1, repeated: 0.5, late: 0.1 },
   async play(cluster) {
     for (const workers of [20, 5, 15]) {
@@ -20,7 +20,7 @@ const badWay = scenario({
 })
 
 const partition = scenario({
-  name: 'a cloud that is half filled is cut off for ten minutes: its workers go on, and few others are made',
+  name: 'a half-filled cloud is partitioned for ten minutes: its workers keep running, and few others launch',
   async play(cluster) {
     submit(cluster, 50, 16)
     await cluster.run((1 + cluster.random.integer(3)) * MINUTE)
@@ -28,7 +28,7 @@ const partition = scenario({
       ['cern', 'torino'],
       ['torino', 'cern'],
     ] as const
-    // One way may be enough.
+    // The partition may be one-way.
     const cut = ways.filter(() => cluster.random.fraction() < 0.7)
     for (const [from, to] of cut.length === 0 ? ways : cut) cluster.network.cut(from, to)
     await cluster.run(10 * MINUTE)
@@ -37,7 +37,7 @@ const partition = scenario({
 })
 
 const longPartition = scenario({
-  name: 'a cloud is cut off for long: it makes no machine on old words, and afterwards there is one cluster',
+  name: 'a cloud is partitioned for a long time: it launches nothing on stale targets, and the cluster reunites afterward',
   async play(cluster) {
     submit(cluster, 30, 20)
     await cluster.run(8 * MINUTE)
@@ -55,7 +55,7 @@ const longPartition = scenario({
 })
 
 const heal = scenario({
-  name: 'a cloud that is half filled is cut off for ten minutes: a minute after the heal, the head hears its workers and its agent follows',
+  name: 'a half-filled cloud is partitioned for ten minutes: a minute after healing, the head reaches its workers and its agent',
   async play(cluster) {
     const { network, random, mesh } = cluster
     submit(cluster, 12, 24)
@@ -79,7 +79,7 @@ const heal = scenario({
 })
 
 const lossyHour = scenario({
-  name: 'a quarter of all that is sent is lost for more than an hour: no machine is ended or replaced',
+  name: 'a quarter of all messages are lost for over an hour: no machine is deleted or replaced',
   travel: { lost: 0.25, repeated: 0, late: 0 },
   async play(cluster) {
     submit(cluster, 12, 80)
@@ -88,7 +88,7 @@ const lossyHour = scenario({
 })
 
 const frozen = scenario({
-  name: 'a sixth of the workers stands still again and again, for seconds: none is replaced',
+  name: 'a sixth of the workers repeatedly freeze for seconds: none is replaced',
   async play(cluster) {
     submit(cluster, 30, 32)
     await cluster.run(8 * MINUTE)
@@ -103,7 +103,7 @@ const frozen = scenario({
 })
 
 const storm = scenario({
-  name: 'all faults at once: there are never more workers than the cluster may have',
+  name: 'all faults at once: the number of workers never exceeds max',
   definition: SMALL_CLUSTER,
   faults: FAULTY,
   travel: { lost: 0.2, repeated: 0.3, late: 0.2 },
@@ -123,9 +123,9 @@ const storm = scenario({
   },
 })
 
-/** It takes half as long as all other scenarios together, and has a benchmark of its own. */
+/** Has its own benchmark, because it takes half as long as all other scenarios combined. */
 export const dayApart = scenario({
-  name: 'a cloud is cut off for 26 hours, one way or both: its jobs go on, and a minute after the heal there is one cluster',
+  name: 'a cloud is partitioned for 26 hours, one way or both: its jobs keep running, and the cluster reunites a minute after healing',
   async play(cluster) {
     const { network, random, mesh, sites } = cluster
     submit(cluster, 4, 40 * 60)

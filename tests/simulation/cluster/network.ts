@@ -4,28 +4,25 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { SCALE_REQUEST_TIMEOUT_MS } from '@muster/vm-agent/demand/peer-requests.ts'
 
-/** How messages travel. Parts are from 0 to 1. */
+/** Message fault rates, each from 0 to 1. */
 export interface Travel {
   readonly lost: number
-  /** Those that arrive once more, minutes later. */
+  /** Fraction of messages that are delivered again minutes later. */
   readonly repeated: number
-  /** Those that arrive minutes late, when nobody waits for their answers any more. */
+  /** Fraction of messages that arrive minutes late, after the sender has timed out. */
   readonly late: number
 }
 
-/** An agent that answers the head. @throws {MeshError} when it refuses */
+/** An agent's handler for the head's requests. @throws {MeshError} if it refuses the request */
 export type ScaleHandler = (request: ScaleRequest) => ScaleResponse
 
-/** Messages between the clouds of a cluster. */
+/** The network between a cluster's clouds. */
 export interface Network {
-  /** Whether messages arrive that go this way. */
+  /** Whether messages are delivered in this direction. */
   isOpen(from: string, to: string): boolean
   cut(from: string, to: string): void
   heal(): void
-  /**
-   * @returns undefined after a refusal, or when the head has waited in vain
-   * @throws the signal's reason
-   */
+  /** @returns undefined after a refusal or a timeout @throws the signal's reason */
   send(
     from: string,
     to: string,
@@ -38,13 +35,13 @@ export interface Network {
 const LONGEST_WAY_MS = 400
 const LATEST_MS = 300_000
 
-/** @param travel - between clouds; inside of one, everything arrives */
+/** @param travel - fault rates between clouds; messages within a cloud always arrive */
 export function createNetwork(clock: Clock, random: Random, travel: Travel): Network {
   const cuts = new Set<string>()
   const isOpen = (from: string, to: string) => cuts.size === 0 || !cuts.has(`${from} ${to}`)
   const happens = (part: number) => random.fraction() < part
   const inVain = (ms: number, signal: AbortSignal) => clock.sleep(ms, signal).then(() => undefined)
-  /** Nobody hears of the answer, or that there is none. */
+  /** Delivers a request late and discards the response. */
   const arriveLate = async (from: string, to: string, handle: ScaleHandler, request: ScaleRequest) => {
     await clock.sleep(random.integer(LATEST_MS))
     if (isOpen(from, to)) unlessRefused(handle, request)

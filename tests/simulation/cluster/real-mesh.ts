@@ -10,7 +10,7 @@ import type { Site } from './site.ts'
 const COORDINATOR = 'coordinator'
 const COORDINATOR_DIES_AFTER_MS = 60_000
 
-/** A machine of a simulated cloud that runs a member of the mesh. */
+/** A simulated machine that runs a mesh member. */
 interface Node {
   readonly id: PeerId
   readonly record: InstanceRecord
@@ -19,8 +19,8 @@ interface Node {
 }
 
 /**
- * Each machine and each agent runs the real mesh core: records, gossip, dialing and failure detector, on a network with the cuts
- * and the loss of the cluster. With odd seeds, the coordinator is dead from the first minute.
+ * Runs the real mesh core (records, gossip, dialing and failure detector) on every machine and agent, with the
+ * cluster's partitions and message loss. With odd seeds, the coordinator crashes after the first minute.
  */
 export function createRealMesh(options: ClusterMeshOptions): ClusterMesh {
   const { seed, sites, travel } = options
@@ -56,7 +56,7 @@ function agentOf(cloud: string): PeerId {
   return `${cloud}-agent`
 }
 
-/** @returns starts, freezes and ends members as their machines and the agent of their cloud have fared */
+/** @returns a function that starts, freezes and stops members to match the state of their machines and their agent */
 function createFollower(
   mesh: World,
   site: Site,
@@ -64,7 +64,7 @@ function createFollower(
   onJoin: (id: PeerId, view: MemberView) => void,
 ): () => void {
   const { world } = site
-  /** By name of the place, until that is gone. */
+  /** Keyed by record name, until the record is removed. */
   const nodes = new Map<string, Node>()
   let deaths = 0
   const start = (record: InstanceRecord) => {
@@ -98,7 +98,7 @@ function followMachine(mesh: World, node: Node, { world }: Site, random: Random)
   const { goneAt = 0, silentUntil = 0, state } = world.machineOf(record.name) ?? {}
   const isFrozen = goneAt > world.now && silentUntil > world.now
   if (!isFrozen && !world.isMember(record)) {
-    // Some clouds shut a machine down, others pull its plug.
+    // Some clouds shut a machine down gracefully, and others power it off.
     if (state === 'ending' && random.fraction() < 0.5) mesh.leave(id)
     else mesh.kill(id, 'silent')
     return
@@ -117,7 +117,9 @@ function stateDraining(mesh: World, node: Node, isDraining: boolean): void {
   node.isDraining = isDraining
 }
 
-/** @returns cuts the links of all members as those of their clouds are cut; the coordinator is in the first one */
+/**
+ * @returns a function that applies the clouds' partitions to the members' links; the coordinator is in the first cloud
+ */
 function createCuts(mesh: World, { sites, network }: ClusterMeshOptions): () => void {
   const { links } = mesh.network
   const home = sites[0]?.name ?? ''

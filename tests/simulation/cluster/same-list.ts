@@ -1,7 +1,7 @@
 /**
- * Keeps a list until it has other items.
+ * Memoizes a list by its items.
  *
- * @returns gives the same array as before as long as the items are the same ones: others need not look at it again
+ * @returns a function that returns the previous array while the items are identical, so that callers can skip work
  */
 export function createSameItems<Item>(): (items: readonly Item[]) => readonly Item[] {
   let known: readonly Item[] = []
@@ -11,7 +11,7 @@ export function createSameItems<Item>(): (items: readonly Item[]) => readonly It
   }
 }
 
-/** The same for lists that are joined again and again. */
+/** Like `createSameItems`, for lists that are concatenated repeatedly. */
 export function createSameList<Item>(): (lists: readonly (readonly Item[])[]) => readonly Item[] {
   const same = createSameItems<readonly Item[]>()
   let known = same([])

@@ -14,7 +14,7 @@ export const FAULTY: CloudFaults = {
 }
 const GOOD_WAY: Travel = { lost: 0, repeated: 0, late: 0 }
 
-/** Two clouds that are always used. */
+/** Two clouds that are always open. */
 export const TWO_CLOUDS: ClusterDefinition = {
   services: [
     { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },
@@ -23,7 +23,7 @@ export const TWO_CLOUDS: ClusterDefinition = {
   clouds: [{ name: 'cern' }, { name: 'torino' }],
 }
 
-/** The same with other workers. */
+/** `TWO_CLOUDS` with changes to the worker service. */
 export function clusterWith(change: Partial<ClusterService>): ClusterDefinition {
   return {
     ...TWO_CLOUDS,
@@ -31,42 +31,45 @@ export function clusterWith(change: Partial<ClusterService>): ClusterDefinition 
   }
 }
 
-/** Workers need a proxy beside them. */
+/** A cluster whose workers need a proxy in their cloud. */
 export const CLUSTER_WITH_PROXIES: ClusterDefinition = {
   ...TWO_CLOUDS,
   services: [{ name: 'squid', kind: 'per-cloud' }, ...clusterWith({ dependsOn: ['squid'] }).services],
 }
 
-/** Protections that are taken out of a run. */
+/** Safeguards to disable for a run. */
 export type Tampering = Pick<ClusterOptions, 'missing' | 'changeTargets' | 'changeExchange'>
 
-/** What is different in one run. */
+/** Overrides for one run. */
 export type Variant = Tampering & Pick<ClusterOptions, 'createMesh'>
 
-/** A fault, and what must come of it. */
+/** A fault and its expected outcome. */
 export interface Scenario {
   readonly name: string
-  /** @returns what went wrong, as sentences */
+  /** @returns a message for each problem */
   run(seed: number, variant?: Variant): Promise<readonly string[]>
 }
 
 interface Play
   extends Partial<Pick<ClusterOptions, 'definition' | 'faults' | 'travel' | 'surge' | 'agentAheadMs' | 'unownedMs'>> {
   readonly name: string
-  /** Begins with a head that runs and no jobs, and ends with the last fault. @returns what went wrong */
+  /** Starts with a running head and no jobs, and ends with the last fault. @returns the problems found */
   readonly play: (cluster: SimulatedCluster) => Promise<readonly string[] | undefined>
-  /** Judges the whole of it when all jobs are done. @returns what went wrong */
+  /** Checks the entire run once all jobs are done. @returns the problems found */
   readonly judge?: (cluster: SimulatedCluster) => readonly string[]
 }
 
-/** In the end, when nothing is wrong any more, all jobs are done and no machine is left over. */
+/**
+ * Defines a scenario. Every scenario also verifies that, once the faults end, all jobs finish and no machine is left
+ * over.
+ */
 export function scenario({ name, play, judge = () => [], ...options }: Play): Scenario {
   return {
     name,
     async run(seed, variant = {}) {
       // Clocks differ by up to two minutes.
       const headAheadMs = ((seed % 3) - 1) * 2 * MINUTE
-      // JSON takes a quarter of the time.
+      // Only some seeds use JSON, because it takes a quarter of the run time.
       const isEncoded = seed % 20 === 1
       const common = { seed, headAheadMs, isEncoded, definition: TWO_CLOUDS, faults: RELIABLE, travel: GOOD_WAY }
       const cluster = createSimulatedCluster({ ...common, ...options, ...variant })
@@ -82,12 +85,12 @@ export function scenario({ name, play, judge = () => [], ...options }: Play): Sc
   }
 }
 
-/** Lets whole minutes pass until something is true, or the time is over. */
+/** Runs minute by minute until the condition is true or the timeout expires. */
 export async function runUntil(cluster: SimulatedCluster, longestMs: number, isTrue: () => boolean): Promise<void> {
   for (let left = longestMs; left > 0 && !isTrue(); left -= MINUTE) await cluster.run(MINUTE)
 }
 
-/** Whether all machines that a cloud has without jobs are there. */
+/** Whether all machines that a cloud needs without jobs have joined. */
 function isComplete({ world }: SimulatedCluster['sites'][number]): boolean {
   return world.specs.length > 0 && world.specs.every(({ service, count }) => world.joinedCount(service) === count)
 }
@@ -106,7 +109,7 @@ function leftOver({ queue, sites }: SimulatedCluster): readonly string[] {
   ]
 }
 
-/** Machines that agents have asked for since there were jobs, without those that never boot. */
+/** Number of machines launched for jobs, excluding duplicates and machines that never boot. */
 export function made({ sites }: SimulatedCluster): number {
   const fixed = sites.flatMap(({ world }) => world.specs).filter(({ isFixed }) => isFixed)
   const all = sites.flatMap(({ world }) => [...world.cloud.machines.values()])
@@ -116,21 +119,22 @@ export function made({ sites }: SimulatedCluster): number {
   )
 }
 
-/** Machines that their clouds have made in vain. */
+/** Number of machines that were created but never booted. */
 export function neverBooted({ sites }: SimulatedCluster): number {
   return sites.flatMap(({ world }) => [...world.cloud.machines.values()]).filter(({ bootsAt }) => bootsAt === Infinity)
     .length
 }
 
-/** A sentence when a number is too high. */
+/** Returns a problem message if a number exceeds its limit. */
 export function atMost(most: number, actual: number, what: string): readonly string[] {
   return actual <= most ? [] : [`${actual} ${what}, of at most ${most}`]
 }
 
 /**
- * Submits jobs for so many workers. What matters comes while machines start and leave, so jobs are no longer than it takes.
+ * Submits enough jobs to fill `workers` workers. Jobs are kept short, because the behavior under test occurs while
+ * machines start and leave.
  *
- * @param minutes - of a job in the mean; the shortest takes three quarters of it
+ * @param minutes - mean job duration; the shortest job takes three quarters of it
  */
 export function submit({ queue, random }: SimulatedCluster, workers: number, minutes = 8): void {
   queue.submit(workers * SLOTS, () => (0.75 + random.fraction() / 2) * minutes * MINUTE)

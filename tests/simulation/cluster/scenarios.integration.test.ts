@@ -6,19 +6,20 @@ import { SCENARIOS } from './scenarios.ts'
 import { createSimulatedCluster } from './simulated-cluster.ts'
 
 /**
- * The head's clock is right, ahead and behind; the first run speaks JSON, and only there ordinary machines replace evicted ones. In each,
- * one cloud takes a request twice, and the other does not. `npm run bench -- scenarios` has more seeds.
+ * With these seeds, the head's clock is correct, ahead and behind. Only the first run uses JSON and replaces evicted
+ * machines with on-demand ones. In each run, one cloud is not idempotent and the other is. `npm run bench -- scenarios`
+ * runs more seeds.
  */
 const SEEDS = [1, 2, 3] as const
 const [SEED] = SEEDS
-/** Not each run needs each protection, but one of so many does. */
+/** Number of seeds to search. Not every run needs every safeguard, but at least one of these does. */
 const SEARCHED = 30
 
 test.each(Object.values({ ...SCENARIOS, dayApart }))('$name', async ({ run }) => {
   for (const seed of SEEDS) expect(await run(seed), `seed ${seed}`).toEqual([])
 })
 
-test('one seed gives one run, whether head and agents speak JSON or not', async () => {
+test('a seed produces the same run with or without JSON encoding', async () => {
   const machinesOf = async (seed: number, isEncoded: boolean) => {
     const travel = { lost: 0.1, repeated: 0.3, late: 0.1 }
     const cluster = createSimulatedCluster({ seed, isEncoded, definition: TWO_CLOUDS, faults: FAULTY, travel })
@@ -33,7 +34,7 @@ test('one seed gives one run, whether head and agents speak JSON or not', async 
   expect(await machinesOf(SEED + 1, true)).not.toEqual(machines)
 })
 
-test.each(MUTATIONS)('without $without, it would go wrong', async ({ tampering, scenario, firstSeed = SEED }) => {
+test.each(MUTATIONS)('a scenario fails without $without', async ({ tampering, scenario, firstSeed = SEED }) => {
   let problems: readonly string[] = []
   for (let seed = firstSeed; seed < firstSeed + SEARCHED && problems.length === 0; seed += 1)
     problems = await scenario.run(seed, tampering())

@@ -19,12 +19,12 @@ import { createNetwork, type Network, type ScaleHandler, type Travel } from './n
 import { createSameList } from './same-list.ts'
 import { createSite, type Site } from './site.ts'
 
-/** One step of a simulated cloud agent. */
+/** Duration of one step of a simulated cloud agent. */
 const STEP_MS = 5_000
-/** The first moment of each simulated cloud. */
+/** Start time of every simulated cloud. */
 const START = 1_800_000_000_000
 
-/** A cluster, its clouds, and what is wrong with them. The head is in the first cloud. */
+/** A cluster, its clouds, and their faults. The head runs in the first cloud. */
 export interface ClusterOptions {
   readonly seed: number
   readonly definition: ClusterDefinition
@@ -32,25 +32,28 @@ export interface ClusterOptions {
   readonly travel: Travel
   /** @default `createModeledMesh` */
   readonly createMesh?: (options: ClusterMeshOptions) => ClusterMesh
-  /** Workers that may be above `max`, as they replace others that move. @default 0 */
+  /** Number of workers allowed above `max` as replacements for moving workers. @default 0 */
   readonly surge?: number
-  /** By how much the clock of the head is ahead of those of the agents. */
+  /** How far the head's clock is ahead of the agents' clocks. */
   readonly headAheadMs?: number
-  /** By how much the clock of the second cloud's agent is ahead of those of the other agents. @default 0 */
+  /** How far the clock of the second cloud's agent is ahead of the other agents' clocks. @default 0 */
   readonly agentAheadMs?: number
   /** See `InvariantsOptions.unownedMs`. */
   readonly unownedMs?: number
-  /** Whether head and agents speak JSON, which is checked against its schemas. It changes no decision. @default false */
+  /**
+   * Whether messages between the head and agents pass through JSON and schema validation. This changes no decision.
+   * @default false
+   */
   readonly isEncoded?: boolean
-  /** Taken out, to see that it is needed. */
+  /** A safeguard to disable, to prove that it is needed. */
   readonly missing?: DisabledSafeguard | undefined
-  /** The same for what agents remember of the head's word. */
+  /** Disables a safeguard in the agents' stored targets. */
   readonly changeTargets?: (targets: ScalingTargets) => ScalingTargets
-  /** The same for what the head and an agent say to each other. */
+  /** Disables a safeguard in the exchange between the head and an agent. */
   readonly changeExchange?: (agent: string, handle: ScaleHandler) => ScaleHandler
 }
 
-/** The real head, the real agents and their real ledgers in virtual time. No coordinator tells them anything. */
+/** The real head, agents and agent state in virtual time, without a coordinator. */
 export interface SimulatedCluster {
   readonly clock: VirtualClock
   readonly random: Random
@@ -59,16 +62,16 @@ export interface SimulatedCluster {
   readonly mesh: ClusterMesh
   readonly sites: readonly Site[]
   site(name: string): Site
-  /** Part of the steps in which each agent is killed. */
+  /** Fraction of steps in which each agent is killed. */
   agentDeaths: number
-  /** Clouds whose workers fail each job. */
+  /** Clouds whose workers fail every job. */
   readonly blackHoles: Set<string>
-  /** The program of the head starts again, and remembers nothing. */
+  /** Restarts the head's process, which loses all its state. */
   restartHead(): void
-  /** What must never be, and was. */
+  /** Invariant violations so far. */
   readonly broken: readonly string[]
   run(ms: number): Promise<void>
-  /** Ends what still runs. */
+  /** Stops everything that is still running. */
   stop(): void
 }
 

@@ -36,11 +36,11 @@ import { createSameItems } from './same-list.ts'
 const SIZE = { flavor: 'small', cpus: 4, memoryMiB: 4096 }
 const BOOT_TIMEOUT_MS = 900_000
 
-/** What a site depends on. */
+/** Dependencies of a site. */
 export interface SiteOptions {
   readonly name: string
   readonly clock: Clock
-  /** By how much the clock of its agent is ahead of that one. */
+  /** How far the agent's clock is ahead of `clock`. */
   readonly aheadMs: number
   readonly random: Random
   readonly definition: ClusterDefinition
@@ -48,33 +48,33 @@ export interface SiteOptions {
   readonly seed: number
   readonly faults: CloudFaults
   readonly missing: DisabledSafeguard | undefined
-  /** The members that its agent hears. */
+  /** The members that the agent can reach. */
   readonly visible: () => readonly MemberView[]
-  /** Takes a protection out of what the agent remembers of the head's word. */
+  /** Disables a safeguard in the agent's stored targets. */
   readonly changeTargets: (targets: ScalingTargets) => ScalingTargets
 }
 
-/** One cloud of a cluster: a cloud that lies, and all that its real agent decides. */
+/** One cloud of a cluster: an unreliable cloud and its agent's real decision logic. */
 export interface Site {
   readonly name: string
   readonly world: World
   readonly aheadMs: number
   readonly handle: ScaleRequestHandler
-  /** When its agent has taken a word of the head last, by its own clock. */
+  /** When the agent last accepted a request from the head, by its own clock. */
   lastHeadRequestAt(): number | undefined
-  /** A machine that has joined, as others see it who know all about it. */
+  /** A joined machine as a fully informed member sees it. */
   memberOf(record: InstanceRecord): MemberView
-  /** Those that others can hear; the same array until one of them changes. */
+  /** The reachable members. Returns the same array until one of them changes. */
   members(): readonly MemberView[]
-  /** The same without workers. */
+  /** Like `members`, without workers. */
   fixedMembers(): readonly MemberView[]
-  /** Lets the agent take one step. @param deaths - part of the steps in which it is killed */
+  /** Runs one step of the agent. @param deaths - fraction of steps in which it is killed */
   step(deaths: number): void
-  /** Its owner wants the workers to go to other clouds. */
+  /** Evacuates the workers to other clouds. */
   leave(): void
-  /** A worker asks to be moved, or takes that back. */
+  /** Submits or withdraws a worker's move request. */
   requestMove(record: InstanceRecord, moveRequest: MoveRequest | undefined): void
-  /** @param amount - euros for an hour of one machine */
+  /** @param amount - euros per machine hour */
   setPrice(amount: number): void
 }
 
@@ -132,7 +132,7 @@ export function createSite(options: SiteOptions): Site {
   }
 }
 
-/** @returns the members of a cloud that others can hear; everybody asks in each step, and mostly nothing has changed */
+/** @returns a function that lists a cloud's reachable members; cached, because it is called often and rarely changes */
 function createVisibleMembers(world: World, viewOf: (record: InstanceRecord) => MemberView) {
   const views = new WeakMap<InstanceRecord, MemberView>()
   const [sameAll, sameFixed] = [createSameItems<MemberView>(), createSameItems<MemberView>()]
@@ -157,14 +157,14 @@ function createVisibleMembers(world: World, viewOf: (record: InstanceRecord) => 
   }
 }
 
-/** What outlives an agent besides its journal. */
+/** State outside the journal that survives an agent restart. */
 interface Surroundings {
   readonly world: World
   readonly deployment: Deployment
   readonly catalog: () => CloudCatalog | undefined
 }
 
-/** What an agent has in its memory; the rest is in its journal. */
+/** Creates an agent's in-memory state. The rest is in its journal. */
 function startAgent(
   { clock: trueClock, aheadMs, random, visible }: SiteOptions,
   { world, deployment, catalog }: Surroundings,
@@ -187,7 +187,7 @@ function startAgent(
     }
     return planned.desired
   }
-  /** What the last wishes were made from. */
+  /** The inputs from which `specs` was last computed. */
   let basis: readonly unknown[] = []
   let specs: DesiredState['services'] = []
   return {
@@ -211,7 +211,7 @@ function startAgent(
     }),
     isReady: (service: string) =>
       isServiceReady(present(), service, { members: visible(), resolve: () => [], isContextPending: () => false }),
-    /** The same array as long as nothing else is wished. */
+    /** Returns the same array until the desired state changes. */
     specs() {
       const known = scaling.of(CLUSTER)
       const now = clock.now()
@@ -226,7 +226,7 @@ function startAgent(
 }
 
 function isSameSpec(one: ServiceSpec, other: ServiceSpec | undefined): boolean {
-  // A set has no JSON.
+  // Sets do not serialize to JSON.
   return one === other || (isSameJson(one, other) && isSameJson([...(one.idle ?? [])], [...(other?.idle ?? [])]))
 }
 
@@ -271,7 +271,7 @@ function deploymentOf({ definition, name, home }: SiteOptions): Deployment {
   }
 }
 
-/** The entries of a journal, which outlive the agent. */
+/** In-memory journal entries, which survive an agent restart. */
 function createMemoryEntries(): Parameters<typeof openScalingTargets>[0] {
   const entries = new Map<string, unknown>()
   return {

@@ -8,24 +8,24 @@ import { createSimulatedCluster, type SimulatedCluster } from '../cluster/simula
 export const WORKERS = 20
 export const STEP_MS = 5_000
 
-/** A simulated cluster with all the workers that it may have, whose clouds have prices and spot machines. */
+/** A simulated cluster at its maximum number of workers, whose clouds have prices and spot machines. */
 export interface BusyCluster extends Disposable {
   readonly cluster: SimulatedCluster
-  /** The fewest workers that took jobs, and the most that moved or existed at a time. */
+  /** The minimum number of joined workers, and the maximum numbers of moving and existing workers, seen at any time. */
   readonly seen: { fewest: number; moving: number; maxCount: number }
-  /** Those that stay or are on their way. */
+  /** A cloud's active workers, including those still provisioning. */
   workersIn(cloud: string): readonly InstanceRecord[]
-  /** Workers that have drained because they moved, as they were then. */
+  /** Snapshots of the workers that drained because of a move. */
   readonly moved: ReadonlyMap<string, InstanceRecord>
-  /** @param amounts - of an hour, by name of the cloud */
+  /** @param amounts - hourly prices by cloud name */
   setPrices(amounts: Record<string, number>): void
   desired(record: InstanceRecord, request: MoveRequest | undefined): void
-  /** The agent hears the notices with its next step; the machines end two minutes later. */
+  /** Evicts machines in two minutes. The agent receives the notices in its next step. */
   evict(cloud: string, records: readonly InstanceRecord[]): void
   run(ms: number): Promise<void>
 }
 
-/** @param jobs - of 20 to 40 minutes each; by default so many that some always wait */
+/** @param jobs - number of jobs of 20 to 40 minutes each; by default, enough that some are always pending */
 export async function startBusyCluster(
   more: Partial<ClusterService>,
   clouds: readonly ClusterCloud[],

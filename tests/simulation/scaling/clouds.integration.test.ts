@@ -24,20 +24,20 @@ const DEFINITION: ClusterDefinition = {
   ],
   clouds: [{ name: 'cern', weight: 3 }, { name: 'torino', weight: 2 }, { name: 'zagreb' }],
 }
-/** `../cluster/cloud-scenarios.ts` has the same faults with the real agents, for any number of seeds. */
+/** `../cluster/cloud-scenarios.ts` tests the same faults with the real agents, for any number of seeds. */
 const SEEDS = Array.from({ length: 5 }, (_, index) => 3101 + index)
 
 interface Run {
   readonly changes: readonly PhaseChange[]
-  /** What must never happen, and has. */
+  /** Invariant violations. */
   readonly broken: ReadonlySet<string>
-  /** When the first worker of a cloud was asked for. */
+  /** When each cloud's first worker was requested. */
   readonly firstWorker: ReadonlyMap<string, number>
   readonly jobs: number
   readonly begun: number
 }
 
-/** @param mutate - takes a protection out */
+/** @param mutate - disables a safeguard */
 function run(
   seed: number,
   faults: ReadonlyMap<string, CloudFault>,
@@ -69,7 +69,7 @@ function run(
   const burst = Array.from({ length: 160 }, (): Job => {
     return { submittedAt: 0, runMs: (30 + 60 * random.fraction()) * MINUTE, slots: 1 }
   })
-  // The cluster has to go on for long enough to leave what it does not need.
+  // A late job keeps the cluster running long enough to close the clouds that it no longer needs.
   const jobs = [...burst, { submittedAt: 5 * HOUR, runMs: MINUTE, slots: 1 }]
   const { waits } = runSimulation(scalableServices(DEFINITION.services), jobs, options, poll)
   return { changes: clouds.changes, broken, firstWorker, jobs: jobs.length, begun: waits.length }
@@ -81,37 +81,40 @@ const statesOf = ({ changes }: Run, name: string) =>
 const FULL: ReadonlyMap<string, CloudFault> = new Map([['cern', { capacity: 12 }]])
 
 test.each(SEEDS)(
-  'a full cloud: the next one is opened with its services first, and closed in the end (seed %i)',
+  'when a cloud is full, the next one opens with its services first and eventually closes (seed %i)',
   (seed) => {
     const result = run(seed, FULL)
     expect([...result.broken]).toEqual([])
     expect(result.begun).toBe(result.jobs)
     expect(statesOf(result, 'torino')).toEqual(['opening', 'open', 'closed'])
     const [opening, open] = result.changes.filter(({ cloud }) => cloud === 'torino')
-    // Its first machine may not have joined: then jobs do not wait for it.
+    // If the cloud's first machine never joins, jobs do not wait for it.
     const isLate = (open?.since ?? Infinity) - (opening?.since ?? 0) > 15 * MINUTE
     if (!isLate) expect(statesOf(result, 'zagreb')).toEqual([])
     expect(opening?.since).toBeLessThanOrEqual(150_000)
     expect(opening?.why).toMatch(/^opened torino: no capacity for \d+ machines in cern for 2 min$/)
-    // The full cloud may have its next try first.
+    // The full cloud may be retried first.
     const waitMs = (result.firstWorker.get('torino') ?? Infinity) - (open?.since ?? 0)
     expect(waitMs).toBeGreaterThanOrEqual(0)
     expect(waitMs).toBeLessThanOrEqual(30_000)
   },
 )
 
-test.each(SEEDS)('a cloud whose services never work gets no worker, and the next one is opened (seed %i)', (seed) => {
-  const result = run(seed, new Map([...FULL, ['torino', { isBroken: true }]]))
-  expect([...result.broken]).toEqual([])
-  expect(result.begun).toBe(result.jobs)
-  expect(result.firstWorker.has('torino')).toBe(false)
-  expect(statesOf(result, 'torino')).toEqual(['opening', 'closed'])
-  expect(statesOf(result, 'zagreb')).toEqual(['opening', 'open', 'closed'])
-  const [torino, zagreb] = result.changes
-  expect((zagreb?.since ?? Infinity) - (torino?.since ?? 0)).toBeLessThanOrEqual(18 * MINUTE)
-})
+test.each(SEEDS)(
+  'a cloud whose services never become ready gets no workers, and the next one opens (seed %i)',
+  (seed) => {
+    const result = run(seed, new Map([...FULL, ['torino', { isBroken: true }]]))
+    expect([...result.broken]).toEqual([])
+    expect(result.begun).toBe(result.jobs)
+    expect(result.firstWorker.has('torino')).toBe(false)
+    expect(statesOf(result, 'torino')).toEqual(['opening', 'closed'])
+    expect(statesOf(result, 'zagreb')).toEqual(['opening', 'open', 'closed'])
+    const [torino, zagreb] = result.changes
+    expect((zagreb?.since ?? Infinity) - (torino?.since ?? 0)).toBeLessThanOrEqual(18 * MINUTE)
+  },
+)
 
-test('the scenarios notice when workers no longer wait for the services of their cloud', () => {
+test("the scenarios detect workers that launch before their cloud's services are ready", () => {
   const careless = (clouds: SimulatedClouds): Pick<SimulatedClouds, 'poll' | 'follow'> => ({
     follow: clouds.follow,
     poll: (cluster) =>

@@ -2,8 +2,9 @@ import type { ScalableService } from '@muster/clusters/definition/scalable-servi
 import type { SimulatedCluster } from '@muster/clusters/simulation/simulated-cluster.ts'
 
 /**
- * The rule of Kubernetes' Cluster Autoscaler, as a peer to compare with: machines for all that waits, less those on their
- * way; up to 15 minutes until one joins; 10 minutes without work, and without anything started, until one goes.
+ * The Kubernetes Cluster Autoscaler's policy, as a baseline. It launches machines for all pending jobs, minus those
+ * provisioning, allows 15 minutes to join, and removes a machine after 10 minutes without work and without any
+ * scale-up.
  */
 export function createClusterAutoscaler(service: ScalableService, cloud: string) {
   let startedAt = Number.NEGATIVE_INFINITY

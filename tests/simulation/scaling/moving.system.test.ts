@@ -7,7 +7,7 @@ const CLOUDS = [{ name: 'cern' }, { name: 'torino' }]
 const countsOf = (cluster: BusyCluster) => CLOUDS.map(({ name }) => cluster.workersIn(name).length)
 const madeIn = ({ cluster }: BusyCluster, cloud: string) => cluster.site(cloud).world.cloud.machines.size
 
-/** Replacement first, a tenth at a time, and no job is harmed. */
+/** Asserts that replacements launch first, at most a tenth of the workers move at a time, and no job is lost. */
 function expectGentle(cluster: BusyCluster): void {
   expect(cluster.seen.fewest).toBe(WORKERS)
   expect(cluster.seen.moving).toBeLessThanOrEqual(WORKERS / 10)
@@ -15,8 +15,8 @@ function expectGentle(cluster: BusyCluster): void {
   expect([cluster.cluster.queue.lost, cluster.cluster.broken]).toEqual([0, []])
 }
 
-describe('workers that ask to be moved', () => {
-  test('are replaced in another cloud first, a tenth at a time, also over a restart of the head', async () => {
+describe('workers that request a move', () => {
+  test('are first replaced in another cloud, a tenth at a time, even across a head restart', async () => {
     using cluster = await startBusyCluster({}, CLOUDS)
     const requesting = cluster.workersIn('cern').slice(0, 4)
     for (const record of requesting) cluster.desired(record, {})
@@ -39,7 +39,7 @@ describe('workers that ask to be moved', () => {
     expectGentle(cluster)
   })
 
-  test('get a replacement first while no job waits, too', async () => {
+  test('get a replacement first even when no jobs are pending', async () => {
     using cluster = await startBusyCluster({ max: 100 }, CLOUDS, WORKERS * SLOTS)
     cluster.desired(cluster.workersIn('cern')[0] as InstanceRecord, {})
     await cluster.run(7 * MINUTE)
@@ -47,7 +47,7 @@ describe('workers that ask to be moved', () => {
     expectGentle(cluster)
   })
 
-  test('cause three boots at most by changing their mind, and leave no machine above max', async () => {
+  test('cause at most three launches by repeatedly withdrawing, and leave no machine above max', async () => {
     using cluster = await startBusyCluster({}, CLOUDS)
     const [record, before] = [cluster.workersIn('cern')[0] as InstanceRecord, madeIn(cluster, 'torino')]
     for (let turn = 0; turn < 20; turn += 1) {
@@ -59,8 +59,8 @@ describe('workers that ask to be moved', () => {
   })
 })
 
-describe('workers in a dear cloud', () => {
-  test('move once they are an hour old, and none comes back whatever the weights say', async () => {
+describe('workers in an expensive cloud', () => {
+  test('move once they are an hour old, and none returns regardless of the weights', async () => {
     using cluster = await startBusyCluster({ moveForPrice: true }, [
       { name: 'cern', weight: 4 },
       { name: 'torino', weight: 16 },
@@ -82,7 +82,7 @@ describe('workers in a dear cloud', () => {
 
   test('stay once the cheap cloud is full', async () => {
     using cluster = await startBusyCluster({ moveForPrice: true }, CLOUDS)
-    // One of them is the head.
+    // The head uses one instance of this quota.
     cluster.cluster.site('cern').world.cloud.quota = 12
     cluster.setPrices({ cern: 0.1, torino: 0.2 })
     const before = madeIn(cluster, 'torino')
@@ -93,7 +93,7 @@ describe('workers in a dear cloud', () => {
 })
 
 describe('evicted spot workers', () => {
-  /** @returns the machines that were asked for within 10 s of the notices */
+  /** @returns the machines requested within 10 s of the notices */
   async function evictSix(cluster: BusyCluster): Promise<readonly string[]> {
     const since = cluster.cluster.clock.now()
     cluster.evict('cern', cluster.workersIn('cern').slice(0, 6))
@@ -105,17 +105,17 @@ describe('evicted spot workers', () => {
   }
 
   test.each([
-    ['in another cloud while jobs wait', {}, CLOUDS, undefined, 'spot in torino'],
-    ['in another cloud while none waits', {}, CLOUDS, WORKERS * SLOTS, 'spot in torino'],
-    ['by ordinary machines with a fallback', { fallback: true }, CLOUDS, undefined, 'on-demand in cern'],
+    ['in another cloud while jobs are pending', {}, CLOUDS, undefined, 'spot in torino'],
+    ['in another cloud while no jobs are pending', {}, CLOUDS, WORKERS * SLOTS, 'spot in torino'],
+    ['by on-demand machines with fallback', { fallback: true }, CLOUDS, undefined, 'on-demand in cern'],
     [
-      'where they are when the other cloud has no room',
+      'in the same cloud when the other cloud has no capacity',
       {},
       [{ name: 'cern' }, { name: 'torino', max: 10 }],
       undefined,
       'spot in cern',
     ],
-    ['where they are without another cloud', {}, [{ name: 'cern' }], undefined, 'spot in cern'],
+    ['in the same cloud when there is no other cloud', {}, [{ name: 'cern' }], undefined, 'spot in cern'],
   ])('are replaced within 10 s %s', async (_, spot, clouds, jobs, replacement) => {
     using cluster = await startBusyCluster({ spot: { share: 1, ...spot } }, clouds, jobs)
     const made = () => clouds.reduce((sum, { name }) => sum + madeIn(cluster, name), 0)

@@ -3,19 +3,19 @@ import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect, test } from 'vitest'
 
 const RELIABLE = { lostResponses: 0, refusals: 0, listDelayMs: 0, omissions: 0, badBoots: 0 }
-/** Steps of 5 s in one minute. */
+/** Number of 5 s steps in one minute. */
 const MINUTE = 12
 const WORKERS = 40
 const NOTICE_MS = 120_000
-/** Shorter than a notice: who is told in time loses nothing. */
+/** Shorter than the notice period, so a notified worker loses no job. */
 const JOB_MS = 60_000
 const SEEDS = Array.from({ length: 20 }, (_, index) => 1501 + index)
 
-/** A wave: 60 % are told and taken, 10 % are taken without a word, 10 % are told and stay. */
+/** Runs a wave: 60% are evicted with notice, 10% are evicted without notice, and 10% get a notice that is withdrawn. */
 function runWave(seed: number, isReceived = true) {
   const random = createSeededRandom(seed)
   const world = new World(seed, RELIABLE)
-  // A machine that drains ends the job that it has, and begins no other one.
+  // A draining machine finishes its current job and starts no new one.
   world.isBusy = ({ phase, since }) => phase === 'joined' || (phase === 'draining' && world.now - since < JOB_MS)
   world.spot = { share: 1, fallback: random.fraction() < 0.7 }
   world.desired(WORKERS)
@@ -26,14 +26,14 @@ function runWave(seed: number, isReceived = true) {
     string[],
     string[],
   ]
-  // The agent may die at any moment of it.
+  // The agent can crash at any point during the wave.
   const deaths = random.fraction() < 0.5 ? 0.05 : 0
   world.cloud.hasSpotCapacity = random.fraction() < 0.5
   const before = new Set(world.state.records.keys())
   for (const record of reported) world.evictions.announce(record, world.now + NOTICE_MS, isReceived)
   for (const record of silent) world.evictions.announce(record, world.now, false)
   for (const record of kept) world.evictions.announce(record, world.now + NOTICE_MS, isReceived)
-  // Places of machines that take over, those too whose request was refused at once.
+  // Records of the replacements, including those whose request was refused immediately.
   const successors = new Set<string>()
   for (let step = 0; step < 2; step += 1) {
     world.run(1, deaths)
@@ -47,7 +47,7 @@ function runWave(seed: number, isReceived = true) {
   return { world, successors: successors.size, maxCount: most, lost: world.lostJobs }
 }
 
-test(`a wave of evictions is answered within 10 s, costs no job of those that were told, and leaves no surplus (${SEEDS.length} seeds)`, () => {
+test(`a wave of evictions triggers replacements within 10 s, loses no jobs on notified workers, and leaves no surplus (${SEEDS.length} seeds)`, () => {
   for (const seed of SEEDS) {
     const { world, successors, maxCount: most, lost } = runWave(seed)
     const facts = { seed, successors, maxCount: most, lost }
@@ -62,6 +62,6 @@ test(`a wave of evictions is answered within 10 s, costs no job of those that we
   }
 })
 
-test('without the word of the machines, jobs would be lost', () => {
+test('jobs are lost if machines do not forward their eviction notices', () => {
   expect(runWave(SEEDS[0] ?? 0, false).lost).toBeGreaterThan(0.1 * WORKERS)
 })

@@ -13,36 +13,36 @@ const DEFINITION: ClusterDefinition = {
 const WORKER = { name: 'worker', min: 0, max: MAX, slots: 4, idleMs: 300_000 }
 const BOOTS: Boots = { medianMs: 240_000, spread: 0.4, lost: 0.05 }
 
-/** How a rule has done, in the mean of several seeds. */
+/** A scaling policy's results, averaged over several seeds. */
 export interface TraceFigures {
-  /** Part of the machines' time without work. */
+  /** Fraction of machine time spent without work. */
   readonly waste: number
   readonly waitSeconds: number
-  /** Part of the machines. */
+  /** Fraction of machines that never ran a job. */
   readonly neverUsed: number
   readonly started: number
 }
 
-/** Jobs on machines that boot in some way, and the most that Muster may need for them. */
+/** A job trace, a boot time distribution, and the limits that Muster must stay within. */
 export interface TraceCase {
   readonly name: string
   readonly trace: string
   readonly boots: Boots
-  /** As in `TraceFigures`; `wait` as a multiple of the peer's, `started` of the machines that the jobs need. */
+  /** As in `TraceFigures`, but `wait` is relative to the baseline, and `started` to the machines that the jobs need. */
   readonly limits: Partial<Record<Measure, number>>
 }
 
-/** What there can be a limit for. */
+/** A metric that can have a limit. */
 export type Measure = 'waste' | 'wait' | 'neverUsed' | 'started'
 
-/** All that is compared. */
+/** All cases that are compared. */
 export const TRACE_CASES: readonly TraceCase[] = [
   { name: 'burst', trace: 'burst', boots: BOOTS, limits: { waste: 0.16, wait: 1.1, neverUsed: 0.01 } },
   { name: 'trickle', trace: 'trickle', boots: BOOTS, limits: { waste: 0.24, wait: 1.3 } },
   { name: 'on and off', trace: 'on and off', boots: BOOTS, limits: { waste: 0.49, wait: 1.1 } },
   { name: 'short', trace: 'short', boots: BOOTS, limits: { waste: 0.69, wait: 1.1 } },
   { name: 'few', trace: 'few', boots: BOOTS, limits: { waste: 0.35, wait: 1.1 } },
-  // One boot in twenty is longer than the 15 minutes that a machine has while no boots are known.
+  // One boot in twenty exceeds the initial boot timeout of 15 minutes.
   {
     name: 'slow boots',
     trace: 'burst',
@@ -51,7 +51,7 @@ export const TRACE_CASES: readonly TraceCase[] = [
   },
 ]
 
-/** Gives the same jobs to Muster and to the rule of the Cluster Autoscaler. */
+/** Runs the same jobs with Muster and with the Cluster Autoscaler's policy. */
 export function compareOnTrace({ trace, boots, limits }: TraceCase, seeds: readonly number[]) {
   const jobsOf = (seed: number) => TRACES[trace]?.(createSeededRandom(seed)) ?? []
   const optionsOf = (seed: number): SimulationOptions => ({ boots, random: createSeededRandom(seed * 7 + 1).fraction })
@@ -61,7 +61,7 @@ export function compareOnTrace({ trace, boots, limits }: TraceCase, seeds: reado
       runSimulation([WORKER], jobsOf(seed), optionsOf(seed), createClusterAutoscaler(WORKER, 'cern')),
     ),
   )
-  // A burst needs all machines that there may be.
+  // A burst needs the maximum number of machines.
   const measured = { ...ours, wait: ours.waitSeconds / peer.waitSeconds, started: ours.started / MAX }
   const judged = (['waste', 'wait', 'neverUsed', 'started'] as const).flatMap((measure) => {
     const limit = limits[measure]

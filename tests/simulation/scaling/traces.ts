@@ -3,9 +3,9 @@ import type { Random } from '@muster/runtime/time/random.ts'
 
 const HOUR = 3_600_000
 
-/** Ways in which people submit jobs; all of one slot. */
+/** Job submission patterns. Every job uses one slot. */
 export const TRACES: Readonly<Record<string, (random: Random) => readonly Job[]>> = {
-  // Alike jobs stand together, as in the files of people who submit many: else each machine waits for its longest one.
+  // Similar jobs are adjacent, as in real bulk submissions. Otherwise, each machine would wait for its longest job.
   burst: (random) =>
     many(400, () => job(60_000, between(random, 1800, 5400))).toSorted((one, other) => one.runMs - other.runMs),
   trickle(random) {
@@ -29,7 +29,7 @@ function many(count: number, make: (index: number) => Job): readonly Job[] {
   return Array.from({ length: count }, (_, index) => make(index))
 }
 
-/** @returns milliseconds, from bounds in seconds */
+/** @returns a random duration in milliseconds, between bounds given in seconds */
 function between(random: Random, least: number, most: number): number {
   return 1000 * (least + random.fraction() * (most - least))
 }

@@ -8,7 +8,7 @@ import { signedQuery } from '../../../src/drivers/cloudstack/sign.ts'
 
 const TAGS = { name: 'muster-abcdefghijklmnopqrst', agent: 'a1' }
 
-/** As `listVirtualMachines` shows it, shortened. */
+/** Shortened output of `listVirtualMachines`. */
 const MACHINE = {
   id: '0366ae09-0a77-4e2b-8595-3b749764a107',
   name: TAGS.name,
@@ -19,8 +19,8 @@ const MACHINE = {
   nic: [{ id: '40cd6225-9475-44a3-8288-d7a9a485d8ac', ipaddress: '10.24.16.241', isdefault: true }],
 }
 
-describe('a machine of CloudStack', () => {
-  test('is read with its mark, address and age', () => {
+describe('a CloudStack machine', () => {
+  test('is decoded with its tags, address and creation time', () => {
     expect(decodeInstance(MACHINE)).toEqual({
       id: MACHINE.id,
       tags: TAGS,
@@ -37,20 +37,20 @@ describe('a machine of CloudStack', () => {
     ['Error', 'failed'],
     ['Expunging', 'ending'],
     ['Unknown', 'unknown'],
-  ])('that is %s is %s', (state, expected) => {
+  ])('in state %s maps to %s', (state, expected) => {
     expect(decodeInstance({ ...MACHINE, state })?.state).toBe(expected)
   })
 
-  test('that was deleted and only waits to be wiped is gone', () => {
+  test('counts as gone when it is destroyed but not yet expunged', () => {
     expect(decodeInstance({ ...MACHINE, state: 'Destroyed' })).toBeUndefined()
   })
 
-  test('that somebody has renamed has no mark', () => {
+  test('has no tags after it is renamed', () => {
     expect(decodeInstance({ ...MACHINE, displayname: 'web' })?.tags).toBeUndefined()
   })
 })
 
-test('offerings are those of the settings, with their prices', () => {
+test('only the configured offerings are listed, with their prices', () => {
   const text = 'endpoint = https://c/api\ncredentials = /k\nflavors = Small Instance 0.02, Large\ndisk_gib = 20'
   const settings = decodeConfigText(text, 'cloudstack.conf', CLOUDSTACK_FIELDS)
   const size = { cpunumber: 1, memory: 512 }
@@ -72,7 +72,7 @@ test('offerings are those of the settings, with their prices', () => {
   ])
 })
 
-test('templates that are still being copied are not offered', () => {
+test('templates that are still being copied are not listed', () => {
   const size = 8 * 1024 ** 3 + 1
   const images = decodeImages([
     { id: '1', name: 'a', isready: true, size },
@@ -81,12 +81,12 @@ test('templates that are still being copied are not offered', () => {
   expect(images.map(({ id, minDiskGiB }) => [id, minDiskGiB])).toEqual([['1', 9]])
 })
 
-test('the room that is left is a number, a text, or without limit', () => {
+test('the remaining quota can be a number, a string, or unlimited', () => {
   const account = { id: '1', vmavailable: '-3', cpuavailable: 'Unlimited', memoryavailable: 2048 }
   expect(decodeQuota(account)).toEqual({ instances: 0, cpus: undefined, memoryMiB: 2048 })
 })
 
-test('a request ends after five minutes, and is encoded as Java does it', () => {
+test("a signed request expires after five minutes and uses Java's URL encoding", () => {
   const key = { apiKey: 'key', secretKey: new Secret('hunter2') }
   const query = signedQuery({ command: 'deployVirtualMachine', name: "a b*c!'(~)" }, key, Date.UTC(2026, 0, 1))
   expect(query.replace(/signature=.*$/, '')).toBe(
@@ -94,7 +94,7 @@ test('a request ends after five minutes, and is encoded as Java does it', () => 
   )
 })
 
-describe('a refusal of CloudStack', () => {
+describe('a CloudStack error', () => {
   const refusal = (errorcode: number, errortext: string, isRepeatable = false) => {
     const text = JSON.stringify({
       deployvirtualmachineresponse: { uuidList: [], errorcode, cserrorcode: 4350, errortext },
@@ -118,16 +118,16 @@ describe('a refusal of CloudStack', () => {
     expect(refusal(errorcode, errortext).code).toBe(expected)
   })
 
-  test('to a question says that nothing was done', () => {
+  test('on a repeatable request maps to unavailable', () => {
     expect(refusal(530, 'Internal error', true).code).toBe('unavailable')
   })
 
-  test('repeats no long encoded text, which may be user-data', () => {
+  test('redacts long encoded text, which may be user-data', () => {
     const secret = Buffer.from('[muster]\ntoken=0123456789abcdef0123456789abcdef').toString('base64')
     expect(refusal(431, `User data ${secret} is wrong`).message).toBe('CloudStack returned 431: User data … is wrong')
   })
 
-  test('that a job tells has the same classes', () => {
+  test('from an async job is classified the same way', () => {
     expect(failureOf({ errorcode: 533, errortext: 'no room' })).toEqual({ code: 'capacity', message: 'no room' })
     expect(failureOf(undefined)).toEqual({ code: 'unavailable', message: 'no reason given' })
   })

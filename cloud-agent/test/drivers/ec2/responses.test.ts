@@ -12,7 +12,7 @@ import type { CloudRequest } from '../../../src/http/cloud-http.ts'
 const TAGS = { name: 'muster-abcdefghijklmnopqrst', agent: 'a1' }
 const SETTINGS = decodeConfigText('region = eu-west-1\nflavors = t3.small 0.02, m7i.large', 'ec2.conf', EC2_FIELDS)
 
-/** As `DescribeInstances` shows it: what is empty comes as an empty element. */
+/** Output of `DescribeInstances`, in which empty values are empty elements. */
 function instanceXml(state: string, more = ''): string {
   return `<item><reservationId>r-1</reservationId><ownerId>111122223333</ownerId><groupSet/><instancesSet><item>
     <instanceId>i-0123456789abcdef0</instanceId><imageId>ami-1</imageId><instanceState><code>0</code><name>${state}</name></instanceState>
@@ -26,7 +26,7 @@ function reason(code: string): string {
   return `<stateReason><code>${code}</code><message>${code}: why</message></stateReason>`
 }
 
-/** A driver whose cloud answers each action with one text, and the requests that it got. */
+/** Opens a driver with a canned response for each action, and records its requests. */
 async function openWith(responses: Readonly<Record<string, string>>) {
   const requests: URLSearchParams[] = []
   const http = async ({ body = '' }: CloudRequest) => {
@@ -44,7 +44,7 @@ async function openWith(responses: Readonly<Record<string, string>>) {
 
 const signal = new AbortController().signal
 
-describe('an instance of EC2', () => {
+describe('an EC2 instance', () => {
   const check = async (state: string, more = '') => {
     const { cloud } = await openWith({
       DescribeInstances: `<reservationSet>${instanceXml(state, more)}</reservationSet>`,
@@ -52,7 +52,7 @@ describe('an instance of EC2', () => {
     return cloud.get('i-0123456789abcdef0', signal)
   }
 
-  test('is read with its mark, though somebody has renamed it', async () => {
+  test('is decoded with its tags, even after it is renamed', async () => {
     expect(await check('running')).toMatchObject({
       id: 'i-0123456789abcdef0',
       tags: TAGS,
@@ -69,7 +69,7 @@ describe('an instance of EC2', () => {
     ['stopped', 'stopped'],
     ['shutting-down', 'ending'],
     ['something new', 'unknown'],
-  ])('that is %s is %s', async (state, expected) => {
+  ])('in state %s maps to %s', async (state, expected) => {
     expect((await check(state))?.state).toBe(expected)
   })
 
@@ -79,28 +79,28 @@ describe('an instance of EC2', () => {
     ['Server.InternalError', 'unavailable'],
     ['Client.VolumeLimitExceeded', 'quota'],
     ['Client.InvalidSnapshot.NotFound', 'invalid'],
-  ])('that ended for %s has failed: %s', async (code, expected) => {
+  ])('terminated with %s has failed with %s', async (code, expected) => {
     expect(await check('terminated', reason(code))).toMatchObject({ state: 'failed', failure: { code: expected } })
   })
 
   test.each(['Client.UserInitiatedShutdown', 'Client.InstanceInitiatedShutdown'])(
-    'that ended by %s is gone',
+    'terminated with %s counts as gone',
     async (code) => {
       expect(await check('terminated', reason(code))).toBeUndefined()
     },
   )
 
-  test('without an id is left out', () => {
+  test('is skipped if it has no ID', () => {
     expect(decodeInstances([{ Instances: [{ State: { Name: 'running' } }, {}] }, {}])).toEqual([])
   })
 
-  test('is not taken for gone when an answer to its id is empty', async () => {
+  test('does not count as gone when a lookup by ID returns an empty response', async () => {
     const { cloud } = await openWith({ DescribeInstances: '<reservationSet/>' })
     await expect(cloud.get('i-1', signal)).rejects.toMatchObject({ code: 'unavailable' })
   })
 })
 
-test('a spot machine is asked for once, ends when it is taken back, and leaves no disk', async () => {
+test('a spot instance uses a one-time request, terminates on interruption, and leaves no disk behind', async () => {
   const image = `<item><imageId>ami-1</imageId><rootDeviceName>/dev/xvda</rootDeviceName><blockDeviceMapping><item>
     <deviceName>/dev/xvda</deviceName><ebs><volumeSize>8</volumeSize><deleteOnTermination>false</deleteOnTermination></ebs>
     </item></blockDeviceMapping></item>`
@@ -126,7 +126,7 @@ test('a spot machine is asked for once, ends when it is taken back, and leaves n
   })
 })
 
-describe('a refusal of EC2', () => {
+describe('an EC2 error', () => {
   const refusal = (status: number, code: string, message: string, isRepeatable = false) => {
     const text = `<Response><Errors><Error><Code>${code}</Code><Message>${message}</Message></Error></Errors></Response>`
     return toCloudError({ status, headers: {}, text }, isRepeatable, 0)
@@ -151,11 +151,11 @@ describe('a refusal of EC2', () => {
     expect(refusal(status, code, 'message').code).toBe(expected)
   })
 
-  test('to a question says that nothing was done', () => {
+  test('on a repeatable request maps to unavailable', () => {
     expect(refusal(500, 'InternalError', 'message', true).code).toBe('unavailable')
   })
 
-  test('repeats no long encoded text, which may be user-data', () => {
+  test('redacts long encoded text, which may be user-data', () => {
     const secret = Buffer.from('[muster]\ntoken=0123456789abcdef0123456789abcdef').toString('base64')
     expect(refusal(400, 'InvalidParameterValue', `Invalid value &apos;${secret}&apos; for x`).message).toBe(
       "EC2 returned InvalidParameterValue: Invalid value '…' for x",
@@ -169,6 +169,6 @@ test.each([
   ['region = eu-west-1\nflavors = t3.small,,', 'flavors must be a comma-separated list of flavors'],
   ['region = eu-west-1\nflavors = t3.small\nendpoint = ftp://x', 'endpoint must be a URL'],
   ['region = eu-west-1\nflavors = t3.small\nspot_price = cheap', 'spot_price must be a number'],
-])('wrong settings are named: %j', (text, problem) => {
+])('reports invalid settings: %j', (text, problem) => {
   expect(() => decodeConfigText(text, 'ec2.conf', EC2_FIELDS)).toThrow(problem)
 })

@@ -13,7 +13,7 @@ import type { CloudRequest, CloudResponse } from '../../../src/http/cloud-http.t
 
 const TAGS = { name: 'muster-abcdefghijklmnopqrst', agent: 'a1' }
 
-/** As LXD 5.0 shows it with `recursion=2`, shortened. */
+/** Shortened output of LXD 5.0 with `recursion=2`. */
 const INSTANCE = {
   name: TAGS.name,
   status: 'Running',
@@ -33,8 +33,8 @@ const INSTANCE = {
   },
 }
 
-describe('an instance of Incus', () => {
-  test('is read with its mark, address and age', () => {
+describe('an Incus instance', () => {
+  test('is decoded with its tags, address and creation time', () => {
     expect(decodeInstance(INSTANCE)).toEqual({
       id: TAGS.name,
       tags: TAGS,
@@ -48,20 +48,20 @@ describe('an instance of Incus', () => {
   test.each([
     ['Stopped', 'stopped'],
     ['Frozen', 'stopped'],
-    // Its server is away, or it is in the middle of something.
+    // Its server is unreachable, or an operation is in progress.
     ['Error', 'unknown'],
     ['Aborting', 'unknown'],
-  ])('that is %s is %s', (status, expected) => {
+  ])('with status %s maps to %s', (status, expected) => {
     expect(decodeInstance({ ...INSTANCE, status, state: null }).state).toBe(expected)
   })
 
-  test('of somebody else has no mark', () => {
+  test('has no tags if someone else created it', () => {
     expect(decodeInstance({ ...INSTANCE, name: 'web' }).tags).toBeUndefined()
     expect(decodeInstance({ ...INSTANCE, config: null }).tags).toBeUndefined()
   })
 })
 
-test('images are known by what people call them', () => {
+test('an image is named by its alias, description or fingerprint', () => {
   const image = { fingerprint: 'ce7828d32550b1ce', type: 'container', properties: { description: 'Debian 12' } }
   const named = decodeImage({ ...image, aliases: [{ name: 'debian' }, { name: 'stable' }] })
   expect(named).toMatchObject({ id: image.fingerprint, name: 'debian', tags: ['stable', 'container'] })
@@ -69,7 +69,7 @@ test('images are known by what people call them', () => {
   expect(decodeImage({ fingerprint: image.fingerprint }).name).toBe('ce7828d32550')
 })
 
-test('the room of a project is what its limits leave', () => {
+test("a project's quota is its limits minus its usage", () => {
   const resources = {
     instances: { Limit: 8, Usage: 9 },
     cpu: { Limit: -1, Usage: 3 },
@@ -78,10 +78,10 @@ test('the room of a project is what its limits leave', () => {
   expect(decodeQuota({ resources })).toEqual({ instances: 0, cpus: undefined, memoryMiB: 3071 })
 })
 
-describe('settings of the driver incus', () => {
+describe("the Incus driver's settings", () => {
   const decode = (text: string) => decodeConfigText(`endpoint = unix:/run/incus.socket\n${text}`, 'it', INCUS_FIELDS)
 
-  test('hold a table of flavors, with disks and prices where the owner wants them', () => {
+  test('define flavors with optional disks and prices', () => {
     const settings = decode('flavors = small 1 512MiB, big.one  8 32GiB 100GiB 0.12, free 2 1GiB 0.5\ncurrency = CHF')
     const common = { tags: [], price: undefined, diskGiB: undefined }
     expect(flavorsOf(settings)).toEqual([
@@ -97,13 +97,13 @@ describe('settings of the driver incus', () => {
   })
 
   test.each(['small', 'small 0 1GiB', 'small 1 1GB', 'a 1 1GiB, a 2 2GiB', 'a 1 1GiB,'])(
-    'refuse the flavors "%s"',
+    'reject the flavors "%s"',
     (flavors) => {
       expect(() => decode(`flavors = ${flavors}`)).toThrow('must be uniquely named flavors')
     },
   )
 
-  test('name the part that the file of the client lacks', async () => {
+  test("report which part is missing from the client's credentials file", async () => {
     const folder = mkdtempSync(join(tmpdir(), 'muster-incus-'))
     onTestFinished(() => rmSync(folder, { recursive: true }))
     const path = join(folder, 'client.pem')
@@ -113,10 +113,10 @@ describe('settings of the driver incus', () => {
   })
 })
 
-/** Answers of LXD 5.0. */
+/** An error response of LXD 5.0. */
 const errorBody = (error: string, error_code: number) => JSON.stringify({ type: 'error', error, error_code })
 
-describe('a refusal of Incus', () => {
+describe('an Incus error', () => {
   test.each([
     [500, 'Failed checking if instance creation allowed: Reached maximum number of instances in project "a"', 'quota'],
     [500, 'Requested profile "nope" doesn\'t exist', 'invalid'],
@@ -138,11 +138,11 @@ describe('a refusal of Incus', () => {
     ['Requested image\'s type "container" doesn\'t match instance type "virtual-machine"', 'invalid'],
     ['Unpack failed: write /rootfs/usr/bin/x: no space left on device', 'capacity'],
     ['Failed to run: lxd forkstart: exit status 1', 'unavailable'],
-  ])('that comes later, "%s", is %s', (error, code) => {
+  ])('from an async operation, "%s", is %s', (error, code) => {
     expect(failureOf(error, [])).toMatchObject({ code })
   })
 
-  test('of a proxy tells nothing about a request that must not be repeated, and repeats no secret', () => {
+  test('from a proxy is ambiguous for a non-repeatable request, and redacts secrets', () => {
     const response = { status: 502, headers: {}, text: '<h1>Bad gateway</h1> hunter2' }
     const refused = toCloudError(response, { isRepeatable: false, secrets: ['hunter2'] })
     expect(refused).toMatchObject({ code: 'ambiguous', message: 'The server returned 502: Bad gateway …' })
@@ -150,7 +150,7 @@ describe('a refusal of Incus', () => {
   })
 })
 
-describe('work of the server', () => {
+describe('a server operation', () => {
   const signal = AbortSignal.timeout(30_000)
   const operation = (status_code: number, err = '') => ({ id: 'o1', status_code, err })
   const responseOf = (status: number, metadata: unknown): CloudResponse => {
@@ -165,7 +165,7 @@ describe('work of the server', () => {
     return { client: createIncusClient('https://it', 'p', http), sent }
   }
 
-  test('is waited for until it is done, however long that takes', async () => {
+  test('is polled until it completes, however long that takes', async () => {
     const { client, sent: request } = clientWith(
       [202, 200, 200].map((code, at) => responseOf(code, operation(at === 2 ? 200 : 103))),
     )
@@ -177,13 +177,13 @@ describe('work of the server', () => {
     ])
   })
 
-  test('that a restarted server has forgotten may have been done', async () => {
+  test('is ambiguous if a restarted server has lost it', async () => {
     const request = { method: 'POST', path: '/instances', isRepeatable: false } as const
     const { client } = clientWith([responseOf(202, operation(103))])
     await expect(client.run(request, signal)).rejects.toMatchObject({ code: 'ambiguous' })
   })
 
-  test('that was accepted in an unknown format may be done', async () => {
+  test('is ambiguous if it was accepted in an unknown format', async () => {
     const request = { method: 'POST', path: '/instances', isRepeatable: false } as const
     await expect(clientWith([responseOf(202, {})]).client.run(request, signal)).rejects.toMatchObject({
       code: 'ambiguous',

@@ -20,8 +20,8 @@ function vm(state: number, lcm: number, more = '') {
   )
 }
 
-describe('a machine of OpenNebula', () => {
-  test('is read with its mark, address and age', () => {
+describe('an OpenNebula machine', () => {
+  test('is decoded with its tags, address and creation time', () => {
     expect(vm(3, 3)).toEqual({
       id: '42',
       tags: TAGS,
@@ -46,15 +46,15 @@ describe('a machine of OpenNebula', () => {
     [8, 0, 'stopped'],
     [9, 0, 'stopped'],
     [11, 0, 'failed'],
-  ])('in the states %i and %i is %s', (state, lcm, expected) => {
+  ])('with state %i and LCM state %i maps to %s', (state, lcm, expected) => {
     expect(vm(state, lcm)?.state).toBe(expected)
   })
 
-  test('that is done is gone', () => {
+  test('counts as gone in the DONE state', () => {
     expect(vm(6, 0)).toBeUndefined()
   })
 
-  test('for which the scheduler finds no host has failed for lack of room', () => {
+  test('fails with a capacity error when the scheduler finds no host', () => {
     const message = '<SCHED_MESSAGE><![CDATA[Cannot dispatch VM: No host with enough capacity]]></SCHED_MESSAGE>'
     expect(vm(1, 0, message)).toMatchObject({ state: 'failed', failure: { code: 'capacity' } })
   })
@@ -67,16 +67,16 @@ describe('XML', () => {
     ['<html><p>Please sign in<br></html>', 'unexpected close tag'],
     [`${'<a>'.repeat(40)}${'</a>'.repeat(40)}`, 'too many elements'],
     ['', 'is not valid XML'],
-  ])('is refused: %s', (text, message) => {
+  ])('is rejected: %s', (text, message) => {
     expect(() => parseXml(text)).toThrow(message)
   })
 
-  test('with characters that XML cannot write, which users have typed, is read without them', () => {
+  test('is parsed without the illegal characters that users have typed', () => {
     expect(parseXml('<a>red\u001b[31m &amp; <![CDATA[<b>]]></a>').text).toBe('red[31m & <b>')
   })
 })
 
-test('an answer of XML-RPC is read in its types', () => {
+test('an XML-RPC response is decoded into typed values', () => {
   const array =
     '<value><boolean>1</boolean></value><value><string>&lt;VM/&gt;</string></value><value><i4>0</i4></value><value>bare</value>'
   const text = `<?xml version="1.0" encoding="UTF-8"?>\r\n<methodResponse>\r\n<params>\r\n<param><value><array><data>\r\n${array}</data></array></value></param>\r\n</params>\r\n</methodResponse>`
@@ -92,11 +92,11 @@ test.each([
   [8192, 'Cannot process request, no leader found', 'ambiguous'],
   [16_384, 'Error allocating a new virtual machine. Cannot get IP/MAC lease from virtual network 4.', 'capacity'],
   [32_768, 'The resource template is locked.', 'unavailable'],
-])('the refusal %i "%s" of a new machine is %s', (code, message, expected) => {
+])('the create error %i "%s" is %s', (code, message, expected) => {
   expect(toCloudError(code, message, false, []).code).toBe(expected)
 })
 
-test('the room of an account is its own limit, or that of all', () => {
+test("an account's quota uses its own limit or the default limit", () => {
   const user = (own: number) =>
     parseXml(`<USER><VM_QUOTA><VM><VMS>${own}</VMS><VMS_USED>3</VMS_USED><CPU>-2</CPU><MEMORY>4096</MEMORY><MEMORY_USED>5000</MEMORY_USED></VM></VM_QUOTA>
       <DEFAULT_USER_QUOTA><VM_QUOTA><VM><VMS>10</VMS><CPU>1</CPU></VM></VM_QUOTA></DEFAULT_USER_QUOTA></USER>`)
@@ -107,7 +107,7 @@ test('the room of an account is its own limit, or that of all', () => {
 describe('settings', () => {
   const decode = (text: string) => decodeConfigText(text, 'one.conf', OPENNEBULA_FIELDS)
 
-  test('give sizes, and templates get them', () => {
+  test('define sizes, which are applied to templates', () => {
     const settings = decode(
       'endpoint = https://one.example:2633/RPC2\ncredentials = /x\nsizes = 2x4096, 16x65536\nnetwork = 4',
     )
@@ -125,7 +125,7 @@ describe('settings', () => {
     expect(() => extraTemplate({ ...request, flavor: '1x1' }, settings)).toThrow('There is no size 1x1')
   })
 
-  test('that are wrong are named with their lines', () => {
+  test('that are invalid are reported with their line numbers', () => {
     expect(() => decode('endpoint = one.example\ncredentials = /x\nsizes = big')).toThrow(
       /one.conf:1:12: endpoint must be a URL.*\n.*one.conf:3:9: sizes must be comma-separated sizes such as/,
     )

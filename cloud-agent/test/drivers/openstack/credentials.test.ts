@@ -6,7 +6,7 @@ import { decodeCredentials } from '@muster/cloud-agent/drivers/openstack/opensta
 import { expect, onTestFinished, test } from 'vitest'
 import { readCredentialsFile } from '../../../src/drivers/settings/credentials-file.ts'
 
-/** As Horizon offers it for an application credential. */
+/** The file that Horizon generates for an application credential. */
 const CLOUDS_YAML = `# This is a clouds.yaml file
 clouds:
   openstack:
@@ -39,7 +39,7 @@ test('an application credential is read from clouds.yaml', () => {
   })
 })
 
-test('a user with a password is read from an openrc file', () => {
+test('a user name and password are read from an openrc file', () => {
   const credentials = decodeCredentials(OPENRC, undefined, 'openrc')
   const user = { name: 'alice', domain: { name: 'Default' }, password: 'hush hush' }
   expect(signInBody(credentials)).toEqual({
@@ -58,13 +58,13 @@ test.each([
   [CLOUDS_YAML.replace('https:', 'ftp:'), undefined, 'must be an http or https URL'],
   ['hush: [', undefined, 'is neither YAML nor an openrc file'],
   ['', undefined, 'has no cloud to use by default'],
-])('credentials that lack something are named, not quoted: %#', (text, cloud, message) => {
+])('errors about incomplete credentials do not quote the secret: %#', (text, cloud, message) => {
   const decode = () => decodeCredentials(text, cloud, 'file')
   expect(decode).toThrow(message)
   expect(decode).not.toThrow('hush')
 })
 
-test('a file that others may read is refused', async () => {
+test('rejects a file that other users can read', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'muster-credentials-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const path = join(folder, 'clouds.yaml')

@@ -26,8 +26,8 @@ const SERVER = {
   'OS-EXT-STS:task_state': null,
 }
 
-describe('a server of nova', () => {
-  test('is read with its mark, and with the address inside first', () => {
+describe('a Nova server', () => {
+  test('is decoded with its tags, and with the private address first', () => {
     expect(instanceOf(SERVER)).toEqual({
       id: 'f9a1',
       tags: TAGS,
@@ -38,7 +38,7 @@ describe('a server of nova', () => {
     })
   })
 
-  test('in a part of the cloud that does not answer has no more than its id', () => {
+  test('in an unreachable cell has only an ID', () => {
     expect(instanceOf({ id: 'f9a1', status: 'UNKNOWN' })).toMatchObject({ state: 'unknown', tags: undefined })
   })
 
@@ -50,7 +50,7 @@ describe('a server of nova', () => {
     ['SHUTOFF', null, 'stopped'],
     ['SHELVED_OFFLOADED', null, 'stopped'],
     ['HARD_REBOOT', 'reboot_started_hard', 'running'],
-  ])('with status %s and task %s is %s', (status, task, state) => {
+  ])('with status %s and task %s maps to %s', (status, task, state) => {
     expect(instanceOf({ ...SERVER, status, 'OS-EXT-STS:task_state': task }).state).toBe(state)
   })
 
@@ -59,12 +59,12 @@ describe('a server of nova', () => {
     [{ code: 500, message: 'No valid host was found. There are not enough hosts available.' }, 'capacity'],
     [{ code: 500, message: 'Build of instance f9a1 aborted' }, 'unavailable'],
     [undefined, 'unavailable'],
-  ])('that has failed with %j is a matter of %s', (fault, code) => {
+  ])('with the fault %j has the error code %s', (fault, code) => {
     expect(failureOf(fault).code).toBe(code)
   })
 })
 
-describe('a refusal', () => {
+describe('an OpenStack error', () => {
   const refuse = (status: number, body: unknown, isRepeatable = false, headers = {}) =>
     toCloudError(
       { status, headers, text: typeof body === 'string' ? body : JSON.stringify(body) },
@@ -93,16 +93,16 @@ describe('a refusal', () => {
     [429, { overLimit: { message: 'This request was rate-limited.' } }, 'throttled'],
     [400, { badRequest: { message: 'Invalid imageRef provided.' } }, 'invalid'],
     [503, '<html><h1>503 Service Unavailable</h1></html>', 'ambiguous'],
-  ])('of a new server with %i and %j is %s', (status, body, code) => {
+  ])('on create with %i and %j is %s', (status, body, code) => {
     expect(refuse(status, body).code).toBe(code)
   })
 
-  test('of a request that may be repeated is never ambiguous', () => {
+  test('on a repeatable request is never ambiguous', () => {
     expect(refuse(503, 'x', true).code).toBe('unavailable')
     expect(refuse(409, 'x', true).code).toBe('unavailable')
   })
 
-  test('repeats no user-data, not even a part', () => {
+  test('redacts user-data, even partial', () => {
     const data = Buffer.from('#cloud-config with a token that nobody may read').toString('base64')
     const message = `Invalid input for field/attribute user_data. Value: ${data.slice(0, 50)}...`
     expect(refuse(400, { badRequest: { message } }).message).toBe(
@@ -111,7 +111,7 @@ describe('a refusal', () => {
   })
 })
 
-describe('the catalog', () => {
+describe('the service catalog', () => {
   const endpoint = (type: string, region: string, url: string) => ({
     type,
     endpoints: [{ interface: 'public', region, region_id: region, url }],
@@ -122,7 +122,7 @@ describe('the catalog', () => {
     endpoint('image', region, `https://${region}/image`),
   ])
 
-  test('gives the services of the chosen region with their versions', () => {
+  test('yields the versioned service URLs of the chosen region', () => {
     expect(chooseServices(catalog, { region: 'two', interface: 'public' })).toEqual({
       region: 'two',
       services: {
@@ -134,19 +134,19 @@ describe('the catalog', () => {
     expect(serviceRoot('compute', 'https://x/v2/abc')).toBe('https://x/v2.1')
   })
 
-  test('with several regions asks for one of them', () => {
+  test('requires the region setting when there are several regions', () => {
     const choose = () => chooseServices(catalog, { region: undefined, interface: 'public' })
     expect(choose).toThrow(expect.objectContaining({ code: 'invalid', hint: 'Set "region" to one of: one, two.' }))
   })
 })
 
-test('the newest microversion that both know is used', () => {
+test('uses the newest microversion that both sides support', () => {
   expect(chooseMicroversion({ version: { version: '2.95' } })).toBe('2.90')
   expect(chooseMicroversion({ version: { version: '2.60' } })).toBe('2.60')
   expect(() => chooseMicroversion({ version: { version: '' } })).toThrow('only supports version 2.0')
 })
 
-test('the only network that can be meant is taken, else its name is asked for', () => {
+test('selects the network if there is only one candidate, and otherwise requires its name', () => {
   const inside = { id: '1', name: 'inside', 'router:external': false }
   const outside = { id: '2', name: 'outside', 'router:external': true }
   expect(chooseNetwork([inside, outside], undefined)).toBe(inside)
@@ -158,7 +158,7 @@ test('the only network that can be meant is taken, else its name is asked for', 
   )
 })
 
-test('limits below zero are none', () => {
+test('negative limits mean unlimited', () => {
   const absolute = {
     maxTotalInstances: 10,
     totalInstancesUsed: 4,

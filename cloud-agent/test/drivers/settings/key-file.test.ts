@@ -17,7 +17,7 @@ function write(text: string, mode = 0o600): string {
   return path
 }
 
-test('keys are read from a file as the tools of clouds write it, and the first of a name counts', async () => {
+test("reads keys from a file in the cloud CLIs' format, and the first occurrence wins", async () => {
   const path = write(
     '[default]\naws_access_key_id = first\naws_secret_access_key=a/b+c=\n[other]\naws_access_key_id = second\n',
   )
@@ -25,7 +25,7 @@ test('keys are read from a file as the tools of clouds write it, and the first o
   expect(keys).toEqual({ aws_access_key_id: 'first', aws_secret_access_key: 'a/b+c=' })
 })
 
-test('a missing key is named, and nothing of the file is repeated', async () => {
+test('reports a missing key without quoting the file', async () => {
   const error = await readKeys(write('hunter2\napikey = hunter3\n'), ['apikey', 'secretkey']).catch(
     (caught: unknown) => caught,
   )
@@ -37,6 +37,6 @@ test('a missing key is named, and nothing of the file is repeated', async () => 
   expect(JSON.stringify([error, String(error)])).not.toContain('hunter')
 })
 
-test('a file that others can read is refused', async () => {
+test('rejects a file that other users can read', async () => {
   await expect(readKeys(write('apikey = x', 0o640), ['apikey'])).rejects.toMatchObject({ code: 'invalid' })
 })
