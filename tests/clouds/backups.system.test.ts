@@ -80,7 +80,7 @@ test('a head moves to another cloud with its queue; where nobody can be asked, i
   expect(await north.processes()).toEqual([])
 
   expect(await muster('cluster', 'replace', 'farm', 'head', '--old-is-gone')).toContain(
-    'Launching a new head for farm in north',
+    'Launching a new head machine for the cluster farm in north',
   )
   const hasJobs = (root: string) => ['job-1', 'job-2'].every((job) => existsSync(join(root, QUEUE, job)))
   await until('the head with all jobs', () => north.roots().find(hasJobs), LONG)

@@ -35,7 +35,11 @@ export const PARAMETER_TYPES: Readonly<Record<string, ParameterType>> = {
   base64: { type: 'base64', meaning: 'Base64-encoded binary data.' },
   'ssh-key': { type: 'ssh-key', meaning: 'An OpenSSH public key.' },
   'ssh-keys': { type: 'ssh-keys', meaning: 'SSH keys for accounts, as in "ssh_keys" of [cernvm].' },
-  users: { type: 'users', isSecret: true, meaning: 'Accounts, as in "users" of [cernvm].' },
+  users: {
+    type: 'users',
+    isSecret: true,
+    meaning: 'User accounts, in the same format as the "users" key in [cernvm].',
+  },
   environment: { type: 'environment', meaning: 'Environment variables, as in "environment" of [cernvm].' },
   repositories: { type: 'repositories', meaning: 'Repositories, as in "extra_repositories" of [cernvm].' },
 }

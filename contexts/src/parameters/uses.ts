@@ -27,7 +27,7 @@ export function valueInOption(name: string, { parameters, values }: FilledParame
 
 /** Rejects a parameter placeholder in a script, where its value could inject a command. */
 export function notInScripts(name: string): SubstitutedValue {
-  const message = 'Scripts receive parameter values as variables'
+  const message = 'Scripts receive parameter values as shell variables'
   return { value: undefined, problem: { code: 'parameter-in-script', message, hint: `Write "$${variableOf(name)}".` } }
 }
 

@@ -31,7 +31,7 @@ export async function transferCluster(
   const logins = await tx.accounts.loginsOf([cluster.ownerId, ownerId])
   const [from = '', to = ''] = [logins.get(cluster.ownerId), logins.get(ownerId)]
   if (await hasMachines(tx, cluster.id)) {
-    throw new ApiError('cluster-deployed', `The cluster has running machines, which stay with ${from}.`, {
+    throw new ApiError('cluster-deployed', `The cluster cannot be transferred while it has running machines.`, {
       hint: `Ask ${from} to delete them first, or make your own copy of the definition.`,
     })
   }

@@ -145,7 +145,7 @@ function explain(
     return new ApiError('foreign-reply')
   }
   if (code === 'OAUTH_JWT_TIMESTAMP_CHECK_FAILED' && purpose === 'confirm') return new ApiError('confirmation-needed')
-  return new ApiError('provider-unavailable', `${title} is not responding correctly.`)
+  return new ApiError('provider-unavailable', `${title} is unreachable or returned an invalid response.`)
 }
 
 function codeOf(error: unknown): unknown {

@@ -1,8 +1,8 @@
 import { backoffMs, withJitter } from '@muster/protocol/time/backoff.ts'
 import type { Step } from '../state-machine.ts'
+import { nextRenewal, type RenewalState, renewalDueAt, startRenewal } from '../trust/certificate-renewal.ts'
 import type { Membership } from '../trust/membership.ts'
 import type { RefusalCause } from '../trust/refusals.ts'
-import { nextRenewal, type RenewalState, renewalDueAt, startRenewal } from '../trust/renewal.ts'
 import { formatRefusal } from './format-refusal.ts'
 import type { JoiningPhase } from './joining.ts'
 

@@ -283,7 +283,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     expect((await stored()).isPaused).not.toBe(true)
 
     await press('Move workers out of north')
-    await page.getByText(/Workers are leaving this cloud.*stay: head/).waitFor()
+    await page.getByText(/Workers are leaving this cloud.*stay in this cloud: head/).waitFor()
     expect((await stored()).leaving).toEqual(['north'])
     const leaveSouth = page.getByRole('button', { name: 'Move workers out of south' })
     expect(await leaveSouth.count()).toBe(0)

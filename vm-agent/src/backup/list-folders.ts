@@ -6,8 +6,8 @@ import { withHostPath } from '@muster/runtime/files/tree/host-path.ts'
 import { createDiskTree, MODE_BITS } from '../apply/filesystem/disk-tree.ts'
 import { childOf, type TreeReader } from '../apply/filesystem/entry.ts'
 import { resolveInRoot } from '../apply/filesystem/resolve-in-root.ts'
+import type { ArchivedEntry } from './archive-format.ts'
 import { BackupError } from './backup-error.ts'
-import type { ArchivedEntry } from './folder-archive.ts'
 
 /** An entry and its canonical path, which differs from `entry.path` if the folder is reached through a link. */
 export interface ListedEntry {

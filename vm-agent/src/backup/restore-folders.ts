@@ -4,7 +4,7 @@ import { type AccountFiles, findAccount, findGroupId, readAccountFiles } from '.
 import { changeEntry, removeAll, syncDirectory } from '../apply/filesystem/disk-change.ts'
 import { createDiskTree } from '../apply/filesystem/disk-tree.ts'
 import { childOf, type Mutation, type Owner, parentOf, type TreeReader } from '../apply/filesystem/entry.ts'
-import type { ArchivedEntry, FolderArchive } from './folder-archive.ts'
+import type { ArchivedEntry, FolderArchive } from './archive-format.ts'
 import { resolveFolder, STAGING } from './list-folders.ts'
 
 const TEMPORARY = '.muster-new'

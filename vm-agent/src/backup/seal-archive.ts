@@ -4,8 +4,8 @@ import { gunzip, gzip } from 'node:zlib'
 import type { Secret } from '@muster/protocol/secret.ts'
 import { MAX_BACKUP_FILE_BYTES } from '@muster/protocol/wire/clusters/backups.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
+import { decodeArchive, encodeArchive, type FolderArchive } from './archive-format.ts'
 import { BackupError } from './backup-error.ts'
-import { decodeArchive, encodeArchive, type FolderArchive } from './folder-archive.ts'
 
 /*
  * A sealed backup consists of a 12-byte nonce, a 16-byte tag and the gzipped archive encrypted with AES-256-GCM. The

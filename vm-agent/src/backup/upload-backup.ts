@@ -13,9 +13,9 @@ import type { Random } from '@muster/runtime/time/random.ts'
 import { ApplyError } from '../apply/apply-error.ts'
 import { agentsFor } from '../assignment/poll-assignment.ts'
 import type { Membership } from '../cluster/membership.ts'
+import { readFolders } from './archive-folders.ts'
 import { BackupError } from './backup-error.ts'
 import { listFolders } from './list-folders.ts'
-import { readFolders } from './read-folders.ts'
 import { sealArchive } from './seal-archive.ts'
 
 /** The backup settings of an assignment: folders and encryption key. */

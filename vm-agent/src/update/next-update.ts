@@ -62,7 +62,7 @@ export interface UpdateStep {
  * The update state machine.
  * - Old version: idle → checking → fetching → testing → waiting → beginning → restarting
  * - New version, on success: trial → confirming → idle
- * - New version, on failure: trial → taking-back → restarting
+ * - New version, on failure: trial → rolling-back → restarting
  *
  * A failure returns to idle with its reason. Unexpected events are ignored.
  */

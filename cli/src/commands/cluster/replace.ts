@@ -44,7 +44,9 @@ async function replace(
     ...(await control.revise(() => ({ replaced }))),
   }))
   const cloud = machines.find((one) => one.service === service && one.count > 0)?.cloud ?? ''
-  terminal.print(`Launching a new ${service} for ${name} in ${cloud}. If the old one reappears, it will be terminated.`)
+  terminal.print(
+    `Launching a new ${service} machine for the cluster ${name} in ${cloud}. If the old one reappears, it will be terminated.`,
+  )
   terminal.printJson({ cluster: name, revision, service, cloud })
   return EXIT.done
 }

@@ -124,7 +124,11 @@ async function verifiedOrNone(token: string, definition: SignedDefinition): Prom
 }
 
 function refuseToken(): never {
-  throw new StorageError('unusable', 'The coordinator does not use a join token: the definition admits it', {
-    hint: 'Store tokens in a member’s state folder.',
-  })
+  throw new StorageError(
+    'unusable',
+    'The coordinator needs no join token, because the cluster definition lists it as a member',
+    {
+      hint: 'Store tokens in a member’s state folder.',
+    },
+  )
 }

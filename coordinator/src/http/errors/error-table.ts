@@ -177,7 +177,7 @@ export const ERROR_TABLE = {
   },
   'keyring-changed': {
     status: 409,
-    title: 'The list of clients has changed',
+    title: 'Your list of linked devices was changed at the same time',
     hint: 'Fetch the list again and base your change on the new version.',
     explanation: 'Another browser or CLI saved a new version of the list at the same time.',
   },

@@ -26,7 +26,7 @@ export interface StoredDeployment {
   readonly drained: Readonly<DrainedMachines>
 }
 
-/** The latest amendment that agents have submitted; see `protocol/src/wire/cluster-orders.ts`. */
+/** The latest amendment that agents have submitted; see `protocol/src/wire/clusters/cluster-orders.ts`. */
 export interface SettledAmendment {
   /** The revision that it amends. */
   readonly base: number

@@ -1,5 +1,5 @@
 import { type Answer as DnsRecord, decode, encode, type OptAnswer, type Packet, type Question } from 'dns-packet'
-import { answerQuestion, type ServiceLookup, START_OF_AUTHORITY, type ZoneReply } from './dns-zone.ts'
+import { answerQuestion, type ServiceLookup, START_OF_AUTHORITY, type ZoneReply } from './resolve-query.ts'
 
 /** Maximum query size. Larger queries are ignored. */
 export const MAX_QUERY_BYTES = 4_096

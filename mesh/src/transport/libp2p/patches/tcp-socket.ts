@@ -10,7 +10,7 @@ export function tcpSocketOf(connection: MultiaddrConnection): Socket | undefined
  * Patches a connection to send everything written in one turn with one system call. Noise splits a message into a
  * length, parts and a tag, and libp2p writes each on its own.
  *
- * Gain: the 2 bytes of a length no longer cost a system call and a packet of their own (`tcp-socket.test.ts`).
+ * Gain: the 2 bytes of a length no longer cost a system call and a packet of their own (`tcp-socket.integration.test.ts`).
  */
 export function batchWrites(connection: MultiaddrConnection): void {
   const socket = tcpSocketOf(connection)

@@ -3,8 +3,8 @@ import { readAccountFiles } from '../apply/accounts/account-files.ts'
 import { entriesOf } from '../apply/accounts/account-lines.ts'
 import { ApplyError } from '../apply/apply-error.ts'
 import { createDiskTree } from '../apply/filesystem/disk-tree.ts'
+import type { FolderArchive } from './archive-format.ts'
 import { BackupError } from './backup-error.ts'
-import type { FolderArchive } from './folder-archive.ts'
 import { type FolderListing, listFolders } from './list-folders.ts'
 
 /** Number of attempts to get a consistent snapshot. Programs write in bursts, so a retry usually succeeds. */

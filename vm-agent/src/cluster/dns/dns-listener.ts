@@ -10,7 +10,7 @@ import type { Random } from '@muster/runtime/time/random.ts'
 import { formatListenAddress, type ListenAddress } from '../listen-address.ts'
 import { openListener } from '../open-listener.ts'
 import { answerDnsMessage, MAX_QUERY_BYTES } from './dns-message.ts'
-import type { ServiceLookup } from './dns-zone.ts'
+import type { ServiceLookup } from './resolve-query.ts'
 
 /** Query rate limit. Excess queries are dropped, so that a runaway program cannot use a whole core. */
 const QUERY_RATE: Rate = { perSecond: 2_000, burst: 4_000 }

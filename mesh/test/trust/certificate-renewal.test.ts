@@ -7,7 +7,7 @@ import {
   type RenewalState,
   renewalDueAt,
   startRenewal,
-} from '../../src/trust/renewal.ts'
+} from '../../src/trust/certificate-renewal.ts'
 import { START } from './cluster.ts'
 
 const HOUR = 60 * 60_000
