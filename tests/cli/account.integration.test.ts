@@ -155,6 +155,6 @@ describe('a command that needs a coordinator', () => {
     await loginByPassword()
     const { writeFileSync } = await import('node:fs')
     writeFileSync(cli.credentialsFile, content)
-    expect(await cli.run(['whoami'])).toMatchObject({ code: 78, stderr: expect.stringContaining('damaged') })
+    expect(await cli.run(['whoami'])).toMatchObject({ code: 78, stderr: expect.stringContaining('is corrupt') })
   })
 })

@@ -48,8 +48,8 @@ describe.each(['bash', 'zsh', 'fish'] as const)('in %s', (shell) => {
   test.runIf(hasProgram(shell)).each([
     [['con'], ['context']],
     [
-      ['context', 's'],
-      ['save', 'share', 'show'],
+      ['context', 'ren'],
+      ['rename', 'render'],
     ],
     [['--server', 'there', 'con'], ['context']],
     [

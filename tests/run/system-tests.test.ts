@@ -14,7 +14,7 @@ test.each([
   ['tour', [TOUR]],
   ['browser', [SHARING, SETTINGS]],
   ['tests/browser/', [SHARING, SETTINGS]],
-  ['browser/sharing', [SHARING]],
+  ['accounts/sharing', [SHARING]],
   [SHARING, [SHARING]],
 ])('"%s" selects its files and no suite', (name, files) => {
   expect(select(name)).toEqual({ vitest: ['--project', 'system', ...files], suites: [] })

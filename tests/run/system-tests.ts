@@ -76,7 +76,7 @@ export function testName(file: string): string {
   return basename(file, '.system.test.ts')
 }
 
-/** A file is selected by its name, by any of its folders, or by a path such as `browser/sharing`. */
+/** A file is selected by its name, by any of its folders, or by a path such as `accounts/sharing`. */
 function hasName(file: string, name: string): boolean {
   return file === name || `/${dirname(file)}/${testName(file)}/`.includes(`/${name.replace(/\/$/, '')}/`)
 }
