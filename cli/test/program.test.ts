@@ -6,7 +6,7 @@ import { createProgram } from '../src/program.ts'
 const reference = readFileSync(new URL('../../docs/reference/cli.md', import.meta.url), 'utf8')
 const program = createProgram({ run: async () => undefined })
 
-/** Every command that does something, by its words. */
+/** Every leaf command, with its full command path. */
 function leavesOf(command: Command, path: readonly string[]): readonly (readonly [string, Command])[] {
   const below = command
     .createHelp()
@@ -20,18 +20,18 @@ describe.each(leavesOf(program, ['muster']))('%s', (path, command) => {
   const [, section = ''] = reference.split(new RegExp(`^### \`${path}\\b`, 'm'))
   const text = section.split(/^##/m)[0] ?? ''
 
-  test('has a part in the reference that names all its options', () => {
+  test('has a section in the reference that lists all its options', () => {
     expect(text).not.toBe('')
     for (const { long } of command.options) expect(text, `${path} ${long}`).toContain(long)
   })
 
-  test('explains itself and each of its options', () => {
+  test('has a description, as does each of its options', () => {
     expect(command.description()).not.toBe('')
     for (const option of command.options) expect(option.description, option.flags).not.toBe('')
   })
 })
 
-test('the options of all commands are in the reference', () => {
+test('the global options are in the reference', () => {
   for (const { long } of program.options) expect(reference).toContain(`\`${long}`)
 })
 

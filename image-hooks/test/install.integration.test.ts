@@ -10,7 +10,7 @@ import { installIn, makeSmallTree, snapshot, type TreeKind } from './small-tree.
 const KINDS: readonly TreeKind[] = ['debian', 'split', 'el']
 
 describe.each(KINDS)('in a tree of kind %s', (kind) => {
-  test('all is there after an install, a second changes nothing, and uninstall leaves the tree as it was', async () => {
+  test('install creates everything, a second install changes nothing, and uninstall restores the tree', async () => {
     using tree = makeSmallTree(kind)
     const before = snapshot(tree.outside)
     const first = await installIn(tree)
@@ -30,8 +30,8 @@ describe.each(KINDS)('in a tree of kind %s', (kind) => {
   })
 })
 
-describe('names that old contexts expect', () => {
-  test('lead to bash, wherever it is', async () => {
+describe('paths that legacy contexts expect', () => {
+  test('link to bash, wherever it is', async () => {
     for (const kind of KINDS) {
       using tree = makeSmallTree(kind)
       await installIn(tree)
@@ -39,7 +39,7 @@ describe('names that old contexts expect', () => {
     }
   })
 
-  test('stay what they are where the image has them', async () => {
+  test('are left unchanged if the image has them', async () => {
     using tree = makeSmallTree()
     tree.write('usr/bin/sh.before', 'its own')
     await installIn(tree)
@@ -56,8 +56,8 @@ describe('names that old contexts expect', () => {
   })
 })
 
-describe('what an administrator has set', () => {
-  test('stays, and is named', async () => {
+describe("an administrator's configuration", () => {
+  test('is preserved and reported', async () => {
     using tree = makeSmallTree()
     tree.write(PATHS.config, 'coordinator = https://other.example.org')
     tree.write(PATHS.profile, 'mine\n')
@@ -72,7 +72,7 @@ describe('what an administrator has set', () => {
     expect(tree.read(PATHS.profile)).toBe('mine\n')
   })
 
-  test('gets what is missing, and loses that alone at an uninstall', async () => {
+  test('gets the missing settings, and uninstall removes only those', async () => {
     using tree = makeSmallTree()
     tree.write(PATHS.config, 'log_level = debug')
     await installIn(tree)
@@ -85,7 +85,7 @@ describe('what an administrator has set', () => {
     expect(tree.read(PATHS.config)).toBe('log_level = debug')
   })
 
-  test('a coordinator that was set by an earlier install stays without a new one, and beside another', async () => {
+  test('a coordinator set by an earlier install is kept, whether or not a new one is given', async () => {
     using tree = makeSmallTree()
     await installIn(tree)
     const { kept } = await installIn(tree, { settings: { coordinator: 'https://new.example.org' } })
@@ -94,7 +94,7 @@ describe('what an administrator has set', () => {
     expect(await verify(tree.root, { isImage: true })).toMatchObject({ differences: [], changedConfig: [] })
   })
 
-  test('a changed file is kept by uninstall, and taken by purge with the state', async () => {
+  test('uninstall keeps a modified file, and purge removes it along with the state', async () => {
     using tree = makeSmallTree()
     await installIn(tree)
     tree.write(PATHS.config, 'changed = 1\n')
@@ -106,7 +106,7 @@ describe('what an administrator has set', () => {
   })
 })
 
-describe('files of others', () => {
+describe('files that Muster did not install', () => {
   test('a purge keeps the settings and state of the coordinator and the cloud agent', async () => {
     using tree = makeSmallTree()
     await installIn(tree)
@@ -116,7 +116,7 @@ describe('files of others', () => {
     expect(others.map(tree.read)).toEqual(others.map(() => 'theirs'))
   })
 
-  test('where one of ours shall be, nothing is changed and the next step is said; force takes it over', async () => {
+  test('a conflicting file aborts the install with a next step; force overwrites it', async () => {
     using tree = makeSmallTree()
     tree.write(PATHS.launcher, 'not ours')
     const before = snapshot(tree.outside)
@@ -129,7 +129,7 @@ describe('files of others', () => {
     expect(tree.read(PATHS.launcher)).not.toBe('not ours')
   })
 
-  test('a newer version replaces what was ours, and what it does not have any more goes', async () => {
+  test('a newer version replaces the installed files and removes obsolete ones', async () => {
     using tree = makeSmallTree()
     await installIn(tree, { hasFullScreen: true })
     tree.write('../agent', '#!/bin/sh\necho newer\n')
@@ -143,7 +143,7 @@ describe('files of others', () => {
   })
 })
 
-describe('a tree that wants to lead out', () => {
+describe('a tree with links that point outside it', () => {
   test.each([
     ['a link up', '../../..'],
     ['an absolute link', 'OUTSIDE'],
@@ -157,7 +157,7 @@ describe('a tree that wants to lead out', () => {
     expect(after.filter(([path]) => !path.startsWith('/root/'))).toEqual([])
   })
 
-  test('a link in place of a file is never written through, and the state not emptied through one', async () => {
+  test("nothing is written through a link at a file's path, and the state is not purged through a link", async () => {
     using tree = makeSmallTree()
     tree.write('../secret', 'outside')
     mkdirSync(join(tree.root, 'usr/lib/muster'), { recursive: true })
@@ -172,7 +172,7 @@ describe('a tree that wants to lead out', () => {
     expect(tree.read('../secret')).toBe('outside')
   })
 
-  test('links in a circle are refused with the next step', async () => {
+  test('a symlink loop is rejected with a next step', async () => {
     using tree = makeSmallTree()
     symlinkSync('muster', join(tree.root, 'etc/muster'))
     await expect(installIn(tree)).rejects.toMatchObject({ code: 'unsafe-path', hint: expect.stringContaining('links') })
@@ -180,7 +180,7 @@ describe('a tree that wants to lead out', () => {
 })
 
 describe('an image', () => {
-  test('is said to have a key, a machine-id or a token, and a reset takes the first two', async () => {
+  test('is reported to contain a key, a machine-id or a token, and a reset removes the first two', async () => {
     using tree = makeSmallTree()
     tree.write(PATHS.machineId, '0123456789abcdef0123456789abcdef\n')
     tree.write(PATHS.join, '[muster]\n')
@@ -198,7 +198,7 @@ describe('an image', () => {
 })
 
 describe('verify', () => {
-  test('names each thing that is not as it was installed, and reads only', async () => {
+  test('reports everything that differs from the install, and changes nothing', async () => {
     using tree = makeSmallTree()
     await installIn(tree)
     tree.write(PATHS.unit, 'changed')
@@ -220,21 +220,21 @@ describe('verify', () => {
     expect((await verify(tree.root, { isImage: false })).differences).toEqual([])
   })
 
-  test('and uninstall, where nothing is installed, say so', async () => {
+  test('reports when nothing is installed, as does uninstall', async () => {
     using tree = makeSmallTree()
     await expect(verify(tree.root, { isImage: false })).rejects.toMatchObject({ code: 'not-installed' })
     await expect(uninstall({ root: tree.root, isPurge: true })).rejects.toMatchObject({ code: 'not-installed' })
   })
 })
 
-test('a console on the screen stays over installs that do not ask for it again', async () => {
+test('the screen console survives later installs that do not request it', async () => {
   using tree = makeSmallTree()
   await installIn(tree, { hasFullScreen: true, settings: settingsOf({ console: 'full-screen' }) })
   expect(await installIn(tree, { settings: {} })).toMatchObject({ changes: [], hasFullScreen: true })
   expect(existsSync(join(tree.root, PATHS.consoleUnit))).toBe(true)
 })
 
-test('an agent that shall not be enabled is not enabled by presets either, and an enabled one is disabled', async () => {
+test('an agent installed as disabled is not enabled by presets, and is disabled if it was enabled', async () => {
   using tree = makeSmallTree()
   await installIn(tree)
   const link = join(tree.root, PATHS.enabledUnits, 'muster-agent.service')
@@ -245,14 +245,14 @@ test('an agent that shall not be enabled is not enabled by presets either, and a
   expect(tree.read(PATHS.preset)).toContain('\ndisable muster-agent.service\n')
 })
 
-test('a folder that is no Linux tree is refused', async () => {
+test('a folder that is not a Linux root tree is rejected', async () => {
   using tree = makeSmallTree()
   rmSync(join(tree.root, 'etc/os-release'))
   rmSync(join(tree.root, 'usr/lib/os-release'))
   await expect(installIn(tree)).rejects.toMatchObject({ code: 'no-root-tree', hint: expect.stringContaining('--root') })
 })
 
-test('contexts of SELinux are added once to both local files, and all is labelled at the next start', async () => {
+test('SELinux file contexts are added once to both local files, and a relabel is scheduled for the next boot', async () => {
   using tree = makeSmallTree('el')
   expect((await installIn(tree)).labelling).toBe('at-next-start')
   await installIn(tree)

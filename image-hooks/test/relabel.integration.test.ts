@@ -8,7 +8,7 @@ import { runProgram } from '../src/run-program.ts'
 import { readShipped } from '../src/shipped-files.ts'
 import { makeSmallTree, requestFor, type SmallTree } from './small-tree.ts'
 
-/** Label of a file; empty without one. */
+/** The SELinux label of a file; empty if it has none. */
 function labelOf(tree: SmallTree, path: string): string {
   const script = 'import os, sys; print(os.getxattr(sys.argv[1], "security.selinux").decode().rstrip(chr(0)))'
   return spawnSync('python3', ['-c', script, join(tree.root, path)], { encoding: 'utf8' }).stdout.trim()
@@ -18,7 +18,7 @@ const hasSetfiles = process.geteuid?.() === 0 && spawnSync('/usr/sbin/setfiles',
 
 describe('in a tree with SELinux', () => {
   test.skipIf(!hasSetfiles)(
-    'setfiles of the build machine labels what was installed by the policy of the tree',
+    'setfiles on the build machine labels the installed files using the policy of the tree',
     async () => {
       using tree = makeSmallTree('el')
       const { labelling } = await install({ read: readShipped, run: runProgram }, requestFor(tree))
@@ -32,7 +32,7 @@ describe('in a tree with SELinux', () => {
     },
   )
 
-  test('that is switched off nothing is labelled', async () => {
+  test('disabled, nothing is labeled', async () => {
     using tree = makeSmallTree('el')
     tree.write('etc/selinux/config', 'SELINUX=disabled\nSELINUXTYPE=targeted\n')
     const { labelling } = await install({ read: readShipped, run: runProgram }, requestFor(tree))

@@ -16,11 +16,11 @@ import { type InstallRequest, install } from '../src/install.ts'
 import { sha256Of } from '../src/list-items.ts'
 import { readShipped } from '../src/shipped-files.ts'
 
-/** A folder with the few files that an installer looks at, in a folder around it that must stay as it is. */
+/** A folder with the few files that the installer reads, inside a parent folder that must not change. */
 export interface SmallTree {
   readonly root: string
   readonly outside: string
-  /** Stands for the executable. */
+  /** Stand-in for the executable. */
   readonly agent: string
   write(path: string, text: string): void
   read(path: string): string
@@ -67,7 +67,7 @@ export function makeSmallTree(kind: TreeKind = 'debian'): SmallTree {
   }
 }
 
-/** A request with everything that is usual. */
+/** An install request with typical defaults. */
 export function requestFor(tree: SmallTree, changes: Partial<InstallRequest> = {}): InstallRequest {
   return {
     root: tree.root,
@@ -86,7 +86,7 @@ export function requestFor(tree: SmallTree, changes: Partial<InstallRequest> = {
   }
 }
 
-/** Installs with no program of SELinux at hand. */
+/** Installs with no SELinux tools available. */
 export function installIn(tree: SmallTree, changes: Partial<InstallRequest> = {}) {
   const run = () => Promise.reject(new Error('no such program'))
   return install({ read: readShipped, run }, requestFor(tree, changes))

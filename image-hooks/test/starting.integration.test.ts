@@ -12,7 +12,7 @@ const patient = { timeout: 50_000 }
 
 const LOOPBACK = '     |-- 127.0.0.1\n        /32 host LOCAL\n'
 
-/** What a kernel tells, in a folder, and the script that reads it. */
+/** A folder with fake kernel network data, and the script that reads it. */
 function makeBoot() {
   const folder = mkdtempSync(join(tmpdir(), 'muster-starting-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
@@ -35,7 +35,7 @@ function makeBoot() {
   return { put, read, start, remove: (path: string) => rmSync(join(folder, path)) }
 }
 
-test('a machine without an address says so on each console and above the prompts, with its cards, until it has one', async () => {
+test('a machine reports a missing address and its interfaces on each console and login prompt until it has one', async () => {
   const boot = makeBoot()
   boot.put('sys/class/net/eth0/address', '52:54:00:12:34:56\n')
   boot.put('sys/class/net/eth0/carrier', '0\n')
@@ -63,7 +63,7 @@ test('a machine without an address says so on each console and above the prompts
   expect(boot.read('run/muster.issue')).toBe('')
 })
 
-test('a machine with a global IPv6 address alone has an address, one with link-local ones has none', async () => {
+test('a global IPv6 address counts as an address, and link-local ones do not', async () => {
   const boot = makeBoot()
   boot.put('proc/net/fib_trie', `${LOOPBACK}     |-- 169.254.7.7\n        /32 host LOCAL\n`)
   boot.put('proc/net/if_inet6', 'fe80000000000000505400fffe123456 02 40 20 80     eth0\n')
@@ -76,7 +76,7 @@ test('a machine with a global IPv6 address alone has an address, one with link-l
   )
 })
 
-test('what the agent has put above the login prompts stays, and a container speaks on its one console', async () => {
+test("the agent's login banner is preserved, and a container writes to its only console", async () => {
   const boot = makeBoot()
   for (const name of ['tty0', 'ttyS0']) boot.remove(`dev/${name}`)
   boot.put('run/muster.issue', 'of the agent')
@@ -87,7 +87,7 @@ test('what the agent has put above the login prompts stays, and a container spea
   expect(boot.read('run/muster.issue')).toBe('of the agent')
 })
 
-test('the agent is not held up by a network that does not come, and takes the consoles over when it starts', () => {
+test('the agent does not wait for a network that stays down, and takes over the consoles when it starts', () => {
   const ordered = UNIT.split('\n').filter((line) => /^(After|Wants|Requires|BindsTo)=/.test(line))
   expect(ordered).toEqual(['After=network.target cloud-init.service cloud-init-network.service'])
   expect(UNIT).toContain("ExecStartPre=-/bin/sh -c 'systemctl stop muster-starting.service'\n")

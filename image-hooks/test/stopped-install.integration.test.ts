@@ -7,10 +7,14 @@ import { uninstall } from '../src/uninstall.ts'
 import { verify } from '../src/verify.ts'
 import { installIn, makeSmallTree, type SmallTree, snapshot } from './small-tree.ts'
 
-/** Far more than it takes on a quiet machine. */
+/** Test timeout, far longer than needed on an idle machine. */
 const SLOW_MS = 300_000
 
-/** Installs, and stops dead before the change with this number. @returns false when there were fewer */
+/**
+ * Installs, and aborts just before the change with this number.
+ *
+ * @returns false if there were fewer changes
+ */
 async function installUntil(tree: SmallTree, changes: number): Promise<boolean> {
   const { signal } = new AbortController()
   let left = changes
@@ -26,8 +30,8 @@ async function installUntil(tree: SmallTree, changes: number): Promise<boolean> 
   )
 }
 
-describe('an install that is stopped before any of its changes', { timeout: SLOW_MS }, () => {
-  test('is made whole by the next one', async () => {
+describe('an install that is interrupted before any one of its changes', { timeout: SLOW_MS }, () => {
+  test('is completed by the next install', async () => {
     using whole = makeSmallTree('el')
     await installIn(whole)
     const desired = snapshot(whole.root)
@@ -42,7 +46,7 @@ describe('an install that is stopped before any of its changes', { timeout: SLOW
     }
   })
 
-  test('is taken away without a trace by uninstall', async () => {
+  test('is removed completely by uninstall', async () => {
     for (let changes = 0; ; changes++) {
       using tree = makeSmallTree('debian')
       const before = snapshot(tree.outside)
@@ -52,7 +56,7 @@ describe('an install that is stopped before any of its changes', { timeout: SLOW
     }
   })
 
-  test('and one in the middle of a file: the half file is named, used up, and taken away', async () => {
+  test('or in the middle of a file: the partial file is reported, replaced and removed', async () => {
     using tree = makeSmallTree()
     const before = snapshot(tree.outside)
     await installIn(tree)
@@ -68,7 +72,7 @@ describe('an install that is stopped before any of its changes', { timeout: SLOW
     expect((await verify(tree.root, { isImage: false })).differences).toEqual([])
   })
 
-  test('in the middle of an update: uninstall takes old and new away', async () => {
+  test('during an update: uninstall removes both old and new files', async () => {
     for (let changes = 0; ; changes++) {
       using tree = makeSmallTree()
       const before = snapshot(tree.root)

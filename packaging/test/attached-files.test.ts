@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { attachFiles, unpackFiles } from '@muster/packaging/inside/attached-files.ts'
 import { expect, onTestFinished, test } from 'vitest'
 
-test('files behind the end of a program are unpacked as they were, and the program before them stays', () => {
+test('files appended to an executable are extracted unchanged, and the executable stays intact', () => {
   const folder = mkdtempSync(join(tmpdir(), 'muster-attached-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   const write = (name: string, content: string | Uint8Array): string => {

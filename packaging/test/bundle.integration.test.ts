@@ -12,7 +12,7 @@ const root = join(import.meta.dirname, '../..')
 const folder = mkdtempSync(join(tmpdir(), 'muster-bundle-test-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-test('the agent in one file tells its version with the commit and plans a context', async () => {
+test('the single-file agent prints its version and commit, and plans a context', async () => {
   const program = SHIPPED_PROGRAMS.find(({ name }) => name === 'muster-agent')
   if (program === undefined) throw new Error('the agent is not a shipped program')
   const outfile = join(folder, 'muster-agent.cjs')
@@ -28,7 +28,7 @@ test('the agent in one file tells its version with the commit and plans a contex
   expect(planned.stdout).toContain('host name a.example')
 })
 
-test('a bill of materials names each package whose code went in, once, and is the same for the same source', () => {
+test('the bill of materials lists each bundled package once, and is reproducible', () => {
   const lock = {
     packages: {
       'node_modules/a': { version: '1.0.0', license: 'MIT' },
@@ -55,6 +55,6 @@ test('a bill of materials names each package whose code went in, once, and is th
   expect(sbom).toContain('pkg:npm/%40s/b@2.0.0')
 })
 
-test('versions are compared by their numbers', () => {
+test('versions are compared numerically', () => {
   expect(['2.28', '2.9', '2.2.5', '2.34'].sort(compareVersions)).toEqual(['2.2.5', '2.9', '2.28', '2.34'])
 })

@@ -11,7 +11,7 @@ function folder(): string {
   return path
 }
 
-test('a build takes the Node that runs it, or one that it is given', () => {
+test('a build uses the Node binary that runs it, or a specified one', () => {
   const own = { file: process.execPath, version: process.versions.node }
   expect(chooseNode(undefined)).toEqual(own)
   const other = join(folder(), 'node')
@@ -24,7 +24,7 @@ test.each([
   ['is no Node', 'echo hello', 'is not a working Node binary'],
   ['is of another major version', `echo '{"version":"18.0.0","arch":"${process.arch}"}'`, 'is Node 18.0.0'],
   ['is for another processor', `echo '{"version":"${process.versions.node}","arch":"mips"}'`, 'is built for mips'],
-])('a Node that %s is refused with what to do', (_, script, message) => {
+])('a Node binary that %s is rejected with a next step', (_, script, message) => {
   const file = join(folder(), 'node')
   if (script !== undefined) {
     writeFileSync(file, `#!/bin/sh\n${script}\n`)
@@ -33,7 +33,7 @@ test.each([
   expect(() => chooseNode(file)).toThrow(expect.objectContaining({ message: expect.stringContaining(message) }))
 })
 
-test('the command line of a build is read, or told what is wrong with it', () => {
+test('build arguments are parsed, or rejected with the reason', () => {
   const options = readBuildOptions(['--node', 'x/bin/node', '--check'])
   expect(options).toMatchObject({ node: 'x/bin/node', isChecked: true, hasPackages: false, isHelp: false })
   expect(readBuildOptions(['--nonsense'])).toContain('--nonsense')

@@ -4,11 +4,11 @@ import { buildSync } from 'esbuild'
 
 const ROOT = join(import.meta.dirname, '../..')
 const FOLDER = join(ROOT, '.cache/bundles')
-/** Some packages are CommonJS, and ask for what Node brings. */
+/** Some packages are CommonJS and `require` Node built-ins. */
 const REQUIRE = "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);"
 
 /**
- * Bundles a program that tests start dozens of times into one file, which takes a quarter of the processor's time to start.
+ * Bundles a program that tests start dozens of times into one file, which starts in a quarter of the CPU time.
  *
  * @returns path of the file
  */

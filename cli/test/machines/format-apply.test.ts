@@ -11,7 +11,7 @@ function linesOf(planned: number, steps: readonly Partial<ProgressStep>[]): read
   return lines
 }
 
-test('steps are numbered as the changes of the plan, and only trouble is shown of the others', () => {
+test('steps are numbered like the changes in the plan; other steps are shown only if they have a problem', () => {
   expect(
     linesOf(2, [{ changes: 0 }, { changes: 1 }, { changes: 1, phase: 'not-done' }, { changes: 2 }, { changes: 2 }]),
   ).toEqual(['[1/2] done user:1', '      not-done user:2', '[2/2] done user:3'])
@@ -21,7 +21,7 @@ test('an older agent does not count changes, so all its steps are shown', () => 
   expect(linesOf(1, [{}, {}])).toEqual(['[1/2] done user:0', '[2/2] done user:1'])
 })
 
-test('of a report, changes and their sum are not shown a second time; notes and trouble are', () => {
+test('a report omits the changes and summary that were already shown, but keeps notes and problems', () => {
   const updates = [
     '~ file /etc/motd',
     '    it was changed by hand',
@@ -33,7 +33,7 @@ test('of a report, changes and their sum are not shown a second time; notes and 
   expect(extraReportLines(report)).toEqual(updates)
 })
 
-test('the report of a failure is shown whole', () => {
+test('a failure report is shown in full', () => {
   const report = ['error: no room [disk-full]', 'Failed, and some changes could not be rolled back. 0.20 s.']
   expect(extraReportLines(report)).toEqual(report)
 })

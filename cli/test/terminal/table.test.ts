@@ -7,11 +7,11 @@ const rowOf = (name: string) =>
     '\n',
   )[1]
 
-test('a long name stays whole while other cells can be cut', () => {
+test('a long name is kept intact while other cells can be truncated', () => {
   const name = 'atlas-desktop-for-the-summer-school'
   expect(rowOf(name)).toBe(`${name}  1        A desktop for…`)
 })
 
-test('a name that fills the screen is cut too', () => {
+test('a name that fills the screen is truncated too', () => {
   expect(rowOf('a'.repeat(64))).toBe(`${'a'.repeat(40)}…  1        A deskt…`)
 })

@@ -25,7 +25,7 @@ function publishVersion(version: string, ...args: readonly string[]) {
 
 const verify = (...args: readonly string[]) => release('verify', '--keys', keys, '--dist', 'dist', ...args)
 
-test('a key is made for its owner alone, is told once in public, and never written over', () => {
+test('a new key is readable only by its owner, has its public part printed once, and is never overwritten', () => {
   expect(statSync(join(folder, 'release.pem')).mode & 0o777).toBe(0o600)
   expect(readFileSync(keys, 'utf8')).toMatch(/^# the publisher\n[\w-]{43}\n$/)
   const again = release('keygen', '--out', 'release.pem')
@@ -33,7 +33,7 @@ test('a key is made for its owner alone, is told once in public, and never writt
   expect(again.stderr).toContain('error[exists]')
 })
 
-test('a published program is offered by its channel, and a machine that pins the key takes it', () => {
+test('a published executable is listed in its channel, and a machine that pins the key accepts it', () => {
   const published = publishVersion('1.0.0+0123abc')
   expect(published.stderr).toBe('')
   expect(published.stdout).toContain('channel stable now serves 1.0.0+0123abc')
@@ -42,7 +42,7 @@ test('a published program is offered by its channel, and a machine that pins the
   expect(verify()).toMatchObject({ status: 0, stderr: '' })
 })
 
-test('a channel takes later versions only; each channel goes its own way', () => {
+test('a channel accepts only later versions, and channels are independent', () => {
   expect(publishVersion('1.1.0+0123abd').status).toBe(0)
   const older = publishVersion('1.0.9+0123abe')
   expect(older.status).toBe(65)
@@ -53,7 +53,7 @@ test('a channel takes later versions only; each channel goes its own way', () =>
   expect(found.stdout).toContain('channel old-stable serves 1.0.9+0123abe')
 })
 
-test('another key, a cut file and a missing one are found', () => {
+test('a wrong key, a truncated file and a missing file are detected', () => {
   writeFileSync(join(folder, 'other.keys'), release('keygen', '--out', 'other.pem').stdout)
   const strange = release('verify', '--keys', 'other.keys', '--dist', 'dist')
   expect(strange.status).toBe(1)
@@ -75,7 +75,7 @@ test.each([
   [['keygen'], 64, '--out is required'],
   [['sign'], 64, 'unknown command: sign'],
   [['keygen', '--size', '1'], 64, 'error[usage]'],
-])('%j is refused and says what to do', (args, status, expected) => {
+])('%j is rejected with a next step', (args, status, expected) => {
   const ended = release(...args)
   expect(ended.status).toBe(status)
   expect(ended.stderr).toContain(expected)

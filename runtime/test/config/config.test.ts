@@ -28,7 +28,7 @@ function problemsOf(content: string): ConfigError {
 }
 
 describe('configuration file', () => {
-  test('gives typed values and defaults, frozen', () => {
+  test('returns frozen, typed values and defaults', () => {
     const config = decodeConfigText('coordinator = https://muster.example\n[http]\nport=81\nsecure = no\n', 'x', fields)
     expect(config).toEqual({
       coordinator: 'https://muster.example',
@@ -58,19 +58,19 @@ describe('configuration file', () => {
     ],
     ['where it is given last', 'level = info\n; level = x\nlevel = loud', 'agent.conf:3:9: level must'],
     ['at its key when it is left out', '  level', 'agent.conf:1:3: level must'],
-  ])('a bad value is found %s', (_, content, message) => {
+  ])('an invalid value is detected %s', (_, content, message) => {
     expect(problemsOf(content).message).toContain(message)
   })
 
-  test('a required key that is not there is missing', () => {
+  test('an absent required key is reported as missing', () => {
     expect(problemsOf('level=info\n')).toMatchObject({ code: 'missing', message: 'agent.conf: coordinator is missing' })
   })
 
-  test.each(['1e3', '', ' 12x', '99999999999999999999'])('%j is no number', (value) => {
+  test.each(['1e3', '', ' 12x', '99999999999999999999'])('%j is not a number', (value) => {
     expect(integer(0, 100_000)(value)).toHaveProperty('problem')
   })
 
-  test('a file that is not there is unreadable, with a next step', async () => {
+  test('a missing file is reported as unreadable, with a next step', async () => {
     const error = await loadConfig(join(folder, 'none.conf'), fields).catch((caught: unknown) => caught)
     expect(error).toMatchObject({ code: 'unreadable', name: 'ConfigError' })
     expect((error as ConfigError).hint).toContain('Check')

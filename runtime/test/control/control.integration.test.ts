@@ -28,7 +28,7 @@ function temporaryDirectory(): string {
   return path
 }
 
-/** Echoes `ask: echo`, refuses `ask: forbidden`, fails at `ask: broken`; `ask: wait` is answered when it is stopped. */
+/** Test handler: echoes `echo`, rejects `forbidden`, throws on `broken`, and responds to `wait` when aborted. */
 async function response(request: ControlRequest, { send, signal }: ControlClient): Promise<boolean> {
   if (request.command === 'echo') await send({ ...request, type: 'echo' })
   else if (request.command === 'forbidden') throw new Refusal('forbidden', 'not for you', 'Ask for something else.')
@@ -83,7 +83,7 @@ async function textOf(socket: Socket): Promise<string> {
   return text
 }
 
-/** What a client gets that sends these bytes. */
+/** The response to a client that sends these bytes. */
 async function replyTo(path: string, bytes: string, { isEnded = false } = {}): Promise<unknown> {
   const socket = await connectToSocket(path, never)
   if (isEnded) socket.end(bytes)
@@ -91,7 +91,7 @@ async function replyTo(path: string, bytes: string, { isEnded = false } = {}): P
   return JSON.parse(await textOf(socket))
 }
 
-test('a question is answered, whatever pieces it comes in', async () => {
+test('a request is handled however it is fragmented', async () => {
   const { socket } = await startDaemon()
   expect(await Array.fromAsync(request(socket, { command: 'echo', text: 'é'.repeat(300) }))).toEqual([
     { v: 3, type: 'echo', command: 'echo', text: 'é'.repeat(300) },
@@ -101,7 +101,7 @@ test('a question is answered, whatever pieces it comes in', async () => {
   expect(JSON.parse(await textOf(slow))).toMatchObject({ text: 'é' })
 })
 
-test('a refusal reaches the client with its code and next step, and a fault does not end the daemon', async () => {
+test('a rejection reaches the client with its code and next step, and a bug does not crash the daemon', async () => {
   const { socket } = await startDaemon()
   await expect(Array.fromAsync(request(socket, { command: 'forbidden' }))).rejects.toMatchObject({
     ...{ name: 'Refusal', code: 'forbidden', message: 'not for you', hint: 'Ask for something else.' },
@@ -110,7 +110,7 @@ test('a refusal reaches the client with its code and next step, and a fault does
   expect(await Array.fromAsync(request(socket, { command: 'echo' }))).toHaveLength(1)
 })
 
-test('a daemon of another version is recognized: by its number, by an unknown question, by an answer of another form', async () => {
+test('a version mismatch is detected by the version number, an unknown request or an unexpected response', async () => {
   const { socket } = await startDaemon()
   await expect(Array.fromAsync(request(socket, { command: 'echo' }, { version: 4 }))).rejects.toMatchObject({
     code: 'other-version',
@@ -135,13 +135,13 @@ test.each([
   ['JSON that is not an object', '[1]\n'],
   ['no question', '{"v":3}\n'],
   ['more than the limit', 'x'.repeat(1_001)],
-])('%s is refused, and the next client answered', async (_, bytes) => {
+])('%s is rejected, and the next client is served', async (_, bytes) => {
   const { socket } = await startDaemon()
   expect(await replyTo(socket, bytes)).toMatchObject({ v: 3, type: 'refused', code: 'malformed' })
   expect(await Array.fromAsync(request(socket, { command: 'echo' }))).toHaveLength(1)
 })
 
-test('a client that sends nothing is refused after five seconds, and one that ends at once immediately', async () => {
+test('an idle client is rejected after five seconds, and one that closes without a request immediately', async () => {
   const clock = createVirtualClock()
   const { socket } = await startDaemon({ clock })
   const silent = await connectToSocket(socket, never)
@@ -152,7 +152,7 @@ test('a client that sends nothing is refused after five seconds, and one that en
   expect(await replyTo(socket, '', { isEnded: true })).toMatchObject({ code: 'malformed' })
 })
 
-test('clients above the limit are told to come again', async () => {
+test('clients above the limit get a retry-later error', async () => {
   const { socket } = await startDaemon()
   const idle = await Promise.all(Array.from({ length: 64 }, () => connectToSocket(socket, never)))
   await expect(Array.fromAsync(request(socket, { command: 'echo' }))).rejects.toMatchObject({ code: 'busy' })
@@ -161,7 +161,7 @@ test('clients above the limit are told to come again', async () => {
   await vi.waitFor(isFree, { timeout: 30_000 })
 })
 
-test('a daemon that stops ends the answers in progress first, and its clients read the last message', async () => {
+test('a stopping daemon first finishes responses in progress, and its clients read the last message', async () => {
   const { socket, stop } = await startDaemon()
   const responses = request(socket, { command: 'wait' }, { last: 'stopped' })
   expect((await responses.next()).value).toMatchObject({ type: 'waiting' })
@@ -173,7 +173,7 @@ test('a daemon that stops ends the answers in progress first, and its clients re
   await expect(Array.fromAsync(request(socket, { command: 'echo' }))).rejects.toMatchObject({ code: 'no-daemon' })
 })
 
-test('a client that asks the daemon to stop reads how the answer ended', async () => {
+test('a client that sends a stop request still reads the final result', async () => {
   const { socket } = await startDaemon()
   const stop = new AbortController()
   const responses = request(socket, { command: 'wait' }, { last: 'stopped', stop: stop.signal })
@@ -182,7 +182,7 @@ test('a client that asks the daemon to stop reads how the answer ended', async (
   expect((await responses.next()).value).toMatchObject({ type: 'stopped' })
 })
 
-test('an answer is stopped when its client is killed', async () => {
+test('a handler is aborted when its client is killed', async () => {
   const stopped = Promise.withResolvers<void>()
   const { socket } = await startDaemon({
     async handle(_, { send, signal }) {
@@ -199,7 +199,7 @@ test('an answer is stopped when its client is killed', async () => {
   await stopped.promise
 })
 
-test('a daemon that is killed in the middle of an answer is told from one that has answered', async () => {
+test('a daemon killed mid-response is distinguished from one that finished its response', async () => {
   const path = join(temporaryDirectory(), 'killed.sock')
   const server = createServer((client) => void client.end('{"v":3,"type":"waiting"}\n{"v":3,"ty'))
   server.listen(path)
@@ -210,7 +210,7 @@ test('a daemon that is killed in the middle of an answer is told from one that h
   await expect(responses.next()).rejects.toMatchObject({ code: 'cut-off' })
 })
 
-test("the socket is its owner's alone, also at a long path, and goes with the daemon", async () => {
+test('the socket is private to its owner, even at a long path, and is removed when the daemon stops', async () => {
   const directory = join(temporaryDirectory(), 'a-long-name-of-a-directory'.repeat(8), 'run')
   const { socket, stop } = await startDaemon({ socket: join(directory, 'daemon.sock') })
   expect(lstatSync(socket).mode & 0o777).toBe(0o600)

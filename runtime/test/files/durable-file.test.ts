@@ -7,8 +7,8 @@ import { clearTemporaryFiles, createFile, removeFile, replaceFile } from '../../
 const base = mkdtempSync(join(tmpdir(), 'muster-durable-'))
 afterAll(() => rmSync(base, { recursive: true }))
 
-describe('files that outlive a crash', () => {
-  test('are replaced whole, for their owner only, in a directory that is made', async () => {
+describe('crash-safe files', () => {
+  test('are replaced atomically, readable only by their owner, in a directory created on demand', async () => {
     const path = join(base, 'made', 'file')
     await replaceFile(path, 'one')
     await replaceFile(path, Uint8Array.of(0x32))
@@ -18,7 +18,7 @@ describe('files that outlive a crash', () => {
     expect(readdirSync(join(base, 'made'))).toEqual(['file'])
   })
 
-  test('are created by one of many, and the others leave nothing behind', async () => {
+  test('are created by exactly one concurrent writer, and the others leave nothing behind', async () => {
     const directory = join(base, 'raced')
     const path = join(directory, 'file')
     const texts = Array.from({ length: 8 }, (_, index) => `text ${index}`)
@@ -31,7 +31,7 @@ describe('files that outlive a crash', () => {
     expect(readdirSync(directory)).toEqual(['file'])
   })
 
-  test('are removed, also when they or their directory are missing', async () => {
+  test('can be removed even if they or their directory are missing', async () => {
     const path = join(base, 'gone', 'file')
     await removeFile(path)
     await replaceFile(path, 'x')
@@ -40,7 +40,7 @@ describe('files that outlive a crash', () => {
     expect(readdirSync(join(base, 'gone'))).toEqual([])
   })
 
-  test('leave halves behind in a crash, which are cleared, and nothing else is', async () => {
+  test('leave partial files after a crash, and cleanup removes only those', async () => {
     const directory = join(base, 'halves')
     await replaceFile(join(directory, 'file'), 'x')
     writeFileSync(join(directory, '.0b2f3a52-5c0a-4b1e-9c9e-7a1f5f3c2d10.new'), 'half')

@@ -16,7 +16,7 @@ beforeEach(async () => {
 
 afterEach(() => rm(folder, { recursive: true, force: true }))
 
-test('a link, a pipe and a missing file are no regular files, and nothing waits for the pipe', async () => {
+test('a link, a pipe and a missing file are not regular files, and the pipe does not block', async () => {
   await writeFile(join(folder, 'target'), 'secret')
   await symlink('target', path)
   execFileSync('mkfifo', [join(folder, 'pipe')])
@@ -25,7 +25,7 @@ test('a link, a pipe and a missing file are no regular files, and nothing waits 
   expect(await openRegular(join(folder, 'absent'))).toBeUndefined()
 })
 
-test('of a longer file one byte more than the limit is read, and all of one without a size', async () => {
+test('reading stops one byte past the limit, and a file with no reported size is read in full', async () => {
   await writeFile(path, 'x'.repeat(200_000))
   const file = await open(path)
   expect((await readUpTo(file, 150_000)).length).toBe(150_001)
@@ -36,7 +36,7 @@ test('of a longer file one byte more than the limit is read, and all of one with
   await status.close()
 })
 
-test('a missing directory has no names, a file in its place is an error', async () => {
+test('a missing directory lists as empty, and a file at its path is an error', async () => {
   await writeFile(path, '')
   expect(await namesIn(folder)).toEqual(['file'])
   expect(await namesIn(join(folder, 'absent'))).toEqual([])
@@ -44,7 +44,7 @@ test('a missing directory has no names, a file in its place is an error', async 
 })
 
 describe('a private file', () => {
-  test('is taken from others when it is read', async () => {
+  test('has its permissions tightened when it is read', async () => {
     await writeFile(path, 'key', { mode: 0o644 })
     await chmod(folder, 0o755)
     await openPrivateFolder(folder)
@@ -53,7 +53,7 @@ describe('a private file', () => {
     expect((await stat(folder)).mode & 0o777).toBe(0o700)
   })
 
-  test('is refused as a link and above its limit; a missing one is none', async () => {
+  test('is rejected if it is a link or too large, and may be missing', async () => {
     await writeFile(path, 'key')
     await symlink('file', join(folder, 'link'))
     await expect(readPrivateFile(join(folder, 'link'), 100)).rejects.toMatchObject({ code: 'unsafe' })
@@ -61,7 +61,7 @@ describe('a private file', () => {
     expect(await readPrivateFile(join(folder, 'absent'), 2)).toBeUndefined()
   })
 
-  test.runIf(process.geteuid?.() === 0)('is refused when it belongs to another user', async () => {
+  test.runIf(process.geteuid?.() === 0)('is rejected if it belongs to another user', async () => {
     await writeFile(path, 'key')
     await chown(path, 1234, 0)
     await expect(readPrivateFile(path, 100)).rejects.toMatchObject({ code: 'unsafe' })

@@ -24,7 +24,7 @@ afterEach(() => rm(folder, { recursive: true, force: true }))
 
 const reported = () => readFile(join(folder, 'said'), 'utf8').catch(() => '')
 
-test('systemd is told by its own program, one line for each notice', async () => {
+test('systemd is notified through systemd-notify, one line per notification', async () => {
   const notifier = createSystemdNotifier({
     log: logTo,
     environment: { socket: '/run/notify', watchdogUsec: undefined },
@@ -55,7 +55,7 @@ test.each([
   expect(log).toHaveLength(1)
 })
 
-test('the service says ready and what it does, feeds the watchdog in time, and says that it stops', async () => {
+test('the service reports readiness and status, feeds the watchdog in time, and reports stopping', async () => {
   const clock = createVirtualClock()
   const notifier = createNotifier()
   const notices: string[] = []
@@ -95,7 +95,7 @@ test('the service says ready and what it does, feeds the watchdog in time, and s
   expect(Math.max(...gaps)).toBeLessThanOrEqual(15_000)
 })
 
-test('what changes while systemd is being told is told as well', async () => {
+test('a change during a notification is sent as well', async () => {
   const notices: string[] = []
   const stop = new AbortController()
   let status = 'starting'

@@ -7,7 +7,7 @@ function untilAborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
 }
 
-/** A service that writes what happens to it into `trace`. */
+/** A service that records its lifecycle in `trace`. */
 function traced(name: string, trace: string[]): Service {
   return {
     name,
@@ -84,7 +84,7 @@ describe('runServices', () => {
     expect(trace).toEqual([])
   })
 
-  test('a service that ends by itself is a failure', async () => {
+  test('a service that exits on its own is a failure', async () => {
     const { options } = setup()
     const brief: Service = { name: 'brief', run: async ({ ready }) => ready() }
     await expect(runServices([brief], options)).rejects.toThrow('service brief stopped unexpectedly')
@@ -101,7 +101,7 @@ describe('runServices', () => {
     await expect(runServices([broken], options)).rejects.toThrow('at once')
   })
 
-  test('a service that ignores its signal is named and left behind after the limit', async () => {
+  test('a service that ignores its signal is reported and abandoned after the timeout', async () => {
     const { stop, clock, options } = setup()
     const complaints: unknown[] = []
     const deaf: Service = {

@@ -9,7 +9,7 @@ function capture(format: 'json' | 'human') {
 }
 
 describe('log', () => {
-  test('writes one JSON object a line with level, time, message and fields', () => {
+  test('writes one JSON object per line with level, time, message and fields', () => {
     const { lines, log } = capture('json')
     log.child({ part: 'pairing' }).info({ attempt: 2 }, 'PIN shown')
     expect(JSON.parse(lines[0] ?? '')).toMatchObject({ level: 'info', part: 'pairing', attempt: 2, msg: 'PIN shown' })
@@ -22,7 +22,7 @@ describe('log', () => {
     expect(lines.join('').match(/••••••/g)).toHaveLength(3)
   })
 
-  test('masks secrets in lists, in fields of a child, and in what errors carry', () => {
+  test('masks secrets in arrays, child logger fields and error properties', () => {
     const { lines, log } = capture('json')
     const error = Object.assign(new Error('no'), { token: 'hunter2', details: { pin: 'hunter2' } })
     log.child({ secret: 'hunter2' }).warn({ list: [{ password: 'hunter2' }], error, reason: error }, 'masked')
@@ -30,25 +30,25 @@ describe('log', () => {
     expect(JSON.parse(lines[0] ?? '')).toMatchObject({ secret: '••••••', error: { message: 'no', token: '••••••' } })
   })
 
-  test('takes words in place of errors', () => {
+  test('accepts strings instead of errors', () => {
     const { lines, log } = capture('json')
     log.warn({ error: 'not a member yet', cause: 'try-later' }, 'refused')
     expect(JSON.parse(lines[0] ?? '')).toMatchObject({ error: 'not a member yet', cause: 'try-later' })
   })
 
-  test('leaves what it is given as it is', () => {
+  test('does not mutate its input', () => {
     const fields = { a: { token: 'kept' }, plain: 1 }
     capture('json').log.info(fields, 'masked')
     expect(fields).toEqual({ a: { token: 'kept' }, plain: 1 })
   })
 
-  test('the human form is one readable line', () => {
+  test('the human-readable format is a single line', () => {
     const { lines, log } = capture('human')
     log.error({ path: '/etc/passwd', cause: new Error('disk full'), count: 3 }, 'cannot write')
     expect(lines[0]).toMatch(/^\d\d:\d\d:\d\d ERROR cannot write path=\/etc\/passwd cause="disk full" count=3\n$/)
   })
 
-  test('says nothing below its level', () => {
+  test('logs nothing below its level', () => {
     const lines: string[] = []
     const log = createLog({ level: 'warn', format: 'json', destination: { write: (line) => void lines.push(line) } })
     log.info({}, 'hidden')

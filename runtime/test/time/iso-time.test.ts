@@ -2,7 +2,7 @@ import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 
-test('a time is written as Date writes it', () => {
+test('a time is formatted exactly as Date formats it', () => {
   expect(isoTime(0)).toBe('1970-01-01T00:00:00.000Z')
   const times = fc.date({
     min: new Date('0000-01-01T00:00:00Z'),

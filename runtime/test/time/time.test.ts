@@ -35,7 +35,7 @@ describe('virtual clock', () => {
     expect(clock.pending).toBe(0)
   })
 
-  test('a jump moves the wall clock and no sleeper', async () => {
+  test('a jump moves the wall clock without waking sleepers', async () => {
     const clock = createVirtualClock(0)
     let isAwake = false
     void clock.sleep(10).then(() => {
@@ -57,7 +57,7 @@ describe('system clock', () => {
     await expect(sleeping).rejects.toBe('enough')
   })
 
-  test('an abort before the sleep is seen too', async () => {
+  test('an abort before the sleep is detected too', async () => {
     await expect(systemClock.sleep(1e9, AbortSignal.abort('before'))).rejects.toBe('before')
   })
 })
@@ -126,7 +126,7 @@ describe('random', () => {
     for (const count of counts) expect(Math.abs(count - 10_000)).toBeLessThan(500)
   })
 
-  test('system randomness gives as many bytes as asked', () => {
+  test('system randomness returns the requested number of bytes', () => {
     expect(systemRandom.bytes(33)).toHaveLength(33)
     expect(systemRandom.integer(1)).toBe(0)
   })
@@ -135,7 +135,7 @@ describe('random', () => {
 describe('retry', () => {
   const backoff = { baseMs: 100, maxMs: 1000 }
 
-  test('waits longer and longer and returns the first success', async () => {
+  test('backs off and returns the first success', async () => {
     const clock = createVirtualClock(0)
     const tries: number[] = []
     const result = retry(
@@ -154,7 +154,7 @@ describe('retry', () => {
     expect(waits[2]).toBeGreaterThan(waits[1] ?? 0)
   })
 
-  test('gives up after the last try with its error', async () => {
+  test('throws the last error after the final attempt', async () => {
     const clock = createVirtualClock()
     const failing = expect(
       retry((attempt) => Promise.reject(new Error(`try ${attempt}`)), {
@@ -169,7 +169,7 @@ describe('retry', () => {
     await failing
   })
 
-  test('does not repeat what cannot be helped', async () => {
+  test('does not retry a permanent error', async () => {
     let tries = 0
     await expect(
       retry(
@@ -207,7 +207,7 @@ describe('retry', () => {
     await failing
   })
 
-  test('the wait stays within 20 % of the doubled base and never much above the maximum', () => {
+  test('the delay stays within 20% of the doubled base and never far above the maximum', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 10_000 }), fc.integer(), (attempt, seed) => {
         const wait = retryDelayMs(attempt, backoff, createSeededRandom(seed))
@@ -251,14 +251,14 @@ describe('repeat', () => {
 })
 
 describe('bounded queue', () => {
-  test('gives items in order and refuses more than its capacity', async () => {
+  test('returns items in order and rejects items beyond its capacity', async () => {
     const queue = createBoundedQueue<number>({ capacity: 2 })
     expect([queue.push(1), queue.push(2), queue.push(3)]).toEqual([true, true, false])
     const { signal } = new AbortController()
     expect([await queue.take(signal), await queue.take(signal), queue.size]).toEqual([1, 2, 0])
   })
 
-  test('a waiting taker gets the next item; an aborted one loses nothing', async () => {
+  test('a waiting consumer gets the next item, and an aborted one loses nothing', async () => {
     const queue = createBoundedQueue<string>({ capacity: 1 })
     const stop = new AbortController()
     const abandoned = queue.take(stop.signal)

@@ -16,7 +16,7 @@ beforeEach(async () => {
 
 afterEach(() => rm(folder, { recursive: true, force: true }))
 
-test('flags come before the file, the file before the defaults', async () => {
+test('flags override the file, and the file overrides the defaults', async () => {
   await writeFile(config, 'coordinator = https://one.example/\nconsole = /dev/ttyS0\nlog_format = human\n')
   const settings = await loadAgentSettings({ config, root: folder, console: 'none' }, desired)
   expect(settings).toMatchObject({
@@ -45,7 +45,7 @@ test.each([
   ['dns_listen = 10.0.0.1:53', /dns_listen must be off, or a loopback address/],
   ['dns_listen = 127.0.0.1', /dns_listen must be off, or a loopback address/],
   ['metrics_listen = 127.0.0.1:99999', /metrics_listen must be off, or a loopback address/],
-])('a bad line is named: %s', async (line, message) => {
+])('an invalid line is reported: %s', async (line, message) => {
   await writeFile(config, `${line}\n`)
   await expect(loadAgentSettings({ config }, desired)).rejects.toMatchObject({
     name: 'ConfigError',
@@ -53,7 +53,7 @@ test.each([
   })
 })
 
-test('a missing coordinator, a missing named file and a bad flag are named', async () => {
+test('a missing coordinator, a missing configuration file and an invalid flag are reported', async () => {
   await expect(loadAgentSettings({ config }, desired)).rejects.toMatchObject({ code: 'unreadable' })
   await writeFile(config, '')
   await expect(loadAgentSettings({ config }, desired)).rejects.toMatchObject({ code: 'missing' })
@@ -65,7 +65,7 @@ test('a missing coordinator, a missing named file and a bad flag are named', asy
   })
 })
 
-test('user-data is used on a running machine, and in a tree only when somebody says so', async () => {
+test('user-data is used on a running machine, and in a tree only if explicitly enabled', async () => {
   await writeFile(config, 'coordinator = https://one.example\n')
   const isUsed = async (flags: AgentFlags) => (await loadAgentSettings({ config, ...flags }, desired)).isUserDataUsed
   expect(await isUsed({ root: '/' })).toBe(true)
@@ -76,7 +76,7 @@ test('user-data is used on a running machine, and in a tree only when somebody s
   await expect(isUsed({ userData: 'maybe' })).rejects.toMatchObject({ message: expect.stringMatching(/^--user-data/) })
 })
 
-test('DNS and metrics listen where the file says, and on loopback only', async () => {
+test('DNS and metrics listen on the configured addresses, and on loopback only', async () => {
   await writeFile(
     config,
     'coordinator = https://one.example\ndns_listen = 127.0.0.7:5353\nmetrics_listen = [::1]:9100\n',
@@ -87,7 +87,7 @@ test('DNS and metrics listen where the file says, and on loopback only', async (
   expect((await loadAgentSettings({ config, dnsListen: 'off' }, desired)).dnsListen).toBeUndefined()
 })
 
-test('without a word about DNS it is answered on a machine of its own alone', () => {
+test('by default, DNS is served only on a live machine, and only with root privileges', () => {
   expect(chooseDnsAddress('auto', { root: '/', isPrivileged: true })).toEqual({ host: '127.53.53.53', port: 53 })
   expect(chooseDnsAddress('auto', { root: '/', isPrivileged: false })).toBeUndefined()
   expect(chooseDnsAddress('auto', { root: '/srv/tree', isPrivileged: true })).toBeUndefined()

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { ORIGIN } from './apply-fixture.ts'
 import type { Node } from './tree-fixture.ts'
 
-/** A few names, so that wishes and trees meet. */
+/** Only a few names, so that resources and trees overlap. */
 const names = fc.constantFrom('a', 'b', 'c', 'etc', 'home', 'd.conf')
 const paths = fc.array(names, { minLength: 1, maxLength: 3 }).map((parts) => parts.join('/'))
 const targets = fc.oneof(
@@ -21,7 +21,7 @@ const node: fc.Arbitrary<Node> = fc.oneof(
 )
 
 const user = fc.constantFrom('ann', 'bea')
-/** One wish. */
+/** One desired resource. */
 export const resource: fc.Arbitrary<Resource> = fc.oneof(
   fc.record({
     kind: fc.constant('file' as const),
@@ -72,7 +72,7 @@ export const resource: fc.Arbitrary<Resource> = fc.oneof(
   }),
 )
 
-/** Entries that fit together: none below a file or link. */
+/** Compatible entries: none is below a file or link. */
 export const tree = fc.array(fc.tuple(paths, node), { maxLength: 8 }).map((entries) => {
   const kept = new Map<string, Node>()
   for (const [path, value] of entries) {
@@ -88,7 +88,7 @@ function isNoDirectory(value: Node | undefined): boolean {
   return value !== undefined && !(typeof value === 'object' && 'directory' in value)
 }
 
-/** Without links, which let two paths mean one place, and without paths below each other. */
+/** Drops links, which let two paths refer to one file, and nested paths. */
 export function withoutContradictions(resources: readonly Resource[]): readonly Resource[] {
   const paths = resources.flatMap((one) => ('path' in one ? [one.path] : []))
   return resources.filter((one) => {
@@ -97,7 +97,7 @@ export function withoutContradictions(resources: readonly Resource[]): readonly 
   })
 }
 
-/** What two wishes must not share to be compatible. */
+/** The key on which two resources conflict. */
 export function addressLike(one: Resource): string {
   return 'path' in one ? one.path : one.kind === 'user' || one.kind === 'group' ? `${one.kind}:${one.name}` : one.kind
 }

@@ -18,7 +18,7 @@ import { prepareStateDirectory } from '../../src/apply/state/state-directory.ts'
 import { readFacts } from '../../src/machine/read-facts.ts'
 import { temporaryDirectory } from './tree-fixture.ts'
 
-/** Where a resource of a test comes from. */
+/** The origin of test resources. */
 export const ORIGIN = { plugin: 'test' } as const
 
 /** Dependencies for a tree, with the state outside it. */
@@ -61,7 +61,7 @@ function settingFor(deps: ApplyDeps, overrides: Partial<ApplySetting>): ApplySet
   }
 }
 
-/** Resources applied in one transaction, which can be taken back. */
+/** Applies resources in one transaction that can be rolled back. */
 export async function applyResources(
   deps: ApplyDeps,
   resources: readonly Resource[],
@@ -85,7 +85,7 @@ export async function applyResources(
   return { ...execution, runs: machine.runs, runState: machine.runState, transaction, actions: actionsOf(execution) }
 }
 
-/** Resources applied as those of a context of this name, with all that the machine remembers of it. */
+/** Applies resources as the context with this name, including everything that the machine records about it. */
 export async function applyAs(
   deps: ApplyDeps,
   name: string,
@@ -113,7 +113,7 @@ export async function applyAs(
   return { ...execution, changed: changes.filter((change) => !change.startsWith('none')) }
 }
 
-/** What resources would change. */
+/** Previews the changes that the resources would make. */
 export async function previewResources(
   deps: ApplyDeps,
   resources: readonly Resource[],

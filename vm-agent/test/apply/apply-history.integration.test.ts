@@ -13,7 +13,7 @@ const named = (hostname: string) =>
   `[amiconfig]\nplugins=hostname\ndisabled_plugins=cernvm\n[hostname]\nhostname=${hostname}\n`
 
 describe('the history of a machine', () => {
-  test('has the last 20 applies and undos, newest first, for root alone', async () => {
+  test('lists the last 20 applies and undos, newest first, readable only by root', async () => {
     const deps = depsFor(makeTree())
     expect(await readApplyHistory(deps.stateDirectory)).toEqual([])
     await prepareStateDirectory(deps.stateDirectory)
@@ -31,7 +31,7 @@ describe('the history of a machine', () => {
     expect(lstatSync(join(deps.stateDirectory, 'history.json')).mode & 0o777).toBe(0o600)
   })
 
-  test.runIf(isRoot)('has the last lines of a script, and says that the apply has not succeeded', async () => {
+  test.runIf(isRoot)('includes the last lines of a script, and records that the apply did not succeed', async () => {
     const deps = depsFor(makeShellTree())
     const script = '#!/bin/sh\nfor i in 1 2 3; do for j in 1 2 3 4 5 6 7 8 9; do echo $i-$j; done; done\nexit 3\n'
     const report = await applyText(deps, `${script}${named('h1')}`)

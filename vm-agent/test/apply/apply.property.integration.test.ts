@@ -7,7 +7,7 @@ import { applyResources, depsFor, previewResources } from './apply-fixture.ts'
 import { fillTree, MINIMAL, makeTree, snapshot } from './tree-fixture.ts'
 
 describe('any plan on any tree', () => {
-  test('applied and taken back leaves the tree as it was, whether it succeeds or fails', {
+  test('leaves the tree unchanged after apply and rollback, whether it succeeds or fails', {
     timeout: 120_000,
   }, async () => {
     const outcomes = { applied: 0, failed: 0 }
@@ -42,7 +42,7 @@ describe('any plan on any tree', () => {
     expect(outcomes.failed).toBeGreaterThan(10)
   })
 
-  test('asks for nothing more once it is applied, if its wishes do not contradict', { timeout: 120_000 }, async () => {
+  test('needs no further changes once applied, unless its resources conflict', { timeout: 120_000 }, async () => {
     await fc.assert(
       fc.asyncProperty(
         tree,
@@ -70,7 +70,7 @@ function asCode(error: unknown): string {
   throw error
 }
 
-/** Applies; after a failure everything must have been taken back by the caller of the executor, as applyContext does. */
+/** Applies the resources. After a failure, the executor's caller must roll everything back, as applyContext does. */
 async function applyOrFail(root: string, resources: readonly Resource[]) {
   const deps = depsFor(root)
   try {

@@ -11,9 +11,9 @@ import { rollbackApply } from '../../src/apply/rollback.ts'
 import { readFacts } from '../../src/machine/read-facts.ts'
 
 /**
- * Applies (or rolls back) in a process that ends itself by SIGKILL at a step of the journal, or copies the machine into
- * a folder at each step: nothing else of this process runs meanwhile, so a copy is what SIGKILL would have left. Prints
- * the number of steps when it gets to the end.
+ * Applies (or rolls back) in a process that kills itself with SIGKILL at one journal step, or that copies the machine
+ * into a folder at each step. Nothing else runs in this process meanwhile, so each copy is what SIGKILL would have
+ * left. Prints the number of steps if it finishes.
  */
 const [, , verb = '', root = '', stateDirectory = '', text = '', crashAt = '0', copies = ''] = process.argv
 let steps = 0

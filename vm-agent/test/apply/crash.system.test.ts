@@ -25,7 +25,7 @@ environment=A=1
 hostname=after-crash
 `
 
-/** What the machine had before: an account that the other context does not name, and other settings. */
+/** The earlier context: an account that the new context does not list, and different settings. */
 const EARLIER = `[cernvm]\nusers=eve:physics:${HASH}\n`
 
 /** A machine with the earlier context. */
@@ -35,7 +35,7 @@ async function makeMachine() {
   return { root, state }
 }
 
-/** Whether the machine has the earlier context, as far as it remembers. */
+/** Whether the machine's state records the earlier context as applied. */
 async function hasEarlier(state: string): Promise<boolean> {
   const { context } = await readApplyStatus(state)
   expect([digestText(EARLIER), digestText(CONTEXT)]).toContain(context?.digest)
@@ -64,7 +64,7 @@ function runChild(verb: string, { root, state }: Machine, crashAt: number | stri
   })
 }
 
-/** Each state in which SIGKILL can leave the machine; the first, a middle and the last one by a process that was killed. */
+/** Every state in which SIGKILL can leave the machine. The first, a middle and the last one come from a real kill. */
 async function killedAtEachStep(verb: string, machine: Machine): Promise<readonly Machine[]> {
   const copies = temporaryDirectory()
   const { steps } = await runChild(verb, copyOf(machine), copies)
@@ -86,7 +86,7 @@ function recover(deps: ApplyDeps): Promise<Recovery | undefined> {
 }
 
 describe('an apply that is killed at any step of its journal', () => {
-  test('leaves the machine as before or as wanted, and the next start says which', async () => {
+  test('leaves the machine in the old or the desired state, and the next start reports which', async () => {
     const machine = await makeMachine()
     const before = snapshot(machine.root, { withTimes: true })
     const whole = copyOf(machine)
@@ -117,7 +117,7 @@ describe('an apply that is killed at any step of its journal', () => {
     expect(seen.desired).toBeGreaterThan(0)
   })
 
-  test('and so does a rollback: started again, it comes to its end', async () => {
+  test('or a rollback killed the same way: the rollback completes when restarted', async () => {
     const machine = await makeMachine()
     const before = snapshot(machine.root)
     const whole = copyOf(machine)

@@ -8,7 +8,7 @@ import { applyContext } from '../../src/apply/apply-context.ts'
 import { readFacts } from '../../src/machine/read-facts.ts'
 import { fillFiles, snapshotFiles } from './full-disk-tree.ts'
 
-/** Applies on a small file system that has less and less space left, and prints what came of it. */
+/** Applies on a small file system with less and less free space, and prints the results. */
 const location = process.argv[2] ?? ''
 const root = join(location, 'tree')
 mkdirSync(root)
@@ -43,7 +43,7 @@ function fillDisk(path: string, freeBytes: number): void {
     try {
       for (;;) writeFileSync(path, new Uint8Array(size).fill(1), { flag: 'a' })
     } catch {
-      // Full for pieces of this size.
+      // No space is left for chunks of this size.
     }
   }
   rmSync(reserve)

@@ -1,7 +1,7 @@
 import { lstatSync, mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** A few account files, without the help of the test runner: this runs in a process of its own. */
+/** Writes a few account files. Does not use the test runner, because it runs in a separate process. */
 export function fillFiles(root: string): void {
   mkdirSync(join(root, 'etc/cernvm'), { recursive: true })
   mkdirSync(join(root, 'home'))

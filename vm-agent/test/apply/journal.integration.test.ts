@@ -27,7 +27,7 @@ const file = (path: string, text: string) =>
   ({ kind: 'file', path, content: new TextEncoder().encode(text), mode: 0o644, owner: {}, origin: ORIGIN }) as const
 
 describe('the journal', () => {
-  test('is closed to others, and its files are as well', async () => {
+  test('is private, and so are its files', async () => {
     const deps = depsFor(makeTree())
     await applyText(deps, CONTEXT)
     expect(lstatSync(deps.stateDirectory).mode & 0o777).toBe(0o700)
@@ -38,7 +38,7 @@ describe('the journal', () => {
     }
   })
 
-  test('with a torn last line takes back what is whole', async () => {
+  test('with a torn last line rolls back the complete entries', async () => {
     const root = makeTree()
     const deps = depsFor(root)
     const before = snapshot(root, { withTimes: true })
@@ -49,7 +49,7 @@ describe('the journal', () => {
     expect(snapshot(root, { withTimes: true })).toEqual(before)
   })
 
-  test('with a damaged line in the middle takes back the rest and says so', async () => {
+  test('with a corrupt line in the middle rolls back the rest and reports it', async () => {
     const root = makeTree()
     const deps = depsFor(root)
     await applyResources(deps, [file('/etc/a', '1'), file('/etc/b', '2')])
@@ -61,14 +61,14 @@ describe('the journal', () => {
     expect(() => readTree(root, 'etc/b')).toThrow('ENOENT')
   })
 
-  test('reads back what it writes, and no line that was changed', () => {
+  test('reads back what it writes, and rejects modified lines', () => {
     const line = encodeRecord({ type: 'commit', finishedAt: 12 })
     expect(decodeLog(line)).toEqual({ records: [{ type: 'commit', finishedAt: 12 }], isTorn: false, isDamaged: false })
     expect(decodeLog(line.replace('12', '13'))).toMatchObject({ records: [], isTorn: true })
     expect(decodeLog(`${line}${line.slice(0, 20)}`)).toMatchObject({ isTorn: true, isDamaged: false })
   })
 
-  test('keeps the last apply that changed something, and that alone', async () => {
+  test('keeps only the last apply that changed something', async () => {
     const deps = depsFor(makeTree())
     await applyText(deps, CONTEXT)
     await applyText(deps, CONTEXT.replace('h1', 'h2'))
@@ -81,7 +81,7 @@ describe('the journal', () => {
 })
 
 describe('rollback', () => {
-  test('brings the tree back byte for byte, times included', async () => {
+  test('restores the tree byte for byte, including timestamps', async () => {
     const root = makeTree()
     const deps = depsFor(root)
     const before = snapshot(root, { withTimes: true })
@@ -93,7 +93,7 @@ describe('rollback', () => {
     expect((await readApplyStatus(deps.stateDirectory)).context).toBeUndefined()
   })
 
-  test('does not touch what somebody has changed since, unless forced', async () => {
+  test('does not touch what has been modified since, unless forced', async () => {
     const root = makeTree()
     const deps = depsFor(root)
     const before = snapshot(root, { withTimes: true })
@@ -108,7 +108,7 @@ describe('rollback', () => {
     expect(snapshot(root, { withTimes: true })).toEqual(before)
   })
 
-  test('that cannot bring something back says what, and keeps the journal aside', async () => {
+  test('that cannot restore something reports what, and sets the journal aside', async () => {
     const root = makeTree()
     const deps = depsFor(root)
     await applyResources(deps, [{ kind: 'directory', path: '/srv/new', mode: 0o755, owner: {}, origin: ORIGIN }])
@@ -119,11 +119,11 @@ describe('rollback', () => {
   })
 })
 
-describe('two applies at once', () => {
+describe('two concurrent applies', () => {
   const lock = (state: string, waitSeconds: number, onWait?: (holder: string) => void) =>
     takeApplyLock(state, { waitSeconds, command: 'test', now: 0, path: SYSTEM_PATH, onWait })
 
-  test('are one after the other: the second says who holds the lock', async () => {
+  test('are serialized: the second reports who holds the lock', async () => {
     const deps = depsFor(makeTree())
     await prepareStateDirectory(deps.stateDirectory)
     const acquired = await lock(deps.stateDirectory, 0)
@@ -143,7 +143,7 @@ describe('two applies at once', () => {
     expect(waiting).toEqual([`process ${process.pid} (test)`])
   })
 
-  test('a lock whose holder was killed is free at once', async () => {
+  test('a lock whose holder was killed is released immediately', async () => {
     const state = join(temporaryDirectory(), 'muster')
     mkdirSync(state, { mode: 0o700 })
     const script = 'exec 9>>"$1"; flock 9; echo held; exec sleep 1000'
@@ -160,7 +160,7 @@ describe('two applies at once', () => {
 })
 
 describe.runIf(isRoot)('a full disk', () => {
-  test('during an apply is told, and the machine is as before', () => {
+  test('during an apply is reported, and the machine is left unchanged', () => {
     const location = temporaryDirectory()
     const entry = new URL('./disk-full-entry.ts', import.meta.url).pathname
     const script = 'mount -t tmpfs -o size=2m tmpfs "$1" && exec "$2" "$3" "$1"'

@@ -13,8 +13,8 @@ import { readFacts } from '../../src/machine/read-facts.ts'
 import { snapshotFiles } from './full-disk-tree.ts'
 
 /**
- * Applies to `/`, which here is a private copy of this machine, and takes it back. Its tools are wrapped, so that every
- * command line is written down. Prints what came of it.
+ * Applies to `/`, which here is a private copy of this machine, and rolls back. The system tools are wrapped to record
+ * every command line. Prints the results.
  */
 const text = process.argv[2] ?? ''
 const LOG = '/tool-calls'

@@ -8,9 +8,8 @@ import { applyAs, applyResources, depsFor, ORIGIN } from './apply-fixture.ts'
 import { fillTree, MINIMAL, makeTree, readTree, temporaryDirectory } from './tree-fixture.ts'
 
 /*
- * What reaches the running system beyond its files goes through tools of the distribution. Stand-ins take their place
- * here, since the real ones would reach the machine that runs the tests: each keeps the state that it is asked to change
- * in files, and writes down how it was called.
+ * Changes to the running system other than files go through the distribution's tools. These tests use fakes, because
+ * the real tools would affect the test host. Each fake keeps its state in files and records how it was called.
  */
 
 const SYSTEMCTL = `
@@ -33,7 +32,7 @@ esac
 `
 
 interface StandIns {
-  /** Search path with the stand-ins first. */
+  /** Search path with the fake tools first. */
   readonly path: string
   calls(): readonly string[]
   unit(name: string, state: { readonly active: string; readonly enabled: string; readonly isBroken?: boolean }): void
@@ -86,8 +85,8 @@ function applyLive(root: string, tools: StandIns, resources: readonly Resource[]
   return applyResources(depsFor(root, { path: tools.path }), resources, { isLive: true, path: tools.path })
 }
 
-describe('a service of the running system', () => {
-  test('is enabled and started, found as wanted the next time, and stopped and disabled on the way back', async () => {
+describe('a service on the running system', () => {
+  test('is enabled and started, unchanged on the next apply, and stopped and disabled on rollback', async () => {
     const [root, tools] = [liveTree(), standIns()]
     tools.unit('squid.service', { active: 'inactive', enabled: 'disabled' })
     const applied = await applyLive(root, tools, [service('squid')])
@@ -98,7 +97,7 @@ describe('a service of the running system', () => {
     expect(tools.stateOf('squid.service')).toBe('inactive, disabled')
   })
 
-  test('that runs already keeps running on the way back: only what was changed is taken back', async () => {
+  test('that was already running keeps running after a rollback, which reverts only what changed', async () => {
     const [root, tools] = [liveTree(), standIns()]
     tools.unit('ssh.service', { active: 'active', enabled: 'disabled' })
     const applied = await applyLive(root, tools, [service('ssh')])
@@ -110,7 +109,7 @@ describe('a service of the running system', () => {
     ])
   })
 
-  test('is stopped and disabled when the next context does not name it, but not when it ran before', async () => {
+  test('is stopped and disabled when the next context does not list it, unless it was running before', async () => {
     const [root, tools] = [liveTree(), standIns()]
     const deps = depsFor(root, { path: tools.path })
     const live = { isLive: true, path: tools.path }
@@ -130,7 +129,7 @@ describe('a service of the running system', () => {
     expect(tools.stateOf('squid.service')).toBe('active, enabled')
   })
 
-  test('is started again when its configuration changed in the same apply, and not otherwise', async () => {
+  test('is restarted only if its configuration changed in the same apply', async () => {
     const [root, tools] = [liveTree(), standIns()]
     tools.unit('ssh.service', { active: 'active', enabled: 'enabled' })
     const resources = [file('/etc/sshd.conf', 'x\n'), service('ssh', ['/etc/sshd.conf'])]
@@ -139,7 +138,7 @@ describe('a service of the running system', () => {
     expect((await applyLive(root, tools, resources)).actions).toEqual(['none', 'none'])
   })
 
-  test('reads its configuration again where that is enough', async () => {
+  test('is reloaded when that is enough', async () => {
     const [root, tools] = [liveTree(), standIns()]
     tools.unit('condor.service', { active: 'active', enabled: 'enabled' })
     const condor = { ...service('condor', ['/etc/pool']), reloadOn: ['/etc/head'] } as const
@@ -153,14 +152,14 @@ describe('a service of the running system', () => {
     ])
   })
 
-  test('that does not start, or is not there, is a warning, and the apply goes on', async () => {
+  test('that fails to start or is missing produces a warning, and the apply continues', async () => {
     const [root, tools] = [liveTree(), standIns()]
     tools.unit('broken.service', { active: 'failed', enabled: 'enabled', isBroken: true })
     const { warnings } = await applyLive(root, tools, [service('broken'), service('eosd')])
     expect(warnings.map(({ code }) => code)).toEqual(['service-failed', 'unit-missing'])
   })
 
-  test('that need not be there is no warning', async () => {
+  test('that is optional produces no warning if it is missing', async () => {
     const optional = { ...service('ssh'), whenMissing: 'skip' } as const
     expect(await applyLive(liveTree(), standIns(), [optional])).toMatchObject({ actions: ['none'], warnings: [] })
     expect(await applyLive(makeTree(MINIMAL), standIns(), [optional])).toMatchObject({
@@ -170,7 +169,7 @@ describe('a service of the running system', () => {
   })
 })
 
-test('a kernel parameter of the running system is set, kept for the next start, and set back', async () => {
+test('a kernel parameter on the running system is set, persisted for the next boot, and reverted', async () => {
   const [root, tools] = [liveTree(), standIns()]
   const before = readFileSync('/proc/sys/kernel/panic', 'utf8').trim()
   const sysctl: Resource = { kind: 'sysctl', key: 'kernel.panic', value: `${Number(before) + 7}`, origin: ORIGIN }
@@ -183,7 +182,7 @@ test('a kernel parameter of the running system is set, kept for the next start, 
   ])
 })
 
-test('a swap file of the running system is used, and no more on the way back', async () => {
+test('a swap file on the running system is activated, and deactivated on rollback', async () => {
   const [root, tools] = [liveTree(), standIns()]
   const applied = await applyLive(root, tools, [{ kind: 'swap', path: '/swapfile', sizeMiB: 1, origin: ORIGIN }])
   expect(applied.warnings).toEqual([])

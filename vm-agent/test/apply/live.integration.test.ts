@@ -19,7 +19,9 @@ environment=A=1
 hostname=live-test
 `
 
-/** This machine as an overlay in namespaces of its own: the tools are real, their effects go with the process. */
+/**
+ * Runs on an overlay of this machine in private namespaces: the tools are real, but their effects end with the process.
+ */
 const ENTER = `
 set -e
 mount -t tmpfs tmpfs "$1"
@@ -41,16 +43,16 @@ interface LiveResult {
   readonly nameAfter: string
   readonly irreversible: readonly string[]
   readonly isBack: boolean
-  /** After another context. */
+  /** State after switching to another context. */
   readonly givenUp: { readonly shadow: string; readonly failures: number; readonly isNamed: boolean }
-  /** After the first one again. */
+  /** State after applying the first context again. */
   readonly reopened: string
   readonly script: string
   readonly calls: readonly string[]
 }
 
 describe.runIf(isRoot)('an apply to the running system', () => {
-  test('goes through the tools of the distribution without secrets in their command lines, and is taken back', {
+  test('uses the system tools without secrets in their command lines, and is rolled back', {
     timeout: 180_000,
   }, () => {
     const spaces = ['--mount', '--propagation', 'private', '--pid', '--fork', '--uts', '--net', '--kill-child']

@@ -16,7 +16,7 @@ key = secret
 [cernvm]
 environment=SLOTS={{parameter.workers}},POOL_KEY={{parameter.key}}
 `
-/** One more parameter, and one fewer. */
+/** Adds one parameter and drops another. */
 const SECOND = `[parameters]
 key = secret
 site = text
@@ -33,7 +33,7 @@ function requestFor(text: string, parameters: Record<string, string> = {}, id = 
 const environment = ({ root }: ApplyDeps) => readFileSync(join(root, 'etc/cernvm/environment.conf'), 'utf8')
 const kept = ({ stateDirectory }: ApplyDeps) => join(stateDirectory, 'parameters.json')
 
-test('a machine keeps the values, asks for new ones only, and has the old ones back after an undo', async () => {
+test('a machine keeps the values, requires only new ones, and restores the old ones after an undo', async () => {
   const deps = depsFor(makeTree())
   expect((await applyContext(deps, requestFor(FIRST, { key: 'k1', workers: '8' }))).summary.outcome).toBe('applied')
   expect(environment(deps)).toContain('SLOTS=8\n')
@@ -64,7 +64,7 @@ test('a machine keeps the values, asks for new ones only, and has the old ones b
   expect(environment(deps)).toContain('SLOTS=8\n')
 })
 
-test('other values for the same version are a change, which an undo takes back', async () => {
+test('different values for the same version are a change, which an undo reverts', async () => {
   const deps = depsFor(makeTree())
   await applyContext(deps, requestFor(FIRST, { key: 'k1' }))
   await applyContext(deps, requestFor(FIRST, { workers: '9' }))
@@ -74,14 +74,14 @@ test('other values for the same version are a change, which an undo takes back',
   expect((await previewContext(deps, requestFor(FIRST))).changes?.every(({ action }) => action === 'none')).toBe(true)
 })
 
-test('another context gets no value of the one before', async () => {
+test('another context inherits no values from the previous one', async () => {
   const deps = depsFor(makeTree())
   await applyContext(deps, requestFor(FIRST, { key: 'k1' }))
   const other = 'ctx_01jd0000000000000000000001'
   expect((await applyContext(deps, requestFor(FIRST, {}, other))).summary.errorCode).toBe('parameters-missing')
 })
 
-test('a value that would be more than one is refused by name, before anything is touched', async () => {
+test('a value that would inject further values is rejected by name, before any change', async () => {
   const deps = depsFor(makeTree())
   const text = FIRST.replace('environment=', 'users=pool:pool:{{parameter.key}}\nenvironment=')
   const hostile = requestFor(text, { key: 'x,mallory:root:pw' })

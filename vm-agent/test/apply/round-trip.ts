@@ -3,7 +3,7 @@ import { expect } from 'vitest'
 import { applyResources, depsFor, previewResources } from './apply-fixture.ts'
 import { snapshot } from './tree-fixture.ts'
 
-/** Applies, looks again (nothing left to do), takes back (as before). */
+/** Applies, checks that a second plan is empty, rolls back, and checks that the tree is restored. */
 export async function roundTrip(root: string, resources: readonly Resource[], inspect: () => void = () => undefined) {
   const deps = depsFor(root)
   const before = snapshot(root, { withTimes: true })

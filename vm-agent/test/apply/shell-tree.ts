@@ -21,7 +21,7 @@ const PROGRAMS = [
   'touch',
 ] as const
 
-/** A tree with a shell and a few programs, copied from this machine with their libraries; made once a test file. */
+/** A tree with a shell and a few programs, copied from this machine with their libraries. Built once per test file. */
 export function shellTreeSource(): () => string {
   let source: string | undefined
   afterAll(() => {

@@ -16,24 +16,24 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { onTestFinished } from 'vitest'
 
-/** Whether tests that need root's rights can run. */
+/** Whether tests that need root can run. */
 export const isRoot = process.geteuid?.() === 0
 
-/** One entry of a small tree: text of a file, or what else it is. */
+/** One entry of a small tree: the text of a file, or a description of another kind of entry. */
 export type Node =
   | string
   | { readonly text: string; readonly mode: number }
   | { readonly directory: number }
   | { readonly link: string }
 
-/** A temporary directory that goes with its test. */
+/** A temporary directory that is removed when the test finishes. */
 export function temporaryDirectory(): string {
   const path = mkdtempSync(join(tmpdir(), 'muster-test-'))
   onTestFinished(() => rmSync(path, { recursive: true, force: true }))
   return path
 }
 
-/** A machine with a few accounts, as minimal systems have them. */
+/** A machine with the few accounts of a minimal system. */
 export const MINIMAL: Readonly<Record<string, Node>> = {
   'etc/passwd': 'root:x:0:0:root:/root:/bin/bash\nsshd:x:100:65534::/run/sshd:/usr/sbin/nologin\n',
   'etc/shadow': { text: 'root:*:19000:0:99999:7:::\nsshd:!:19000::::::\n', mode: 0o640 },
@@ -58,7 +58,7 @@ export function makeTree(nodes: Readonly<Record<string, Node>> = MINIMAL): strin
   return root
 }
 
-/** Adds entries to a tree; files get an old time, so that a lost time shows. */
+/** Adds entries to a tree. Files get an old timestamp, so that a lost timestamp is noticed. */
 export function fillTree(root: string, nodes: Readonly<Record<string, Node>>): void {
   for (const [path, node] of Object.entries(nodes)) {
     const location = join(root, path)
@@ -76,11 +76,15 @@ export function fillTree(root: string, nodes: Readonly<Record<string, Node>>): v
   }
 }
 
-/** What a snapshot tells of each path. */
+/** What a snapshot records for each path. */
 export interface SnapshotOptions {
-  /** Also times of files. @default false */
+  /**
+   * Include file timestamps.
+   *
+   * @default false
+   */
   readonly withTimes?: boolean
-  /** Paths that are left out, with what is below. */
+  /** Paths to exclude, with everything below them. */
   readonly except?: readonly string[]
 }
 

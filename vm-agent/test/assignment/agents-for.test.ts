@@ -19,19 +19,19 @@ const DEFINITION = {
   ],
 }
 
-/** The agents that a machine in the cloud `north` asks. */
+/** The agents that a machine in the cloud `north` contacts. */
 function admittedBy(issuer: string, phase: ReturnType<Mesh['phase']> = { phase: 'member' }) {
   const slot = { service: 'worker', cloud: 'north', slot: 0, generation: 0 }
   const membership = { cluster: 'clu_a', peer: 'me', role: 'worker', slot, issuer, issuedAt: 0, expiresAt: 1 } as const
   return agentsFor({ phase: () => phase, membership: () => membership, definition: () => DEFINITION })
 }
 
-test('a machine asks the agents of its own cloud, first the one that has admitted it', () => {
+test('a machine contacts the agents of its own cloud, starting with the one that admitted it', () => {
   expect(admittedBy('bob')).toEqual(['bob', 'ann'])
   expect(admittedBy('ann')).toEqual(['ann', 'bob'])
 })
 
-test('it asks nobody when the coordinator or an agent of another cloud has admitted it, or it is no member', () => {
+test("it contacts no agent if the coordinator or another cloud's agent admitted it, or if it is not a member", () => {
   expect(admittedBy('coordinator')).toEqual([])
   expect(admittedBy('eve')).toEqual([])
   expect(admittedBy('ann', { phase: 'lapsed', problem: undefined })).toEqual([])

@@ -20,7 +20,7 @@ afterEach(async () => {
   await cloud.close()
 }, 60_000)
 
-/** A context whose one file tells which version it is, and the secret. */
+/** A context with one file that contains its version and the secret. */
 const squid = (version: number, more = '') => ({
   context: {
     name: 'cache',
@@ -37,14 +37,14 @@ const cacheOf = async (machine: RigMachine) =>
 const appliesOf = async (machine: RigMachine) => (await readApplyHistory(stateOf(machine))).length
 const reportsOf = () => cloud.agents[0]?.last()
 
-/** Keeps every apply of the machine waiting until it is released. */
+/** Blocks every apply on the machine until released. */
 function blockApplies(machine: RigMachine) {
   return takeApplyLock(stateOf(machine), { waitSeconds: 0, command: 'test', now: BASE.clock.now(), path: SYSTEM_PATH })
 }
 
-describe('a machine that a cloud agent has made', () => {
+describe('a machine launched by a cloud agent', () => {
   test(
-    'becomes what its agent says, is changed in place by a new version, and does nothing twice over a restart',
+    'applies its assignment, is updated in place by a new version, and repeats nothing after a restart',
     async () => {
       cloud = await createCloud(1)
       cloud.assign(squid(1))
@@ -83,7 +83,7 @@ describe('a machine that a cloud agent has made', () => {
   )
 
   test(
-    'ends the apply in progress before it begins a newer version, and tells of the newer one alone',
+    'stops the apply in progress before it starts a newer version, and reports only the newer one',
     async () => {
       cloud = await createCloud(1)
       const machine = await cloud.machine('worker')
@@ -101,7 +101,7 @@ describe('a machine that a cloud agent has made', () => {
   )
 
   test(
-    'that is stopped in the middle begins again at its next start, and asks for its kept folders only until it has them',
+    'that is stopped mid-apply retries at its next start, and requests its backup only until it is restored',
     async () => {
       cloud = await createCloud(1)
       const requested: (string | undefined)[] = []
@@ -114,7 +114,7 @@ describe('a machine that a cloud agent has made', () => {
       const first = await cloud.machine('worker')
       await expect.poll(() => requested, patient).toContain('newest')
       await first.stop()
-      // A copy of its own would hide that of the machine before it.
+      // Its own backup would hide that of the previous machine.
       expect(requested.splice(0)).not.toContain('store')
 
       const lock = await blockApplies(first)
@@ -135,7 +135,7 @@ describe('a machine that a cloud agent has made', () => {
   )
 
   test(
-    'tells of a context that cannot be applied, and does not repeat it at once; the next one is taken',
+    'reports a context that cannot be applied, does not retry immediately, and accepts the next one',
     async () => {
       cloud = await createCloud(1)
       cloud.assign({ context: { name: 'broken', version: 1, text: 'nothing of use' } })
@@ -152,7 +152,7 @@ describe('a machine that a cloud agent has made', () => {
   )
 
   test(
-    'waits for values of the cluster, and is configured when they come',
+    'waits for cluster values, and is configured when they arrive',
     async () => {
       cloud = await createCloud(1)
       const { context } = squid(1)
@@ -170,7 +170,7 @@ describe('a machine that a cloud agent has made', () => {
   )
 
   test(
-    'drains when it is told to, says when it has no more work, and goes on when that is taken back',
+    'drains on request, reports when it is idle, and resumes when the drain is canceled',
     async () => {
       cloud = await createCloud(1)
       const machine = await cloud.machine('worker')
@@ -196,7 +196,7 @@ describe('a machine that a cloud agent has made', () => {
   )
 })
 
-describe('a cloud agent that does not answer as it should', () => {
+describe('a cloud agent that does not respond correctly', () => {
   test.each(['never', 'malformed'] as const)(
     '(%s) is replaced by another one of its cloud',
     async (mood) => {
@@ -212,7 +212,7 @@ describe('a cloud agent that does not answer as it should', () => {
   )
 
   test(
-    'is asked again when it is the only one',
+    'is retried if it is the only one',
     async () => {
       cloud = await createCloud(1)
       cloud.agents[0]?.behave('malformed')
@@ -227,7 +227,7 @@ describe('a cloud agent that does not answer as it should', () => {
   )
 
   test(
-    'tells its agent and all members at once that the cloud is evicting it, and leaves before its end',
+    'immediately notifies its agent and all members of an eviction, and leaves before termination',
     async () => {
       cloud = await createCloud(1)
       const token: { now: EvictionNotice | undefined } = { now: { from: 'EC2', endsAt: undefined } }

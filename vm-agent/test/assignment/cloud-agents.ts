@@ -23,26 +23,26 @@ import {
   witness,
 } from '../cluster/cluster-rig.ts'
 
-/** Waits that suit a test: an agent is silent after 2.5 s. */
+/** Short test timeouts: an agent counts as unresponsive after 2.5 s. */
 const WAITS = { longPollMs: 1_500, graceMs: 1_000, baseMs: 50, maxMs: 200 }
 
-/** How a cloud agent of a test answers. */
+/** How a fake cloud agent responds. */
 type Mood = 'well' | 'malformed' | 'never'
 
-/** A cloud agent that admits machines and tells them what they shall be; all else is left to the test. */
+/** A fake cloud agent that admits machines and serves their assignments. The test controls everything else. */
 export interface CloudAgent {
   readonly node: MeshNode
-  /** All questions so far. */
+  /** All requests so far. */
   readonly requests: readonly AssignmentRequest[]
-  /** The newest question. */
+  /** The latest request. */
   last(): AssignmentRequest | undefined
   behave(mood: Mood): void
 }
 
-/** A cloud with its agents, over libp2p on loopback; its coordinator is away. */
+/** A cloud with its agents, over libp2p on loopback. Its coordinator is offline. */
 export interface Cloud {
   readonly agents: readonly CloudAgent[]
-  /** Changes what the machines of this cloud shall be. */
+  /** Changes the assignment of this cloud's machines. */
   assign(change: Partial<Omit<Assignment, 'digest'>>): void
   /** Starts a machine that the first agent admits, or one that has run before. */
   machine(name: string, options?: MachineOptions): Promise<RigMachine>
@@ -55,7 +55,7 @@ interface Prepared {
   readonly host: NetworkHost
 }
 
-/** @param count - of agents in the cloud */
+/** @param count - number of agents in the cloud */
 export async function createCloud(count: number): Promise<Cloud> {
   const folder = await mkdtemp(join(tmpdir(), 'muster-cloud-'))
   const prepared = await Promise.all(
@@ -107,7 +107,7 @@ interface Instance {
   readonly slot: number
 }
 
-/** Gives the machine below `root` what a cloud agent gives with user-data. */
+/** Gives the machine below `root` the files that a cloud agent delivers through user-data. */
 async function admit(root: string, { agent, coordinator, slot }: Instance): Promise<void> {
   const token = await agent?.node.issuer()?.issueToken({ service: 'worker', cloud: 'a', slot, generation: 0 })
   if (agent === undefined || token === undefined) throw new Error('nobody admits machines to this cloud')
@@ -120,7 +120,7 @@ async function admit(root: string, { agent, coordinator, slot }: Instance): Prom
   await writeFile(join(root, 'etc/muster/join.conf'), `[muster]\n${text.join('')}`, { mode: 0o600 })
 }
 
-/** What all machines shall be, with news for those who wait. */
+/** The assignment shared by all machines. Changes wake up waiting requests. */
 function createAssigned() {
   const notifier = createNotifier()
   let content: Omit<Assignment, 'digest'> = { secrets: {}, isDraining: false }

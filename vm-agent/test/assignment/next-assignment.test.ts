@@ -22,7 +22,7 @@ function ended(outcome: ApplySummary['outcome'], retryMs = 1_000): AssignmentEve
   return { type: 'ended', summary: { finishedAt: '2026-01-01T00:00:00.000Z', outcome, ...counts }, retryMs }
 }
 
-/** What a machine does about these events, and how it ends; each comes at its time. */
+/** Feeds timed events to a machine, and returns its actions and final state. */
 function live(events: readonly (readonly [at: number, AssignmentEvent])[], first = restoredState(undefined)) {
   let state: AssignmentState = first
   const done: string[] = []
@@ -38,7 +38,7 @@ function live(events: readonly (readonly [at: number, AssignmentEvent])[], first
 const two = { context: { name: 'worker', version: 2, text: 'two' } }
 
 describe('the assignment of a machine', () => {
-  test('is applied once, whatever else is the same in the next one', () => {
+  test('is applied once, even if it is received again', () => {
     const { done, reported } = live([
       [0, status()],
       [1, ended('applied')],
@@ -51,7 +51,7 @@ describe('the assignment of a machine', () => {
     expect(reported).toBe('configured')
   })
 
-  test('is applied again for other secrets', () => {
+  test('is applied again when the secrets change', () => {
     const { done } = live([
       [0, status({ secrets: { a: '1', b: '2' } })],
       [1, ended('applied')],
@@ -61,7 +61,7 @@ describe('the assignment of a machine', () => {
     expect(done).toEqual(['0: apply one', '3: apply one'])
   })
 
-  test('waits for the apply in progress, whose end says nothing about it', () => {
+  test('waits for the apply in progress, whose result does not count for it', () => {
     const before = live([
       [0, status()],
       [1, status(two)],
@@ -73,7 +73,7 @@ describe('the assignment of a machine', () => {
     })
   })
 
-  test('is tried again when its wait is over, and not before; another one at once', () => {
+  test('is retried only after its backoff, but a different one is applied immediately', () => {
     const failed = live([
       [0, status()],
       [1, ended('rolled-back')],
@@ -84,7 +84,7 @@ describe('the assignment of a machine', () => {
     expect(live([[501, status(two)]], failed.state).done).toEqual(['501: apply two'])
   })
 
-  test('is left alone after a change that could not be taken back', () => {
+  test('is not retried after a change that could not be rolled back', () => {
     const { done, state } = live([
       [0, status()],
       [1, ended('rollback-failed')],
@@ -94,7 +94,7 @@ describe('the assignment of a machine', () => {
     expect(live([[0, { type: 'joined', cluster: CLUSTER }]], restoredState(state.record)).done).toEqual([])
   })
 
-  test('that waits for the cluster is configured when the agent has followed it', () => {
+  test('that waits for the cluster is configured once the agent has applied the cluster values', () => {
     const waiting = live([
       [0, status()],
       [1, ended('waiting')],
@@ -107,7 +107,7 @@ describe('the assignment of a machine', () => {
     })
   })
 
-  test('is not begun while the machine drains, and is when that is taken back', () => {
+  test('is not started while the machine drains, but is when the drain is canceled', () => {
     const { done, state } = live([
       [0, status({ isDraining: true })],
       [1, { type: 'tick' }],
@@ -126,7 +126,7 @@ describe('the assignment of a machine', () => {
 describe('at the next start', () => {
   const joined = { type: 'joined', cluster: CLUSTER } as const
 
-  test('what was applied stays, what had failed is tried again, and what was cut off begins anew', () => {
+  test('an applied assignment stays, a failed one is retried, and an interrupted one restarts', () => {
     const ends = { applied: [], 'rolled-back': ['0: apply one'], waiting: [] } as const
     for (const [outcome, done] of Object.entries(ends)) {
       const before = live([
@@ -139,7 +139,7 @@ describe('at the next start', () => {
     expect(live([[0, joined]], restoredState(cut.state.record)).done).toEqual(['0: apply one'])
   })
 
-  test('an apply that never ends is given up', () => {
+  test('an apply that never finishes is abandoned', () => {
     let { state } = live([[0, status()]])
     let starts = 1
     for (; starts < 20; starts++) {
@@ -152,7 +152,7 @@ describe('at the next start', () => {
     expect(live([[1, status(two)]], state).done).toEqual(['1: apply two'])
   })
 
-  test('in another cluster nothing of it counts', () => {
+  test('state from another cluster is ignored', () => {
     const before = live([[0, status()]])
     const { done, state } = live([[0, { type: 'joined', cluster: 'clu_b' }]], restoredState(before.state.record))
     expect(done).toEqual([])
@@ -160,7 +160,7 @@ describe('at the next start', () => {
   })
 })
 
-test('the first request to be moved stands through new assignments, until it is withdrawn or the cluster is another', () => {
+test('the first move request survives new assignments until it is withdrawn or the cluster changes', () => {
   const moveAfter = (...events: readonly AssignmentEvent[]) =>
     events.reduce((state, event) => nextAssignment(state, event, 0).state, restoredState(undefined)).record?.move
   const move = { since: '2026-01-01T00:00:00.000Z', reason: 'disk errors' }

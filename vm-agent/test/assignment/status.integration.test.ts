@@ -5,7 +5,7 @@ import { writeAssignment } from '../../src/assignment/assignment-store.ts'
 import { makeTree } from '../apply/tree-fixture.ts'
 import { runAgent } from '../commands/agent-process.ts'
 
-test('status tells in words what the cloud agent wants, and shows neither text nor secrets', async () => {
+test('status describes the assignment, and shows neither context text nor secrets', async () => {
   const root = makeTree()
   const state = join(root, 'var/lib/muster')
   mkdirSync(state, { recursive: true, mode: 0o700 })

@@ -23,12 +23,12 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
-/** Cloud agents `near`, `far-1` and `far-2`, as a machine in the cloud of the first sees them. */
+/** Cloud agents `near`, `far-1` and `far-2`, as seen by a machine in the cloud of `near`. */
 function createAgents() {
   const stored: { readonly agent: string; readonly copy: Backup; readonly sealed: Buffer }[] = []
   const silent = new Set<string>()
   const reported: string[] = []
-  /** Questions that get no answer, as from an agent that has died or refuses. */
+  /** Request types that get no response, as if the agent had died or rejected them. */
   const unanswered = new Set<BackupRequest['type']>()
   const response = (agent: string, request: BackupRequest): BackupResponse => {
     switch (request.type) {
@@ -87,7 +87,7 @@ function machine(name: string) {
   }
 }
 
-/** The agent of a machine that is told to drain. */
+/** The agent of a machine that is being drained. */
 function startDraining(deps: BackupDeps) {
   const membership = { session: () => agents.session }
   const reported = { backupSpec: () => kept, isDraining: () => true, onAssignment: () => () => undefined }
@@ -103,7 +103,7 @@ function startDraining(deps: BackupDeps) {
   }
 }
 
-test('this cloud and one other have a copy of each change, and another agent when one is gone', async () => {
+test('each change is backed up in this cloud and one other, with a fallback agent if one is gone', async () => {
   const head = machine('head')
   head.write('1')
   await head.copy()
@@ -126,7 +126,7 @@ test('this cloud and one other have a copy of each change, and another agent whe
   expect(agents.holders()).toEqual(['far-2', 'near'])
 })
 
-test('the next machine gets the newest copy that can be opened, and its owner hears of what is lost', async () => {
+test('the next machine gets the newest backup that can be decrypted, and its owner is notified of any loss', async () => {
   const head = machine('head')
   head.write('old')
   await head.copy()
@@ -141,7 +141,7 @@ test('the next machine gets the newest copy that can be opened, and its owner he
   ])
 })
 
-test('a machine waits for its agent, and begins as it is when there is no copy', async () => {
+test('a machine waits for its agent, and starts as it is if there is no backup', async () => {
   agents.silent.add('near')
   const next = machine('next')
   next.write('own')
@@ -157,7 +157,7 @@ test('a machine waits for its agent, and begins as it is when there is no copy',
   expect([next.read(), agents.reported]).toEqual(['own', []])
 })
 
-test('folders that cannot be copied are told once', async () => {
+test('folders that cannot be backed up are reported once', async () => {
   const head = machine('head')
   head.write('')
   truncateSync(join(head.root, 'queue/jobs'), 65 * 1024 * 1024)
@@ -167,11 +167,11 @@ test('folders that cannot be copied are told once', async () => {
   expect(agents.holders()).toEqual([])
 })
 
-/** Lets virtual time pass until real files have been read and written. */
+/** Advances virtual time until real file I/O has finished. */
 const passUntil = (clock: ReturnType<typeof createVirtualClock>, isOver: () => boolean) =>
   expect.poll(() => clock.advance(5_000).then(isOver), { interval: 1 }).toBe(true)
 
-test('a machine waits for an agent that dies after it has named the copy', async () => {
+test('a machine waits for an agent that dies after listing the backup', async () => {
   const head = machine('head')
   head.write('jobs')
   await head.copy()
@@ -187,7 +187,7 @@ test('a machine waits for an agent that dies after it has named the copy', async
   expect(next.read()).toBe('jobs')
 })
 
-test('a head whose agent has died between two holders gives both a copy after its start', async () => {
+test('a head whose agent died between two uploads sends the backup to both holders after a restart', async () => {
   const head = machine('head')
   head.write('jobs')
   for (const agent of ['far-1', 'far-2']) agents.silent.add(agent)
@@ -198,12 +198,12 @@ test('a head whose agent has died between two holders gives both a copy after it
   expect(agents.holders()).toEqual(['far-1', 'near'])
 })
 
-test('a machine is not drained while the agent that is to have its last copy is dead', async () => {
+test('a machine is not drained while the agent that must store its final backup is down', async () => {
   const head = machine('head')
   head.write('1')
   agents.silent.add('near')
   await using keep = head.drain()
-  // With a second copy elsewhere, the first try is surely over.
+  // Once a second copy exists elsewhere, the first attempt must be over.
   await passUntil(head.clock, () => agents.stored.length === 1)
   head.write('12')
   await passUntil(head.clock, () => agents.stored.length > 1)
@@ -213,7 +213,7 @@ test('a machine is not drained while the agent that is to have its last copy is 
   expect(agents.holders()).toContain('near')
 })
 
-test('a machine whose agent refuses the last copy is drained all the same, and its owner hears of it', async () => {
+test('a machine whose final backup is rejected is still drained, and its owner is notified', async () => {
   const head = machine('head')
   head.write('jobs')
   agents.unanswered.add('store')

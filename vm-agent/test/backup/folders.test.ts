@@ -53,7 +53,7 @@ const write = (root: string, path: string, text: string) => {
 const copy = async (folders: readonly string[] = [QUEUE]) =>
   (await readFolders(from, folders, { clock: createVirtualClock(), signal: forever })).archive
 
-/** All that is to survive, by path. */
+/** Everything that a restore must preserve, by path. */
 function factsOf(root: string, path = QUEUE): readonly unknown[] {
   const stats = lstatSync(join(root, path))
   const { uid, gid, mode } = stats
@@ -63,7 +63,7 @@ function factsOf(root: string, path = QUEUE): readonly unknown[] {
   return [own, ...readdirSync(join(root, path)).flatMap((name) => factsOf(root, `${path}/${name}`))]
 }
 
-test('any tree comes back as it was, whatever was in its place, and a second time as well', async () => {
+test('any tree is restored exactly, over any existing content, and also a second time', async () => {
   const name = fc.stringMatching(/^[a-zé .-]{1,8}$/).filter((one) => !['.', '..'].includes(one))
   const mtime = fc.integer({ min: 1, max: 2_000_000_000 })
   const leaf = fc.record({ text: fc.string(), mode: fc.constantFrom(0o600, 0o644, 0o755, 0o4750), mtime })
@@ -99,7 +99,7 @@ function makeTree(path: string, tree: Tree): void {
   }
 }
 
-test('folders come back as they were when the agent has died at any step of restoring them', async () => {
+test('folders are restored exactly even if the agent died at any step of a restore', async () => {
   const leaf = (text: string) => ({ text, mode: 0o640, mtime: 1 })
   makeTree(join(from, QUEUE), { jobs: leaf('new'), last: 'jobs', spool: { script: leaf('new') } })
   makeTree(join(from, '/srv/keys'), { key: leaf('new') })
@@ -131,7 +131,7 @@ async function treesDuring(change: () => Promise<void>): Promise<readonly string
   return roots
 }
 
-test('a copy with another key, or with one bit changed, is refused', async () => {
+test('a backup with a different key or one flipped bit is rejected', async () => {
   write(from, `${QUEUE}/jobs`, 'one job')
   const sealed = await sealArchive(await copy(), KEY, systemRandom)
   expect(Buffer.from(sealed).includes('one job')).toBe(false)
@@ -167,13 +167,13 @@ test.each([
   ['above its folder', [top, file(`${QUEUE}/../evil`)]],
   ['twice', [top, link, file(`${QUEUE}/out`)]],
   ['without its directory', [file(`${QUEUE}/evil`)]],
-])('a copy that writes %s is damaged', (_, entries) => {
+])('a backup that writes %s is corrupt', (_, entries) => {
   const contents = entries.flatMap(({ type }) => (type === 'file' ? [Buffer.from('evil')] : []))
   const archive: FolderArchive = { folders: [QUEUE], entries, users: {}, groups: {}, contents }
   expect(() => decodeArchive(encodeArchive(archive))).toThrow(expect.objectContaining({ code: 'damaged' }))
 })
 
-test('nothing is written outside the folders that are kept now, nor through links that stand there', async () => {
+test('nothing is written outside the current backup folders, or through links in them', async () => {
   write(from, `${QUEUE}/jobs`, 'new')
   write(from, '/srv/old/data', 'new')
   write(to, '/etc/victim/jobs', 'mine')
@@ -187,7 +187,7 @@ test('nothing is written outside the folders that are kept now, nor through link
   expect(existsSync(join(to, 'srv'))).toBe(false)
 })
 
-test('every change is noticed, also one that keeps size and time', async () => {
+test('every change is detected, even one that keeps size and timestamp', async () => {
   write(from, `${QUEUE}/jobs`, 'a')
   utimesSync(join(from, QUEUE, 'jobs'), 1, 1)
   const before = await listFolders(from, [QUEUE])
@@ -198,7 +198,7 @@ test('every change is noticed, also one that keeps size and time', async () => {
   expect((await listFolders(from, [QUEUE])).fingerprint).not.toBe(before.fingerprint)
 })
 
-test('files that are not the same when they have been read are read again, and named in the end', async () => {
+test('files that change while being read are read again, and eventually reported', async () => {
   let tries = 0
   const clock = {
     ...createVirtualClock(),
@@ -206,7 +206,7 @@ test('files that are not the same when they have been read are read again, and n
       tries += 1
     },
   }
-  // The kernel makes their content at each look.
+  // The kernel generates their content on each read.
   const folders = ['/proc/sys/kernel/random']
   await expect(readFolders('/', folders, { clock, signal: forever })).rejects.toMatchObject({
     code: 'changing',
@@ -215,7 +215,7 @@ test('files that are not the same when they have been read are read again, and n
   expect(tries).toBeGreaterThan(2)
 })
 
-test('folders that are too large are refused with their size and the largest files', async () => {
+test('oversized folders are rejected, with their size and the largest files', async () => {
   write(from, `${QUEUE}/small`, 'x')
   write(from, `${QUEUE}/core`, '')
   truncateSync(join(from, QUEUE, 'core'), 70 * 1024 * 1024)

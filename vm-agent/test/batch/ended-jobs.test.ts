@@ -3,7 +3,7 @@ import { decodeCondorEnded } from '@muster/vm-agent/batch/htcondor/parse-history
 import { decodeSlurmEnded } from '@muster/vm-agent/batch/slurm/parse-history.ts'
 import { expect, test } from 'vitest'
 
-test('Slurm says which jobs failed at once, and where; jobs on several machines say nothing about one', () => {
+test('Slurm reports which jobs failed immediately, and where; multi-machine jobs are not attributed to one', () => {
   const lines = [
     'F|0:04|w1',
     'F|0:31|w1',
@@ -22,7 +22,7 @@ test('Slurm says which jobs failed at once, and where; jobs on several machines 
   )
 })
 
-test('so does HTCondor', () => {
+test('HTCondor reports which jobs failed immediately, and where', () => {
   const lines = ['slot1_1@w1.example.org 0 4.0', 'slot1_2@w1.example.org 1 2.0', 'slot1@w2 1 3600.0', '- -1 0.0', '']
   const jobs = decodeCondorEnded(lines.join('\n'))
   const machine = (name: string) => ({ name, slots: 1, usedSlots: 0 })

@@ -3,7 +3,7 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { expect, test } from 'vitest'
 import { createQueueClient } from '../../src/batch/queue-client.ts'
 
-test('Slurm sets lost machines down, which queues their jobs again, and deletes them once no job is on them', async () => {
+test('Slurm marks lost machines down, which requeues their jobs, and deletes them once they have no jobs', async () => {
   const reported: string[] = []
   let leaving = '7\n'
   const forget = createQueueClient({
@@ -29,7 +29,7 @@ test('Slurm sets lost machines down, which queues their jobs again, and deletes 
   expect(reported).toEqual([])
 })
 
-test('HTCondor takes lost machines off its list, and the shadows of jobs that ran there end', async () => {
+test('HTCondor removes lost machines from its list, and stops the shadows of their jobs', async () => {
   const reported: string[] = []
   let jobs = '4.0\n12.1\n'
   const forget = createQueueClient({

@@ -9,7 +9,7 @@ import type { ApplyReport } from '@muster/vm-agent/apply/apply-report.ts'
 import { createAgentControl } from '@muster/vm-agent/control/control-service.ts'
 import { readFacts } from '@muster/vm-agent/machine/read-facts.ts'
 
-/** The control socket of an agent below `root`; with a mesh, its machine is in that one. */
+/** The control socket of an agent below `root`. If a mesh is given, the machine is a member of it. */
 export async function controlBelow(
   root: string,
   mesh: Mesh | undefined,

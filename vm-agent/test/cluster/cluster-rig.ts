@@ -28,7 +28,7 @@ export interface RigMachine {
 /** A coordinator that admits machines, over libp2p on loopback. */
 export interface Rig {
   readonly node: MeshNode
-  /** The `[muster]` section for a machine of the slot, whose users find it at `address`. */
+  /** The `[muster]` section for a machine in this slot that users reach at `address`. */
   section(slot: Slot, address: string): Promise<string>
   machine(name: string): Promise<RigMachine>
   close(): Promise<void>
@@ -36,7 +36,7 @@ export interface Rig {
 
 export const BASE = { clock: systemClock, random: systemRandom, log: silentLog }
 
-/** Starts it with these services. */
+/** Starts a rig with these services. */
 export async function createRig(services: DefinitionContent['services']): Promise<Rig> {
   const folder = await mkdtemp(join(tmpdir(), 'muster-mesh-'))
   const storage = await openMeshStorage(join(folder, 'coordinator'), BASE)
@@ -110,7 +110,7 @@ export async function createRig(services: DefinitionContent['services']): Promis
   }
 }
 
-/** What differs from a machine that nobody tries anything on. */
+/** Overrides for a default test machine. */
 export type MachineOptions = Pick<AgentClusterDeps, 'waits' | 'evictions'>
 
 /** Starts the cluster side of an agent below `root`, for the first time or again. */
@@ -122,7 +122,7 @@ export async function startMachine(root: string, options: MachineOptions = {}): 
   return { root, cluster, stop: running(cluster.services) }
 }
 
-/** Tells when all before it are ready. */
+/** A service that calls `onReady` once all earlier services are ready. */
 export function witness(onReady: () => void): Service {
   return {
     name: 'witness',
@@ -134,7 +134,7 @@ export function witness(onReady: () => void): Service {
   }
 }
 
-/** @returns ends them; twice is the same as once */
+/** @returns an idempotent function that stops the services */
 export function running(services: AgentCluster['services']): () => Promise<void> {
   const stop = new AbortController()
   const ended = runServices(services, { ...BASE, signal: stop.signal, stopTimeoutMs: 20_000 })

@@ -7,16 +7,16 @@ import type { PeerId } from '@muster/mesh/internal/trust/membership.ts'
 import type { MemberView, Mesh, MeshCounts, MeshPhase, TraceEntry } from '@muster/mesh/mesh.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 
-/** A mesh without a network: the real directory, told by a test what happens in the cluster. */
+/** A mesh without a network: the real directory, fed with cluster events by the test. */
 export interface Cluster {
   readonly mesh: Mesh
-  /** A member says where its service is. */
+  /** Announces a member's service location. */
   state(peer: PeerId, service: string, payload: Partial<ServicePayload>): void
   see(peer: PeerId, status: MemberStatus | undefined): void
   setPhase(phase: MeshPhase): void
   setMembers(members: readonly MemberView[]): void
   happen(entry: TraceEntry): void
-  /** Listeners of the mesh now. */
+  /** Current number of mesh listeners. */
   listening(): number
 }
 
@@ -91,7 +91,7 @@ export function createCluster(clock: Clock, self = 'self' as PeerId): Cluster {
   }
 }
 
-/** Each subscription is one of its own, also when a function subscribes twice. */
+/** Each subscription is independent, even if the same function subscribes twice. */
 function listen<T extends readonly unknown[]>(
   set: Set<(...args: T) => void>,
   listener: (...args: T) => void,

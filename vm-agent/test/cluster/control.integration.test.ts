@@ -41,7 +41,7 @@ async function start(root = temporaryDirectory(), clock: Clock = systemClock) {
 
 const SERVICES = { command: 'services', follow: 'no' } as const satisfies ControlRequest
 
-test('the agent tells its services, best first, with ages', async () => {
+test('the agent lists its services, best first, with ages', async () => {
   const { state, location } = await start()
   state(ANN, 'squid', { address: '10.0.0.1', ports: [{ name: 'http', port: 3128 }] })
   state(BOB, 'squid', { address: '10.1.0.2', cloud: 'south' })
@@ -63,7 +63,7 @@ test('the agent tells its services, best first, with ages', async () => {
   expect(one?.services).toEqual([{ service: 'nobody', endpoints: [] }])
 })
 
-test('a follower is told when something changes, and not when only ages do', async () => {
+test('a watcher is notified of changes, but not when only ages change', async () => {
   const { state, see, location, stop } = await start()
   state(ANN, 'squid', { address: '10.0.0.1' })
   const follower = requestAgent(location, { ...SERVICES, service: 'squid', follow: 'changes' }, never)
@@ -76,7 +76,7 @@ test('a follower is told when something changes, and not when only ages do', asy
   await expect(follower.next()).rejects.toMatchObject({ code: 'no-agent' })
 })
 
-test('a follower that wants ages is told them without a change', async () => {
+test('a watcher that requests ages gets updates without a change', async () => {
   const clock = createVirtualClock()
   const { state, location } = await start(undefined, clock)
   state(ANN, 'squid', {})
@@ -88,7 +88,7 @@ test('a follower that wants ages is told them without a change', async () => {
   await follower.return()
 })
 
-test('the trace tells what was, then what comes', async () => {
+test('the trace returns past events, then streams new ones', async () => {
   const { happen, location } = await start()
   happen({ at: 0, event: 'joined', text: 'this machine is a member' })
   const follower = requestAgent(location, { command: 'trace', follow: 'changes' }, never)
@@ -99,7 +99,7 @@ test('the trace tells what was, then what comes', async () => {
   await follower.return()
 })
 
-test('a client that goes leaves nothing behind', async () => {
+test('a client that disconnects leaves nothing behind', async () => {
   const cluster = await start()
   const gone = new AbortController()
   const follower = requestAgent(cluster.location, { ...SERVICES, follow: 'changes' }, gone.signal)
@@ -110,14 +110,14 @@ test('a client that goes leaves nothing behind', async () => {
   await vi.waitFor(() => expect(cluster.listening()).toBe(0))
 })
 
-test('a client that asks and says that nothing more comes is answered all the same', async () => {
+test('a client that half-closes after its request still gets a response', async () => {
   const { location } = await start()
   const socket = await connectToSocket(join(location.stateDirectory, CONTROL_SOCKET), never)
   socket.end(`${JSON.stringify({ v: 1, ...SERVICES })}\n`)
   expect(JSON.parse(await textOf(socket))).toMatchObject({ type: 'services' })
 })
 
-test('a name that no service can have finds nothing, as any other unknown name', async () => {
+test('an invalid service name finds nothing, like any other unknown name', async () => {
   const { location } = await start()
   for (const service of ['', 'x'.repeat(100)]) {
     const [response] = await Array.fromAsync(requestAgent(location, { ...SERVICES, service }, never))
@@ -125,7 +125,7 @@ test('a name that no service can have finds nothing, as any other unknown name',
   }
 })
 
-test('a client that does not read is let go', async () => {
+test('a client that does not read is disconnected', async () => {
   const clock = createVirtualClock()
   const { state, location } = await start(undefined, clock)
   const text = 'x'.repeat(63)
@@ -143,7 +143,7 @@ test('a client that does not read is let go', async () => {
   expect(received).not.toMatch(/\n$/)
 })
 
-test('what is no agent of ours is not believed', async () => {
+test('a response from something other than a Muster agent is rejected', async () => {
   const stateDirectory = temporaryDirectory()
   const endpoints = ['{"v":1,"type":"services"}\n', '{"v":1,"type":"trace","cluster":"x","entries":[]}\n', 'a line\n']
   const server = createServer((socket) => void socket.end(endpoints.shift() ?? ''))
@@ -158,7 +158,7 @@ test('what is no agent of ours is not believed', async () => {
   }
 })
 
-test('without an agent the next step is told', async () => {
+test('without an agent, the error includes a next step', async () => {
   const location = { stateDirectory: join(temporaryDirectory(), 'none') }
   await expect(Array.fromAsync(requestAgent(location, SERVICES, never))).rejects.toMatchObject({
     code: 'no-agent',

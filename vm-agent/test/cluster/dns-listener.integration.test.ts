@@ -17,7 +17,7 @@ import { createCluster } from './cluster.ts'
 import { hasProgram } from './programs.ts'
 
 const ANN = 'ann' as PeerId
-/** Length and answer of a question for `squid.service.muster` with one address. */
+/** Size of the length prefix and the response to a query for `squid.service.muster` with one address. */
 const ANSWER_BYTES = 2 + 12 + 26 + 22 + 14
 const stops: (() => Promise<void>)[] = []
 
@@ -46,8 +46,8 @@ async function start(
   return { ...cluster, listening: listening.promise }
 }
 
-describe('DNS of the agent', () => {
-  test('answers a resolver by datagram, and by stream what is too long for one', async () => {
+describe("the agent's DNS server", () => {
+  test('responds over UDP, and over TCP when the response is too long', async () => {
     const { state, listening } = await start()
     const { host, port } = await listening
     const ports = Array.from({ length: 8 }, (_, index) => ({ name: `port-${index}`, port: 9000 + index }))
@@ -63,7 +63,7 @@ describe('DNS of the agent', () => {
     await expect(resolver.resolve6('squid.service.muster')).rejects.toMatchObject({ code: 'ENODATA' })
   })
 
-  test('answers several questions of one connection, also when they come byte by byte', async () => {
+  test('handles several queries on one connection, even if they arrive byte by byte', async () => {
     const { state, listening } = await start()
     state(ANN, 'squid', { address: '10.0.0.1' })
     const socket = connect(await listening)
@@ -85,7 +85,7 @@ describe('DNS of the agent', () => {
     expect(ids).toEqual([1, 2, 3])
   })
 
-  test('closes a connection that brings rubble, and goes on answering', async () => {
+  test('closes a connection that sends garbage, and keeps serving', async () => {
     const { state, listening } = await start()
     const endpoint = await listening
     state(ANN, 'squid', { address: '10.0.0.1' })
@@ -103,7 +103,7 @@ describe('DNS of the agent', () => {
     sender.close()
   })
 
-  test('answers so many questions at once and no more, until time has passed', async () => {
+  test('rate-limits queries', async () => {
     const clock = createVirtualClock()
     const { state, listening } = await start(silentLog, undefined, clock)
     const endpoint = await listening
@@ -128,7 +128,7 @@ describe('DNS of the agent', () => {
     expect(await settled(1_000)).toBe(1_000)
   })
 
-  test('says once that its address is taken, and listens as soon as it is free', async () => {
+  test('reports once that its address is in use, and listens as soon as it is free', async () => {
     const other = createServer().listen(0, '127.0.0.1')
     await once(other, 'listening')
     const address = other.address()

@@ -33,7 +33,7 @@ function send(mesh: Parameters<typeof answerDnsMessage>[1], name: string, type: 
 
 const RCODES = ['NOERROR', 'FORMERR', 'SERVFAIL', 'NXDOMAIN', 'NOTIMP', 'REFUSED'] as const
 
-/** The decoded message; the types of the library do not know that it names the code. */
+/** Decodes a message. The library's types omit the response code that it returns. */
 function read(bytes: Uint8Array | undefined) {
   if (bytes === undefined) throw new Error('no answer')
   return { ...decode(Buffer.from(bytes)), rcode: RCODES[(bytes[3] ?? 0) & 0xf] }
@@ -49,7 +49,7 @@ function dataOf(packet: Packet): readonly unknown[] {
 }
 
 describe('a name below service.muster', () => {
-  test('is the address of the service, for five seconds, spelled as it was asked', () => {
+  test('resolves to the service address, with a five-second TTL and the spelling of the query', () => {
     const { state, query } = setUp()
     state(ANN, 'squid', { address: '10.0.0.1', ports: [HTTP] })
     const reply = query('sQuId.SERVICE.muster')
@@ -74,7 +74,7 @@ describe('a name below service.muster', () => {
     expect(dataOf(query('squid.service.muster'))).toEqual(['10.0.0.2'])
   })
 
-  test('gives those that are as good as the first, and no worse ones', () => {
+  test('returns only the instances that rank as high as the first', () => {
     const { state, mesh, query } = setUp()
     state(ANN, 'squid', { address: '10.0.0.1' })
     state(BOB, 'squid', { address: '10.0.0.2' })
@@ -84,14 +84,14 @@ describe('a name below service.muster', () => {
     expect(ranked[2]).toBe('10.0.0.3')
   })
 
-  test('still gives the last known address when nobody is well: a doubtful address is better than none', () => {
+  test('still returns the last known address when no instance is healthy, which is better than none', () => {
     const { state, see, query } = setUp()
     state(ANN, 'squid', { address: '10.0.0.1', health: 'failing' })
     see(ANN, 'gone')
     expect(dataOf(query('squid.service.muster'))).toEqual(['10.0.0.1'])
   })
 
-  test('can name the cloud', () => {
+  test('can specify the cloud', () => {
     const { state, query } = setUp()
     state(ANN, 'squid', { address: '10.0.0.1' })
     state(BOB, 'squid', { address: '10.1.0.2', cloud: 'south' })
@@ -100,7 +100,7 @@ describe('a name below service.muster', () => {
     expect(query('south.service.muster').rcode).toBe('NOERROR')
   })
 
-  test('is an AAAA record for IPv6, a CNAME for a host name, and nothing for what is neither', () => {
+  test('is an AAAA record for IPv6, a CNAME for a host name, and empty otherwise', () => {
     const { state, query } = setUp()
     state(ANN, 'six', { address: 'fd00::1' })
     state(ANN, 'host', { address: 'proxy.example.org' })
@@ -115,7 +115,7 @@ describe('a name below service.muster', () => {
 })
 
 describe('SRV records', () => {
-  test('name each instance with its port, ranked, and bring the addresses along', () => {
+  test('list each instance with its port, ranked, and include the addresses', () => {
     const { state, query } = setUp()
     state(ANN, 'squid', { address: '10.0.0.1', ports: [HTTP, { name: 'snmp', port: 3401 }] })
     state(BOB, 'squid', { address: 'fd00::2', cloud: 'south', ports: [HTTP] })
@@ -136,7 +136,7 @@ describe('SRV records', () => {
     expect(query('_http._tcp.squid.service.muster', 'A')).toMatchObject({ rcode: 'NOERROR', answers: [] })
   })
 
-  test('have targets that resolve, and only those: the zone gives a name to no other address', () => {
+  test('have targets that resolve, and the zone resolves no other address', () => {
     const { state, query } = setUp()
     state(ANN, 'squid', { address: '10.0.0.1' })
     state(BOB, 'squid', { address: '::1' })
@@ -148,8 +148,8 @@ describe('SRV records', () => {
   })
 })
 
-describe('what there is not', () => {
-  test('is said with how long to believe it', () => {
+describe('a name that does not exist', () => {
+  test('gets a negative response with a TTL', () => {
     const { query } = setUp()
     const reply = query('squid.service.muster')
     expect(reply).toMatchObject({ rcode: 'NXDOMAIN', flag_aa: true, answers: [] })
@@ -158,7 +158,7 @@ describe('what there is not', () => {
     expect(query('service.muster', 'TXT')).toMatchObject({ rcode: 'NOERROR', authorities: [{ type: 'SOA' }] })
   })
 
-  test('is not said by a machine that has yet to join: it does not know', () => {
+  test('gets no negative response from a machine that has not joined yet', () => {
     const { state, setPhase, query } = setUp()
     setPhase({ phase: 'joining', problem: undefined })
     expect(query('squid.service.muster')).toMatchObject({ rcode: 'SERVFAIL', flag_aa: false, authorities: [] })
@@ -169,11 +169,14 @@ describe('what there is not', () => {
     expect(query('nobody.service.muster').rcode).toBe('NXDOMAIN')
   })
 
-  test.each(['example.org', 'muster', 'servic.muster', 'xservice.muster', '.'])('is refused outside: %s', (name) => {
-    expect(setUp().query(name)).toMatchObject({ rcode: 'REFUSED', flag_aa: false, authorities: [] })
-  })
+  test.each(['example.org', 'muster', 'servic.muster', 'xservice.muster', '.'])(
+    'is refused outside the zone: %s',
+    (name) => {
+      expect(setUp().query(name)).toMatchObject({ rcode: 'REFUSED', flag_aa: false, authorities: [] })
+    },
+  )
 
-  test('is refused for transfers and other classes, and a type nobody knows has no data', () => {
+  test('is refused for transfers and other classes, and an unknown type has no data', () => {
     const { state, query, mesh } = setUp()
     state(ANN, 'squid', {})
     expect(query('service.muster', 'AXFR').rcode).toBe('REFUSED')
@@ -190,7 +193,7 @@ describe('what there is not', () => {
 })
 
 describe('size', () => {
-  test('of a datagram is what the other side can take; the rest goes by stream', () => {
+  test('of a datagram is limited to what the client accepts; larger responses use TCP', () => {
     const { state, query } = setUp()
     const ports = Array.from({ length: 8 }, (_, index) => ({ name: `port-${index}`, port: 9000 + index }))
     state(ANN, 'squid', { address: '10.0.0.1', ports })
@@ -204,14 +207,14 @@ describe('size', () => {
     expect(query('squid.service.muster', 'SRV', { carrier: 'tcp' }).answers).toHaveLength(8)
   })
 
-  test('of an answer is bounded however many provide a service', () => {
+  test('of a response is bounded however many members provide a service', () => {
     const { state, query } = setUp()
     for (let index = 0; index < 60; index += 1)
       state(`m${index}` as PeerId, 'squid', { address: `10.0.0.${index + 1}` })
     expect(query('squid.service.muster').answers).toHaveLength(8)
   })
 
-  test('an unknown version of EDNS is told so', () => {
+  test('an unknown EDNS version gets an error response', () => {
     const { mesh } = setUp()
     const query = encode({
       type: 'query',
@@ -224,8 +227,8 @@ describe('size', () => {
   })
 })
 
-describe('what is no question', () => {
-  test('gets no answer, or is told why', () => {
+describe('an invalid query', () => {
+  test('gets no response, or an error code', () => {
     const { mesh } = setUp()
     const rcodeOf = (bytes: Uint8Array) => {
       const reply = answerDnsMessage(bytes, mesh, 'udp')
@@ -243,7 +246,7 @@ describe('what is no question', () => {
     expect(rcodeOf(dotted), 'a dot inside a label').toBe(1)
   })
 
-  test('never throws, never grows, never loops: any bytes, and any question with some bytes changed', () => {
+  test('never throws, amplifies or loops, for random bytes and mutated queries', () => {
     const { state, mesh } = setUp()
     state(ANN, 'squid', { address: '10.0.0.1', ports: [HTTP] })
     const check = (bytes: Uint8Array) => {

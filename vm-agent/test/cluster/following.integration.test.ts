@@ -55,7 +55,7 @@ backends={{service.head.address}}
 cache_dir=/srv/{{cluster.name}}-{{self.service}}-{{self.slot}}
 ${section}`
 
-  test('joins by it, waits for the service, is configured when that comes, and follows it to another machine', async () => {
+  test('joins the cluster, waits for the service, is configured when it appears, and follows it to another machine', async () => {
     const worker = await rig.machine('worker')
     expect(phaseOf(worker)).toBeUndefined()
     const report = await applyTo(worker, context(await rig.section(slotOf('worker', 0), '127.0.0.9')))
@@ -90,7 +90,7 @@ ${section}`
 })
 
 describe('a join file that cannot be used', () => {
-  test('is trouble that the view tells, and a correct one heals it', async () => {
+  test('is shown as a problem in the view, and a correct file fixes it', async () => {
     const machine = await rig.machine('broken')
     const path = join(machine.root, 'etc/muster/join.conf')
     await applyTo(machine, await rig.section(slotOf('worker', 1), '127.0.0.8'))

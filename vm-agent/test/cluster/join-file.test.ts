@@ -15,7 +15,7 @@ afterEach(async () => {
 })
 
 describe('the join file', () => {
-  test('that other users may read is taken from them before anything in it is used', async () => {
+  test('has its permissions tightened before use if other users can read it', async () => {
     const path = await joinFilePath(root)
     await mkdir(dirname(path), { recursive: true })
     await writeFile(path, '[muster]\ncluster = none\n')

@@ -62,7 +62,7 @@ async function status() {
 }
 
 describe('an agent that has a join file and no coordinator', () => {
-  test('is a member that nobody pairs: console and status say where it stands', async () => {
+  test('is an unpaired member, and the console and status show its state', async () => {
     await writeJoinFile(await rig.section({ service: 'worker', cloud: 'a', slot: 0, generation: 0 }, '127.0.0.5'))
     const agent = await startAgent()
     await expect.poll(status, patient).toMatchObject({ phase: 'member', cluster: 'clu_rig', members: 2 })
@@ -79,8 +79,8 @@ describe('an agent that has a join file and no coordinator', () => {
   }, 180_000)
 })
 
-describe('an agent whose join file is wrong', () => {
-  test('goes on, and tells what is wrong with it', async () => {
+describe('an agent whose join file is invalid', () => {
+  test('keeps running, and reports the problem', async () => {
     await writeJoinFile('[muster]\ncluster=clu_rig\n')
     const agent = await startAgent('--coordinator', 'http://127.0.0.1:9')
     await expect
@@ -91,7 +91,7 @@ describe('an agent whose join file is wrong', () => {
   }, 120_000)
 })
 
-test('an agent that knows a coordinator offers its machine to nobody while that is to join a cluster', async () => {
+test('an agent with a coordinator does not start pairing while its machine is set to join a cluster', async () => {
   await writeJoinFile(await rig.section({ service: 'worker', cloud: 'a', slot: 1, generation: 0 }, '127.0.0.6'))
   const agent = await startAgent('--coordinator', 'http://127.0.0.1:9')
   await expect.poll(status, patient).toMatchObject({ phase: 'member' })

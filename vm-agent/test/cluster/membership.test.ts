@@ -31,7 +31,7 @@ const write = async (text: string) => {
   await writeFile(join(root, 'etc/muster/join.conf'), text)
 }
 
-/** A membership whose network never comes up; `tries` are the moments at which it was wanted, and by which token. */
+/** A membership whose network never comes up. `tries` records the time and token of each attempt to start it. */
 function startMembership() {
   const clock = createVirtualClock()
   const tries: { readonly at: number; readonly cluster: string }[] = []
@@ -59,7 +59,7 @@ function startMembership() {
 }
 
 describe('the membership of a machine', () => {
-  test('is nothing without a join file, and wants the network as soon as one is there', async () => {
+  test('is inactive without a join file, and starts the network as soon as one appears', async () => {
     const { tries, membership, stop } = startMembership()
     expect(await membership.placeholders()).toEqual({ kind: 'no-cluster' })
     expect(membership.view()).toBeUndefined()
@@ -73,7 +73,7 @@ describe('the membership of a machine', () => {
     await stop()
   })
 
-  test('is tried again with growing waits, and at once for another file', async () => {
+  test('is retried with backoff, and immediately when the file changes', async () => {
     await write(JOIN)
     const { clock, tries, membership, stop } = startMembership()
     await expect.poll(() => membership.view()?.phase, { timeout: 30_000 }).toBe('problem')
@@ -83,7 +83,7 @@ describe('the membership of a machine', () => {
     }
     expect(tries.length).toBeGreaterThanOrEqual(5)
     await write(JOIN.replace('clu_1', 'clu_2'))
-    // One more try for the old file may have been under way.
+    // One more attempt for the old file may have been in flight.
     await expect.poll(() => tries.at(-1)?.cluster, { timeout: 30_000 }).toBe('clu_2')
     await stop()
   })

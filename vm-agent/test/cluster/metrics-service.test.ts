@@ -5,7 +5,7 @@ import { createMetricsService } from '@muster/vm-agent/cluster/metrics-service.t
 import { expect, test } from 'vitest'
 import type { ListenAddress } from '../../src/cluster/listen-address.ts'
 
-test('metrics are given as they are at the moment, at one address and to readers only', async () => {
+test('current metrics are served read-only at a single address', async () => {
   const stopper = new AbortController()
   const listening = Promise.withResolvers<ListenAddress>()
   let checks = 0

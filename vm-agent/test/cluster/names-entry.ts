@@ -13,8 +13,8 @@ import { controlBelow } from './agent-control.ts'
 import { createCluster } from './cluster.ts'
 
 /*
- * Runs in namespaces of its own, where /etc/resolv.conf names the agent and the root is empty: what programs of the
- * system find goes to standard output.
+ * Runs in private namespaces, where /etc/resolv.conf points to the agent and the root is empty. Prints what system
+ * programs resolve.
  */
 const [, , root = ''] = process.argv
 const { mesh, state } = createCluster(createVirtualClock())

@@ -11,7 +11,7 @@ const ENTRY = fileURLToPath(new URL('./names-entry.ts', import.meta.url))
 const IN_NAMESPACE = 'ip link set lo up && mount --bind "$1" /etc/resolv.conf && exec "$2" "$3" "$4"'
 const canMakeNamespaces = isRoot && ['unshare', 'ip', 'mount', 'getent'].every(hasProgram)
 
-test.runIf(canMakeNamespaces)('programs of the system find services by name, and doctor says so', async () => {
+test.runIf(canMakeNamespaces)('system programs resolve services by name, and doctor confirms it', async () => {
   const folder = temporaryDirectory()
   const resolver = join(folder, 'resolv.conf')
   writeFileSync(resolver, 'nameserver 127.53.53.53\noptions timeout:5 attempts:2\n')

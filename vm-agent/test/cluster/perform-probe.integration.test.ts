@@ -22,7 +22,7 @@ async function listening(server: Server): Promise<number> {
 const probe = (spec: ProbeSpec, signal = new AbortController().signal, clock = systemClock) =>
   performProbe({ clock }, spec, signal)
 
-describe('a probe of a connection', () => {
+describe('a TCP probe', () => {
   test('passes where something listens, and fails where nothing does', async () => {
     const server = createServer((socket) => socket.end())
     const port = await listening(server)
@@ -34,17 +34,17 @@ describe('a probe of a connection', () => {
   })
 })
 
-describe('a probe by HTTP', () => {
+describe('an HTTP probe', () => {
   test.each([
     [200, true],
     [302, true],
     [404, false],
     [503, false],
-  ])('of an answer with status %i: %s', async (status, passes) => {
+  ])('of a response with status %i: %s', async (status, passes) => {
     const requested: string[] = []
     const server = createHttpServer((request, reply) => {
       requested.push(`${request.method} ${request.url}`)
-      // More than anybody should read for this.
+      // More data than a probe should read.
       reply.writeHead(status).end('x'.repeat(1_000_000))
     })
     const port = await listening(server)
@@ -52,7 +52,7 @@ describe('a probe by HTTP', () => {
     expect(requested).toEqual(['GET /health?x=1'])
   })
 
-  test('fails when nobody answers in time, and when it is given up', async () => {
+  test('fails on timeout and on abort', async () => {
     const port = await listening(createServer())
     const spec = { type: 'http', address: '127.0.0.1', port, path: '/' } as const
     const clock = createVirtualClock()
@@ -66,7 +66,7 @@ describe('a probe by HTTP', () => {
   })
 })
 
-describe('a probe by a program', () => {
+describe('a command probe', () => {
   test.each([
     [['/bin/sh', '-c', 'exit 0'], true],
     [['/bin/sh', '-c', 'exit 3'], false],

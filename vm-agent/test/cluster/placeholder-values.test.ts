@@ -46,8 +46,8 @@ function meshWith(endpoints: readonly Endpoint[], isKnown = true): PlaceholderMe
 
 const valuesOf = (mesh: PlaceholderMesh) => Object.fromEntries(placeholderValues(mesh, '10.0.0.9').values)
 
-describe('what a cluster answers to placeholders', () => {
-  test('is the best answer of each service with its ports, the first fixed one under the old name too', () => {
+describe('the placeholder values of a cluster', () => {
+  test("use each service's best instance and ports, with the first fixed one also under the legacy name", () => {
     expect(
       valuesOf(meshWith([endpoint('proxy', '10.0.0.1'), endpoint('proxy', '10.0.0.2'), endpoint('head', 'fd00::1')])),
     ).toEqual({
@@ -62,21 +62,21 @@ describe('what a cluster answers to placeholders', () => {
     })
   })
 
-  test('passes over what fails or is gone as long as there is something better', () => {
+  test('skip failing or departed instances as long as a better one exists', () => {
     const failing = endpoint('head', '10.0.0.1', { health: 'failing' })
     const gone = endpoint('head', '10.0.0.2', { status: 'gone' })
     expect(valuesOf(meshWith([failing, gone, endpoint('head', '10.0.0.3')]))['service.head.address']).toBe('10.0.0.3')
     expect(valuesOf(meshWith([failing, gone]))['service.head.address']).toBe('10.0.0.1')
   })
 
-  test('knows what the definition promises, before anybody provides it', () => {
+  test('include the services in the definition before any member provides them', () => {
     const { known, values } = placeholderValues(meshWith([]), undefined)
     expect(known).toContain('service.proxy.http')
     expect(known).not.toContain('service.worker.address')
     expect(values.get('first-service.address')).toBeUndefined()
   })
 
-  test('is little before the definition is known', () => {
+  test('are minimal until the definition is known', () => {
     expect(valuesOf(meshWith([], false))).toEqual({ 'cluster.id': 'clu_1', 'self.address': '10.0.0.9' })
   })
 })

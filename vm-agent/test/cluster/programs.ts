@@ -1,6 +1,6 @@
 import { accessSync, constants } from 'node:fs'
 
-/** Whether a program of this name stands where systems put them. */
+/** Whether a program with this name is installed in a standard location. */
 export function hasProgram(name: string): boolean {
   return ['/usr/bin', '/bin', '/usr/sbin', '/sbin'].some((folder) => {
     try {

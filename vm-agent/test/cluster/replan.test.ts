@@ -9,7 +9,7 @@ import {
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
-/** The machine with its own time; `applies` is what was begun, and when. */
+/** The state machine with its own clock. `applies` records which applies started, and when. */
 function createRun() {
   let state: ReplanState = initialReplan(0)
   let now = 0
@@ -25,7 +25,7 @@ function createRun() {
     poll: (desired: string | undefined, applied: string | undefined = state.applied) =>
       send({ type: 'compared', desired, applied }),
     end: (isApplied = true) => send({ type: 'ended', isApplied }),
-    /** Lets time pass, with a tick whenever the machine asks for one. */
+    /** Advances time, with a tick whenever the state machine schedules one. */
     pass(ms: number) {
       const until = now + ms
       for (let due = dueAt(state); due !== undefined && due <= until; due = dueAt(state)) {
@@ -43,7 +43,7 @@ function createRun() {
   }
 }
 
-describe('planning again', () => {
+describe('replanning', () => {
   test('waits until the change has settled, and applies it once', () => {
     const run = createRun()
     run.poll('a', undefined)
@@ -59,7 +59,7 @@ describe('planning again', () => {
     expect(run.applies).toHaveLength(1)
   })
 
-  test('does not wait for ever for a cluster that never rests', () => {
+  test('does not wait forever for a cluster that keeps changing', () => {
     const run = createRun()
     for (let change = 0; change < 30; change++) {
       run.poll(`${change}`)
@@ -68,7 +68,7 @@ describe('planning again', () => {
     expect(run.applies[0]?.at).toBe(DEFAULT_REPLAN.maxSettleMs)
   })
 
-  test('is nothing to do for what is applied already, and for what is not known', () => {
+  test('does nothing for values that are already applied or unknown', () => {
     const run = createRun()
     run.poll('a', 'a')
     run.pass(60_000)
@@ -78,7 +78,7 @@ describe('planning again', () => {
     expect(dueAt(run.state)).toBeUndefined()
   })
 
-  test('does not begin while somebody else applies, and then applies the latest', () => {
+  test('does not start during another apply, and then applies the latest values', () => {
     const run = createRun()
     run.send({ type: 'busy', isBusy: true })
     run.poll('a', undefined)
@@ -90,7 +90,7 @@ describe('planning again', () => {
     expect(run.applies).toEqual([{ at: 120_000, desired: 'b' }])
   })
 
-  test('does not begin a second apply beside the first, and catches up with what changed meanwhile', () => {
+  test('does not start a second concurrent apply, and catches up with changes afterward', () => {
     const run = createRun()
     run.poll('a', undefined)
     run.pass(1_000)
@@ -104,7 +104,7 @@ describe('planning again', () => {
     expect(run.applies.map(({ desired }) => desired)).toEqual(['a', 'c'])
   })
 
-  test('goes back when the first value is back before the apply of the second has ended', () => {
+  test('reverts if the first value returns before the apply of the second has finished', () => {
     const run = createRun()
     run.poll('b', 'a')
     run.pass(1_000)
@@ -114,7 +114,7 @@ describe('planning again', () => {
     expect(run.applies.map(({ desired }) => desired)).toEqual(['b', 'a'])
   })
 
-  test('of values that come and go is limited, three at once and then one each 30 seconds', () => {
+  test('of flapping values is limited to a burst of three, then one every 30 seconds', () => {
     const run = createRun()
     for (let change = 0; change < 300; change++) {
       run.poll(`${change}`)
@@ -128,7 +128,7 @@ describe('planning again', () => {
     expect(run.applies.at(-1)?.desired).toBe('299')
   })
 
-  test('that fails is tried again with growing waits, and at once for other values', () => {
+  test('that fails is retried with backoff, and immediately for new values', () => {
     const run = createRun()
     run.poll('a', undefined)
     for (let failure = 0; failure < 5; failure++) {
@@ -158,7 +158,7 @@ const steps: fc.Arbitrary<readonly Step[]> = fc.array(
   { maxLength: 60 },
 )
 
-/** A run beside a machine that remembers what was applied. */
+/** A run together with a machine that records what was applied. */
 function createMachine() {
   const run = createRun()
   let disk: string | undefined
@@ -178,8 +178,8 @@ function createMachine() {
   return { run, perform, finish, disk: () => disk }
 }
 
-describe('whatever happens', () => {
-  test('one apply runs at a time, never beside another, and always what is wanted then', () => {
+describe('for any sequence of events', () => {
+  test('only one apply runs at a time, always with the current desired values', () => {
     fc.assert(
       fc.property(steps, (given) => {
         const { run, perform } = createMachine()
@@ -197,7 +197,7 @@ describe('whatever happens', () => {
     )
   })
 
-  test('no half minute sees more than four applies, and the last wish is met in the end', () => {
+  test('at most four applies start in any 30 seconds, and the last desired values are eventually applied', () => {
     fc.assert(
       fc.property(steps, fc.array(fc.boolean(), { maxLength: 5 }), (given, endings) => {
         const { run, perform, finish, disk } = createMachine()

@@ -38,7 +38,7 @@ function location(runtimeDirectory = join(temporaryDirectory(), 'run/muster')) {
   }
 }
 
-test('the files follow the directory: all answers as JSON, the best one of each service as environment', async () => {
+test('the files track the directory: all instances as JSON, and the best of each service as environment variables', async () => {
   const { state, see, settle, stop, json, env, runtimeDirectory } = location()
   await settle()
   expect(json()).toMatchObject({ cluster: 'analysis', generation: 1, isStale: false, services: [] })
@@ -57,7 +57,7 @@ test('the files follow the directory: all answers as JSON, the best one of each 
     expect(statSync(join(runtimeDirectory, file)).mode & 0o777, file).toBe(0o644)
 })
 
-test('a file is replaced only when its own content changes, and never by what only time changes', async () => {
+test('a file is replaced only when its own content changes, never just because time passes', async () => {
   const { state, settle, stop, inode, json } = location()
   state(ANN, 'squid', { address: '10.0.0.1' })
   await settle()
@@ -77,7 +77,7 @@ test('a file is replaced only when its own content changes, and never by what on
   await stop()
 })
 
-test('many changes at once become one', async () => {
+test('a burst of changes is coalesced into one write', async () => {
   const { state, settle, stop, json } = location()
   await settle()
   for (let index = 0; index < 40; index += 1) state(ANN, `service-${index}`, {})
@@ -87,7 +87,7 @@ test('many changes at once become one', async () => {
   await stop()
 })
 
-test('an agent that stops or loses its cluster says that the file is stale, and keeps what it knew', async () => {
+test('an agent that stops or loses its cluster marks the file as stale, and keeps the data', async () => {
   const { state, see, setPhase, settle, stop, json, env } = location()
   state(ANN, 'squid', { address: '10.0.0.1' })
   await settle()
@@ -106,7 +106,7 @@ test('an agent that stops or loses its cluster says that the file is stale, and 
   expect(env()).toBe(environment)
 })
 
-test('an agent that starts leaves what an earlier one knew until it knows better, and goes on counting', async () => {
+test('a starting agent keeps the previous data until it has newer data, and continues the count', async () => {
   const first = location()
   first.state(ANN, 'squid', { address: '10.0.0.1' })
   await first.settle()
@@ -127,7 +127,7 @@ test('an agent that starts leaves what an earlier one knew until it knows better
   await second.stop()
 })
 
-test('an agent that was killed is found stale as well, and what is no file of ours is replaced', async () => {
+test('the file of a killed agent is marked stale too, and a foreign file is replaced', async () => {
   const directory = temporaryDirectory()
   const killed = { version: 1, cluster: 'analysis', generation: 41, isStale: false, isCut: false }
   const services = [{ service: 'squid', endpoints: [] }]
@@ -144,7 +144,7 @@ test('an agent that was killed is found stale as well, and what is no file of ou
   await next.stop()
 })
 
-test('a directory that cannot be written is told once, and tried again', async () => {
+test('an unwritable directory is reported once, and retried', async () => {
   const top = temporaryDirectory()
   const runtimeDirectory = join(top, 'muster')
   writeFileSync(runtimeDirectory, 'in the way')

@@ -28,8 +28,8 @@ function applyWith(deps: ApplyDeps, text: string, source: PlaceholderSource) {
   return applyContext({ ...deps, readPlaceholders }, { text, context, isStrict: false })
 }
 
-describe('a context whose cluster does not tell all yet', () => {
-  test('is kept, readable by root alone, and touches nothing; then it is applied with what the cluster tells', async () => {
+describe('a context whose cluster values are still incomplete', () => {
+  test('is stored, readable only by root, and changes nothing until it is applied with the cluster values', async () => {
     const root = makeTree()
     const deps = depsFor(root)
     const report = await applyWith(deps, SQUID, cluster({}))
@@ -47,7 +47,7 @@ describe('a context whose cluster does not tell all yet', () => {
     expect((await readSavedContext(deps.stateDirectory))?.values).toEqual({ 'service.head.address': '10.0.0.1' })
   })
 
-  test('keeps the configuration that it has while a service is away', async () => {
+  test('keeps its current configuration while a service is unavailable', async () => {
     const root = makeTree()
     const deps = depsFor(root)
     await applyWith(deps, SQUID, headAt('10.0.0.1'))
@@ -66,7 +66,7 @@ describe('a context whose cluster does not tell all yet', () => {
     expect(await readSavedContext(deps.stateDirectory)).toBeUndefined()
   })
 
-  test('on a machine in no cluster is told with its place and what to do, and refused when that must not be', async () => {
+  test('on a machine outside any cluster is reported with its location and a next step, and rejected if strict', async () => {
     const deps = depsFor(makeTree())
     const context = { name: 'test', digest: createHash('sha256').update(SQUID).digest('hex') }
     const plan = (isStrict: boolean) =>
@@ -85,7 +85,7 @@ describe('a context whose cluster does not tell all yet', () => {
 describe.runIf(isRoot)('a script of a context with placeholders', () => {
   const script = (line: string) => `#!/bin/sh.after\necho ${line} >> /runs\nexit\n${SQUID}`
 
-  test('runs once when they stand elsewhere, whatever the cluster tells', async () => {
+  test('runs once if the placeholders are outside it, whatever the cluster values are', async () => {
     const root = makeShellTree()
     const deps = depsFor(root)
     for (const address of ['10.0.0.1', '10.0.0.2', '10.0.0.1']) await applyWith(deps, script('run'), headAt(address))
@@ -93,7 +93,7 @@ describe.runIf(isRoot)('a script of a context with placeholders', () => {
     expect(readTree(root, 'runs')).toBe('run\n')
   })
 
-  test('runs again only when its own text has changed by them', async () => {
+  test('runs again only if the placeholders change its own text', async () => {
     const root = makeShellTree()
     const deps = depsFor(root)
     const text = script('{{cluster.name}}')

@@ -8,7 +8,7 @@ export interface AgentEnd {
   readonly stderr: string
 }
 
-/** Choices of `runAgent`. */
+/** Options for `runAgent`. */
 export interface AgentRun {
   readonly input?: string | Uint8Array
   /** A program with arguments that runs the agent. */
@@ -16,7 +16,7 @@ export interface AgentRun {
   readonly onStart?: (pid: number) => void
 }
 
-/** Runs the agent's command line as a process of its own, with a bare environment. */
+/** Runs the agent's command line as a separate process, with a clean environment. */
 export function runAgent(args: readonly string[], options: AgentRun = {}): Promise<AgentEnd> {
   const [program = '', ...rest] = [...ENDS_WITH_TEST, ...(options.by ?? []), LAUNCHER, ...args]
   return new Promise((resolve, reject) => {

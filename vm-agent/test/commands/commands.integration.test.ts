@@ -20,7 +20,7 @@ function location(text: string | Uint8Array = CONTEXT) {
 }
 
 describe('muster-agent apply', () => {
-  test('shows, applies, finds unchanged, tells and takes back, with the exit codes of the reference', async () => {
+  test('plans, applies, detects no changes, reports and rolls back, with the documented exit codes', async () => {
     const { root, file, on, state } = location()
     const before = snapshot(root, { withTimes: true })
     const dry = await runAgent(['apply', '--dry-run', ...on, file])
@@ -43,7 +43,7 @@ describe('muster-agent apply', () => {
     expect((await runAgent(['rollback', ...on])).code).toBe(1)
   })
 
-  test('is told again by history, and a dry run of rollback says which context comes back', async () => {
+  test('appears in history, and a rollback dry run shows which context would be restored', async () => {
     const { root, on, state } = location()
     await applyText(depsFor(root, { stateDirectory: state }), CONTEXT)
     const undo = await runAgent(['rollback', '--dry-run', ...on])
@@ -53,7 +53,7 @@ describe('muster-agent apply', () => {
     expect((await runAgent(['history', '1', ...on])).stdout).toContain('+ user ann')
   })
 
-  test('shows the password of a context nowhere: output, state, command lines of what it starts', {
+  test('never leaks the password of a context into output, state or child command lines', {
     timeout: 120_000,
   }, async () => {
     const { file, on, state } = location()
@@ -80,7 +80,7 @@ describe('muster-agent apply', () => {
     ['binary', Uint8Array.from([0x7f, 0x45, 0x4c, 0x46, 0, 1, 2, 3])],
     ['for somebody else', '#cloud-config\nusers: []\n'],
     ['malformed', '[cernvm]\nusers=only-a-name\n'],
-  ])('refuses a context that is %s, and touches nothing', async (_, text) => {
+  ])('rejects a context that is %s, and changes nothing', async (_, text) => {
     const { root, file, on, state } = location(text)
     const before = snapshot(root, { withTimes: true })
     const end = await runAgent(['apply', ...on, file])
@@ -90,7 +90,7 @@ describe('muster-agent apply', () => {
     expect(existsSync(state)).toBe(false)
   })
 
-  test('undoes gzip', async () => {
+  test('decompresses gzip', async () => {
     const { root, file, on } = location(gzipSync(CONTEXT))
     expect((await runAgent(['apply', ...on, file])).code).toBe(0)
     expect(readTree(root, 'etc/hostname')).toBe('h1\n')
@@ -106,7 +106,7 @@ describe('muster-agent apply', () => {
     expect(existsSync(join(root, outside, 'lib/muster/journal'))).toBe(true)
   })
 
-  test('names a wrong command line with exit code 64, a missing file or tree with 65', async () => {
+  test('exits with 64 for invalid arguments, and with 65 for a missing file or tree', async () => {
     const { file, on } = location()
     expect((await runAgent(['apply'])).code).toBe(64)
     expect((await runAgent(['apply', '--wait', '-1', ...on, file])).code).toBe(64)
@@ -143,7 +143,7 @@ describe.runIf(isRoot)('muster-agent apply without root', () => {
     expect(JSON.parse(again.stdout)).toMatchObject({ summary: { outcome: 'unchanged' } })
   })
 
-  test('and strict changes nothing and ends with 77', async () => {
+  test('in strict mode changes nothing and exits with 77', async () => {
     const { root, file, on } = unprivilegedDirectory()
     const before = snapshot(root, { withTimes: true })
     const clean = file.replace('test.context', 'strict.context')
@@ -154,7 +154,7 @@ describe.runIf(isRoot)('muster-agent apply without root', () => {
     expect(snapshot(root, { withTimes: true })).toEqual(before)
   })
 
-  test('in a tree of somebody else ends with 77 and a hint', async () => {
+  test("in another user's tree exits with 77 and a hint", async () => {
     const { file, root } = unprivilegedDirectory()
     chownSync(join(root, 'etc'), 0, 0)
     const state = join(temporaryDirectory(), 'state')
@@ -165,7 +165,7 @@ describe.runIf(isRoot)('muster-agent apply without root', () => {
 })
 
 describe('muster-agent plan', () => {
-  test('prints wanted resources and each problem with its place', async () => {
+  test('prints the desired resources and each problem with its location', async () => {
     const { file } = location(`${CONTEXT}[hostnam]\nhostname=x\n`)
     const end = await runAgent(['plan', file])
     expect(end.code).toBe(0)
@@ -179,7 +179,7 @@ describe('muster-agent plan', () => {
 })
 
 describe('muster-agent doctor', () => {
-  test('names each check, and an unreachable coordinator with its reason', async () => {
+  test('lists each check, and the reason why a coordinator is unreachable', async () => {
     const { on } = location()
     const server = createServer((_request, response) => response.end('ok'))
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
@@ -205,7 +205,7 @@ describe('muster-agent doctor', () => {
     expect(ill.stdout).toMatch(/fail +coordinator +.*ECONNREFUSED/)
   })
 
-  test('asks the coordinator that the machine is paired with when none is configured', async () => {
+  test('checks the coordinator that the machine is paired with if none is configured', async () => {
     const { on, state } = location()
     mkdirSync(state, { mode: 0o700 })
     await savePairingRecord(state, {

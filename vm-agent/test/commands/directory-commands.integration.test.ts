@@ -55,7 +55,7 @@ function member(more: Partial<MemberView> & Pick<MemberView, 'peer' | 'role' | '
   }
 }
 
-test('services are shown best first, as a table and as JSON; one that nobody provides ends with 1', async () => {
+test('services are shown best first, as a table and as JSON; a service with no provider exits with 1', async () => {
   const { state, command: send } = await start()
   expect((await send('services')).stdout).toBe('No services of cluster analysis are known here yet.\n')
   state('ann', 'squid', { address: '10.0.0.1', ports: [{ name: 'http', port: 3128 }] })
@@ -77,7 +77,7 @@ test('services are shown best first, as a table and as JSON; one that nobody pro
   expect(none).toEqual({ code: 1, stdout: '', stderr: 'No member currently provides nobody.\n' })
 })
 
-test('what a member says about itself cannot steer the terminal', async () => {
+test("a member's own data cannot inject terminal control sequences", async () => {
   const { state, command: send } = await start()
   state('ann', 'squid', { address: 'a\u001b[2Jb' })
   const { stdout } = await send('services')
@@ -137,7 +137,7 @@ test('the trace is shown oldest first', async () => {
 })
 
 test.each(['SIGINT', 'SIGTERM'] as const)(
-  'a watch ends well with %s, and an agent that ends ends it with 69',
+  'a watch exits cleanly on %s, and with 69 when the agent stops',
   async (signal) => {
     const { state, root, stop, listening } = await start()
     state('ann', 'squid', { address: '10.0.0.1' })
@@ -165,7 +165,7 @@ test.each(['SIGINT', 'SIGTERM'] as const)(
 )
 
 test.each(['services', 'members', 'trace'])(
-  '%s without an agent, or with one in no cluster, ends with 69',
+  '%s exits with 69 without an agent, or with one that is not in a cluster',
   async (name) => {
     const root = temporaryDirectory()
     const state = join(root, 'state')
@@ -180,7 +180,7 @@ test.each(['services', 'members', 'trace'])(
   },
 )
 
-test.runIf(isRoot)('somebody else is told that the agent answers its own user only, with 77', async () => {
+test.runIf(isRoot)('another user gets exit code 77 and a message that the agent serves only its own user', async () => {
   const { root } = await start()
   const by = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups', '--']
   chmodSync(root, 0o755)

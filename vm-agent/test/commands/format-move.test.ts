@@ -6,7 +6,7 @@ const since = '2026-01-02T03:04:05.000Z'
 const linesOf = (change: Partial<MoveMessage>) =>
   moveLines({ type: 'move', move: null, wasRequested: false, cluster: 'farm', isDraining: false, ...change })
 
-test('a request is shown with its answer, and with the name of the cluster', () => {
+test('a request is shown with its response and the cluster name', () => {
   expect(linesOf({ move: { since, status: { state: 'deferred', why: 'too many ask' } } })).toEqual([
     'Requested a move of this worker.',
     'Deferred: too many ask. The request remains pending.',
@@ -18,7 +18,7 @@ test('a request is shown with its answer, and with the name of the cluster', () 
   ])
 })
 
-test('withdrawing says whether there was a request', () => {
+test('withdrawing reports whether there was a request', () => {
   expect(linesOf({ wasRequested: true })).toEqual(['The move request was withdrawn.'])
   expect(linesOf({})).toEqual(['There is no request to withdraw.'])
 })

@@ -23,7 +23,7 @@ afterEach(async () => {
   for (const end of ends.splice(0).toReversed()) await end()
 })
 
-/** Runs a service as an agent does that holds the lock of its state directory. */
+/** Runs a service while holding the state directory lock, as an agent does. */
 async function run(root: string, service: Service): Promise<void> {
   const lock = await takeRunLock(join(root, 'var/lib/muster'), systemClock.now())
   ends.push(() => lock.release())
@@ -43,7 +43,7 @@ function contextFile(): string {
   return file
 }
 
-test('a running agent plans and applies for the commands, and knows of it', async () => {
+test('a running agent plans and applies on behalf of commands, and tracks the result', async () => {
   const [root, file] = [makeTree(), contextFile()]
   const reports: ApplyReport[] = []
   await run(root, await controlBelow(root, undefined, { onApplied: (report) => reports.push(report) }))
@@ -64,7 +64,7 @@ test('a running agent plans and applies for the commands, and knows of it', asyn
   expect(status).toMatchObject({ agentPid: process.pid, cluster: null, update: null, context: { name: 'test' } })
 })
 
-test('a command that meets an agent of another version says so, and ends with 75', async () => {
+test('a command reports a version mismatch with the agent, and exits with 75', async () => {
   const [root, file] = [makeTree(), contextFile()]
   const later = createControlService({
     ...{ clock: systemClock, random: systemRandom, log: silentLog },
@@ -86,7 +86,7 @@ test('a command that meets an agent of another version says so, and ends with 75
   }
 })
 
-test('an apply through an agent that hangs can be stopped: the second time it is not waited for', async () => {
+test('an apply through a hung agent can be interrupted: the second interrupt does not wait', async () => {
   const [root, file] = [makeTree(), contextFile()]
   const waiting: ResponseTo<'apply'> = { type: 'apply', event: 'waiting', holder: 'another' }
   const isRequested = Promise.withResolvers<void>()

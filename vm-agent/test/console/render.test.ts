@@ -14,7 +14,7 @@ function drawn(...args: Parameters<typeof renderConsole>): string {
 }
 
 describe('the letters', () => {
-  test('of PINs are all drawn, each in its own way, in equal boxes', () => {
+  test('of PINs each have a distinct glyph of the same size', () => {
     const drawings = [...PIN_ALPHABET].map((letter) => drawLarge(letter, '#'))
     expect(new Set(drawings.map((lines) => lines.join('\n'))).size).toBe(20)
     for (const lines of drawings) {
@@ -23,7 +23,7 @@ describe('the letters', () => {
     }
   })
 
-  test('are all spoken, each by its own word that begins with it', () => {
+  test('each have a distinct spelling word that starts with the letter', () => {
     for (const letter of PIN_ALPHABET) expect(SPOKEN[letter]?.[0]).toBe(letter)
     expect(Object.keys(SPOKEN)).toHaveLength(PIN_ALPHABET.length)
   })
@@ -48,7 +48,7 @@ describe('the PIN screen at 80 by 24', () => {
     }
   })
 
-  test('is ASCII alone, without a QR code that does not fit, where nothing else can be shown', () => {
+  test('falls back to plain ASCII, and omits a QR code that does not fit', () => {
     const text = drawn(viewOf(pinBody), ascii)
     expect(text).toMatch(/^[\x20-\x7e\n]*$/)
     expect(text).toContain('##   ##')
@@ -70,12 +70,12 @@ describe('the PIN screen at 80 by 24', () => {
     expect(text).toContain(`PIN  ${PIN}`)
   })
 
-  test('says who uses the PIN, and that a wrong one was tried', () => {
+  test('shows who is using the PIN, and that a wrong one was tried', () => {
     expect(drawn(viewOf({ ...pinBody, claimant: 'alice' }), ascii)).toContain('alice is using this PIN now.')
     expect(drawn(viewOf({ ...pinBody, wrongTries: 2 }), ascii)).toContain('A wrong PIN was entered (2 of 3).')
   })
 
-  test('names a cause and what to do while the coordinator is away, and a wrong clock', () => {
+  test('shows the cause and a next step while the coordinator is unreachable, and reports a wrong clock', () => {
     const text = drawn(viewOf({ ...pinBody, outage }, { clockSkewMs: 3 * 3_600_000 }), { ...ascii, rows: 40 })
     expect(text).toContain("The coordinator's host name was not found.")
     expect(text).toContain('/etc/resolv.conf')
@@ -84,12 +84,12 @@ describe('the PIN screen at 80 by 24', () => {
   })
 })
 
-test('a large ASCII screen has a QR code of two columns a module', () => {
+test('a large ASCII screen has a QR code with two columns per module', () => {
   const text = drawn(viewOf(pinBody), { columns: 160, rows: 60, isUnicode: false })
   expect(text).toMatch(/(##){20,}/)
 })
 
-test('the paired screen tells owner, context, last apply and how to change the owner, and no PIN', () => {
+test('the paired screen shows the owner, context, last apply and how to change the owner, but no PIN', () => {
   const text = drawn(viewOf(pairedBody), screen)
   expect(text).toContain('This machine belongs to alice.')
   expect(text).toContain('atlas, version 3')
@@ -97,7 +97,7 @@ test('the paired screen tells owner, context, last apply and how to change the o
   expect(text).toContain('muster-agent pair --yes')
 })
 
-test('each view fits any screen, without a control character, and says its status without the PIN', () => {
+test('each view fits any screen, has no control characters, and has a status without the PIN', () => {
   const size = fc.record({
     columns: fc.integer({ min: 20, max: 200 }),
     rows: fc.integer({ min: 3, max: 80 }),
@@ -119,7 +119,7 @@ test('each view fits any screen, without a control character, and says its statu
   )
 })
 
-test('names from the network cannot steer the terminal', () => {
+test('names from the network cannot inject terminal control sequences', () => {
   const login = 'eve\u001b[2J\u0007\u202e'
   const view = viewOf({ ...pairedBody, owner: login })
   for (const isUnicode of [true, false]) {
@@ -128,7 +128,7 @@ test('names from the network cannot steer the terminal', () => {
   }
 })
 
-test('the cluster and what the context waits for stand beside the coordinator, or alone without one', () => {
+test('the cluster and what the context is waiting for are shown with or without a coordinator', () => {
   const cluster = { phase: 'refused', cluster: 'clu_1', cause: 'token-used' } as const
   const paired = drawn(viewOf(pairedBody, { cluster, waitingFor: ['service head'] }), screen)
   expect(paired).toMatch(
@@ -140,7 +140,7 @@ test('the cluster and what the context waits for stand beside the coordinator, o
   expect(alone).not.toContain('Coordinator')
 })
 
-test('a screen shows how far the user-data of the machine is applied, also without a coordinator', () => {
+test('a screen shows the progress of user-data, even without a coordinator', () => {
   const userData = { phase: 'applying', done: 3, total: 14 } as const
   const text = drawn(viewOf({ kind: 'alone' }, { userData, coordinatorUrl: undefined }), screen)
   expect(text).toContain('This machine has no coordinator and cannot be paired.')

@@ -9,7 +9,7 @@ function printed(...views: readonly ConsoleView[]): string {
   return views.flatMap((view, index) => renderSerial(views[index - 1], view)).join('\n')
 }
 
-test('a PIN is said once, with where to type it and until when', () => {
+test('a PIN is printed once, with where to enter it and when it expires', () => {
   const text = printed(
     viewOf(pinBody),
     viewOf({ ...pinBody, expiresInMs: 60_000 }),
@@ -21,32 +21,32 @@ test('a PIN is said once, with where to type it and until when', () => {
   expect(text).toContain('al is using the PIN now.')
 })
 
-test('a new PIN is a new block', () => {
+test('a new PIN prints a new block', () => {
   const text = printed(viewOf(pinBody), viewOf({ ...pinBody, pin: new Secret('BBBB-CCCC') }))
   expect(text.indexOf('BBBB-CCCC')).toBeGreaterThan(text.indexOf(PIN))
 })
 
-test('a countdown, another try or a claim that was given up says nothing', () => {
+test('a countdown, a retry or an abandoned claim prints nothing', () => {
   expect(renderSerial(viewOf(pinBody), viewOf({ ...pinBody, expiresInMs: 1 }))).toEqual([])
   expect(renderSerial(viewOf({ ...pinBody, claimant: 'al' }), viewOf(pinBody))).toEqual([])
   const offline = { kind: 'offline', ...outage } as const
   expect(renderSerial(viewOf(offline), viewOf({ ...offline, retryInMs: undefined }))).toEqual([])
 })
 
-test('an outage and its end are said once each', () => {
+test('an outage and its end are printed once each', () => {
   const away = viewOf({ ...pinBody, outage })
   const text = printed(viewOf(pinBody), away, { ...away }, viewOf(pinBody), viewOf(pinBody))
   expect(text.match(/is currently unreachable/g)).toHaveLength(1)
   expect(text.match(/is reachable again/g)).toHaveLength(1)
 })
 
-test('another cause of an outage is news', () => {
+test('a new cause of an outage is printed', () => {
   const refused = { problem: { cause: 'refused', detail: 'Nothing listens.' }, retryInMs: 1 } as const
   const text = printed(viewOf({ kind: 'offline', ...outage }), viewOf({ kind: 'offline', ...refused }))
   expect(text).toContain('Nothing listens.')
 })
 
-test('an apply is said at its start and at its end', () => {
+test('an apply is printed at its start and at its end', () => {
   const applying = { step: 'applying', context: 'atlas, version 3', done: 0, total: 14 } as const
   const before = { ...pairedBody, lastApply: undefined }
   const text = printed(
@@ -59,7 +59,7 @@ test('an apply is said at its start and at its end', () => {
   expect(text.match(/Last apply: applied/g)).toHaveLength(1)
 })
 
-test('a context that becomes outdated is said once, with what to take instead', () => {
+test('a context that becomes outdated is reported once, with its replacement', () => {
   const successor = { id: 'ctx_01hzzzzzzzzzzzzzzzzzzzzzzz', owner: 'alice', name: 'atlas-25' }
   const notice = { deprecation: { reason: 'ATLAS has left this release.', successor }, isWithdrawn: true } as const
   const outdated = viewOf({ ...pairedBody, notice })
@@ -69,7 +69,7 @@ test('a context that becomes outdated is said once, with what to take instead', 
   ])
 })
 
-test('a notice is said once', () => {
+test('a notice is printed once', () => {
   const noticed = viewOf(pairedBody, { notices: ['An apply was taken back.'] })
   expect(printed(noticed, noticed).match(/taken back/g)).toHaveLength(1)
 })
@@ -86,7 +86,7 @@ test('every change is ASCII within 80 columns', () => {
   )
 })
 
-test('of the cluster its state is said, and not each member that comes and goes', () => {
+test('the cluster state is printed, but not each member that joins or leaves', () => {
   const member = {
     phase: 'member',
     cluster: 'c',
@@ -110,7 +110,7 @@ test('of the cluster its state is said, and not each member that comes and goes'
   expect(text.match(/is waiting for service head/g)).toHaveLength(1)
 })
 
-test('what the cloud agent wants is said when it changes, and that the machine is to go', () => {
+test('assignment changes are printed, including the upcoming removal of the machine', () => {
   const context = 'worker, version 1: applied'
   const assigned = (draining?: string) =>
     viewOf({ kind: 'member' }, { assignment: { context, notice: undefined, draining } })
@@ -128,7 +128,7 @@ test('what the cloud agent wants is said when it changes, and that the machine i
   ])
 })
 
-test('of user-data its begin and its end are said, and not each step', () => {
+test('the start and end of user-data are printed, but not each step', () => {
   const applying = { phase: 'applying', done: 0, total: 0 } as const
   const view = viewOf({ kind: 'starting' })
   const text = printed(
@@ -143,13 +143,13 @@ test('of user-data its begin and its end are said, and not each step', () => {
   ])
 })
 
-test('a machine that its cluster refuses is told what to do', () => {
+test('a machine that its cluster rejects prints a next step', () => {
   const cluster = { phase: 'refused', cluster: 'clu_1', cause: 'token-used' } as const
   const text = printed(viewOf({ kind: 'member' }), viewOf({ kind: 'member' }, { cluster }))
   expect(text).toContain('Cluster: clu_1 (REFUSED: token-used)\nAnother machine already used this join token')
 })
 
-test('a certificate that is not valid yet shows what time the machine believes it is, and what comes by itself', () => {
+test("a certificate that is not valid yet shows the machine's clock, and what will happen automatically", () => {
   const problem = { cause: 'clock', detail: 'The certificate is not valid now.' } as const
   const text = printed(viewOf({ kind: 'offline', problem, retryInMs: 1 }))
   expect(text).toContain("This machine's clock reads 22 Nov 2026 15:04 UTC.")

@@ -34,7 +34,7 @@ function memoryDevice(): { readonly device: ConsoleDevice; readonly writes: stri
   return { device, writes }
 }
 
-test('a screen writes only the lines that changed, and gives the terminal back', async () => {
+test('a screen writes only the lines that changed, and restores the terminal', async () => {
   const { device, writes } = memoryDevice()
   const surface = createScreenSurface(device, () => ({}))
   await surface.draw(viewOf(pinBody), signal)
@@ -47,7 +47,7 @@ test('a screen writes only the lines that changed, and gives the terminal back',
   expect(writes.at(-1)).toBe(RESTORE_TERMINAL)
 })
 
-test('a screen whose write failed is drawn whole at the next change', async () => {
+test('a screen whose write failed is fully redrawn at the next change', async () => {
   const { device, writes } = memoryDevice()
   let isBroken = true
   const flaky: ConsoleDevice = {
@@ -61,14 +61,14 @@ test('a screen whose write failed is drawn whole at the next change', async () =
   expect(writes[0]).toContain(PIN)
 })
 
-test('a screen wants to be drawn again when a countdown changes', () => {
+test('a screen schedules a redraw for when a countdown changes', () => {
   const surface = createScreenSurface(memoryDevice().device, () => ({}))
   expect(surface.redrawInMs(viewOf({ ...pinBody, expiresInMs: 150_000 }))).toBe(30_000)
   expect(surface.redrawInMs(viewOf({ ...pinBody, expiresInMs: 59_300 }))).toBe(300)
   expect(surface.redrawInMs(viewOf(pairedBody))).toBeUndefined()
 })
 
-test('the issue file holds the PIN for root alone, is replaced whole, and goes at the end', async () => {
+test('the issue file with the PIN is readable only by root, replaced atomically, and removed on exit', async () => {
   const path = join(folder, 'run', 'console.issue')
   let reloads = 0
   const reload = async () => {
@@ -90,7 +90,7 @@ test('the issue file holds the PIN for root alone, is replaced whole, and goes a
   expect(reloads).toBe(3)
 })
 
-test('a console by path is written at its end, private when it is a file, and may be replaced meanwhile', async () => {
+test('a console given by path is appended to, is private if it is a file, and may be replaced while in use', async () => {
   const clock = createVirtualClock()
   const path = join(folder, 'console')
   const device = createPathDevice({ clock }, path)
@@ -103,7 +103,7 @@ test('a console by path is written at its end, private when it is a file, and ma
   expect(await readFile(path, 'utf8')).toBe('three\n')
 })
 
-test('a console that cannot be written says which and what to do', async () => {
+test('an unwritable console is reported with its name and a next step', async () => {
   const clock = createVirtualClock()
   await writeFile(join(folder, 'file'), '')
   const device = createPathDevice({ clock }, join(folder, 'file', 'console'))
@@ -113,7 +113,7 @@ test('a console that cannot be written says which and what to do', async () => {
   })
 })
 
-test('a closed standard output is a console that cannot be written', async () => {
+test('a closed standard output counts as an unwritable console', async () => {
   const stream = {
     write(_: string, done: (error?: Error) => void) {
       done(new Error('EPIPE'))
@@ -123,7 +123,7 @@ test('a closed standard output is a console that cannot be written', async () =>
   await expect(createStreamDevice(stream, true).write('x', signal)).rejects.toMatchObject({ code: 'console-unusable' })
 })
 
-test('the service draws changes and countdowns, tells of a broken console once, and ends with its last words', async () => {
+test('the service draws changes and countdowns, reports a broken console once, and prints a final message', async () => {
   const clock = createVirtualClock()
   const notifier = createNotifier()
   const { device, writes } = memoryDevice()
@@ -151,7 +151,7 @@ test('the service draws changes and countdowns, tells of a broken console once, 
   expect(lines[0]).not.toContain(PIN)
 })
 
-test('keys spell, interrupt, and leave the terminal as it was', () => {
+test('keys spell the PIN or interrupt, and the terminal is restored', () => {
   const modes: boolean[] = []
   const seen: string[] = []
   let listener: ((bytes: Uint8Array) => void) | undefined

@@ -9,11 +9,11 @@ const READING: QueueSnapshot = {
   unlisted: [],
 }
 
-test('a queue that answers at once is looked at every 5 seconds, a slow one less often, and never less than before', () => {
+test('a fast queue is polled every 5 seconds and a slow one less often, up to a maximum interval', () => {
   expect([1_000, 2_000, 60_000].map(pauseAfterPoll)).toEqual([5_000, 10_000, 15_000])
 })
 
-test('jobs and machines make a new look different, its time does not', () => {
+test('snapshots differ by their jobs and machines, not by their time', () => {
   expect(isSameReading(READING, structuredClone({ ...READING, readAt: 6_000 }))).toBe(true)
   expect(isSameReading(READING, { ...READING, waiting: [{ slots: 1, jobs: 6 }] })).toBe(false)
   expect(isSameReading(READING, { ...READING, workers: [] })).toBe(false)

@@ -23,7 +23,7 @@ const DEFINITION: ClusterDefinition = {
 }
 const MINUTE = 60_000
 
-/** A head without workers, whose queue and agent the test has in hand. */
+/** A head without workers, whose queue and agent are controlled by the test. */
 function startHead(definition = DEFINITION) {
   const clock = createVirtualClock()
   const queue = { jobs: 0, fault: undefined as QueueError | undefined }
@@ -76,7 +76,7 @@ function startHead(definition = DEFINITION) {
       return { waiting: queue.jobs === 0 ? [] : [{ slots: 1, jobs: queue.jobs }], machines: [] }
     },
   })
-  /** @returns what the agent has heard meanwhile */
+  /** @returns what the agent received in that time */
   const run = async (ms: number) => {
     const before = agent.requests.length
     for (const end = clock.monotonic() + ms; clock.monotonic() < end; ) {
@@ -88,7 +88,7 @@ function startHead(definition = DEFINITION) {
   return { queue, agent, placeholders, run }
 }
 
-test('the agents of a quiet cluster hear from the head often enough to believe it, and no more often', async () => {
+test('the head of an idle cluster reports just often enough for agents to trust its data', async () => {
   const { run } = startHead()
   await run(MINUTE)
   const requests = await run(15 * MINUTE)
@@ -97,7 +97,7 @@ test('the agents of a quiet cluster hear from the head often enough to believe i
   expect(requests).toHaveLength(60)
 })
 
-test('jobs that come bring machines with the next look, though the clouds were left in peace', async () => {
+test('new jobs launch machines at the next poll, even after a quiet period', async () => {
   const { queue, run } = startHead()
   await run(2 * MINUTE)
   queue.jobs = 8
@@ -105,7 +105,7 @@ test('jobs that come bring machines with the next look, though the clouds were l
   expect(requests.at(-1)?.targets).toMatchObject([{ service: 'worker', count: 2 }])
 })
 
-test('numbers that jump fill no cloud: a peak brings one limited step, and what is on its way is neither doubled nor ended', async () => {
+test('a spike causes one limited scale-up, and booting machines are neither duplicated nor terminated', async () => {
   const services = DEFINITION.services.map((one) => (one.kind === 'scalable' ? { ...one, max: 1000 } : one))
   const { queue, agent, run } = startHead({ ...DEFINITION, services })
   await run(2 * MINUTE)
@@ -118,7 +118,7 @@ test('numbers that jump fill no cloud: a peak brings one limited step, and what 
   expect(counts).toEqual(Array(8).fill(32))
 })
 
-test('the batch system is told which workers may come, with the flavor that the agent has chosen', async () => {
+test('the batch system is notified of possible workers, with the flavor that the agent chose', async () => {
   const services = DEFINITION.services.map((one) => (one.demand ? { ...one, demand: { source: 'htcondor' } } : one))
   const [slurm, other] = [startHead(), startHead({ ...DEFINITION, services })]
   for (const { run } of [slurm, other]) await run(5_000)
@@ -126,7 +126,7 @@ test('the batch system is told which workers may come, with the flavor that the 
   expect(other.placeholders).toEqual(['htcondor worker cern 8500'])
 })
 
-test('an agent that does not answer is asked again and again', async () => {
+test('requests to an unresponsive agent are retried indefinitely', async () => {
   const { agent, run } = startHead()
   await run(2 * MINUTE)
   agent.isAway = true
@@ -139,7 +139,7 @@ const RUBBISH = new QueueError('bad-report', 'The output of /opt/report is not a
 const messagesIn = (requests: readonly ScaleRequest[]) => requests.filter(({ targets }) => targets !== undefined)
 
 test.each([SILENT, RUBBISH])(
-  'while a queue cannot be read, the count stays and agents hear why: $code',
+  'while a queue is unreadable, the count is unchanged and agents get the reason: $code',
   async (fault) => {
     const { queue, run } = startHead()
     queue.jobs = 8
@@ -157,7 +157,7 @@ test.each([SILENT, RUBBISH])(
   },
 )
 
-test('a queue that has never answered is no trouble in the first three minutes of its head', async () => {
+test("a queue that has never responded is not a problem in the head's first three minutes", async () => {
   const { queue, run } = startHead()
   queue.fault = SILENT
   const problemsIn = async (ms: number) => new Set(messagesIn(await run(ms)).map(({ problem }) => problem))

@@ -20,7 +20,7 @@ function known(machines: readonly { readonly name?: string; readonly address?: s
   return queueReading(report, MEMBERS, 0).workers.map(({ cloud, slot }) => `${cloud} ${slot}`)
 }
 
-test('machines of a queue are found among the members by address, and by name behind a common one', () => {
+test('queue machines are matched to members by address, or by name if they share an address', () => {
   expect(
     known([
       { name: 'any', address: '10.0.0.3' },
@@ -30,37 +30,40 @@ test('machines of a queue are found among the members by address, and by name be
   expect(known([{ address: '192.0.2.1' }, { name: 'stranger', address: '10.9.9.9' }])).toEqual([])
 })
 
-test('a machine that is draining is no free one', () => {
+test('a draining machine does not count as free', () => {
   const [first] = MEMBERS
   if (first === undefined) throw new Error('there are members')
   const report = { waiting: [], machines: [{ address: '10.0.0.2', slots: 1, usedSlots: 0 }] }
   expect(queueReading(report, [{ ...first, isDraining: true }], 0).workers).toEqual([])
 })
 
-test.each(['left', 'gone'] as const)('a machine that has %s does not speak for the next one in its place', (status) => {
-  const former = { ...member('a', 0, '10.0.0.2'), status }
-  const next = member('a', 0, '10.0.0.9')
-  const named = { waiting: [], machines: [{ name: 'worker-0@a', slots: 1, usedSlots: 0 }] }
-  const nobody = { waiting: [], machines: [] }
-  expect(queueReading(nobody, [former], 0).unlisted).toEqual([])
-  for (const members of [
-    [former, next],
-    [next, former],
-  ]) {
-    expect(queueReading(named, members, 0)).toMatchObject({ workers: [{ cloud: 'a', slot: 0 }], unlisted: [] })
-    expect(queueReading(nobody, members, 0).unlisted).toEqual([{ service: 'worker', cloud: 'a', slot: 0 }])
-  }
-})
+test.each(['left', 'gone'] as const)(
+  'a machine that has %s is not confused with its successor in the same slot',
+  (status) => {
+    const former = { ...member('a', 0, '10.0.0.2'), status }
+    const next = member('a', 0, '10.0.0.9')
+    const named = { waiting: [], machines: [{ name: 'worker-0@a', slots: 1, usedSlots: 0 }] }
+    const nobody = { waiting: [], machines: [] }
+    expect(queueReading(nobody, [former], 0).unlisted).toEqual([])
+    for (const members of [
+      [former, next],
+      [next, former],
+    ]) {
+      expect(queueReading(named, members, 0)).toMatchObject({ workers: [{ cloud: 'a', slot: 0 }], unlisted: [] })
+      expect(queueReading(nobody, members, 0).unlisted).toEqual([{ service: 'worker', cloud: 'a', slot: 0 }])
+    }
+  },
+)
 
 test.each([{ status: 'suspect' }, { address: undefined }] as const)(
-  'a worker that is hardly heard does not count as unknown to the queue: %o',
+  'a barely reachable worker does not count as unknown to the queue: %o',
   (change) => {
     const members = [{ ...member('a', 0, '10.0.0.2'), ...change }]
     expect(queueReading({ waiting: [], machines: [] }, members, 0).unlisted).toEqual([])
   },
 )
 
-test('a head asks for the machines of its queue that it does not hear, also if it never has', () => {
+test('queue machines count as unreachable if their member is gone or was never seen', () => {
   const [first, second] = MEMBERS
   if (first === undefined || second === undefined) throw new Error('there are members')
   const awaited = ['10.0.0.2', '10.0.0.3', '10.0.0.4']

@@ -10,7 +10,7 @@ const TEXT = JSON.stringify({
   services: [{ name: 'head', kind: 'singleton' }],
 })
 
-/** A machine in the south, and what each member gives it; who gives nothing cannot be reached. */
+/** A machine in the cloud `south`, with the text that each member serves. Members without a text are unreachable. */
 function machine(texts: Readonly<Record<string, string>>) {
   const requested: string[] = []
   const clouds = ['north', 'south'].map((name) => ({ name, agents: [{ peer: `agent of ${name}`, addresses: [] }] }))
@@ -34,20 +34,20 @@ function machine(texts: Readonly<Record<string, string>>) {
   return { requested, read: () => read(session, new AbortController().signal) }
 }
 
-test('the agent of the own cloud is asked first, and once for each version', async () => {
+test("the definition is fetched from the local cloud's agent first, once per version", async () => {
   const { requested, read } = machine({ 'agent of south': TEXT })
   expect((await read())?.services).toMatchObject([{ name: 'head' }])
   expect(await read()).toBeDefined()
   expect(requested).toEqual(['agent of south'])
 })
 
-test('another text than the signed definition names is not believed, and the next one is asked', async () => {
+test('a text that does not match the signed definition is rejected, and the next source is tried', async () => {
   const { requested, read } = machine({ 'agent of south': TEXT.replace('head', 'thief'), coordinator: TEXT })
   expect((await read())?.services).toMatchObject([{ name: 'head' }])
   expect(requested).toEqual(['agent of south', 'agent of north', 'coordinator'])
 })
 
-test('while nobody gives it there is none, and all are asked again', async () => {
+test('there is no definition while no member serves it, and all are retried', async () => {
   const { requested, read } = machine({})
   expect(await read()).toBeUndefined()
   expect(await read()).toBeUndefined()

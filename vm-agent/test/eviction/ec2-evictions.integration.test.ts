@@ -25,18 +25,18 @@ test.each([
   [{ [VENDOR]: 'Amazon EC2\n' }, 'spot', true],
   [{ '/sys/hypervisor/uuid': 'ec2e1916-9099-7caf-fd21-012345abcdef' }, 'spot', true],
   [{ [VENDOR]: 'Amazon EC2\n' }, 'on-demand', false],
-])('a machine with %j that is %s may be taken back: %s', async (files, life, expected) => {
+])('a machine with %j that is %s can be evicted: %s', async (files, life, expected) => {
   metadata.entries.set('instance-life-cycle', life)
   expect(await evictionsOf(files).isSpot(signal)).toBe(expected)
 })
 
-test('a machine of another maker asks nobody', async () => {
+test('a machine from another vendor sends no requests', async () => {
   metadata.entries.set('instance-life-cycle', 'spot')
   expect(await evictionsOf({ [VENDOR]: 'QEMU\n' }).isSpot(signal)).toBe(false)
   expect(metadata.count()).toBe(0)
 })
 
-test('notices are read with a token, which is drawn anew when it has ended', async () => {
+test('notices are read with a token, which is renewed when it expires', async () => {
   const evictions = evictionsOf()
   expect(await evictions.read(signal)).toBeUndefined()
   metadata.entries.set('events/recommendations/rebalance', '{"noticeTime": "2026-01-02T03:00:00Z"}')
@@ -49,7 +49,7 @@ test('notices are read with a token, which is drawn anew when it has ended', asy
   expect(await evictions.read(signal)).toBeUndefined()
 })
 
-test('a notice without a time is one all the same, and an endless one is none', async () => {
+test('a notice without a time still counts, and an endless response does not', async () => {
   metadata.entries.set('spot/instance-action', '<html>')
   expect(await evictionsOf().read(signal)).toEqual({ from: 'EC2', endsAt: undefined })
   metadata.entries.set('spot/instance-action', 'x'.repeat(1_000_000))

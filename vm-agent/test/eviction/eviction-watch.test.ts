@@ -4,7 +4,7 @@ import type { EvictionNotice } from '@muster/vm-agent/eviction/eviction-source.t
 import { createEvictionWatch } from '@muster/vm-agent/eviction/eviction-watch.ts'
 import { expect, onTestFinished, test } from 'vitest'
 
-/** Watches a cloud whose word the test sets. */
+/** Watches a cloud whose eviction notice is set by the test. */
 function watch(isSpot = true) {
   const clock = createVirtualClock()
   const stop = new AbortController()
@@ -42,7 +42,7 @@ function watch(isSpot = true) {
   return { clock, cloud, events, evictions, start }
 }
 
-test('a notice is known within 5 s, and the machine leaves its cluster 20 s before the end, once', async () => {
+test('a notice is detected within 5 s, and the machine leaves its cluster once, 20 s before termination', async () => {
   const { clock, cloud, events, evictions, start } = watch()
   expect(evictions.notice()).toBeUndefined()
   await clock.advance(12_000)
@@ -51,7 +51,7 @@ test('a notice is known within 5 s, and the machine leaves its cluster 20 s befo
   expect(events).toEqual(['no notice at 0', 'notice at 15000', 'left at 115000'])
 })
 
-test('a notice that is withdrawn is gone, and one that cannot be read stays', async () => {
+test('a withdrawn notice is cleared, and an unreadable one is kept', async () => {
   const { clock, cloud, events, evictions } = watch()
   await clock.advance(1_000)
   cloud.token = { from: 'EC2', endsAt: undefined }
@@ -64,7 +64,7 @@ test('a notice that is withdrawn is gone, and one that cannot be read stays', as
   expect([evictions.notice(), events.length]).toEqual([null, 3])
 })
 
-test('a machine that stays is not watched, and says nothing', async () => {
+test('a machine that cannot be evicted is not watched, and reports nothing', async () => {
   const { clock, cloud, evictions } = watch(false)
   cloud.isAway = true
   await clock.advance(7_000)

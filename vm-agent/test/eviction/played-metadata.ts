@@ -2,14 +2,14 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 
-/** The metadata service of EC2 in a machine that insists on tokens, as all that Muster makes do. */
+/** A fake EC2 metadata service that requires tokens, as on every machine that Muster launches. */
 export interface PlayedMetadata {
   readonly endpoint: string
-  /** What can be read, by its path below `meta-data/`. */
+  /** The readable entries, by path below `meta-data/`. */
   readonly entries: Map<string, string>
   /** Requests so far. */
   count(): number
-  /** Tokens that were given out are refused from now on. */
+  /** Invalidates all tokens issued so far. */
   endTokens(): void
   close(): Promise<void>
 }

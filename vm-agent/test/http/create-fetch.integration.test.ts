@@ -19,7 +19,7 @@ afterEach(() => {
   }
 })
 
-test('a request is sent as it was given, and its answer comes with status, headers and body', async () => {
+test('a request is sent unchanged, and its response has status, headers and body', async () => {
   const seen: { request?: IncomingMessage; text?: string } = {}
   const { url } = await serve(async (request, response) => {
     seen.request = request
@@ -42,7 +42,7 @@ test('a request is sent as it was given, and its answer comes with status, heade
   expect(await textOf(response.body)).toBe('grüß')
 })
 
-test('an answer that leads elsewhere is given as it is, and an empty one has no body', async () => {
+test('a redirect is returned as is, and an empty response has no body', async () => {
   const { url } = await serve((request, response) => {
     if (request.url === '/empty') response.writeHead(204).end()
     else response.writeHead(302, { location: '/empty' }).end()
@@ -52,7 +52,7 @@ test('an answer that leads elsewhere is given as it is, and an empty one has no 
   expect(await createFetch()(`${url}/empty`, GET)).toMatchObject({ ok: true, status: 204, body: null })
 })
 
-test('the pieces of a stream are given when they come', async () => {
+test('stream chunks are delivered as they arrive', async () => {
   const pieces: ((piece: string | undefined) => void)[] = []
   const { url } = await serve((_, response) => {
     pieces.push((piece) => (piece === undefined ? response.end() : response.write(piece)))
@@ -68,7 +68,7 @@ test('the pieces of a stream are given when they come', async () => {
   expect((await reader?.read())?.done).toBe(true)
 })
 
-test('one connection serves requests that follow each other', async () => {
+test('consecutive requests reuse one connection', async () => {
   const ports = new Set<number | undefined>()
   const { url } = await serve((request, response) => {
     ports.add(request.socket.remotePort)
@@ -79,7 +79,7 @@ test('one connection serves requests that follow each other', async () => {
   expect(ports.size).toBe(1)
 })
 
-test('an abort ends a request before its answer, and a body in its middle, with the reason of the caller', async () => {
+test("an abort ends a request before its response or mid-body, with the caller's reason", async () => {
   const reason = new Error('asked to stop')
   const connected = Promise.withResolvers<void>()
   const { url } = await serve((request, response) => {
@@ -98,7 +98,7 @@ test('an abort ends a request before its answer, and a body in its middle, with 
   await expect(createFetch()(url, { ...GET, signal: late.signal })).rejects.toBe(reason)
 })
 
-test('leaving a body unread ends its connection', async () => {
+test('leaving a body unread closes its connection', async () => {
   const closed = Promise.withResolvers<void>()
   const { url } = await serve((request, response) => {
     request.socket.on('close', () => closed.resolve())
@@ -108,7 +108,7 @@ test('leaving a body unread ends its connection', async () => {
   await closed.promise
 })
 
-test('failures are told as the client of the API knows them', async () => {
+test('failures are reported in the form that the API client expects', async () => {
   const garbage = createPlainServer((socket) => socket.on('error', () => undefined).end('not HTTP\r\n\r\n'))
   const broken = createPlainServer((socket) => socket.on('error', () => undefined).destroy())
   const [garbageUrl, brokenUrl] = [await listen(garbage), await listen(broken)]
@@ -120,11 +120,11 @@ test('failures are told as the client of the API knows them', async () => {
   expect(await kindOf(silent, 50)).toBe('timeout')
   expect(await kindOf(brokenUrl)).toBe('network')
   expect(await kindOf(garbageUrl)).toBe('network')
-  // A server without TLS answers the greeting with something else.
+  // A server without TLS responds to the handshake with other data.
   expect(await kindOf(garbageUrl.replace('http:', 'https:'))).toBe('tls')
 })
 
-test('a proxy is used when Node is told to', async () => {
+test('a proxy is used when Node is configured for one', async () => {
   const requested: (string | undefined)[] = []
   const { url: proxy } = await serve((request, response) => {
     requested.push(request.url)

@@ -8,7 +8,7 @@ import { createWorkMeter } from '../../src/lease/work-meter.ts'
 const MINUTE = 60_000
 const DAY = 24 * 60 * MINUTE
 
-/** A machine whose certificate has just lapsed, with a processor that works as the test says. */
+/** A machine whose certificate has just expired, with a CPU load controlled by the test. */
 function lapsedMachine({ role = 'worker', isOwn = false } = {}) {
   const clock = createVirtualClock()
   const start = clock.monotonic()
@@ -42,7 +42,7 @@ function lapsedMachine({ role = 'worker', isOwn = false } = {}) {
   return { clock, machine }
 }
 
-test('a worker without work is switched off an hour after its certificate has lapsed', async () => {
+test('an idle worker is powered off an hour after its certificate expires', async () => {
   const { clock, machine } = lapsedMachine()
   await clock.advance(60 * MINUTE)
   expect(machine.offAt).toEqual([])
@@ -53,7 +53,7 @@ test('a worker without work is switched off an hour after its certificate has la
 test.each([
   ['jobs that only wait', { programs: ['slurmstepd'] }, { programs: [] }],
   ['jobs of an unknown queue', { load: 0.9 }, { load: 0.01 }],
-])('a worker with %s goes on until they have ended', async (_, busy, idle) => {
+])('a worker with %s keeps running until they finish', async (_, busy, idle) => {
   const { clock, machine } = lapsedMachine()
   Object.assign(machine, busy)
   await clock.advance(DAY)
@@ -63,7 +63,7 @@ test.each([
   expect(machine.offAt).toHaveLength(1)
 })
 
-test('a machine whose membership is renewed in time stays, and so does one that its owner has brought', async () => {
+test("a machine keeps running if its membership is renewed in time, or if it is the owner's own machine", async () => {
   const renewed = lapsedMachine()
   await renewed.clock.advance(59 * MINUTE)
   renewed.machine.phase = 'member'
@@ -75,7 +75,7 @@ test('a machine whose membership is renewed in time stays, and so does one that 
   expect([renewed.machine.offAt, own.machine.offAt]).toEqual([[], []])
 })
 
-test('a server is switched off when nobody would renew it any more', async () => {
+test('a server is powered off once its membership can no longer be renewed', async () => {
   const { clock, machine } = lapsedMachine({ role: 'fixed' })
   await clock.advance(7 * DAY)
   expect(machine.offAt).toEqual([])

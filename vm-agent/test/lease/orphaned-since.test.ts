@@ -17,7 +17,7 @@ test.each<[string, Standing, boolean]>([
   ['a server that nobody renews any more, whatever its load is', { ...lapsed('fixed', 7), isBusy: true }, true],
   ['a head with its queue', lapsed('demand-owner', 6.9), false],
   ['a machine that never joined', { isMember: false, membership: undefined, isBusy: false }, true],
-])('%s is of no use: %s', (_, standing, expected) => {
+])('%s is orphaned: %s', (_, standing, expected) => {
   expect(orphanedSince(undefined, standing, NOW)).toBe(expected ? NOW.monotonic : undefined)
   expect(orphanedSince(7, standing, NOW)).toBe(expected ? 7 : undefined)
 })

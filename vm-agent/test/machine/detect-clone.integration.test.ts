@@ -67,13 +67,13 @@ async function usedMachine(): Promise<string> {
 const isThere = (name: string) => existsSync(join(stateDir, name))
 
 describe('the state directory of a machine', () => {
-  test('remembers at the first start of which machine it is, and says nothing', async () => {
+  test('silently records which machine it belongs to at the first start', async () => {
     put('sys/class/dmi/id/product_uuid', `${UUID}\n`)
     expect(await settle()).toEqual([])
     expect(await loadIdentity(stateDir)).toMatchObject({ evidence: { productUuid: UUID }, clone: undefined })
   })
 
-  test('stays that of the machine over reboots, and when cloud-init is removed', async () => {
+  test('still belongs to the machine after reboots, and after cloud-init is removed', async () => {
     const key = await usedMachine()
     expect(await settle()).toEqual([])
     rmSync(join(root, 'var/lib/cloud'), { recursive: true })
@@ -90,22 +90,25 @@ describe('the state directory of a machine', () => {
       '5f0c7d10-1111-4b52-9c2b-57a5b1b0f5aa\n',
       'its hardware UUID has changed',
     ],
-  ])('is emptied of what makes the original on a copy with %s, and the copy says so', async (_, path, text, reason) => {
-    const key = await usedMachine()
-    put(path, text)
-    const [reported = ''] = await settle()
-    expect(reported).toContain('is a clone of another one')
-    expect(reported).toContain(reason)
-    for (const name of MACHINE_SPECIFIC_STATE) expect(isThere(name), name).toBe(false)
-    for (const name of STAYS) expect(isThere(name), name).toBe(true)
-    expect((await loadAgentKey(stateDir)).publicKey).not.toBe(key)
-    expect(logged).toContain('this machine is a clone')
-    expect(logged + reported).not.toMatch(new RegExp(`secret-of|${UUID}|i-1`))
-    expect(await settle()).toEqual([])
-    expect(await loadIdentity(stateDir)).toMatchObject({ clone: { isReset: true } })
-  })
+  ])(
+    "is cleared of the original's identity on a clone with %s, and the clone reports it",
+    async (_, path, text, reason) => {
+      const key = await usedMachine()
+      put(path, text)
+      const [reported = ''] = await settle()
+      expect(reported).toContain('is a clone of another one')
+      expect(reported).toContain(reason)
+      for (const name of MACHINE_SPECIFIC_STATE) expect(isThere(name), name).toBe(false)
+      for (const name of STAYS) expect(isThere(name), name).toBe(true)
+      expect((await loadAgentKey(stateDir)).publicKey).not.toBe(key)
+      expect(logged).toContain('this machine is a clone')
+      expect(logged + reported).not.toMatch(new RegExp(`secret-of|${UUID}|i-1`))
+      expect(await settle()).toEqual([])
+      expect(await loadIdentity(stateDir)).toMatchObject({ clone: { isReset: true } })
+    },
+  )
 
-  test('is not emptied when the machine id alone is another, and the person is told once', async () => {
+  test('is not cleared if only the machine ID differs, and the user is notified once', async () => {
     const key = await usedMachine()
     put('etc/machine-id', `${'cd'.repeat(16)}\n`)
     expect(await settle()).toEqual([expect.stringContaining('/etc/machine-id has changed')])
@@ -113,21 +116,21 @@ describe('the state directory of a machine', () => {
     expect((await loadAgentKey(stateDir)).publicKey).toBe(key)
   })
 
-  test('of an agent that did not remember it yet is taken as that of the machine it is found on', async () => {
+  test('without a machine record is assigned to the machine it is found on', async () => {
     const key = await usedMachine()
     rmSync(join(stateDir, IDENTITY_FILE))
     expect(await settle()).toEqual([])
     expect((await loadAgentKey(stateDir)).publicKey).toBe(key)
   })
 
-  test.each(['', '{', '{"version":1}', '{"version":2}'])('is refused when its record is damaged: %j', async (text) => {
+  test.each(['', '{', '{"version":1}', '{"version":2}'])('is rejected if its record is corrupt: %j', async (text) => {
     await usedMachine()
     writeFileSync(join(stateDir, IDENTITY_FILE), text)
     await expect(settle()).rejects.toMatchObject({ code: 'state-damaged', hint: expect.stringContaining('clone') })
   })
 })
 
-describe('a copy that was stopped while it put the original away', () => {
+describe("a clone that was stopped while clearing the original's state", () => {
   test.each(['noticed', ...MACHINE_SPECIFIC_STATE, 'done'])(
     'with kill -9 after %s is a new machine at the next start',
     async (step) => {
@@ -159,7 +162,7 @@ describe('a copy that was stopped while it put the original away', () => {
       await usedMachine()
       pending()
       for (const name of MACHINE_SPECIFIC_STATE.slice(0, removed)) rmSync(join(stateDir, name), { recursive: true })
-      // Even when nothing looks like a copy any more: what is left is half of the original.
+      // Even if it no longer looks like a clone: what remains is partial state of the original.
       expect(await settle()).toEqual([expect.stringContaining('is a clone')])
       for (const name of MACHINE_SPECIFIC_STATE) expect(isThere(name), name).toBe(false)
       expect(await loadIdentity(stateDir)).toMatchObject({

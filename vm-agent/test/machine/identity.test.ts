@@ -29,7 +29,7 @@ const record: PairingRecord = {
   pairedAt: Date.UTC(2026, 10, 22),
 }
 
-test('the key is made once, is private, and signs', async () => {
+test('the key is generated once, is private, and signs', async () => {
   const first = await loadAgentKey(state)
   const second = await loadAgentKey(state)
   expect(first.publicKey).toMatch(/^[A-Za-z0-9_-]{43}$/)
@@ -48,7 +48,7 @@ test.each([
     'a key of another kind',
     generateKeyPairSync('x25519').privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
   ],
-])('%s as key is refused with what to do', async (_, text) => {
+])('%s as the key is rejected with a next step', async (_, text) => {
   await mkdir(state, { recursive: true })
   await writeFile(join(state, 'agent.key'), text)
   await expect(loadAgentKey(state)).rejects.toMatchObject({
@@ -57,7 +57,7 @@ test.each([
   })
 })
 
-test('the record of a pairing is kept, replaced whole and dropped', async () => {
+test('the pairing record is stored, replaced atomically and deleted', async () => {
   expect(await loadPairingRecord(state)).toBeUndefined()
   await savePairingRecord(state, { ...record, machineToken: 'msm_old' })
   await savePairingRecord(state, record)
@@ -75,7 +75,7 @@ test.each([
   ['/machineId', (text: string) => text.replace('mch_', 'other_')],
   ['is invalid', () => '[]'],
   ['1100', () => undefined],
-])('a damaged record is refused: %s', async (problem, damage) => {
+])('a corrupt record is rejected: %s', async (problem, damage) => {
   await savePairingRecord(state, record)
   const path = join(state, 'machine.json')
   const text = damage(await readFile(path, 'utf8')) ?? '1100'.repeat(1024 * 1024)
@@ -86,7 +86,7 @@ test.each([
   else await failure.toMatchObject({ code: 'state-damaged', message: expect.stringContaining(problem) })
 })
 
-test('a state directory that cannot be made says so and what to do', async () => {
+test('a state directory that cannot be created is reported with a next step', async () => {
   await mkdir(join(parent, 'var'), { recursive: true })
   await writeFile(join(parent, 'var/lib'), 'a file in the way')
   await expect(loadAgentKey(state)).rejects.toMatchObject({

@@ -2,7 +2,7 @@ import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { checkIdentity } from '../../src/machine/detect-clone.ts'
 
-/** Looks whether a machine is a copy, in a process that is killed right after one step of that. */
+/** Runs clone detection in a process that is killed right after a given step. */
 const [, , root = '', stateDir = '', last = ''] = process.argv
 
 await checkIdentity(

@@ -21,7 +21,7 @@ function readerOf(files: Readonly<Record<string, string>>): TreeReader {
 const read = (files: Readonly<Record<string, string>>) => readMachineEvidence(readerOf(files))
 
 describe('evidence of a machine', () => {
-  test('is the UUID of its hardware, its name in the cloud and its machine id', async () => {
+  test('is its hardware UUID, its cloud instance ID and its machine ID', async () => {
     expect(
       await read({
         '/sys/class/dmi/id/product_uuid': `${UUID.toUpperCase()}\n`,
@@ -31,12 +31,12 @@ describe('evidence of a machine', () => {
     ).toEqual({ productUuid: UUID, instanceId: ID, machineId: MACHINE })
   })
 
-  test('is what cloud-init said in this boot rather than in an earlier one', async () => {
+  test("comes from cloud-init's data for this boot rather than an earlier one", async () => {
     const files = { '/run/cloud-init/.instance-id': 'new-one\n', '/var/lib/cloud/data/instance-id': 'old-one\n' }
     expect(await read(files)).toMatchObject({ instanceId: 'new-one' })
   })
 
-  test('is nothing where there is nothing', async () => expect(await read({})).toEqual(NOTHING))
+  test('is empty if no source exists', async () => expect(await read({})).toEqual(NOTHING))
 
   test.each([
     '00000000-0000-0000-0000-000000000000',
@@ -49,7 +49,7 @@ describe('evidence of a machine', () => {
     'To be filled by O.E.M.',
     '',
     `${UUID}0`,
-  ])('is no hardware UUID that says nothing: %j', async (text) => {
+  ])('ignores a placeholder hardware UUID: %j', async (text) => {
     expect(await read({ '/sys/class/dmi/id/product_uuid': text })).toEqual(NOTHING)
   })
 
@@ -64,16 +64,16 @@ describe('evidence of a machine', () => {
     'two words',
     'x'.repeat(300),
     '',
-  ])('is no instance id that many machines have: %j', async (text) => {
+  ])('ignores an instance ID that many machines share: %j', async (text) => {
     expect(await read({ '/var/lib/cloud/data/instance-id': text })).toEqual(NOTHING)
   })
 
-  test.each(['', 'uninitialized', '0'.repeat(32), 'short'])('is no machine id that is none: %j', async (text) => {
+  test.each(['', 'uninitialized', '0'.repeat(32), 'short'])('ignores an invalid machine ID: %j', async (text) => {
     expect(await read({ '/etc/machine-id': text })).toEqual(NOTHING)
   })
 
   test.each(['/run/systemd/container', '/.dockerenv', '/run/.containerenv', '/run/host/container-manager'])(
-    'is no hardware of the host around a container (%s)',
+    "ignores the host's hardware inside a container (%s)",
     async (marker) => {
       expect(await read({ [marker]: '', '/sys/class/dmi/id/product_uuid': UUID })).toEqual(NOTHING)
     },
@@ -167,12 +167,12 @@ const CASES: readonly Case[] = [
   },
 ]
 
-describe('a machine compared with what it was', () => {
+describe('a machine compared with its recorded evidence', () => {
   test.each(CASES)('$name: $verdict', ({ known, now, verdict, changed }) => {
     expect(compareEvidence({ ...NOTHING, ...known }, { ...NOTHING, ...now })).toEqual({ verdict, changed })
   })
 
-  test('remembers what is not seen just now, so that a copy made meanwhile is found later', () => {
+  test('keeps evidence that is temporarily missing, so that a clone made meanwhile is detected later', () => {
     const kept = mergeEvidence({ ...NOTHING, instanceId: ID }, { ...NOTHING, productUuid: UUID })
     expect(kept).toEqual({ productUuid: UUID, instanceId: ID, machineId: undefined })
     expect(compareEvidence(kept, { ...NOTHING, instanceId: 'i-2' }).verdict).toBe('clone')

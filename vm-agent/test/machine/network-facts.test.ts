@@ -33,7 +33,7 @@ test('an IPv6 default route is found, the unreachable one of lo is not', () => {
   expect(defaultInterface6(routes.join('\n'))).toBe('ens3')
 })
 
-test('network cards are told from interfaces that lead nowhere by themselves', () => {
+test('network cards are distinguished from virtual interfaces', () => {
   const text = [
     'Inter-|   Receive                                                |  Transmit',
     ' face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets',
@@ -47,7 +47,7 @@ test('network cards are told from interfaces that lead nowhere by themselves', (
   expect(cardNames('')).toEqual([])
 })
 
-test('the mark of a network differs with its addresses and its way out, not with cables', () => {
+test('the network fingerprint depends on addresses and the default route, not on link state', () => {
   const network = { addresses: ['192.0.2.5'], outside: 'eth0', mac: undefined, cards: [] }
   const card = { name: 'eth0', mac: undefined, isConnected: true }
   expect(networkFingerprint({ ...network, cards: [card] })).toBe(networkFingerprint(network))

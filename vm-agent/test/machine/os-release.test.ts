@@ -1,7 +1,7 @@
 import { decodeOsRelease } from '@muster/vm-agent/machine/os-release.ts'
 import { expect, test } from 'vitest'
 
-test('the quoting of os-release is read, and comments and broken lines are left out', () => {
+test('os-release quoting is parsed, and comments and malformed lines are skipped', () => {
   const text = [
     '# comment',
     'ID=cernvm',
@@ -20,11 +20,11 @@ test('the quoting of os-release is read, and comments and broken lines are left 
   })
 })
 
-test('a system without a pretty name is called by name and version', () => {
+test('a system without a pretty name is described by name and version', () => {
   expect(decodeOsRelease('NAME="Scientific \\"Linux\\""\nVERSION=6').name).toBe('Scientific "Linux" 6')
 })
 
-test('an empty or cut file gives empty facts', () => {
+test('an empty or truncated file yields empty facts', () => {
   expect(decodeOsRelease('')).toEqual({ id: '', version: '', name: '', image: '' })
   expect(decodeOsRelease('ID="').id).toBe('')
 })

@@ -18,7 +18,7 @@ beforeEach(async () => {
 
 afterEach(() => rm(root, { recursive: true, force: true }))
 
-test('a tree tells its own name and system, and has no address', async () => {
+test('a tree reports its own name and operating system, and has no address', async () => {
   await writeFile(join(root, 'etc/hostname'), 'worker7\n')
   await writeFile(join(root, 'etc/hosts'), '127.0.1.1 worker7.example.org worker7\n')
   await writeFile(join(root, 'etc/os-release'), 'ID=debian\nVERSION_ID=12\nPRETTY_NAME=Debian\n')
@@ -34,7 +34,7 @@ test('a tree tells its own name and system, and has no address', async () => {
   expect(facts.memoryMiB).toBeGreaterThan(0)
 })
 
-test('a link that leads out of the tree tells nothing about the host', async () => {
+test('a link that points outside the tree reveals nothing about the host', async () => {
   await symlink('/etc/os-release', join(root, 'etc/os-release'))
   await writeFile(join(root, 'usr/lib/os-release'), 'ID=inside\n')
   expect((await readFacts({ root })).os.id).toBe('inside')
@@ -44,7 +44,7 @@ test('an empty tree still gives facts', async () => {
   expect(await readFacts({ root })).toMatchObject({ hostname: 'localhost', fqdn: 'localhost', os: { id: '' } })
 })
 
-test('keys and names of the cloud come from what cloud-init left', async () => {
+test("cloud keys and names come from cloud-init's files", async () => {
   await mkdir(join(root, 'run/cloud-init'), { recursive: true })
   const v1 = { instance_id: 'i-1', local_hostname: 'vm1', public_ssh_keys: ['ssh-ed25519 AAAA a@b\n', 7, 'x\ny'] }
   await writeFile(join(root, 'run/cloud-init/instance-data.json'), JSON.stringify({ v1 }))
@@ -55,7 +55,7 @@ test('keys and names of the cloud come from what cloud-init left', async () => {
   })
 })
 
-test('damaged or huge files are facts that are not known', async () => {
+test('corrupt or huge files yield unknown facts', async () => {
   await mkdir(join(root, 'run/cloud-init'), { recursive: true })
   await writeFile(join(root, 'run/cloud-init/instance-data.json'), '{"v1":')
   await writeFile(join(root, 'etc/os-release'), `ID=big\n${'#'.repeat(2 * 1024 * 1024)}`)
@@ -74,7 +74,7 @@ test('the running machine is read within 50 ms', async () => {
   expect(Math.min(...times)).toBeLessThan(50)
 })
 
-test('facts for pairing keep the limits of the wire', async () => {
+test("pairing facts stay within the protocol's limits", async () => {
   await writeFile(join(root, 'etc/hostname'), `${'h'.repeat(400)}\n`)
   await writeFile(join(root, 'etc/os-release'), `PRETTY_NAME="${'o'.repeat(500)}"\n`)
   const facts = await readMachineFacts({ clock: systemClock }, { root })

@@ -21,7 +21,7 @@ function problem(code: number, name = 'no', headers: Record<string, string> = {}
   return new Response(JSON.stringify(body), { status: code, headers })
 }
 
-/** A machine that speaks with a coordinator which waits as it is asked to, and answers as told. */
+/** A machine connected to a fake coordinator that honors long polls and returns scripted responses. */
 function createMachine() {
   const clock = createVirtualClock()
   const random = createSeededRandom(1)
@@ -83,14 +83,14 @@ function createMachine() {
   return { clock, sent, log, outcomes, taken, pinRequests, notices, state, set, end }
 }
 
-test('an unpaired machine says nothing', async () => {
+test('an unpaired machine sends nothing', async () => {
   const { clock, sent, end } = createMachine()
   await clock.advance(120_000)
   expect(sent).toEqual([])
   await end()
 })
 
-test('a paired machine says at once how it is, and then keeps one request open', async () => {
+test('a paired machine reports its state immediately, and then keeps one request open', async () => {
   const { clock, sent, set, end } = createMachine()
   await set({ report })
   await clock.advance(10 * 60_000)
@@ -100,7 +100,7 @@ test('a paired machine says at once how it is, and then keeps one request open',
   await end()
 })
 
-test('news goes at once in place of the request that waits, but not each of many', async () => {
+test('an update immediately replaces the open request, but a burst is coalesced', async () => {
   const { clock, sent, set, end } = createMachine()
   await set({ report })
   await clock.advance(10_000)
@@ -117,7 +117,7 @@ test('news goes at once in place of the request that waits, but not each of many
   await end()
 })
 
-test('answers are repeated until the coordinator has confirmed them', async () => {
+test('responses are resent until the coordinator acknowledges them', async () => {
   const { clock, sent, state, set, end } = createMachine()
   await set({ report })
   await clock.advance(1_000)
@@ -134,7 +134,7 @@ test('answers are repeated until the coordinator has confirmed them', async () =
   await end()
 })
 
-test('a coordinator that fails is asked again, later each time, and the log says so once', async () => {
+test('a failing coordinator is retried with backoff, and logged once', async () => {
   const { clock, sent, log, outcomes, set, end } = createMachine()
   await set({ report, reply: () => problem(503) })
   await clock.advance(20_000)
@@ -148,7 +148,7 @@ test('a coordinator that fails is asked again, later each time, and the log says
   await end()
 })
 
-test('a coordinator without a place to wait is asked when it wants to be, and that is no outage', async () => {
+test('a coordinator with no long-poll capacity is retried at the time it requests, which is not an outage', async () => {
   const { clock, sent, outcomes, set, end } = createMachine()
   await set({ report })
   await set({ reply: () => problem(429, 'too-many-streams', { 'retry-after': '30' }) })
@@ -160,7 +160,7 @@ test('a coordinator without a place to wait is asked when it wants to be, and th
   await end()
 })
 
-test('what there is to say about the context comes with each answer, and is not forgotten when there is no place', async () => {
+test('context updates come with each response, and are kept when there is no long-poll capacity', async () => {
   const { clock, notices, set, end } = createMachine()
   const notice = { deprecation: { reason: 'Old.' } }
   await set({ report, reply: () => Response.json({ ...nothing, notice }) })
@@ -176,7 +176,7 @@ test('what there is to say about the context comes with each answer, and is not 
   await end()
 })
 
-test('a coordinator that answers each request at once cannot keep the machine busy', async () => {
+test('a coordinator that responds immediately to every request cannot cause a busy loop', async () => {
   const { clock, sent, set, end } = createMachine()
   await set({ report, reply: () => Response.json(nothing) })
   await clock.advance(60_000)
@@ -184,7 +184,7 @@ test('a coordinator that answers each request at once cannot keep the machine bu
   await end()
 })
 
-test('a machine that was removed tells so; one whose coordinator does not know this request has not been', async () => {
+test('a removed machine reports its removal, but an unknown endpoint does not count as one', async () => {
   const { clock, state, log, set, end } = createMachine()
   await set({ report, reply: () => problem(404) })
   await clock.advance(5_000)
@@ -196,7 +196,7 @@ test('a machine that was removed tells so; one whose coordinator does not know t
   await end()
 })
 
-test('a machine of another owner reports at once with its new token', async () => {
+test('a machine with a new owner reports immediately with its new token', async () => {
   const { clock, sent, set, end } = createMachine()
   await set({ report, reply: () => problem(503) })
   await clock.advance(100)

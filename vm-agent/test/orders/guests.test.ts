@@ -20,24 +20,24 @@ const guestOf = (...parties: readonly Party[]): Guest => ({
   clients: parties.map(({ keys }) => keys),
 })
 
-/** The machine gets a list of guests that somebody has signed. */
+/** Sends the machine a guest list signed by `by`. */
 function admit(by: Party, guests: readonly Guest[], change: Partial<MachineAccess> = {}): void {
   const list = { accountId: ACCOUNT, machineId: MACHINE, version: 1, guests, ...change }
   house.happen({ type: 'access', statement: signStatement('machine-access', list, by.signer) })
 }
 
-/** Whether the machine does what the guest orders. */
+/** Whether the machine accepts the guest's orders. */
 function obeysEve(change = {}): boolean {
   house.order(house.eve, INSPECT, { accountId: GUEST, ...change })
   return house.effects.length > 0
 }
 
-/** What eve gets for an order. */
+/** The response to an order from eve. */
 function responseToEve(request: OrderRequest) {
   return house.responseTo(house.order(house.eve, request, { accountId: GUEST }))
 }
 
-test('a guest whose key the owner has signed applies contexts, and the machine remembers who it was', () => {
+test('a guest whose key the owner signed can apply contexts, and the machine records who did', () => {
   expect(obeysEve()).toBe(false)
   admit(house.alice, [guestOf(house.eve)])
   const planned = house.order(house.eve, { type: 'plan', ...proposalOf(1) }, { accountId: GUEST })
@@ -48,7 +48,7 @@ test('a guest whose key the owner has signed applies contexts, and the machine r
   expect(house.effects).toEqual([{ type: 'apply', orderId, proposal, by: 'eve' }])
 })
 
-test('a guest does not decide what the machine takes by itself', () => {
+test('a guest cannot change what the machine applies automatically', () => {
   admit(house.alice, [guestOf(house.eve)])
   const refused = expect.objectContaining({ type: 'refused', code: 'owner-only' })
   expect(responseToEve({ type: 'follow', ticket: 't', isFollowing: true })).toEqual(refused)
@@ -62,19 +62,19 @@ test.each<readonly [string, () => void]>([
   ['of another owner', () => admit(house.alice, [guestOf(house.eve)], { accountId: GUEST })],
   ['that names another key of her', () => admit(house.alice, [guestOf(house.bob)])],
   ['that is no statement', () => void house.happen({ type: 'access', statement: new Uint8Array(200) })],
-])('a list %s lets nobody in', (_, give) => {
+])('a list %s admits nobody', (_, give) => {
   give()
   expect(obeysEve()).toBe(false)
 })
 
-test('a guest speaks for herself alone, and for the machines that the order names', () => {
+test('a guest can act only as herself, and only on the machines that the order lists', () => {
   admit(house.alice, [guestOf(house.eve)])
   expect(obeysEve({ accountId: ACCOUNT })).toBe(false)
   expect(obeysEve({ machines: [MACHINE.replace('1', '2')] })).toBe(false)
   expect(obeysEve()).toBe(true)
 })
 
-test('a newer list takes the right away, and the older one does not give it back', () => {
+test('a newer list revokes access, and replaying the older one does not restore it', () => {
   admit(house.alice, [guestOf(house.eve)])
   admit(house.bob, [], { version: 2 })
   expect(obeysEve()).toBe(false)
@@ -83,7 +83,7 @@ test('a newer list takes the right away, and the older one does not give it back
   expect(house.state.accessSeen).toBe(2)
 })
 
-test('a list is void when the client that has signed it is removed, and when a PIN has made it unknown', () => {
+test('a list is invalid once the client that signed it is removed, or dropped by pairing with a PIN', () => {
   admit(house.bob, [guestOf(house.eve)])
   expect(obeysEve()).toBe(true)
   const { keyring } = house.state.authority
@@ -95,7 +95,7 @@ test('a list is void when the client that has signed it is removed, and when a P
 
 const NEW_KEYRING = (party: Party) => ({ accountId: GUEST, version: 4, clients: [clientOf(party, 'eve')] })
 
-/** The owner has offered the machine to eve; what comes to the machine is as somebody has signed it. */
+/** The owner has offered to transfer the machine to eve. The machine receives the transfer as it was signed. */
 function transfer(
   by: Party,
   change: Partial<TakeOver> = {},
@@ -113,7 +113,7 @@ function transfer(
   })
 }
 
-test('a machine that was taken over obeys the clients of its new owner, and nobody else', () => {
+test("a transferred machine accepts orders only from its new owner's clients", () => {
   house.plan(house.alice, 1)
   transfer(house.eve)
   expect(house.state).toMatchObject({ authority: { accountId: GUEST, heir: 'eve' }, tickets: [], accessSeen: 0 })
@@ -133,13 +133,13 @@ test.each<readonly [string, () => void]>([
     'with the clients of somebody else',
     () => transfer(house.eve, { keyring: { ...NEW_KEYRING(house.eve), accountId: ACCOUNT } }),
   ],
-])('a hand-over %s changes no owner', (_, give) => {
+])('a transfer %s does not change the owner', (_, give) => {
   give()
   expect(house.state).toMatchObject({ authority: { accountId: ACCOUNT }, isOwnerDisputed: true })
 })
 
 test.each(['was removed', 'came'])(
-  'a machine is taken over, though the client that offers it %s while it was off',
+  'a machine is transferred even if the offering client %s while it was off',
   (what) => {
     const { keyring } = house.state.authority
     const without = withoutClient(keyring, house.alice.keys.signing)

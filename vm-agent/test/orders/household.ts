@@ -36,23 +36,23 @@ export function proposalOf(version: number, id = CONTEXT) {
   return { context: contextOf(version, id), text: '[cernvm]\n', isStrict: false }
 }
 
-/** A machine, its owner's clients, and somebody else; orders are played on the rules alone. */
+/** A machine, its owner's clients and a stranger. Orders run against the state machine only. */
 export interface Household {
   readonly alice: Party
   readonly bob: Party
   readonly eve: Party
   state: OrdersState
-  /** The machine as it is; changed by what ends. */
+  /** The machine's current state, updated when a change finishes. */
   snapshot: MachineSnapshot
   happen(event: OrderEvent): readonly OrderEffect[]
   /** @returns id of the order */
   order(by: Party, request: OrderRequest, change?: Partial<Order>): string
-  /** Looks; gives the ticket. */
+  /** Inspects the machine and returns the ticket. */
   inspect(by: Party): string
   plan(by: Party, version: number, id?: string): string
-  /** Ends the change that is being made. */
+  /** Finishes the change in progress. */
   end(outcome?: Outcome, context?: ContextReference): readonly OrderEffect[]
-  /** The newest answer to an order; undefined: none. */
+  /** The latest response to an order, or undefined if there is none. */
   responseTo(orderId: string): MachineReply | undefined
   readonly effects: readonly OrderEffect[]
 }

@@ -25,7 +25,7 @@ const patient = { timeout: 30_000 }
 const NOTHING = { orders: [], keyrings: [] }
 const machine = { machineId: MACHINE, owner: { accountId: ACCOUNT } }
 
-/** The orders of a machine with real files; ended with the test, or as a power failure ends it. */
+/** A machine's order handling, on real files. Stops with the test, or abruptly as in a power failure. */
 async function start(root: string, stateDir: string): Promise<MachineOrders> {
   const applyDeps = depsFor(root, { stateDirectory: stateDir })
   const key = await loadAgentKey(stateDir)
@@ -55,7 +55,11 @@ async function start(root: string, stateDir: string): Promise<MachineOrders> {
 
 let count = 0
 
-/** Gives an order as the coordinator does. @returns its id */
+/**
+ * Delivers an order as the coordinator does.
+ *
+ * @returns its ID
+ */
 async function give(orders: MachineOrders, to: PartyKeys, by: Party, request: OrderRequest): Promise<string> {
   count += 1
   const orderId = `ord_${String(count).padStart(26, '0')}`
@@ -65,7 +69,7 @@ async function give(orders: MachineOrders, to: PartyKeys, by: Party, request: Or
   return orderId
 }
 
-/** What the coordinator is told in answer to an order, once there is something. */
+/** Waits for the responses to an order that the coordinator would receive. */
 async function responsesTo(orders: MachineOrders, orderId: string) {
   const responses = async () => (await orders.report()).responses.filter((response) => response.orderId === orderId)
   await expect.poll(async () => (await responses()).some(({ isLast }) => isLast), patient).toBe(true)
@@ -81,7 +85,7 @@ function hostnameContext(name: string) {
   return { context: { name, digest: createHash('sha256').update(text).digest('hex') }, text, isStrict: false }
 }
 
-test('how a change ended is told until the coordinator has it, also after a power failure, and the change is not made again', async () => {
+test('a result is resent until acknowledged, even after a power failure, and the change is not repeated', async () => {
   const [root, stateDir] = [makeTree(), temporaryDirectory()]
   const { alice } = await createHousehold()
   const before = await start(root, stateDir)
@@ -96,7 +100,7 @@ test('how a change ended is told until the coordinator has it, also after a powe
   const reported = await responsesTo(before, orderId)
   expect((await read(alice, reported.at(-1)?.body ?? '')).reply).toMatchObject({ summary: { outcome: 'applied' } })
 
-  // The first one is as good as switched off: nobody hears it any more.
+  // The first instance is effectively powered off: nothing reads its output anymore.
   const after = await start(root, stateDir)
   const again = await responsesTo(after, orderId)
   expect(again.map(({ number }) => number)).toEqual(reported.map(({ number }) => number))
@@ -109,7 +113,7 @@ test('how a change ended is told until the coordinator has it, also after a powe
   expect((await read(alice, refusal?.body ?? '')).reply).toMatchObject({ code: 'ticket-stale' })
 })
 
-test('what nobody has signed, or a stranger has, is ended with a byte that nobody can open, and leaves no trace', async () => {
+test("an unsigned order or a stranger's order is closed with one undecryptable byte, and leaves no trace", async () => {
   const [root, stateDir] = [makeTree(), temporaryDirectory()]
   const { alice, eve } = await createHousehold()
   const orders = await start(root, stateDir)
@@ -124,7 +128,7 @@ test('what nobody has signed, or a stranger has, is ended with a byte that nobod
   expect(readFileSync(record, 'utf8')).toBe(known)
 })
 
-test('the machine tells a person at it whom it obeys', async () => {
+test('the machine shows a local user which clients it trusts', async () => {
   const [root, stateDir] = [makeTree(), temporaryDirectory()]
   const { alice } = await createHousehold()
   const record = {
@@ -138,7 +142,7 @@ test('the machine tells a person at it whom it obeys', async () => {
   expect(await readOrdersStatus(stateDir, record, undefined)).toEqual({ clients: ['laptop'], isFollowing: false })
 })
 
-test('a machine whose journal cannot be read says so to its owner, and goes on', async () => {
+test('a machine with an unreadable journal reports that to its owner, and keeps running', async () => {
   const [root, stateDir] = [makeTree(), temporaryDirectory()]
   const { alice } = await createHousehold()
   const orders = await start(root, stateDir)

@@ -14,7 +14,7 @@ const who = fc.constantFrom('alice' as const, 'bob' as const, 'eve' as const)
 const version = fc.integer({ min: 1, max: 6 })
 const index = fc.nat({ max: 30 })
 
-/** Orders of anybody, with tickets of any age, repeated and out of order. */
+/** Orders from any party, with tickets of any age, repeated and out of order. */
 const move: fc.Arbitrary<Move> = fc.oneof(
   fc.tuple(who, version).map(
     ([by, desired]): Move =>
@@ -62,7 +62,7 @@ const move: fc.Arbitrary<Move> = fc.oneof(
   ),
 )
 
-/** Whatever is not confirmed is there, in order, and nothing follows the last word. */
+/** Checks that all unacknowledged responses are present and in order, and that none follows the final one. */
 function expectWhole(order: PendingOrder): void {
   const numbers = order.unacked.map(({ number }) => number)
   expect(numbers).toEqual(numbers.map((_, at) => order.lastSequence - numbers.length + 1 + at))
@@ -70,7 +70,7 @@ function expectWhole(order: PendingOrder): void {
   expect(order.unacked.at(-1)?.isLast ?? false).toBe(order.isOver && order.unacked.length > 0)
 }
 
-test('whatever comes in whatever order, only known clients change the machine, one change at a time, by each ticket once', async () => {
+test('for any input, only known clients change the machine, one change at a time and once per ticket', async () => {
   const start = await createHousehold()
   const empty = start.state
   fc.assert(
@@ -102,7 +102,7 @@ function expectOrderly(before: OrdersState, { state, effects, eve }: Household, 
   expect(order?.client?.signing).not.toBe(eve.keys.signing)
 }
 
-test('switched off at any time, the machine still tells how each change ended, or that it does not know', async () => {
+test("after a power cut at any time, the machine still reports each change's result, or that it is unknown", async () => {
   const stateDir = mkdtempSync(join(tmpdir(), 'muster-orders-'))
   onTestFinished(() => rmSync(stateDir, { recursive: true }))
   const start = await createHousehold()

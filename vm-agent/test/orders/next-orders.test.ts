@@ -23,7 +23,7 @@ function follow(version: number): void {
 }
 
 describe('a machine', () => {
-  test('applies what was planned, once, and tells its client', () => {
+  test('applies what was planned, once, and reports to its client', () => {
     const ticket = house.plan(house.alice, 1)
     const orderId = house.order(house.alice, { type: 'apply', ticket })
     expect(house.effects).toEqual([{ type: 'apply', orderId, proposal: proposalOf(1) }])
@@ -34,7 +34,7 @@ describe('a machine', () => {
     expect(house.effects).toEqual([])
   })
 
-  test('refuses what was planned before another change, whoever made it', () => {
+  test('rejects a plan that predates another change, whoever made it', () => {
     const [one, other] = [house.plan(house.alice, 1), house.plan(house.bob, 2)]
     house.order(house.alice, { type: 'apply', ticket: one })
     house.end()
@@ -57,7 +57,7 @@ describe('a machine', () => {
       expect(house.responseTo(house.order(house.bob, request)), request.type).toEqual(refused('busy'))
   })
 
-  test('looks while it applies, and says that it does', () => {
+  test('can be inspected during an apply, and reports that it is applying', () => {
     house.order(house.alice, { type: 'apply', ticket: house.plan(house.alice, 1) })
     const orderId = house.order(house.bob, { type: 'inspect', parts: ['history'] })
     expect(house.effects).toEqual([{ type: 'inspect', orderId, parts: ['history'] }])
@@ -65,12 +65,12 @@ describe('a machine', () => {
     expect(house.responseTo(orderId)).toMatchObject({ type: 'view', isApplying: true, history: [] })
   })
 
-  test('takes no more orders at once than the coordinator may give', () => {
+  test('accepts no more concurrent orders than the coordinator may send', () => {
     for (let count = 0; count < MAX_EXCHANGED + 5; count++) house.order(house.alice, { type: 'inspect', parts: [] })
     expect(house.state.pending).toHaveLength(MAX_EXCHANGED)
   })
 
-  test('forgets an order when its last answer is confirmed, and not before', () => {
+  test('forgets an order only when its last response is acknowledged', () => {
     const orderId = house.order(house.alice, { type: 'apply', ticket: house.plan(house.alice, 1) })
     const progress = { type: 'progress', index: 1, total: 1, address: 'hostname', phase: 'done' } as const
     house.happen({ type: 'progressed', orderId, progress })
@@ -83,7 +83,7 @@ describe('a machine', () => {
   })
 })
 
-describe('nothing changes by an order', () => {
+describe('nothing is changed by an order', () => {
   const request: OrderRequest = { type: 'inspect', parts: [] }
   const cases: readonly (readonly [string, () => string])[] = [
     ['of somebody else', () => house.order(house.eve, request)],
@@ -97,7 +97,7 @@ describe('nothing changes by an order', () => {
       },
     ],
   ]
-  test.each(cases)('%s; it is ended without a word', (_, give) => {
+  test.each(cases)('%s; it is closed without a message', (_, give) => {
     const { pending: _pending, ...before } = house.state
     const orderId = give()
     expect(house.effects).toEqual([])
@@ -128,14 +128,14 @@ describe('nothing changes by an order', () => {
 })
 
 describe('the keyring', () => {
-  test('that a stranger has signed is not believed, and not asked for again', () => {
+  test('signed by a stranger is rejected, and not requested again', () => {
     const keyring = withClient(house.state.authority.keyring, clientOf(house.eve, 'eve'))
     const statement = decodeBase64url(signKeyring({ ...keyring, version: 7 }, house.eve.signer))
     house.happen({ type: 'keyrings', statements: [statement, new Uint8Array(200)] })
     expect(house.state).toMatchObject({ keyringSeen: 7, authority: { keyring: { version: 2 } } })
   })
 
-  test('that comes with a PIN is believed whatever its version is', () => {
+  test('that comes with a PIN is trusted regardless of its version', () => {
     const keyring = { ...house.state.authority.keyring, version: 0, clients: [clientOf(house.eve, 'new laptop')] }
     house.happen({ type: 'introduced', keyring })
     house.order(house.eve, { type: 'inspect', parts: [] })
@@ -146,7 +146,7 @@ describe('the keyring', () => {
 })
 
 describe('a machine that follows its context', () => {
-  test('takes higher versions only, each once', () => {
+  test('applies only higher versions, each once', () => {
     follow(3)
     const update = (version: number) => house.order(house.alice, { type: 'update', ...proposalOf(version) })
     expect(house.responseTo(update(3))).toEqual(refused('version-old'))
@@ -157,7 +157,7 @@ describe('a machine that follows its context', () => {
     for (const version of [4, 5]) expect(house.responseTo(update(version))).toEqual(refused('version-old'))
   })
 
-  test('does not try a version again that failed', () => {
+  test('does not retry a version that failed', () => {
     follow(1)
     house.order(house.alice, { type: 'update', ...proposalOf(2) })
     house.end('rolled-back')
@@ -166,7 +166,7 @@ describe('a machine that follows its context', () => {
     expect(house.responseTo(again)).toEqual(refused('version-old'))
   })
 
-  test('takes the highest of those that came while it was busy', () => {
+  test('applies the highest version that arrived while it was busy', () => {
     follow(1)
     house.order(house.alice, { type: 'update', ...proposalOf(2) })
     const waiting = [3, 5, 4].map((version) => house.order(house.alice, { type: 'update', ...proposalOf(version) }))

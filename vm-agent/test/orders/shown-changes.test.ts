@@ -23,12 +23,12 @@ test('a plan of any size shows what runs programs, removes something or concerns
   expect(shown.length).toBeGreaterThan(100)
 })
 
-test('a plan that fits is whole, in its order', () => {
+test('a plan that fits is shown in full and in order', () => {
   const plan = showChanges([...vital, ...files], 1_000_000)
   expect(plan?.shown.map(({ summary }) => summary)).toEqual([...vital, ...files].map(({ summary }) => summary))
   expect(plan?.leftOut).toEqual([])
 })
 
-test('what must be seen and does not fit is not to be approved', () => {
+test('a plan cannot be approved if changes that must be reviewed do not fit', () => {
   expect(showChanges(vital, 200)).toBeUndefined()
 })

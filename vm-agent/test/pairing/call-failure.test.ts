@@ -38,7 +38,7 @@ test.each([
   [503, 'server'],
   [400, 'refuses'],
   [403, 'refuses'],
-])('an answer %i is %s', (status, cause) => {
+])('response status %i is %s', (status, cause) => {
   expect(problemOf(new ApiError('x', 'no', { status })).cause).toBe(cause)
 })
 
@@ -54,7 +54,7 @@ test.each([
   expect(failureOn({ addresses: ['192.0.2.1'], cards: [] }, failure)).toBe(failure)
 })
 
-test('a machine without any address names its network cards, and how far each is', () => {
+test('a machine without any address lists its network cards and the state of each', () => {
   const failure = callFailureOf(failedFetch('ENETUNREACH'), createSeededRandom(1))
   const detail = (...cards: readonly NetworkCard[]) => {
     const reported = failureOn({ addresses: [], cards }, failure)
@@ -73,12 +73,12 @@ test('a machine without any address names its network cards, and how far each is
   )
 })
 
-test('name servers that are silent are told from a name that they do not know', () => {
+test('unresponsive name servers are distinguished from an unknown name', () => {
   expect(problemOf(failedFetch('EAI_AGAIN')).detail).toContain('No DNS server responded')
   expect(problemOf(failedFetch('ENOTFOUND')).detail).toContain('was not found')
 })
 
-test('an answer of something else is not taken for an answer about the pairing', () => {
+test('a response from another service is not mistaken for a pairing response', () => {
   const random = createSeededRandom(1)
   for (const code of ['bad-response', 'redirected']) {
     const failure = callFailureOf(new ApiError(code, 'no', { status: 404 }), random)
@@ -89,10 +89,10 @@ test('an answer of something else is not taken for an answer about the pairing',
   }
 })
 
-test('the wait that the coordinator asks for is passed on', () => {
+test('the retry delay requested by the coordinator is passed on', () => {
   expect(problemOf(new ApiError('slow-down', 'no', { status: 429, retryAfterMs: 7000 })).retryAfterMs).toBe(7000)
 })
 
-test('a bug is not taken for trouble', () => {
+test('a bug is not mistaken for a connection problem', () => {
   expect(() => callFailureOf(new RangeError('bug'), createSeededRandom(1))).toThrow(RangeError)
 })

@@ -13,7 +13,7 @@ const agentPublicKey = encodeBase64url(new Uint8Array(32).fill(7))
 const claimant = { claimId: 'clm_1', accountId: 'acc_1', login: 'alice' }
 const binding = { pairingId: 'pair_1', claimId: 'clm_1', accountId: 'acc_1', agentPublicKey }
 
-/** A desk whose outbox is a list, with a claim begun. */
+/** A claim handler whose outbox is a list, with a claim in progress. */
 function createTestHandler() {
   const posted: string[] = []
   const reported: ClaimEvent[] = []
@@ -68,7 +68,7 @@ test('the right secret confirms, and messages pass both ways', () => {
   expect(received()).toEqual([closed])
 })
 
-test('a wrong secret is told as such, gets no answer, and no second guess on the same claim', () => {
+test('a wrong secret is reported, gets no response, and allows no second guess on the same claim', () => {
   const { claims, posted, reported, confirm } = shakeHands('MJHX')
   expect(posted).toHaveLength(1)
   expect(reported).toEqual([{ type: 'handshake-ended', claimId: 'clm_1', outcome: 'wrong-pin' }])
@@ -80,14 +80,14 @@ test('a wrong secret is told as such, gets no answer, and no second guess on the
 test.each<[string, (frames: readonly Uint8Array[]) => Uint8Array | undefined]>([
   ['an older message', ([first]) => first],
   ['an altered message', ([, , third]) => third?.with(20, (third[20] ?? 0) ^ 1)],
-])('%s on the channel does not open', (_, last) => {
+])('%s on the channel fails to decrypt', (_, last) => {
   const { claims, reported, channel } = openTalk()
   const frames = [1, 2, 3].map((version) => channel.seal({ type: 'introduce', keyring: { ...keyring, version } }))
   for (const frame of [frames[0], frames[1], last(frames)]) claims.receive('clm_1', encodeBase64url(frame ?? NOTHING))
   expect(reported.map(({ type }) => type)).toEqual(['handshake-ended', 'introduced', 'introduced', 'bad-message'])
 })
 
-test('any text at any stage is a protocol error at most', () => {
+test('any text at any stage causes at most a protocol error', () => {
   fc.assert(
     fc.property(fc.array(fc.oneof(fc.base64String(), fc.string(), fc.string({ size: 'large' }))), (bodies) => {
       const { claims, reported } = createTestHandler()
@@ -99,7 +99,7 @@ test('any text at any stage is a protocol error at most', () => {
   )
 })
 
-test('messages of another claim, and of one that was dropped, are not heard', () => {
+test('messages from another claim or a dropped claim are ignored', () => {
   const { claims, posted, reported } = openTalk()
   const [before, sentBefore] = [posted.length, reported.length]
   claims.receive('clm_2', 'AAAA')

@@ -35,7 +35,7 @@ function replyIn(outputs: readonly SessionOutput[]): Uint8Array {
   return decodeBase64url(reply.body)
 }
 
-/** Takes the handshake to its end; each message of the claimant arrives `times` times. */
+/** Completes the handshake. Each message from the claimant arrives `times` times. */
 function connect(session: ClaimSession, times: number) {
   const outputs: SessionOutput[] = []
   const deliver = (message: Uint8Array) => {
@@ -51,7 +51,7 @@ function connect(session: ClaimSession, times: number) {
 }
 
 describe('the machine in a claim', () => {
-  test('takes a message that was sent twice, because its answer was lost, once', () => {
+  test('processes a message only once if it is resent after a lost response', () => {
     const session = createClaimSession(optionsFor('BCDF'))
     const { channel, outputs } = connect(session, 2)
     expect(outputs.map((output) => output.type)).toEqual(['reply', 'reply', 'outcome'])
@@ -60,7 +60,7 @@ describe('the machine in a claim', () => {
     expect(session.receive(introduce)).toEqual([])
   })
 
-  test('ends the talk at an older message that comes again', () => {
+  test('ends the session when an older message is replayed', () => {
     const session = createClaimSession(optionsFor('BCDF'))
     const { channel } = connect(session, 1)
     const first = encodeBase64url(channel.seal({ type: 'introduce', keyring }))

@@ -25,7 +25,7 @@ const claimant = fc.option(
   claimId.map((id) => ({ claimId: id, accountId: 'acc_1', login: 'eve' })),
   { nil: undefined },
 )
-/** Any event, whether it fits or not. */
+/** Any event, whether or not it is valid in the current state. */
 const happening: fc.Arbitrary<UntimedEvent> = fc.oneof(
   fc.constant({ type: 'start' } as const),
   fc.constant({ type: 'tick' } as const),
@@ -60,7 +60,7 @@ const happening: fc.Arbitrary<UntimedEvent> = fc.oneof(
 
 interface Move {
   readonly happening: UntimedEvent
-  /** Whether its ids are made to fit the state. */
+  /** Whether its IDs are adjusted to match the state. */
   readonly isFitting: boolean
   readonly waitMs: number
 }
@@ -74,7 +74,7 @@ const moves: fc.Arbitrary<readonly Move[]> = fc.array(
   { maxLength: 120 },
 )
 
-/** Makes an event fit the state where it can, and gives each issued PIN a secret of its own, as the driver does. */
+/** Adjusts an event to match the state where possible, and gives each issued PIN its own secret, as the driver does. */
 function adapt(state: PairingState, event: UntimedEvent, isFitting: boolean, secret: Secret): UntimedEvent {
   const live = 'live' in state ? state.live : undefined
   const claim = 'claimant' in state ? state.claimant.claimId : undefined
@@ -132,7 +132,7 @@ test('no sequence of events throws, and each state knows when to wake', () => {
   )
 })
 
-/** What a person at the console and a guesser at the coordinator see of the PINs. */
+/** Tracks what a console user and an attacker at the coordinator see of the PINs. */
 function createWitness() {
   const cleared = new Set<string>()
   let shown: string | undefined
@@ -164,7 +164,7 @@ test('no PIN is tried more than three times, and none is shown again once it was
   )
 })
 
-test('the secret of a PIN is in no effect', () => {
+test('no effect contains the secret of a PIN', () => {
   fc.assert(
     fc.property(moves, (list) => {
       for (const { effects } of play(list)) {
@@ -178,7 +178,7 @@ test('the secret of a PIN is in no effect', () => {
   )
 })
 
-test('after a wrong try, a further PIN is asked for only after a pause', () => {
+test('after a wrong guess, a new PIN is requested only after a pause', () => {
   fc.assert(
     fc.property(moves, (list) => {
       for (const { before, after, effects } of play(list)) {
@@ -193,7 +193,7 @@ test('after a wrong try, a further PIN is asked for only after a pause', () => {
   )
 })
 
-test('nobody owns the machine without the proof of its PIN', () => {
+test('nobody becomes the owner without proving the PIN', () => {
   fc.assert(
     fc.property(moves, (list) => {
       const proven = new Set<string>()

@@ -15,14 +15,14 @@ import {
   types,
 } from './story.ts'
 
-test('a new machine asks for a PIN and shows it', () => {
+test('a new machine requests a PIN and shows it', () => {
   const story = createStory()
   expect(types(story.happen({ type: 'start' }))).toEqual(['request'])
   story.issue()
   expect(story.state).toMatchObject({ phase: 'showing', live: { wrongTries: 0, expiresAt: story.at + PIN_TTL_MS } })
 })
 
-test('a claimant who proves the PIN and says whom to obey becomes the owner, and the console is cleared', () => {
+test('a claimant who proves the PIN and sends a keyring becomes the owner, and the console is cleared', () => {
   const { story, pairingId } = showingStory()
   const claimed = story.happen({ type: 'polled', pairingId, mailbox: 'claimed', claimant: alice })
   expect(types(claimed)).toEqual(['begin-handshake', 'poll'])
@@ -32,7 +32,7 @@ test('a claimant who proves the PIN and says whom to obey becomes the owner, and
   expect(story.state).toMatchObject({ phase: 'paired', machine })
 })
 
-test('three wrong PINs burn the PIN, and the next one comes after a pause', () => {
+test('three wrong guesses invalidate the PIN, and the next one comes after a pause', () => {
   const { story, pairingId } = showingStory()
   expect(types(guessWrong(story, pairingId, 'clm_a'))).toEqual(['reject', 'drop-keys'])
   expect(types(guessWrong(story, pairingId, 'clm_b'))).toEqual(['reject', 'drop-keys'])
@@ -42,7 +42,7 @@ test('three wrong PINs burn the PIN, and the next one comes after a pause', () =
   expect(types(story.wait(1))).toEqual(['request'])
 })
 
-test('the pause doubles with each burned PIN up to ten minutes, and is short again after an hour of peace', () => {
+test('the pause doubles with each invalidated PIN up to ten minutes, and resets after a quiet hour', () => {
   const { story, pairingId } = showingStory()
   let current = pairingId
   const pauses: number[] = []
@@ -62,7 +62,7 @@ test('the pause doubles with each burned PIN up to ten minutes, and is short aga
   expect(story.state).toMatchObject({ phase: 'pausing', until: story.at + 5_000 })
 })
 
-test('a coordinator that forgets a PIN after two guesses meets the pause all the same', () => {
+test('a coordinator that forgets a PIN after two guesses cannot bypass the pause', () => {
   const { story, pairingId } = showingStory()
   guessWrong(story, pairingId, 'clm_a')
   guessWrong(story, pairingId, 'clm_b')
@@ -70,13 +70,13 @@ test('a coordinator that forgets a PIN after two guesses meets the pause all the
   expect(story.state.phase).toBe('pausing')
 })
 
-test('an expired PIN is replaced by itself and told to be dead at once', () => {
+test('an expired PIN is replaced automatically and reported as expired immediately', () => {
   const { story } = showingStory()
   expect(story.wait(PIN_TTL_MS - 1)).toEqual([])
   expect(types(story.wait(1))).toEqual(['close-mailbox', 'burn', 'request'])
 })
 
-test('a claim in progress outlives its PIN, but a failure of it does not bring the PIN back', () => {
+test('a claim in progress outlives its PIN, but its failure does not restore the PIN', () => {
   const { story, pairingId } = showingStory()
   story.wait(PIN_TTL_MS - 1)
   story.happen({ type: 'polled', pairingId, mailbox: 'claimed', claimant: alice })
@@ -86,7 +86,7 @@ test('a claim in progress outlives its PIN, but a failure of it does not bring t
 })
 
 test.each(['burned', 'expired', 'completed'] as const)(
-  'a pairing that the coordinator calls %s gets a new PIN',
+  'a pairing that the coordinator reports as %s gets a new PIN',
   (mailbox) => {
     const { story, pairingId } = showingStory()
     story.wait(60_000)
@@ -97,7 +97,7 @@ test.each(['burned', 'expired', 'completed'] as const)(
   },
 )
 
-test('a coordinator that lost its data gets a new request, and a hasty one must wait', () => {
+test('a coordinator that lost its data gets a new request, with a delay if that repeats too quickly', () => {
   const { story, pairingId } = showingStory()
   story.wait(60_000)
   expect(types(story.happen({ type: 'poll-failed', pairingId, failure: { kind: 'gone' } }))).toEqual([
@@ -111,7 +111,7 @@ test('a coordinator that lost its data gets a new request, and a hasty one must 
   expect(story.state).toMatchObject({ phase: 'offline', outage: { retryAt: story.at + 5_000 } })
 })
 
-test('an abandoned claim brings the PIN back without counting as wrong, and is not taken up again', () => {
+test('an abandoned claim restores the PIN, does not count as a wrong guess, and is not resumed', () => {
   const { story, pairingId } = showingStory()
   story.happen({ type: 'polled', pairingId, mailbox: 'claimed', claimant: alice })
   const waiting = story.happen({ type: 'polled', pairingId, mailbox: 'waiting', claimant: undefined })
@@ -121,7 +121,7 @@ test('an abandoned claim brings the PIN back without counting as wrong, and is n
   expect(types(again)).toEqual(['poll'])
 })
 
-test('another claim in place of the first begins its own handshake', () => {
+test('a claim that replaces the first starts its own handshake', () => {
   const { story, pairingId } = showingStory()
   story.happen({ type: 'polled', pairingId, mailbox: 'claimed', claimant: alice })
   const bob = { claimId: 'clm_2', accountId: 'acc_bob', login: 'bob' }
@@ -137,7 +137,7 @@ test('a claim that never confirms is rejected after two minutes', () => {
   expect(story.state.phase).toBe('showing')
 })
 
-test('claims without end burn the PIN', () => {
+test('too many claims invalidate the PIN', () => {
   const { story, pairingId } = showingStory()
   for (let claim = 0; claim < 20; claim++) {
     expect(story.state.phase).toBe('showing')
@@ -148,7 +148,7 @@ test('claims without end burn the PIN', () => {
   expect(story.state.phase).toBe('pausing')
 })
 
-test('an unreachable coordinator is tried again, later each time and at most each 30 seconds', () => {
+test('an unreachable coordinator is retried with backoff, capped at 30 seconds', () => {
   const story = createStory()
   story.happen({ type: 'start' })
   const waits: number[] = []
@@ -162,7 +162,7 @@ test('an unreachable coordinator is tried again, later each time and at most eac
   expect(waits).toEqual([1, 2, 4, 8, 16, 30, 30, 30])
 })
 
-test('when the network has changed, an unreachable coordinator is tried at once, and then in short steps again', () => {
+test('a network change retries an unreachable coordinator immediately and resets the backoff', () => {
   const story = createStory()
   story.happen({ type: 'start' })
   const fail = () => {
@@ -176,14 +176,14 @@ test('when the network has changed, an unreachable coordinator is tried at once,
   expect(fail()).toBe(1_000)
 })
 
-test('a change of the network brings a shown PIN back into use, and means nothing while all is well', () => {
+test('a network change makes a displayed PIN usable again, and has no effect while all is well', () => {
   const { story, pairingId } = showingStory()
   expect(story.happen({ type: 'network-changed' })).toEqual([])
   story.happen({ type: 'poll-failed', pairingId, failure: problem })
   expect(story.happen({ type: 'network-changed' })).toEqual([{ type: 'poll', pairingId, isProbe: true }])
 })
 
-test('a change of the network does not shorten a wait that the coordinator has asked for', () => {
+test('a network change does not shorten a delay requested by the coordinator', () => {
   const story = createStory()
   story.happen({ type: 'start' })
   const busy = {
@@ -195,7 +195,7 @@ test('a change of the network does not shorten a wait that the coordinator has a
   expect(story.happen({ type: 'network-changed' })).toEqual([])
 })
 
-test('a coordinator that asks for patience gets it, within reason', () => {
+test('a retry delay requested by the coordinator is honored, up to a limit', () => {
   const busy = (retryAfterMs: number) =>
     ({ kind: 'problem', spread: 0.5, problem: { cause: 'busy', detail: 'later', retryAfterMs } }) as const
   for (const [requested, given] of [
@@ -210,7 +210,7 @@ test('a coordinator that asks for patience gets it, within reason', () => {
   }
 })
 
-test('a PIN stays on the console while the coordinator is away, and is probed without long waits', () => {
+test('a PIN stays on the console while the coordinator is unreachable, and is probed without long waits', () => {
   const { story, pairingId } = showingStory()
   story.happen({ type: 'poll-failed', pairingId, failure: problem })
   expect(story.state).toMatchObject({ phase: 'showing', outage: { failures: 1 } })
@@ -222,7 +222,7 @@ test('a PIN stays on the console while the coordinator is away, and is probed wi
   expect(story.state).toMatchObject({ phase: 'showing', outage: undefined })
 })
 
-test('an agreed claim is told again to a coordinator that did not answer, and given up when it forgot', () => {
+test('an agreed claim is resent if the coordinator did not respond, and abandoned if it forgot the claim', () => {
   const { story, pairingId } = showingStory()
   story.happen({ type: 'polled', pairingId, mailbox: 'claimed', claimant: alice })
   introduce(story)
@@ -236,14 +236,14 @@ test.each<[string, (story: Story) => readonly PairingEffect[]]>([
   ['before the proof', (story) => story.happen({ type: 'introduced', claimId: alice.claimId, keyring })],
   ['for another account', (story) => introduce(story, { ...keyring, accountId: 'acc_eve' })],
   ['in words that do not fit', (story) => story.happen({ type: 'bad-message', claimId: alice.claimId })],
-])('a claimant who says whom to obey %s is refused, and the PIN stays', (_, send) => {
+])('a claimant who sends a keyring %s is rejected, and the PIN stays', (_, send) => {
   const { story, pairingId } = showingStory()
   story.happen({ type: 'polled', pairingId, mailbox: 'claimed', claimant: alice })
   expect(types(send(story))).toEqual(['reject', 'drop-keys'])
   expect(story.state).toMatchObject({ phase: 'showing', live: { wrongTries: 0 } })
 })
 
-test('a claimant who proves the PIN and falls silent owns nothing, and the PIN comes back', () => {
+test('a claimant who proves the PIN and then goes silent does not become the owner, and the PIN returns', () => {
   const { story, pairingId } = showingStory()
   story.happen({ type: 'polled', pairingId, mailbox: 'claimed', claimant: alice })
   story.happen({ type: 'handshake-ended', claimId: alice.claimId, outcome: 'confirmed' })
@@ -251,12 +251,12 @@ test('a claimant who proves the PIN and falls silent owns nothing, and the PIN c
   expect(story.state.phase).toBe('showing')
 })
 
-test('a paired machine shows a new PIN when somebody at it wants one', () => {
+test('a paired machine shows a new PIN when a local user requests one', () => {
   const { story } = pairedStory()
   expect(types(story.happen({ type: 'renew' }))).toEqual(['forget', 'request'])
 })
 
-test('answers to questions of an earlier PIN change nothing', () => {
+test('responses to requests for an earlier PIN change nothing', () => {
   const { story, pairingId } = showingStory()
   story.wait(PIN_TTL_MS)
   story.issue()
@@ -268,7 +268,7 @@ test('answers to questions of an earlier PIN change nothing', () => {
   expect(story.state).toBe(state)
 })
 
-test('a person at the machine gets a new PIN, but not past the pause after guesses', () => {
+test('a local user gets a new PIN, but cannot bypass the pause after wrong guesses', () => {
   const { story, pairingId } = showingStory()
   expect(types(story.happen({ type: 'renew' }))).toEqual(['close-mailbox', 'burn', 'request'])
   const current = story.issue()
@@ -277,7 +277,7 @@ test('a person at the machine gets a new PIN, but not past the pause after guess
   expect(story.happen({ type: 'renew' })).toEqual([])
 })
 
-test('a machine that its owner removed keeps still until somebody at the machine asks for a new PIN', () => {
+test('a machine that its owner removed stays idle until a local user requests a new PIN', () => {
   const { story } = pairedStory()
   expect(story.happen({ type: 'forgotten' })).toEqual([])
   expect(story.state.phase).toBe('forgotten')
@@ -285,7 +285,7 @@ test('a machine that its owner removed keeps still until somebody at the machine
   expect(types(story.happen({ type: 'renew' }))).toEqual(['forget', 'request'])
 })
 
-test('a machine that is to join a cluster takes its PIN back, and root alone can have another one', () => {
+test('a machine that is set to join a cluster withdraws its PIN, and only root can request another', () => {
   const { story, pairingId } = showingStory()
   story.happen({ type: 'polled', pairingId, mailbox: 'claimed', claimant: alice })
   expect(types(story.happen({ type: 'membership', isMember: true }))).toEqual(['drop-keys', 'close-mailbox', 'burn'])
@@ -294,7 +294,7 @@ test('a machine that is to join a cluster takes its PIN back, and root alone can
   expect(types(story.happen({ type: 'renew' }))).toEqual(['request'])
 })
 
-test('a PIN that was asked for before is not shown any more', () => {
+test('a PIN that was requested earlier is no longer shown', () => {
   const story = createStory()
   story.happen({ type: 'start' })
   story.happen({ type: 'membership', isMember: true })

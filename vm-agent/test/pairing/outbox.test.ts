@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 const away = () => new ApiError('unreachable', 'no', { kind: 'refused' })
 const ended = () => new ApiError('claim-ended', 'no', { status: 409 })
 
-/** An outbox whose posts fail as told, in turn. */
+/** An outbox whose posts fail with the given errors, in order. */
 function createTestOutbox(failures: (Error | undefined)[]) {
   const clock = createVirtualClock()
   const posted: string[] = []
@@ -31,7 +31,7 @@ function createTestOutbox(failures: (Error | undefined)[]) {
   return { clock, posted, lost, outbox, end }
 }
 
-test('messages keep their order while the coordinator is away for a moment', async () => {
+test('messages keep their order during a brief coordinator outage', async () => {
   const { clock, posted, lost, outbox, end } = createTestOutbox([away(), away(), undefined, away()])
   for (const body of ['one', 'two', 'three']) outbox.put({ claimId: 'clm_1', body })
   await clock.advance(10_000)
@@ -41,7 +41,7 @@ test('messages keep their order while the coordinator is away for a moment', asy
   await end()
 })
 
-test('a message that cannot be posted loses its claim with all that follows, but no other claim', async () => {
+test("a message that cannot be posted drops its claim and that claim's later messages, but no other claim", async () => {
   const { clock, posted, lost, outbox, end } = createTestOutbox([ended()])
   for (const body of ['one', 'two']) outbox.put({ claimId: 'clm_1', body })
   outbox.put({ claimId: 'clm_2', body: 'three' })
@@ -52,7 +52,7 @@ test('a message that cannot be posted loses its claim with all that follows, but
   await end()
 })
 
-test('a coordinator that stays away loses the claim after some tries', async () => {
+test('a claim is dropped after several attempts if the coordinator stays unreachable', async () => {
   const { clock, lost, outbox, end } = createTestOutbox(Array.from({ length: 100 }, away))
   outbox.put({ claimId: 'clm_1', body: 'one' })
   await clock.advance(60_000)
@@ -60,7 +60,7 @@ test('a coordinator that stays away loses the claim after some tries', async () 
   await end()
 })
 
-test('an outbox that nobody empties is full at last', async () => {
+test('an outbox that is never drained eventually fills up', async () => {
   const { outbox, end } = createTestOutbox([])
   await end()
   let taken = 0

@@ -7,14 +7,14 @@ import { type PairedMachine, type PairingState, unpairedState } from '@muster/vm
 /** An event without its time. */
 export type UntimedEvent = PairingEvent extends infer E ? (E extends unknown ? Omit<E, 'at'> : never) : never
 
-/** Plays events on the state machine and keeps what it wanted done. */
+/** Feeds events to the state machine and records its effects. */
 export interface Story {
   readonly state: PairingState
   /** Monotonic ms. */
   readonly at: number
   happen(event: UntimedEvent): readonly PairingEffect[]
   wait(ms: number): readonly PairingEffect[]
-  /** Answers the last request for a PIN; gives the pairing id. */
+  /** Responds to the last PIN request and returns the pairing ID. */
   issue(): string
 }
 
@@ -26,7 +26,7 @@ export const machine: PairedMachine = {
   owner: { accountId: 'acc_alice', login: 'alice' },
 }
 
-/** Of the account of alice. */
+/** The keyring of alice's account. */
 export const keyring: Keyring = {
   accountId: 'acc_alice',
   version: 1,
@@ -67,7 +67,7 @@ export function createStory(from: PairingState = unpairedState): Story {
   }
 }
 
-/** A story that stands at a shown PIN. */
+/** A story in which a PIN is being shown. */
 export function showingStory(): { readonly story: Story; readonly pairingId: string } {
   const story = createStory()
   story.happen({ type: 'start' })
@@ -80,7 +80,7 @@ export function guessWrong(story: Story, pairingId: string, claimId: string): re
   return story.happen({ type: 'handshake-ended', claimId, outcome: 'wrong-pin' })
 }
 
-/** The claimant proves the PIN and says whom to obey. */
+/** The claimant proves the PIN and sends a keyring. */
 export function introduce(story: Story, of: Keyring = keyring): readonly PairingEffect[] {
   story.happen({ type: 'handshake-ended', claimId: alice.claimId, outcome: 'confirmed' })
   return story.happen({ type: 'introduced', claimId: alice.claimId, keyring: of })

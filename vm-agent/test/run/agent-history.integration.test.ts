@@ -37,7 +37,7 @@ test('a new machine has no history', async () => {
   expect(await readAgentHistory(deps, signal)).toEqual({ context: undefined, lastApply: undefined, notices: [] })
 })
 
-test('the context in force is that of the last apply, until it is taken back', async () => {
+test('the current context is that of the last apply, until it is rolled back', async () => {
   const context = { name: 'small', version: 4, digest: digestText(TEXT) }
   await applyContext(deps, { text: TEXT, context, isStrict: false })
   const after = await readAgentHistory(deps, signal)
@@ -46,7 +46,7 @@ test('the context in force is that of the last apply, until it is taken back', a
   expect(await readAgentHistory(deps, signal)).toMatchObject({ context: undefined })
 })
 
-test('an apply that was killed is taken back before anything else, and the console will say so', async () => {
+test('a killed apply is rolled back before anything else, with a notice for the console', async () => {
   const child = spawn(process.execPath, [KILLED_APPLY, root, deps.stateDirectory, TEXT])
   const [, killedBy] = await once(child, 'close')
   expect(killedBy).toBe('SIGKILL')
@@ -57,13 +57,13 @@ test('an apply that was killed is taken back before anything else, and the conso
   expect(later.notices).toEqual([])
   const { finishedAt, startedAt = '', changes } = later.lastApply ?? { finishedAt: '', changes: 0 }
   expect(later.lastApply).toMatchObject({ outcome: 'rolled-back', errorCode: 'interrupted' })
-  // It is killed right after its first change, before the journal says that it is made.
+  // It is killed right after its first change, before the journal records the change as done.
   expect(changes).toBe(1)
   expect(Date.parse(startedAt)).toBeLessThanOrEqual(Date.parse(finishedAt))
   expect(later.context).toBeUndefined()
 })
 
-test('a rollback that was killed is finished, and the machine has the context no more', async () => {
+test('a killed rollback is completed, and the machine no longer has the context', async () => {
   const context = { name: 'small', version: 4, digest: digestText(TEXT) }
   await applyContext(deps, { text: TEXT, context, isStrict: false })
   const onJournalStep: OnJournalStep = ({ when, what }) => {

@@ -13,7 +13,7 @@ const STATE = 'var/lib/muster'
 
 vi.setConfig({ testTimeout: 180_000 })
 
-/** Paired with the coordinator that nobody reaches in these tests. */
+/** A machine paired with a coordinator that is unreachable in these tests. */
 async function pairedMachine(): Promise<CloudMachine> {
   const machine = makeCloudMachine()
   machine.put(UUID, '0c4f1b1e-94a1-4b52-9c2b-57a5b1b0f5aa\n')
@@ -28,7 +28,7 @@ async function pairedMachine(): Promise<CloudMachine> {
   return machine
 }
 
-test('a paired machine stays that of its owner over reboots, and a copy on other hardware asks for a PIN of its own', async () => {
+test('a paired machine keeps its owner across reboots, and a clone on other hardware requests its own PIN', async () => {
   const machine = await pairedMachine()
   for (let boot = 0; boot < 2; boot++) {
     const original = machine.start()
@@ -54,7 +54,7 @@ test('a paired machine stays that of its owner over reboots, and a copy on other
   await again.stop()
 })
 
-test('an apply that the original had not ended is taken back on the copy, before it becomes another machine', async () => {
+test('an apply that the original left unfinished is rolled back on the clone before it gets a new identity', async () => {
   const machine = await pairedMachine()
   const original = machine.start()
   await original.shows('This machine belongs to alice.')

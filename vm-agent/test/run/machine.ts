@@ -17,20 +17,24 @@ export interface RunningAgent {
   console(): string
   log(): string
   shows(text: string | RegExp): Promise<void>
-  /** Ends it as systemd does. @returns its exit code */
+  /**
+   * Stops it as systemd does.
+   *
+   * @returns its exit code
+   */
   stop(): Promise<number | null>
-  /** Switches the machine off. */
+  /** Cuts the machine's power. */
   cut(): Promise<void>
 }
 
-/** A machine as cloud-init leaves it before the agent starts: a tree, in which the agent is started as often as wanted. */
+/** A machine as cloud-init leaves it before the agent starts: a tree in which the agent can be started repeatedly. */
 export interface CloudMachine {
   readonly root: string
   put(path: string, content: string | Uint8Array): void
   read(path: string): string
-  /** What the cloud gave, for an instance of this name. */
+  /** Writes the data that the cloud provides for an instance with this name. */
   boot(instance: string, userData?: string): void
-  /** Of this instance. */
+  /** Resolves a path in the current instance's folder. */
   instancePath(path: string): string
   start(...args: readonly string[]): RunningAgent
   status(): Promise<Record<string, unknown>>
@@ -71,7 +75,7 @@ export function makeCloudMachine(root = makeTree()): CloudMachine {
   }
 }
 
-/** Starts `muster-agent`, by another program with arguments when that is wanted. It ends with the test. */
+/** Starts `muster-agent`, optionally through a wrapper command. It is stopped when the test finishes. */
 export function startAgent(args: readonly string[], by: readonly string[] = []): RunningAgent {
   const [program = '', ...rest] = [...ENDS_WITH_TEST, ...by, LAUNCHER, ...args]
   const child = spawn(program, rest, { stdio: ['ignore', 'pipe', 'pipe'], env: BARE_ENVIRONMENT })

@@ -3,11 +3,11 @@ import { expect, test } from 'vitest'
 import { isRoot, makeTree } from '../apply/tree-fixture.ts'
 import { startAgent } from './machine.ts'
 
-/** Nothing in the namespace of the test has a way there. */
+/** An address that has no route from the test's network namespace. */
 const FAR_AWAY = 'http://198.51.100.7:8080'
 
 test.runIf(isRoot)(
-  'a machine that boots before its network says so, and says what is wrong next when it has got an address',
+  'a machine that boots without a network reports that, and reports the next problem once it has an address',
   async () => {
     const agent = startAgent(['run', '--root', makeTree(), '--coordinator', FAR_AWAY], ['unshare', '--net'])
     await agent.shows(

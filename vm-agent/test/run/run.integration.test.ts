@@ -51,7 +51,7 @@ function startAgent(...args: readonly string[]): Agent {
   return agent
 }
 
-/** Something that answers HTTP, but is no coordinator. */
+/** An HTTP server that is not a coordinator. */
 async function startStranger(): Promise<string> {
   const server = createServer((_, reply) => reply.end('hello'))
   servers.push(server)
@@ -63,7 +63,7 @@ async function startStranger(): Promise<string> {
 const patient = { timeout: 30_000 }
 
 describe('muster-agent run', () => {
-  test('without a coordinator is a configuration error that says how to name one', async () => {
+  test('without a coordinator fails with a configuration error that explains how to set one', async () => {
     const config = join(root, 'agent.conf')
     await writeFile(config, '')
     const { ended, printed } = startAgent('run', '--config', config, '--root', root)
@@ -71,7 +71,7 @@ describe('muster-agent run', () => {
     expect(printed.err).toContain('coordinator = https://')
   })
 
-  test('says on its console what is wrong, and ends with 0 when asked to stop', async () => {
+  test('prints problems on its console, and exits with 0 when stopped', async () => {
     const url = await startStranger()
     const agent = startAgent('run', '--coordinator', url, '--root', root)
     await expect.poll(() => agent.printed.out, patient).toContain('is not a Muster coordinator')
@@ -81,7 +81,7 @@ describe('muster-agent run', () => {
     for (const line of agent.printed.err.trim().split('\n')) expect(JSON.parse(line)).toHaveProperty('msg')
   })
 
-  test('takes a console by path and leaves standard output alone', async () => {
+  test('accepts a console path and leaves standard output alone', async () => {
     const path = join(root, 'console')
     const agent = startAgent('run', '--coordinator', await startStranger(), '--root', root, '--console', path)
     await expect.poll(() => readFile(path, 'utf8').catch(() => ''), patient).toContain('Muster on')
@@ -90,7 +90,7 @@ describe('muster-agent run', () => {
     expect(agent.printed.out).toBe('')
   })
 
-  test('refuses a damaged pairing with what to do, before anything is shown', async () => {
+  test('rejects a corrupt pairing with a next step, before anything is shown', async () => {
     await mkdir(stateDir, { recursive: true })
     await writeFile(join(stateDir, 'machine.json'), '{')
     const { ended, printed } = startAgent('run', '--coordinator', 'http://127.0.0.1:9', '--root', root)
@@ -104,7 +104,7 @@ describe('two agents on one state directory', () => {
   const start = (url: string) => startAgent('run', '--coordinator', url, '--root', root)
   const isUp = (agent: Agent) => expect.poll(() => agent.printed.out, patient).toContain('Muster on')
 
-  test('do not fight: the second says who holds it and ends with 75, and the first goes on', async () => {
+  test('do not conflict: the second names the lock holder and exits with 75, and the first keeps running', async () => {
     const url = await startStranger()
     const first = start(url)
     await isUp(first)
@@ -125,7 +125,7 @@ describe('two agents on one state directory', () => {
     expect(JSON.parse(after.printed.out)).toMatchObject({ agentPid: null })
   })
 
-  test('that was killed leaves the directory free at once', async () => {
+  test('a killed agent releases the directory immediately', async () => {
     const url = await startStranger()
     const first = start(url)
     await isUp(first)
@@ -136,7 +136,7 @@ describe('two agents on one state directory', () => {
 })
 
 describe('a console that is the journal', () => {
-  test('is refused, since the PIN must not be kept there', async () => {
+  test('is rejected, because the PIN must not be stored there', async () => {
     const file = await open(join(root, 'journal'), 'w')
     try {
       const { dev, ino } = await file.stat()
@@ -158,7 +158,7 @@ describe('muster-agent pair', () => {
     pairedAt: 0,
   }
 
-  test('asks before it ends a pairing', async () => {
+  test('requires confirmation before it ends a pairing', async () => {
     await savePairingRecord(stateDir, record)
     const { ended, printed } = startAgent('pair', '--root', root)
     expect(await ended).toBe(1)
@@ -166,7 +166,7 @@ describe('muster-agent pair', () => {
     expect(await readdir(stateDir)).toEqual(['machine.json'])
   })
 
-  test('ends it when told to, and says what happens next, also beside a stopped agent', async () => {
+  test('ends the pairing when confirmed and explains what happens next, even if the agent is stopped', async () => {
     await savePairingRecord(stateDir, record)
     const { ended, printed } = startAgent('pair', '--root', root, '--yes')
     expect(await ended).toBe(0)
@@ -174,7 +174,7 @@ describe('muster-agent pair', () => {
     expect(await readdir(stateDir)).toEqual([])
   })
 
-  test('keeps the owner with --add, for which the agent must run', async () => {
+  test('keeps the owner with --add, which requires a running agent', async () => {
     const nobody = startAgent('pair', '--root', root, '--add')
     expect(await nobody.ended).toBe(1)
     expect(nobody.printed.err).toContain('has no owner yet')
@@ -186,7 +186,7 @@ describe('muster-agent pair', () => {
     expect(await readdir(stateDir)).toEqual(['machine.json'])
   })
 
-  test('heals a damaged pairing when told to', async () => {
+  test('repairs a corrupt pairing when confirmed', async () => {
     await mkdir(stateDir, { recursive: true })
     await writeFile(join(stateDir, 'machine.json'), '{')
     expect(await startAgent('pair', '--root', root).ended).toBe(1)

@@ -19,7 +19,7 @@ afterAll(async () => {
 }, 60_000)
 
 test(
-  'user-data with a section [muster] makes the machine a member, and a copy of it is told that its place is taken',
+  'user-data with a [muster] section makes the machine a member, and a clone reports that its slot is taken',
   async () => {
     const machine = makeCloudMachine()
     const config = join(machine.root, 'agent.conf')

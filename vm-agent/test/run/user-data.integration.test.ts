@@ -11,7 +11,7 @@ const makeShellTree = shellTreeSource()
 
 vi.setConfig({ testTimeout: 180_000 })
 
-test('the context in user-data is applied beside pairing, said on the console and in status, and once', async () => {
+test('the context in user-data is applied once, alongside pairing, and shown on the console and in status', async () => {
   const machine = makeCloudMachine()
   machine.boot('i-1', HOSTNAME)
   const first = machine.start()
@@ -24,7 +24,7 @@ test('the context in user-data is applied beside pairing, said on the console an
   })
   expect(await first.stop()).toBe(0)
 
-  // A person has changed it since: the next boot does nothing twice.
+  // A user has changed the file since; the next boot must not apply the context again.
   machine.put('etc/hostname', 'by-hand\n')
   const second = machine.start()
   await second.shows('cannot get a PIN')
@@ -53,7 +53,7 @@ test('another instance of the image applies it again', async () => {
   await second.stop()
 })
 
-test('parts that cloud-init has handed over are applied, and its own are left to it', async () => {
+test("parts passed on by cloud-init are applied, and cloud-init's own parts are left to it", async () => {
   const machine = makeCloudMachine()
   machine.boot('i-1', '#cloud-config\nhostname: from-cloud-config\n')
   machine.put('run/muster/user-data/part-001', HOSTNAME)
@@ -64,7 +64,7 @@ test('parts that cloud-init has handed over are applied, and its own are left to
   await agent.stop()
 })
 
-test('user-data that is all for cloud-init is no error, and nothing is said', async () => {
+test('user-data meant only for cloud-init is not an error, and prints nothing', async () => {
   const machine = makeCloudMachine()
   machine.boot('i-1', '#cloud-config\nhostname: from-cloud-config\n')
   const agent = machine.start()
@@ -75,7 +75,7 @@ test('user-data that is all for cloud-init is no error, and nothing is said', as
   await agent.stop()
 })
 
-test('a context of which nothing can be used is told with its line, and tried again at the next start', async () => {
+test('an unusable context is reported with its line, and retried at the next start', async () => {
   const machine = makeCloudMachine()
   machine.boot('i-1', '[amiconfig]\nplugins=hostname\n[hostname]\nhostname=not a name!\n')
   for (const _start of ['first', 'second']) {
@@ -86,7 +86,7 @@ test('a context of which nothing can be used is told with its line, and tried ag
   }
 })
 
-test('a section [muster] makes the machine join its cluster, without a coordinator', async () => {
+test('a [muster] section makes the machine join its cluster, without a coordinator', async () => {
   const machine = makeCloudMachine()
   machine.put('agent.conf', '')
   machine.boot('i-1', `[muster]\ncluster=cluster-1\ntoken=${'t'.repeat(43)}\n`)
@@ -99,7 +99,7 @@ test('a section [muster] makes the machine join its cluster, without a coordinat
 describe.runIf(isRoot)('a script in raw user-data', () => {
   const contextOf = (script: string) => `#!/bin/sh.after\n${script}\nexit 0\n${HOSTNAME}`
 
-  test('that a power cut ends is taken back with all else, which is said, and applied at the next start', async () => {
+  test('interrupted by a power cut is rolled back with everything else, reported, and applied at the next start', async () => {
     const machine = makeCloudMachine(makeShellTree())
     machine.put('etc/hold', '')
     machine.boot('i-1', contextOf('echo run >> /root/runs\nwhile [ -e /etc/hold ]; do sleep 0.1; done'))
@@ -116,7 +116,7 @@ describe.runIf(isRoot)('a script in raw user-data', () => {
     await second.stop()
   })
 
-  test('that ends the machine at each start is given up', async () => {
+  test('that takes the machine down at every start is abandoned', async () => {
     const machine = makeCloudMachine(makeShellTree())
     machine.put('etc/hold', '')
     machine.boot('i-1', contextOf('while [ -e /etc/hold ]; do sleep 0.1; done'))
@@ -141,7 +141,7 @@ describe.runIf(isRoot)('a script in raw user-data', () => {
     await first.shows('User-data: applied')
     expect(machine.read('root/runs')).toBe('run\n')
     await first.stop()
-    // The next boot, before cloud-init has had its turn in the one before.
+    // The next boot, when cloud-init did not get to run scripts in the previous one.
     machine.put(script, context)
     const second = machine.start()
     await expect.poll(() => second.log(), patient).toContain('was already applied')
@@ -150,7 +150,7 @@ describe.runIf(isRoot)('a script in raw user-data', () => {
     expect(existsSync(join(machine.root, script))).toBe(false)
   })
 
-  test('is run once: by cloud-init, when that has begun; the rest is applied', async () => {
+  test('is run once: by cloud-init, if it has already started; the rest is applied', async () => {
     const machine = makeCloudMachine(makeShellTree())
     const context = contextOf('echo run >> /root/runs')
     machine.boot('i-1', context)

@@ -11,8 +11,8 @@ import type { ReleaseSource } from '../../src/update/release-source.ts'
 import { createVersionStore } from '../../src/update/version-store.ts'
 
 /**
- * An agent that does nothing but update itself, and ends itself by SIGKILL at one step of the whole story, counted over
- * all processes. Ends with 79 to be started again, with 0 when there is nothing left to do.
+ * An agent that only updates itself, and kills itself with SIGKILL at one step of the scenario, counted across all
+ * processes. Exits with 79 to be restarted, and with 0 when there is nothing left to do.
  */
 const [, , stateDir = '', file = '', crashAt = ''] = process.argv
 const runs = process.env['MUSTER_RUNS'] ?? ''

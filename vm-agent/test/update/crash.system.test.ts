@@ -15,12 +15,12 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { loadUpdateHistory } from '../../src/update/update-history.ts'
 import { bundleEntry } from '../bundled-entry.ts'
 
-/** Some dozens of stories, each of several processes. */
+/** Dozens of scenarios run here, each with several processes. */
 vi.setConfig({ testTimeout: 300_000 })
 
 const ENTRY = bundleEntry(join(import.meta.dirname, 'crash-entry.ts'))
 const LAUNCHER = join(import.meta.dirname, '../../../image-hooks/files/muster-agent.sh')
-/** A story that is killed once has at most one start more than one that is not; a bad version has three of its own. */
+/** Maximum starts per scenario. One kill adds at most one start, and a bad version takes three. */
 const MAX_STARTS = 7
 
 let folder: string
@@ -35,7 +35,7 @@ interface Story {
   readonly steps: readonly string[]
 }
 
-/** From the version of the image to the end of an update, under the real launcher. */
+/** Runs an update from the image's version to completion, under the real launcher. */
 function report(crashAt: number, newVersion: string): Story {
   const home = join(folder, String(crashAt))
   const stateDir = join(home, 'state')
@@ -64,7 +64,7 @@ function report(crashAt: number, newVersion: string): Story {
 
 const pointersIn = (versions: string) => readdirSync(versions).filter((name) => /^(current|previous|trial)/.test(name))
 
-test('an update that is killed at any step is confirmed all the same, and leaves nothing behind', async () => {
+test('an update that is killed at any step is still confirmed, and leaves nothing behind', async () => {
   const whole = report(0, 'works')
   expect(whole.codes).toEqual([79, 0])
   expect(whole.steps.length).toBeGreaterThan(15)
@@ -81,7 +81,7 @@ test('an update that is killed at any step is confirmed all the same, and leaves
   }
 })
 
-test('a version that does not stay up is taken back, at whatever step that is killed', async () => {
+test('a version that does not stay up is rolled back, even if the rollback is killed at any step', async () => {
   const whole = report(0, 'exits')
   expect(whole.codes).toEqual([79, 3, 3, 3, 0])
   for (let at = 1; at <= whole.steps.length; at++) {

@@ -75,7 +75,7 @@ describe('a machine', () => {
     trialMs: 1,
     ...change,
   })
-  test('that is frozen until a day takes new versions from that day on', () => {
+  test('that is frozen until a date accepts new versions from that date on', () => {
     const freeze = { until: NOW }
     expect(blockedReason(settings({ freeze }), NOW - 1)).toContain('frozen until 2026-06-01')
     expect(blockedReason(settings({ freeze }), NOW)).toBeUndefined()
@@ -101,15 +101,15 @@ describe('what a starting agent finds', () => {
     })
   const onTrial = (startsLeft: number) => ({ trial: { folder: TRIAL.folder, startsLeft } })
 
-  test('nothing: it goes on', () => expect(find('baked', {})).toMatchObject({ trial: undefined, notice: undefined }))
+  test('nothing: it continues', () => expect(find('baked', {})).toMatchObject({ trial: undefined, notice: undefined }))
 
-  test('itself on trial: it is measured by what the version before had reached', () => {
+  test('itself on trial: it must reach what the previous version reached', () => {
     expect(find(TRIAL.folder, onTrial(2), { trial: TRIAL }).trial).toEqual(TRIAL)
-    // A ledger that is lost: what is running shows at least that it stays up.
+    // If the state is lost, the running version must at least show that it stays up.
     expect(find(TRIAL.folder, onTrial(2)).trial).toMatchObject({ folder: TRIAL.folder, reached: { mesh: false } })
   })
 
-  test('another one on trial: that one has failed, and a start that was never made is no crash', () => {
+  test('another version on trial: that version has failed, and a start that never happened is not a crash', () => {
     expect(find('baked', onTrial(0), { trial: TRIAL })).toMatchObject({
       failed: { trial: TRIAL, reason: 'crashed' },
       endTrial: true,
@@ -117,7 +117,7 @@ describe('what a starting agent finds', () => {
     expect(find('baked', onTrial(3), { trial: TRIAL }).failed?.reason).toBe('unreached')
   })
 
-  test('a trial without a name: it is cleared, and nothing is held against anybody', () => {
+  test('a trial without a name: it is cleared, and no version is blamed', () => {
     const found = find('baked', { trial: { folder: '', startsLeft: 1 } })
     expect(found).toMatchObject({ endTrial: true, failed: undefined })
   })
@@ -136,20 +136,20 @@ describe('what a starting agent finds', () => {
     ],
     ['no more when what runs is as new', '1.2.0', 'crashed', undefined],
     ['not when it was never started', '1.1.0', 'self-check', undefined],
-  ] as const)('a version that was taken back is told of %s', (_, running, reason, reported) => {
+  ] as const)('a version that was rolled back is reported %s', (_, running, reason, reported) => {
     const failed = [{ version: '1.2.0', sha256: 'ab', reason, why: 'so', at: timeOf(NOW), tries: 1 }]
     const last = lastFailed({ ...EMPTY_UPDATE_HISTORY, failed }, running)
     const notice = last === undefined ? undefined : noticeOf(last, running)
     expect(notice).toEqual(reported === undefined ? undefined : expect.stringContaining(reported))
   })
 
-  test('a confirmed version that the launcher could not start: it is forgotten, and people are told', () => {
+  test('a confirmed version that the launcher could not start: it is forgotten, and users are notified', () => {
     const found = find('baked', { current: '9.9.9-000000000000' })
     expect(found).toMatchObject({ forgetCurrent: true, notice: expect.stringContaining('9.9.9') })
   })
 })
 
-describe('the machine of states', () => {
+describe('the state machine', () => {
   const candidate = { release: release(), file: release().files[0] ?? never(), folder: TRIAL.folder }
   const states: readonly UpdateState[] = [
     { phase: 'idle', last: undefined },
@@ -179,7 +179,7 @@ describe('the machine of states', () => {
     { type: 'late', missing: 'the coordinator' },
   ]
 
-  test('begins a trial only of what was judged newer, fetched, tried out, and when the machine is free', () => {
+  test('starts a trial only of a newer, downloaded and self-tested version, and only when the machine is idle', () => {
     fc.assert(
       fc.property(fc.array(fc.constantFrom(...events), { maxLength: 40 }), (story) => {
         let state: UpdateState = { phase: 'idle', last: undefined }
@@ -196,12 +196,12 @@ describe('the machine of states', () => {
     )
   })
 
-  test('never leaves a trial but by confirming it or taking it back, and waits for nothing that does not come', () => {
+  test('leaves a trial only by confirming or rolling back, and never gets stuck waiting', () => {
     for (const state of states) {
       for (const event of events) {
         const { state: entered, effects } = nextUpdate(state, event)
         if (state.phase === 'trial') expect(['trial', 'confirming', 'rolling-back']).toContain(entered.phase)
-        // Whoever enters a state in which work is done has also been told to do it.
+        // Entering a working state must also emit the effect that does the work.
         const works = !['idle', 'trial'].includes(entered.phase)
         if (works && entered !== state) expect(effects.length, `${state.phase} ${event.type}`).toBe(1)
       }

@@ -28,7 +28,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
-/** Gives these bytes from where it is asked, or from another place. */
+/** Serves these bytes from the requested offset, or from a different one. */
 function sourceOf(bytes: Uint8Array, start: (from: number) => number = (from) => from) {
   const requested: number[] = []
   const source: ReleaseSource = {
@@ -55,7 +55,7 @@ const codeOf = (work: Promise<unknown>) =>
     (error: { readonly code?: string }) => error.code,
   )
 
-test.each([0, 1, 7, BYTES.length - 1])('goes on after %i bytes that are there already', async (there) => {
+test.each([0, 1, 7, BYTES.length - 1])('resumes after %i bytes that are already downloaded', async (there) => {
   writeFileSync(path, BYTES.subarray(0, there))
   const { source, requested } = sourceOf(BYTES)
   await fetchFrom(source)
@@ -63,7 +63,7 @@ test.each([0, 1, 7, BYTES.length - 1])('goes on after %i bytes that are there al
   expect(requested).toEqual([there])
 })
 
-test('begins anew where the source cannot leave anything out, and asks for nothing that is there whole', async () => {
+test('restarts if the source does not support ranges, and requests nothing if the file is complete', async () => {
   writeFileSync(path, 'something')
   await fetchFrom(sourceOf(BYTES, () => 0).source)
   expect(readFileSync(path)).toEqual(BYTES)
@@ -72,7 +72,7 @@ test('begins anew where the source cannot leave anything out, and asks for nothi
   expect(requested).toEqual([])
 })
 
-test('keeps what came of a download that is cut, and nothing of one that is something else', async () => {
+test('keeps the data of an interrupted download, and discards one with the wrong content', async () => {
   expect(await codeOf(fetchFrom(sourceOf(BYTES.subarray(0, 9)).source))).toBe('unreachable')
   expect(readFileSync(path)).toEqual(BYTES.subarray(0, 9))
   const others: readonly ReleaseSource[] = [
@@ -90,14 +90,14 @@ test('keeps what came of a download that is cut, and nothing of one that is some
   expect(existsSync(path)).toBe(false)
 })
 
-test('asks for nothing that would leave the machine without room', async () => {
+test('requests nothing that would fill the disk', async () => {
   const { source, requested } = sourceOf(BYTES)
   const failure = await fetchFrom(source, async () => 64 * 1024 * 1024).catch((error: Error) => error)
   expect(failure).toMatchObject({ code: 'disk-full', message: expect.stringContaining('are free') })
   expect(requested).toEqual([])
 })
 
-test('gives the room back when the disk becomes full meanwhile', () => {
+test('frees the space if the disk fills up during the download', () => {
   if (process.getuid?.() !== 0) return
   const entry = join(import.meta.dirname, 'full-disk-entry.ts')
   const script = `mount -t tmpfs -o size=64k none ${folder} && exec ${process.execPath} ${entry} ${folder}`
@@ -106,7 +106,7 @@ test('gives the room back when the disk becomes full meanwhile', () => {
   expect(JSON.parse(stdout)).toEqual({ code: 'disk-full', files: [] })
 })
 
-test('waits a minute for an answer that does not come, and for a byte that does not come', async () => {
+test('times out after a minute without a response, or without the next byte', async () => {
   const clock = createVirtualClock()
   const silent = createHttpSource({ clock, fetch: (_, { signal }) => untilAborted(signal) }, 'http://x')
   const stuck = createHttpSource(
@@ -127,7 +127,7 @@ test('waits a minute for an answer that does not come, and for a byte that does 
   for (const source of [silent, stuck]) {
     const failure = codeOf(fetchFrom(source))
     await clock.advance(60_001)
-    // Reading the disk takes real time, in which the virtual one stands still.
+    // Reading the disk takes real time, during which the virtual clock stands still.
     const late = setImmediateUntil(() => clock.pending > 0)
     await late
     await clock.advance(60_001)

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { download } from '../../src/update/download.ts'
 
-/** Downloads more than there is room for, on a disk that said that there is. Prints how that ends. */
+/** Downloads more than fits on a disk that reported enough free space, and prints the result. */
 const [, , folder = ''] = process.argv
 const file = { name: 'muster-agent', os: 'linux', arch: 'x64', bytes: 1_000_000, sha256: '00'.repeat(32) } as const
 

@@ -15,7 +15,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 
 const SHIPPED = join(import.meta.dirname, '../../../image-hooks/files/muster-agent.sh')
-/** Both are the `sh` of some distribution. */
+/** Each of these is `sh` on some distribution. */
 const SHELLS = ['dash', 'busybox sh', 'bash --posix']
 const AS_SERVICE = { NOTIFY_SOCKET: '/run/systemd/notify' }
 
@@ -28,7 +28,7 @@ beforeEach(() => {
   versions = join(folder, 'versions')
   launcher = join(folder, 'launcher')
   mkdirSync(versions)
-  // The shipped text but for where things are, and how long the watcher over a trial waits.
+  // The shipped script, with only the paths and the trial watcher's timeout changed.
   const text = readFileSync(SHIPPED, 'utf8')
     .replace('/var/lib/muster/versions', versions)
     .replace('/usr/lib/muster/muster-agent', join(folder, 'baked'))
@@ -54,13 +54,13 @@ function install(name: string, lines = ''): void {
 const point = (file: string, text: string) => writeFileSync(join(versions, file), text)
 const files = () => readdirSync(versions).sort()
 
-/** Processes of the launcher that are there. */
+/** The launcher processes that are running. */
 function watchers(): readonly string[] {
   return readdirSync('/proc').filter((name) => {
     try {
       return /^\d+$/.test(name) && readFileSync(`/proc/${name}/cmdline`, 'utf8').includes(launcher)
     } catch {
-      // It has ended meanwhile.
+      // The process has exited in the meantime.
       return false
     }
   })
@@ -76,19 +76,19 @@ describe.each(SHELLS)('under %s', (shell) => {
   }
   const runService = () => launch(['run', '--issue', 'a b'], AS_SERVICE)
 
-  test('starts what the image was built with, as long as there is nothing else', () => {
+  test('starts the version built into the image if there is no other', () => {
     expect(launch(['status', '--json'])).toBe('baked baked: status --json')
     rmSync(versions, { recursive: true })
     expect(runService()).toBe('baked baked: run --issue a b')
   })
 
-  test('starts the confirmed version, and gives all words on as they are', () => {
+  test('starts the confirmed version, and passes all arguments through unchanged', () => {
     install('1.2.0+0123abc-00112233aabb')
     point('current', '1.2.0+0123abc-00112233aabb\n')
     expect(launch(['plan', '*', ''])).toBe('version 1.2.0+0123abc-00112233aabb: plan *')
   })
 
-  test('starts a version on trial three times, counts each start, and then goes back', () => {
+  test('starts a version on trial three times, counts each start, and then falls back', () => {
     install('old')
     install('new')
     point('current', 'old\n')
@@ -101,7 +101,7 @@ describe.each(SHELLS)('under %s', (shell) => {
     expect(files()).toContain('trial.0')
   })
 
-  test('tries nothing for commands of people, who also cost no start', () => {
+  test('does not use the trial version for user commands, and does not count them as starts', () => {
     install('new')
     point('trial.3', 'new\n')
     expect(launch(['status'], AS_SERVICE)).toBe('baked baked: status')
@@ -109,7 +109,7 @@ describe.each(SHELLS)('under %s', (shell) => {
     expect(files()).toContain('trial.3')
   })
 
-  test('ends a version on trial that nobody confirms', () => {
+  test('kills a version on trial that is never confirmed', () => {
     install('new', 'while :; do sleep 0.2; done')
     point('trial.3', 'new\n')
     expect(runService()).toBe('')
@@ -122,7 +122,7 @@ describe.each(SHELLS)('under %s', (shell) => {
     expect(runService()).toBe('version new: run --issue a b')
   })
 
-  test('watches no longer than there is something to watch', async () => {
+  test('stops watching when there is nothing left to watch', async () => {
     writeFileSync(launcher, readFileSync(launcher, 'utf8').replace('limit=1', 'limit=900'))
     install('new')
     point('trial.3', 'new\n')
@@ -139,7 +139,7 @@ describe.each(SHELLS)('under %s', (shell) => {
     ['words', 'new && false\n'],
     ['bytes', '\u0000\u00ff\n'],
     ['a long text', `${'x'.repeat(100_000)}\n`],
-  ])('goes back to an older version for %s in place of a name', (_, text) => {
+  ])('falls back to an older version for %s instead of a name', (_, text) => {
     install('new')
     install('old')
     point('previous', 'old\n')
@@ -151,7 +151,7 @@ describe.each(SHELLS)('under %s', (shell) => {
     expect(runService()).toBe('baked baked: run --issue a b')
   })
 
-  test('starts something whatever lies where it looks', () => {
+  test('always starts some version, whatever is in its state directory', () => {
     install('new')
     const damages: readonly (() => void)[] = [
       () => writeFileSync(join(versions, 'new', 'muster-agent'), ''),
@@ -175,7 +175,7 @@ describe.each(SHELLS)('under %s', (shell) => {
     expect(runService()).toBe('baked baked: run --issue a b')
   })
 
-  test('tries no version whose start it cannot count', () => {
+  test('does not try a version if it cannot count the start', () => {
     install('new')
     point('trial.3', 'new\n')
     const path = join(folder, 'bin')
@@ -186,7 +186,7 @@ describe.each(SHELLS)('under %s', (shell) => {
   })
 })
 
-test('counts on a disk without a free block', () => {
+test('counts starts on a full disk', () => {
   if (process.getuid?.() !== 0) return
   install('new')
   const script = `

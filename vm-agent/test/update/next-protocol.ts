@@ -1,6 +1,6 @@
 import { registerHooks } from 'node:module'
 
-/** Loaded before an agent: it then speaks a version of the control protocol that no command of this checkout knows. */
+/** Preloaded into an agent to make it use a control protocol version that no command in this checkout supports. */
 registerHooks({
   load(url, context, next) {
     const loaded = next(url, context)

@@ -25,14 +25,14 @@ const RELEASE = bundleEntry(join(HERE, '../../../packaging/src/release/main.ts')
 const LAUNCHER = join(HERE, '../../../image-hooks/files/muster-agent.sh')
 const PATH = '/usr/sbin:/usr/bin:/sbin:/bin'
 
-/** How an executable of a test behaves when it is started as the service. */
+/** How a test executable behaves when it is started as the service. */
 export type Behaviour = 'works' | 'exits' | 'hangs' | 'reaches-nobody' | 'fails-self-test' | 'speaks-otherwise'
 
-/** What the server may do to a download. */
+/** Faults that the server can inject into a download. */
 export interface Faults {
-  /** Cuts the first answer with a file after so many bytes. */
+  /** Cuts off the first file response after this many bytes. */
   cutAfter?: number | undefined
-  /** Sends other bytes than the right ones. */
+  /** Sends corrupted bytes. */
   isDamaged?: boolean
 }
 
@@ -41,11 +41,11 @@ export interface UpdateRig {
   readonly root: string
   readonly versions: string
   readonly faults: Faults
-  /** Paths that were asked for, with their ranges. */
+  /** Requested paths, with their ranges. */
   readonly requested: string[]
   /** How each start of the service has ended, in order; undefined while it runs. */
   readonly starts: { readonly pid: number; code: number | null | undefined }[]
-  /** What the service has said. */
+  /** The service's output. */
   log(): string
   console(): string
   configure(lines: string): void
@@ -148,7 +148,7 @@ export async function createUpdateRig(): Promise<UpdateRig> {
     publish(version, behaviour, { key = 'release', channel = 'stable' } = {}) {
       const program = join(folder, 'muster-agent')
       writeProgram(program, programText(version, behaviour))
-      // One that hangs is never confirmed: nothing is lost when the launcher soon loses its patience.
+      // A version that hangs is never confirmed, so a short launcher timeout is safe.
       if (behaviour === 'hangs')
         writeProgram(launcher, text.replace('limit=900', 'limit=1').replace('step=2', 'step=1'))
       const args = [
@@ -208,12 +208,12 @@ export async function createUpdateRig(): Promise<UpdateRig> {
   return rig
 }
 
-/** A start with what it has left: the launcher's watcher lives on for some seconds. */
+/** Kills the whole process group of a start, because the launcher's watcher lives on for a few seconds. */
 function endGroup(pid: number): void {
   try {
     process.kill(-pid, 'SIGKILL')
   } catch {
-    // It has ended with all of its own.
+    // The whole group has already exited.
   }
 }
 
@@ -233,11 +233,11 @@ interface Exchange {
   readonly reply: ServerResponse
   readonly faults: Faults
   readonly requested: string[]
-  /** Bytes of downloads that the machine has. */
+  /** Number of downloaded bytes stored on the machine. */
   readonly kept: () => number
 }
 
-/** A dist folder below `/dist`, and 200 for everything else, as a coordinator that answers. */
+/** Serves a dist folder below `/dist`, and returns 200 for everything else, like a reachable coordinator. */
 function serve(dist: string, { request, reply, faults, requested, kept }: Exchange): void {
   const path = new URL(request.url ?? '/', 'http://x').pathname
   if (!path.startsWith('/dist/')) return void reply.end('{}')
@@ -257,7 +257,7 @@ function serve(dist: string, { request, reply, faults, requested, kept }: Exchan
   void cutWhenKept(reply, kept)
 }
 
-/** A client forgets what it has not read yet when the connection breaks. */
+/** Cuts the connection only after the bytes are stored, because a client discards unread data when it breaks. */
 async function cutWhenKept(reply: ServerResponse, kept: () => number): Promise<void> {
   while (kept() === 0 && !reply.destroyed) await systemClock.sleep(20)
   reply.destroy()

@@ -44,13 +44,13 @@ test('a newer version is fetched, tried, confirmed, and the one before is kept',
   expect(readdirSync(join(rig.versions, 'download'))).toEqual([])
   const again = await rig.run('update')
   expect(again.code).toBe(0)
-  // It tells of the look only when that takes long enough to be seen.
+  // The check is printed only if it takes long enough to be noticed.
   expect(again.out).toMatch(/^(checking for a new version …\n)?1\.2\.0 is the latest version on the channel\.\n$/)
   const status = await rig.run('status')
   expect(status.out).toMatch(/update: +1\.2\.0 is the latest version on the channel/)
 })
 
-test('a version whose protocol the command does not know is a success all the same', async () => {
+test("an update succeeds even if the command does not support the new version's protocol", async () => {
   rig.publish('1.0.0', 'speaks-otherwise')
   await started()
   const ended = await rig.run('update')
@@ -60,7 +60,7 @@ test('a version whose protocol the command does not know is a success all the sa
   expect((await rig.run('members')).err).toContain('other-version')
 })
 
-test('a version that ends at once is tried three times, taken back, remembered, and told on the console', async () => {
+test('a version that exits immediately is tried three times, rolled back, recorded, and reported on the console', async () => {
   rig.publish('1.0.0', 'exits')
   await started()
   const ended = await rig.run('update')
@@ -79,7 +79,7 @@ test('a version that ends at once is tried three times, taken back, remembered, 
   expect((await rig.run('update')).code).toBe(0)
 })
 
-test('a version that hangs is ended by the launcher, and taken back', async () => {
+test('a version that hangs is killed by the launcher and rolled back', async () => {
   rig.publish('1.0.0', 'hangs')
   await started()
   const ended = await rig.run('update')
@@ -88,7 +88,7 @@ test('a version that hangs is ended by the launcher, and taken back', async () =
   expect(current()).toBe('baked')
 })
 
-test('a version that cannot reach the coordinator, which the one before could, takes itself back', async () => {
+test('a version that cannot reach the coordinator, unlike the previous one, rolls itself back', async () => {
   rig.publish('1.0.0', 'reaches-nobody')
   await started()
   const ended = await rig.run('update')
@@ -100,7 +100,7 @@ test('a version that cannot reach the coordinator, which the one before could, t
     .toContain('Version 1.0.0 was tried and rolled back because it could not reach')
 })
 
-test('a version that says in its self-test that it cannot work here is never started', async () => {
+test('a version that fails its self-test is never started', async () => {
   rig.publish('1.0.0', 'fails-self-test')
   await started()
   const ended = await rig.run('update')
@@ -110,7 +110,7 @@ test('a version that says in its self-test that it cannot work here is never sta
   await expect.poll(folders, patient).toEqual([])
 })
 
-test('what is not signed by a pinned key, older, of another channel or damaged is not taken', async () => {
+test('a release is rejected if it is not signed by a pinned key, older, from another channel or corrupt', async () => {
   const [before, after] = [rig.makeKey('before'), rig.makeKey('after')]
   rig.pin(before)
   rig.publish('1.0.0', 'works', { key: 'after' })
@@ -118,7 +118,7 @@ test('what is not signed by a pinned key, older, of another channel or damaged i
   const strange = await rig.run('update')
   expect(strange.code).toBe(69)
   expect(strange.err).toContain('not signed by a pinned key')
-  // Two keys overlap while one follows the other; then the old one counts no more.
+  // Both keys are valid during a rotation; afterward the old one is no longer accepted.
   rig.pin(before, after)
   const stale = readFileSync(join(rig.dist, 'channels/stable.jws'))
   expect((await rig.run('update', '--check')).code).toBe(2)
@@ -140,7 +140,7 @@ test('what is not signed by a pinned key, older, of another channel or damaged i
   expect(rig.starts).toHaveLength(1)
 })
 
-test('a download that is cut goes on where it was', async () => {
+test('an interrupted download resumes where it stopped', async () => {
   rig.publish('1.0.0', 'works')
   rig.faults.cutAfter = 70_000
   await started()
@@ -151,7 +151,7 @@ test('a download that is cut goes on where it was', async () => {
   expect(rig.requested.filter((path) => /^\/dist\/sha256\/\w+ bytes=[1-9]\d*-$/.test(path))).toHaveLength(1)
 })
 
-test('a frozen machine looks and tells, and one that only checks does as well', async () => {
+test('a frozen machine checks for updates and reports them, as does one in check-only mode', async () => {
   rig.publish('1.0.0', 'works')
   rig.configure('update_freeze = 2999-01-01')
   await started()
@@ -165,7 +165,7 @@ test('a frozen machine looks and tells, and one that only checks does as well', 
   expect(folders()).toEqual([])
 })
 
-test('without an agent, a key or a server the command says what to do', async () => {
+test('without an agent, a key or a server, the command prints a next step', async () => {
   rig.publish('1.0.0', 'works')
   expect(await rig.run('update')).toMatchObject({ code: 69, err: expect.stringContaining('the agent is not running') })
   rig.pin()

@@ -28,7 +28,7 @@ function claim(before?: ScriptOwner, isGuarded = false): Promise<ScriptOwner> {
   return claimScript({ root, log: silentLog }, { raw: RAW, isGuarded, rest: '[squid]\n' }, before)
 }
 
-test('the agent takes the script from cloud-init before that runs scripts', async () => {
+test('the agent claims the script before cloud-init runs scripts', async () => {
   consume()
   writeFileSync(join(instance, 'scripts/other'), '#!/bin/sh\n', { mode: 0o700 })
   expect(await claim()).toBe('agent')
@@ -43,7 +43,7 @@ test('cloud-init keeps the script when it has begun to run scripts', async () =>
   expect(await claim('cloud-init')).toBe('cloud-init')
 })
 
-test('what was decided stays so, and cloud-init gets no second chance at the next boot', async () => {
+test('the decision is final, and cloud-init gets no second chance at the next boot', async () => {
   consume()
   expect(await claim()).toBe('agent')
   consume()
@@ -54,14 +54,14 @@ test('what was decided stays so, and cloud-init gets no second chance at the nex
   expect(await claim('agent')).toBe('agent')
 })
 
-test('a script that looks who runs it is left in its place: cloud-init may run it', async () => {
+test('a script that checks its caller is left in place, since cloud-init may safely run it', async () => {
   consume()
   begin()
   expect(await claim(undefined, true)).toBe('agent')
   expect(scripts()).toEqual(['part-001'])
 })
 
-test('without cloud-init, or when it has made no script of the text, the agent runs it', async () => {
+test('the agent runs the script if cloud-init is absent or did not treat the text as a script', async () => {
   begin()
   expect(await claim()).toBe('agent')
   expect(existsSync(join(instance, 'muster-script'))).toBe(false)

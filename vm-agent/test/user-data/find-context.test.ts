@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
 const INI = '[cernvm]\nusers=alice:users:secret\n'
-/** Ends the script unless amiconfig runs it. */
+/** Exits the script unless amiconfig runs it. */
 const GUARD = 'grep -q amiconfig /proc/$PPID/cmdline || exit 0\n'
 
 const raw = (text: string) => findContext({ kind: 'found', isRaw: true, texts: [text], diagnostics: [] })
@@ -31,7 +31,7 @@ describe('user-data that is not for the agent', () => {
     ['sections of other programs', '[Match]\nName=eth0\n[Network]\nDHCP=yes\n'],
     ['JSON of another first-boot program', '{"ignition": {"version": "3.0.0"}}\n'],
     ['an include', '#include\nhttps://example.org/x\n'],
-  ])('is none: %s', (_, text) => expect(raw(text)).toBeUndefined())
+  ])('contains no context: %s', (_, text) => expect(raw(text)).toBeUndefined())
 })
 
 describe('a context in user-data', () => {
@@ -39,7 +39,7 @@ describe('a context in user-data', () => {
     expect(raw(INI)).toMatchObject({ text: INI, contested: undefined })
   })
 
-  test('may stand below cloud-config, which stays with cloud-init', () => {
+  test('may follow cloud-config, which is left to cloud-init', () => {
     const found = raw(`#cloud-config\nruncmd: []\n${INI}`)
     expect(found?.contested).toBeUndefined()
     expect(sectionsOf(found?.text ?? '')).toEqual(['cernvm'])
@@ -52,7 +52,7 @@ describe('a context in user-data', () => {
     expect(found).toMatchObject({ text: INI, contested: undefined })
   })
 
-  test('is the same, applied once, however it comes: in a whole message or as a part of it', () => {
+  test('is identical, and applied once, whether it arrives in a whole message or as a single part', () => {
     const inMessage = raw(message(['text/amiconfig-user-data', INI]))
     expect(parts(INI)?.digest).toBe(inMessage?.digest)
     expect(parts(`${INI}\r\n\r\n`)?.digest).toBe(inMessage?.digest)
@@ -68,7 +68,7 @@ describe('a context in user-data', () => {
     expect(document.scripts[0]).toMatchObject({ phase: 'before', text: '#!/bin/sh.before\necho 1\nexit 0\n' })
   })
 
-  test('may be sealed, and must then be refused rather than overlooked', () => {
+  test('may be sealed, and must then be rejected rather than ignored', () => {
     expect(raw('ENCRYPTED:abc\n')).toBeDefined()
   })
 })
@@ -81,12 +81,12 @@ describe('a script at the top of raw user-data', () => {
     },
   )
 
-  test('above sections is contested, and the rest of the context can do without it', () => {
+  test('above sections is contested, and the rest of the context can be applied without it', () => {
     const script = '#!/bin/sh\necho hello\nexit 0\n'
     expect(raw(script + INI)).toMatchObject({ text: script + INI, contested: { isGuarded: false, rest: INI } })
   })
 
-  test('that looks who runs it is known to do nothing for cloud-init', () => {
+  test('that checks its caller is known to do nothing under cloud-init', () => {
     expect(raw(`#!/bin/sh\n${GUARD}echo hello\nexit 0\n`)?.contested).toMatchObject({ isGuarded: true })
   })
 
@@ -95,7 +95,7 @@ describe('a script at the top of raw user-data', () => {
   })
 })
 
-test('whatever a cloud hands over is judged, and a context in it can be read', () => {
+test('any user-data can be classified, and any context found in it can be parsed', () => {
   const pieces = fc.constantFrom(
     '#!/bin/sh.before\n',
     '#cloud-config\n',

@@ -23,16 +23,16 @@ function put(path: string, content: string | Uint8Array): void {
 }
 
 describe('user-data', () => {
-  test('that is not there is none', async () => expect(await readUserData(root)).toEqual({ kind: 'none' }))
+  test('that is missing is reported as none', async () => expect(await readUserData(root)).toEqual({ kind: 'none' }))
 
-  test('is what the cloud gave, where cloud-init has handed nothing over', async () => {
+  test('is the raw data from the cloud if cloud-init passed on no parts', async () => {
     put(`${INSTANCE}/user-data.txt`, '[squid]\n')
     expect(await readUserData(root)).toEqual({ kind: 'found', isRaw: true, texts: ['[squid]\n'], diagnostics: [] })
     put(`${PARTS}/complete`, '')
     expect(await readUserData(root)).toMatchObject({ isRaw: true })
   })
 
-  test('may be packed with gzip', async () => {
+  test('may be compressed with gzip', async () => {
     put(`${INSTANCE}/user-data.txt`, gzipSync('[squid]\n'))
     expect(await readUserData(root)).toMatchObject({ texts: ['[squid]\n'] })
   })
@@ -49,7 +49,7 @@ describe('user-data', () => {
     expect(await readUserData(root)).toMatchObject({ texts: [expect.stringMatching(/^\[squid\]\n/)] })
   })
 
-  test('is the whole message when that has more for the agent than was handed over', async () => {
+  test('is the whole message if it has more for the agent than cloud-init passed on', async () => {
     const part = (type: string) => `--b\nContent-Type: ${type}\n\n[squid]\n`
     const message = `Content-Type: multipart/mixed; boundary=b\n\n${part('text/x-amiconfig')}${part('text/plain')}--b--\n`
     put(`${INSTANCE}/user-data.txt`, message)
@@ -58,7 +58,7 @@ describe('user-data', () => {
     expect(await readUserData(root)).toMatchObject({ isRaw: true, texts: [message] })
   })
 
-  test('is the parts that cloud-init has handed over, in their order', async () => {
+  test('is the parts that cloud-init passed on, in order', async () => {
     put(`${INSTANCE}/user-data.txt`, 'the whole message')
     for (const number of ['010', '002', '001']) put(`${PARTS}/part-${number}`, `part ${number}`)
     put(`${PARTS}/part-003`, '\n')
@@ -70,8 +70,8 @@ describe('user-data', () => {
   })
 })
 
-describe('user-data that somebody prepared to do harm', () => {
-  test('is refused when it is too large, without reading all of it', async () => {
+describe('malicious user-data', () => {
+  test('is rejected if it is too large, without being read in full', async () => {
     put(`${INSTANCE}/user-data.txt`, Buffer.alloc(3 * 1024 * 1024, 'x'))
     expect(await readUserData(root)).toMatchObject({
       kind: 'unreadable',
@@ -79,12 +79,12 @@ describe('user-data that somebody prepared to do harm', () => {
     })
   })
 
-  test('is refused when it unpacks to too much', async () => {
+  test('is rejected if it is too large when decompressed', async () => {
     put(`${INSTANCE}/user-data.txt`, gzipSync(Buffer.alloc(30 * 1024 * 1024)))
     expect(await readUserData(root)).toMatchObject({ kind: 'unreadable', message: expect.stringContaining('larger') })
   })
 
-  test('is refused when it has too many parts, or too much in them', async () => {
+  test('is rejected if it has too many parts, or they are too large', async () => {
     put(`${PARTS}/complete`, '')
     for (let index = 0; index < 3; index++) put(`${PARTS}/part-00${index}`, 'x'.repeat(500_000))
     expect(await readUserData(root)).toMatchObject({ kind: 'unreadable', message: expect.stringContaining('KiB') })
@@ -99,12 +99,12 @@ describe('user-data that somebody prepared to do harm', () => {
     ['an executable', Buffer.from([0x7f, 0x45, 0x4c, 0x46, 0x01, 0x00])],
     ['a zip archive', Buffer.from('PK\u0003\u0004\0\0\0')],
     ['broken gzip', Buffer.from([0x1f, 0x8b, 0xff, 0xff])],
-  ])('is refused when it is no text: %s', async (_, bytes) => {
+  ])('is rejected if it is not text: %s', async (_, bytes) => {
     put(`${INSTANCE}/user-data.txt`, bytes)
     expect(await readUserData(root)).toMatchObject({ kind: 'unreadable' })
   })
 
-  test('cannot lead elsewhere by links, and no pipe makes the agent wait', async () => {
+  test('cannot redirect reads through links, or block the agent with a pipe', async () => {
     const outside = temporaryDirectory()
     writeFileSync(join(outside, 'secret'), '[squid]\n')
     put(`${PARTS}/complete`, '')

@@ -23,8 +23,8 @@ const entry: UserDataEntry = {
   problem: null,
 }
 
-describe('what is remembered of user-data', () => {
-  test('is one entry for each context on each instance, and not more than a few', async () => {
+describe('the user-data record', () => {
+  test('has one entry per context and instance, up to a small limit', async () => {
     const folder = temporaryDirectory()
     expect(await readUserDataEntries(folder)).toEqual([])
     await writeUserDataEntry(folder, { ...entry, phase: 'begun' })
@@ -38,7 +38,7 @@ describe('what is remembered of user-data', () => {
   })
 
   test.each(['', '{', '[]', '{"version":1,"entries":[{}]}', '{"version":9}'])(
-    'counts as nothing when damaged: %j',
+    'counts as empty if it is corrupt: %j',
     async (text) => {
       const folder = temporaryDirectory()
       writeFileSync(join(folder, USER_DATA_FILE), text)
@@ -60,7 +60,7 @@ describe('an apply of user-data', () => {
   })
 
   test.each(['locked', 'disk-full', 'command-failed', 'wrong-type', 'not-permitted', 'too-large'])(
-    'that failed because of %s is will retry at the next start',
+    'that failed because of %s is retried at the next start',
     (code) => {
       expect(endingOf(reportOf('rolled-back', code))).toMatchObject({
         phase: 'begun',
@@ -70,16 +70,16 @@ describe('an apply of user-data', () => {
     },
   )
 
-  test('that was refused is tried again, since another version of the agent may understand the context', () => {
+  test('that was rejected is retried, since another agent version may understand the context', () => {
     expect(endingOf(reportOf('refused')).phase).toBe('begun')
   })
 
-  test('that could not be taken back needs a person', () => {
+  test('that could not be rolled back needs manual intervention', () => {
     expect(endingOf(reportOf('rollback-failed', 'aborted')).phase).toBe('failed')
   })
 })
 
-test('status tells an apply that is under way from one that has not ended', () => {
+test('status distinguishes an apply in progress from an interrupted one', () => {
   const begun = { ...entry, phase: 'begun' } as const
   expect(userDataLines(undefined, false)).toEqual([])
   expect(userDataLines(begun, true)[0]?.[1]).toMatch(/^being applied/)

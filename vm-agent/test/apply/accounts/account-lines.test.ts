@@ -4,14 +4,14 @@ import { entriesOf, entryOf, numbersIn, withEntry } from '../../../src/apply/acc
 const TEXT = '# note\nroot:x:0:0::/root:/bin/sh\n\nann:x:1000:1000:Ann:/home/ann:/bin/bash\n+@staff::::::\n'
 
 describe('the text of an account file', () => {
-  test('gives its entries without comments and NIS lines', () => {
+  test('yields its entries without comments and NIS lines', () => {
     expect(entriesOf(TEXT).map(([name]) => name)).toEqual(['root', 'ann'])
     expect(entryOf(TEXT, 'ann')?.[4]).toBe('Ann')
     expect(entryOf(TEXT, 'an')).toBeUndefined()
     expect([...numbersIn(TEXT, 2)]).toEqual([0, 1000])
   })
 
-  test('has an entry replaced in its place, all else as it was', () => {
+  test('has an entry replaced in place, with everything else unchanged', () => {
     const changed = withEntry(TEXT, ['root', 'x', '0', '0', '', '/root', '/bin/bash'])
     expect(changed).toBe(TEXT.replace('/bin/sh', '/bin/bash'))
   })
@@ -23,7 +23,7 @@ describe('the text of an account file', () => {
   })
 
   test.each(['/bin/sh:0:0', '/bin/sh\nroot::0:0::/:/bin/sh', 'a\rb', 'a\0b', '/bin/sh\u010aeve', '/bin/sh\u013a0'])(
-    'takes no field that would end early: %j',
+    'rejects a field that contains a separator: %j',
     (field) => {
       for (const location of [0, 4, 5, 6]) {
         const fields = ['eve', 'x', '1001', '1001', '', '/home/eve', '/bin/sh'].with(location, field)

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { decodeLoginDefs } from '../../../src/apply/accounts/login-defs.ts'
 
 describe('the settings for new accounts', () => {
-  test('are those of shadow-utils when a machine says nothing', () => {
+  test('default to those of shadow-utils', () => {
     expect(decodeLoginDefs('', '')).toMatchObject({
       uidMin: 1000,
       uidMax: 60000,
@@ -23,7 +23,7 @@ describe('the settings for new accounts', () => {
     ['HOME_MODE nonsense', 0o755],
   ])('%j gives homes the mode %o', (text, mode) => expect(decodeLoginDefs(text, '').homeMode).toBe(mode))
 
-  test('read numbers as the tools do, and what cannot be read not at all', () => {
+  test('parse numbers as the tools do, and ignore invalid ones', () => {
     expect(decodeLoginDefs('UID_MIN 0x400\nUID_MAX 02000\nGID_MIN many', '')).toMatchObject({
       uidMin: 1024,
       uidMax: 1024,
@@ -31,7 +31,7 @@ describe('the settings for new accounts', () => {
     })
   })
 
-  test('take place, skeleton and mail from the defaults of useradd', () => {
+  test('take the home location, skeleton and mail setting from the useradd defaults', () => {
     const defaults = '# SKEL=/no\nHOME=/users\nSKEL="/etc/skel2"\nCREATE_MAIL_SPOOL=yes\n'
     expect(decodeLoginDefs('MAIL_DIR /var/spool/mail', defaults)).toMatchObject({
       homeBase: '/users',

@@ -9,12 +9,12 @@ import { applyResources, depsFor, ORIGIN } from '../apply-fixture.ts'
 import { roundTrip } from '../round-trip.ts'
 import { fillTree, isRoot, makeTree, readTree, snapshot } from '../tree-fixture.ts'
 
-/** Alice has an account here, and wants to be root. */
+/** Alice is a local user who tries to become root. */
 const ALICE = 1000
 const SHADOW = 'root:*:19000::::::\n'
 const PROXY = '/tmp/x509up_u1000'
 
-/** Her machine: what is open to her is as on any system. */
+/** Her machine, where she has the same permissions as on any system. */
 function hostileTree(): string {
   const root = makeTree({
     'etc/passwd': `root:x:0:0::/root:/bin/sh\nalice:x:${ALICE}:${ALICE}::/home/alice:/bin/sh\n`,
@@ -55,7 +55,7 @@ const asDirectory = (path: string): Resource => ({
   origin: ORIGIN,
 })
 
-/** Does something between the record of a change and the change, as a program that waits for it would. */
+/** Runs `work` after a change is journaled but before it is made, as a racing attacker would. */
 function inBetween(work: () => void): OnJournalStep {
   let isDone = false
   return ({ when, what }) => {
@@ -70,14 +70,14 @@ function expectShadowUntouched(root: string): void {
   expect(lstatSync(join(root, 'etc/shadow'))).toMatchObject({ uid: 0, gid: 0, mode: 0o100640 })
 }
 
-describe.runIf(isRoot)('a link that others could have laid', () => {
+describe.runIf(isRoot)('a link that another user could have planted', () => {
   test.each([
     ['her own in /tmp', PROXY, ALICE, {}],
     ['one of root in /tmp, which may be a second name', PROXY, 0, {}],
     ['in a directory of her group', '/srv/shared/x', 0, {}],
     ['in her home', '/home/alice/x', ALICE, { user: 'alice' }],
     ['anywhere, when the file is for her', '/etc/x', 0, { user: 'alice' }],
-  ])('is replaced by the file, and comes back: %s', async (_, path, uid, owner) => {
+  ])('is replaced by the file, and restored on rollback: %s', async (_, path, uid, owner) => {
     const root = hostileTree()
     fillTree(root, { [path.slice(1)]: { link: '/etc/shadow' } })
     lchownSync(join(root, path), uid, uid)
@@ -102,7 +102,7 @@ describe.runIf(isRoot)('a link that others could have laid', () => {
     expect(snapshot(root)).toEqual(before)
   })
 
-  test('is not followed either when root has made a directory and a link in her home', async () => {
+  test('is not followed even if root created a directory and a link in her home', async () => {
     const root = hostileTree()
     fillTree(root, { 'home/alice/site/current': { link: '/etc' } })
     const applied = applyResources(depsFor(root), [asFile('/home/alice/site/current/shadow')])
@@ -111,7 +111,7 @@ describe.runIf(isRoot)('a link that others could have laid', () => {
   })
 })
 
-test('links of the system are followed as ever', async () => {
+test('system links are followed as usual', async () => {
   const root = makeTree({
     'run/resolve/stub.conf': 'x',
     'etc/resolv.conf': { link: '../run/resolve/stub.conf' },
@@ -126,8 +126,8 @@ test('links of the system are followed as ever', async () => {
   })
 })
 
-describe.runIf(isRoot)('a second name of a file of root, where others may write,', () => {
-  test('is replaced by the file: neither owner nor mode of the other change, even with the wanted content', async () => {
+describe.runIf(isRoot)('a hard link to a root-owned file, in a directory that others can write to,', () => {
+  test("is replaced without changing the original's owner or mode, even if it has the desired content", async () => {
     const root = hostileTree()
     fillTree(root, { 'etc/shadow': { text: 'proxy\n', mode: 0o640 } })
     linkSync(join(root, 'etc/shadow'), join(root, PROXY))
@@ -137,7 +137,7 @@ describe.runIf(isRoot)('a second name of a file of root, where others may write,
     })
   })
 
-  test('is neither edited nor copied: its content would reach others', async () => {
+  test('is neither edited nor copied, which would leak its content', async () => {
     const root = hostileTree()
     linkSync(join(root, 'etc/shadow'), join(root, 'home/alice/proxy.pem'))
     const copy = { ...asFile(PROXY, { user: 'alice' }), content: { copyOf: '/home/alice/proxy.pem' } } as Resource
@@ -151,7 +151,7 @@ describe.runIf(isRoot)('a second name of a file of root, where others may write,
   test.each([
     ['a directory whose owner is to change', asDirectory('/srv/shared/x')],
     ['a file that is to be replaced', asFile('/srv/shared/x/y')],
-  ])('that takes the place of %s in this moment keeps its owner', async (_, resource) => {
+  ])('that replaces %s at the last moment keeps its owner', async (_, resource) => {
     const root = hostileTree()
     fillTree(root, { 'srv/shared/x': { directory: 0o700 } })
     const onJournalStep = inBetween(() => {
@@ -164,7 +164,7 @@ describe.runIf(isRoot)('a second name of a file of root, where others may write,
     expectShadowUntouched(root)
   })
 
-  test('that takes the place of a directory keeps its owner on the way back', async () => {
+  test('that replaces a directory keeps its owner during rollback', async () => {
     const root = hostileTree()
     fillTree(root, { 'srv/shared/x': { directory: 0o700 } })
     chownSync(join(root, 'srv/shared/x'), ALICE, ALICE)
@@ -178,7 +178,7 @@ describe.runIf(isRoot)('a second name of a file of root, where others may write,
   })
 })
 
-test.runIf(isRoot)('what somebody has put at the path of a file stops that file alone', async () => {
+test.runIf(isRoot)('an obstacle planted at the path of a file blocks only that file', async () => {
   const root = hostileTree()
   fillTree(root, { 'tmp/x509up_u1000/mine': 'x' })
   execFileSync('mkfifo', [join(root, 'tmp/pipe')])
@@ -188,7 +188,7 @@ test.runIf(isRoot)('what somebody has put at the path of a file stops that file 
   expect(warnings.map(({ code }) => code)).toEqual(['path-taken', 'path-taken'])
 })
 
-test.runIf(isRoot)('a file of somebody else with the wanted content is not given away but made anew', async () => {
+test.runIf(isRoot)("another user's file with the desired content is recreated instead of changing owner", async () => {
   const root = hostileTree()
   fillTree(root, { 'tmp/x509up_u1000': 'proxy\n' })
   chownSync(join(root, PROXY), 1001, 1001)
@@ -199,7 +199,7 @@ test.runIf(isRoot)('a file of somebody else with the wanted content is not given
   })
 })
 
-test.runIf(isRoot)('a file is copied within the machine, and its absence is told', async () => {
+test.runIf(isRoot)('a file is copied within the machine, and a missing source is reported', async () => {
   const root = hostileTree()
   fillTree(root, { 'mnt/proxy.pem': { text: 'proxy\n', mode: 0o600 } })
   const copyOf = (path: string) => ({ ...asFile(PROXY, { user: 'alice' }), content: { copyOf: path } }) as Resource
@@ -211,21 +211,18 @@ test.runIf(isRoot)('a file is copied within the machine, and its absence is told
   expect(warnings).toMatchObject([{ code: 'source-missing', message: expect.stringContaining('/mnt/none.pem') }])
 })
 
-test.runIf(isRoot)(
-  'a file that is exchanged for a link while it is written changes nothing behind the link',
-  async () => {
-    const root = hostileTree()
-    fillTree(root, { 'srv/shared/x': 'old' })
-    const onJournalStep = inBetween(() => {
-      unlinkSync(join(root, 'srv/shared/x'))
-      fillTree(root, { 'srv/shared/x': { link: '/etc/shadow' } })
-      chmodSync(join(root, 'srv/shared'), 0o777)
-    })
-    const { transaction } = await applyResources(depsFor(root, { onJournalStep }), [asFile('/srv/shared/x')])
-    expect(readTree(root, 'srv/shared/x')).toBe('proxy\n')
-    expectShadowUntouched(root)
-    expect((await transaction.rollback()).problems).toEqual([])
-    expect(readTree(root, 'srv/shared/x')).toBe('old')
-    expectShadowUntouched(root)
-  },
-)
+test.runIf(isRoot)('a file swapped for a link during the write leaves the link target unchanged', async () => {
+  const root = hostileTree()
+  fillTree(root, { 'srv/shared/x': 'old' })
+  const onJournalStep = inBetween(() => {
+    unlinkSync(join(root, 'srv/shared/x'))
+    fillTree(root, { 'srv/shared/x': { link: '/etc/shadow' } })
+    chmodSync(join(root, 'srv/shared'), 0o777)
+  })
+  const { transaction } = await applyResources(depsFor(root, { onJournalStep }), [asFile('/srv/shared/x')])
+  expect(readTree(root, 'srv/shared/x')).toBe('proxy\n')
+  expectShadowUntouched(root)
+  expect((await transaction.rollback()).problems).toEqual([])
+  expect(readTree(root, 'srv/shared/x')).toBe('old')
+  expectShadowUntouched(root)
+})

@@ -16,7 +16,7 @@ const TREE = {
   'home/user/.ssh': { link: '/etc' },
 } as const
 
-describe('a path of a tree', () => {
+describe('a path in a tree', () => {
   test.each([
     ['/etc/file', '/etc/file'],
     ['//etc/./file/', '/etc/file'],
@@ -28,23 +28,23 @@ describe('a path of a tree', () => {
     ['/etc/absolute/../../etc/file', '/etc/file'],
     ['/etc/dangling/below', '/not/there/below'],
     ['/new/path', '/new/path'],
-  ])('%s means %s, as in a chroot', async (path, canonical) => {
+  ])('%s resolves to %s, as in a chroot', async (path, canonical) => {
     expect(await resolveInRoot(createDiskTree(makeTree(TREE)), path)).toBe(canonical)
   })
 
-  test('keeps a link at its end when asked to', async () => {
+  test('can leave a final link unresolved', async () => {
     const tree = createDiskTree(makeTree(TREE))
     expect(await resolveInRoot(tree, '/etc/relative', { followLast: false })).toBe('/etc/relative')
     expect(await resolveInRoot(tree, '/etc/absolute/file', { followLast: false })).toBe('/data/inner/file')
   })
 
-  test('with links in a circle is refused', async () => {
+  test('with a symlink loop is rejected', async () => {
     await expect(resolveInRoot(createDiskTree(makeTree(TREE)), '/etc/loop/x')).rejects.toMatchObject({
       code: 'link-loop',
     })
   })
 
-  test('with a link below a home is refused where links are not trusted', async () => {
+  test('with a link below a home is rejected where links are not trusted', async () => {
     const resolving = resolveInRoot(createDiskTree(makeTree(TREE)), '/home/user/.ssh/keys', {
       noLinksBelow: '/home/user',
     })
@@ -52,7 +52,7 @@ describe('a path of a tree', () => {
   })
 
   test.each(['etc/file', '', `/${'x'.repeat(5000)}`, '/etc\0/file'])(
-    'that is no absolute path is refused (%#)',
+    'that is not absolute is rejected (%#)',
     async (path) => {
       await expect(resolveInRoot(createDiskTree(makeTree(TREE)), path)).rejects.toMatchObject({ code: 'wrong-type' })
     },

@@ -34,7 +34,7 @@ const shadowOf = (root: string, name: string) =>
     ?.split(':')
 
 describe('a user in a tree', () => {
-  test('gets ids, groups, a home with the skeleton, and all of it goes again', async () => {
+  test('gets IDs, groups and a home with the skeleton, and rollback removes them all', async () => {
     const root = makeTree()
     await roundTrip(root, [group('sf', true), user('ganis', 'sf')], () => {
       expect(readTree(root, 'etc/passwd')).toContain('ganis:x:1000:999::/home/ganis:/bin/bash\n')
@@ -57,7 +57,7 @@ describe('a user in a tree', () => {
     })
   })
 
-  test('that exists keeps id and home, and gets shell and group; its files follow the group', async () => {
+  test('that exists keeps its ID and home and gets the shell and group; its files move to the new group', async () => {
     const root = makeTree()
     await applyResources(depsFor(root), [user('ann', 'ann', { shell: '/bin/sh' })])
     await roundTrip(root, [group('new'), user('ann', 'new')], () => {
@@ -84,13 +84,13 @@ describe('a user in a tree', () => {
     })
   })
 
-  test('of a group that is not there fails', async () => {
+  test('fails if its group does not exist', async () => {
     await expect(applyResources(depsFor(makeTree()), [user('ann', 'nowhere')])).rejects.toMatchObject({
       code: 'unknown-account',
     })
   })
 
-  test('finds no id when the range is used up', async () => {
+  test('gets no ID when the range is exhausted', async () => {
     const root = makeTree()
     fillTree(root, { 'etc/login.defs': 'UID_MIN 1000\nUID_MAX 1000\n' })
     await expect(applyResources(depsFor(root), [user('ann'), user('bea')])).rejects.toMatchObject({
@@ -120,7 +120,7 @@ describe('a password', () => {
     },
   )
 
-  test('to be drawn is drawn once, differently for each machine', async () => {
+  test('that is generated is set once, and differs between machines', async () => {
     const hashes: (string | undefined)[] = []
     for (const root of [makeTree(), makeTree()]) {
       await roundTrip(root, [user('ann'), password('ann', { form: 'generated' })], () => {
@@ -130,7 +130,7 @@ describe('a password', () => {
     expect(new Set(hashes).size).toBe(2)
   })
 
-  test.each(['a:b', 'a\nroot::0:0:::', 'ü'])('hash that would write other fields is refused (%#)', async (hash) => {
+  test.each(['a:b', 'a\nroot::0:0:::', 'ü'])('hash that would inject other fields is rejected (%#)', async (hash) => {
     const root = makeTree()
     const before = readTree(root, 'etc/shadow')
     const request = [password('root', { form: 'hash', secret: new Secret(hash) })]
@@ -138,7 +138,7 @@ describe('a password', () => {
     expect(readTree(root, 'etc/shadow')).toBe(before)
   })
 
-  test('of an account that is not there fails', async () => {
+  test('fails if the account does not exist', async () => {
     await expect(applyResources(depsFor(makeTree()), [password('ann', { form: 'locked' })])).rejects.toMatchObject({
       code: 'unknown-account',
     })
@@ -148,7 +148,7 @@ describe('a password', () => {
 describe('an ssh key', () => {
   const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIExample ann@home'
 
-  test('is added once, with a closed directory and file', async () => {
+  test('is added once, with a private directory and file', async () => {
     const root = makeTree()
     await roundTrip(root, [user('ann'), key('ann', KEY), key('root', KEY)], () => {
       expect(readTree(root, 'home/ann/.ssh/authorized_keys')).toBe(`${KEY}\n`)
@@ -157,7 +157,7 @@ describe('an ssh key', () => {
     })
   })
 
-  test('that is there with options or another comment is not added again', async () => {
+  test('that exists with options or another comment is not added again', async () => {
     const root = makeTree()
     fillTree(root, { 'root/.ssh/authorized_keys': `command="x" ${KEY.replace('ann@home', 'other')}` })
     expect((await applyResources(depsFor(root), [key('root', KEY)])).actions).toEqual(['none'])
@@ -167,7 +167,7 @@ describe('an ssh key', () => {
     })
   })
 
-  test('does not follow a link that the user has laid', async () => {
+  test('does not follow a link planted by the user', async () => {
     const root = makeTree()
     await applyResources(depsFor(root), [user('ann')])
     fillTree(root, { 'home/ann/.ssh': { link: '/root/.ssh' } })
@@ -177,8 +177,8 @@ describe('an ssh key', () => {
   })
 })
 
-describe('our writer of account files', () => {
-  test.runIf(isRoot)('gives what the tools of shadow-utils give for the same wishes', async () => {
+describe('the built-in account file writer', () => {
+  test.runIf(isRoot)('produces the same result as shadow-utils for the same resources', async () => {
     const ours = makeTree()
     const theirs = makeTree()
     await applyResources(depsFor(ours), [group('sf', true), group('plain'), user('ann', 'sf'), user('bea')])
@@ -187,7 +187,7 @@ describe('our writer of account files', () => {
     run('groupadd', '--system', 'sf')
     run('groupadd', 'plain')
     run('useradd', '--create-home', '--shell', '/bin/bash', '--user-group', 'ann')
-    // By number: with --prefix the tool looks names of groups up on this machine instead of in the tree.
+    // Use the numeric ID: with --prefix, the tool looks up group names on the host instead of in the tree.
     run('usermod', '--gid', '999', 'ann')
     run('usermod', '--append', '--groups', 'sudo,users', 'ann')
     run('useradd', '--create-home', '--shell', '/bin/bash', '--user-group', 'bea')

@@ -14,7 +14,7 @@ function file(path: string, text: string, mode = 0o644): Resource {
 }
 
 describe('a file', () => {
-  test('is made with its parents, mode and content, and goes again', async () => {
+  test('is created with its parents, mode and content, and removed on rollback', async () => {
     const root = makeTree()
     const { actions } = await roundTrip(root, [file('/etc/a/b/c.conf', 'A=1\n', 0o600)], () => {
       expect(readTree(root, 'etc/a/b/c.conf')).toBe('A=1\n')
@@ -24,7 +24,7 @@ describe('a file', () => {
     expect(actions).toEqual(['create'])
   })
 
-  test('with other content is replaced, and comes back with its time', async () => {
+  test('with different content is replaced, and restored with its timestamp', async () => {
     const root = makeTree()
     const { changes } = await roundTrip(root, [file('/etc/hostname', 'after\n')])
     expect(changes[0]).toMatchObject({ action: 'update', notes: ['content differs'], undo: 'exact' })
@@ -36,7 +36,7 @@ describe('a file', () => {
     await roundTrip(root, [proxy], () => expect(readTree(root, 'tmp/x509up_u1234')).toBe('PEM\n'))
   })
 
-  test('with another mode only gets the mode', async () => {
+  test('that differs only in mode has only its mode changed', async () => {
     const root = makeTree()
     const { changes } = await roundTrip(root, [file('/etc/hostname', 'before\n', 0o4755)], () => {
       expect(lstatSync(join(root, 'etc/hostname')).mode & 0o7777).toBe(0o4755)
@@ -44,7 +44,7 @@ describe('a file', () => {
     expect(changes[0]?.notes).toEqual(['mode 0644, expected 4755'])
   })
 
-  test('behind a link is written where the link leads inside the tree, and the link stays', async () => {
+  test('behind a link is written to the link target inside the tree, and the link stays', async () => {
     const outside = temporaryDirectory()
     const root = makeTree({ 'etc/link.conf': { link: join(outside, 'target.conf') } })
     await roundTrip(root, [file('/etc/link.conf', 'x')], () => {
@@ -54,7 +54,7 @@ describe('a file', () => {
     expect(existsSync(join(outside, 'target.conf'))).toBe(false)
   })
 
-  test('cannot leave the tree by .. or a linked directory', async () => {
+  test('cannot escape the tree through .. or a linked directory', async () => {
     const outside = temporaryDirectory()
     const root = makeTree({ 'etc/dir': { link: `../../../../../../..${outside}` } })
     await roundTrip(root, [file('/etc/dir/x', '1'), file('/../../../../../../escaped-here', '2')], () => {
@@ -64,7 +64,7 @@ describe('a file', () => {
     expect(existsSync(join(outside, 'x'))).toBe(false)
   })
 
-  test('does not take the place of a directory or of something below a file', async () => {
+  test('does not replace a directory, and is not created below a file', async () => {
     const root = makeTree()
     const before = snapshot(root)
     for (const path of ['/etc/skel', '/etc/hostname/below']) {
@@ -73,7 +73,7 @@ describe('a file', () => {
     expect(snapshot(root)).toEqual(before)
   })
 
-  test('with a secret as content shows nothing of it', async () => {
+  test('with secret content never reveals it', async () => {
     const root = makeTree()
     const secret: Resource = {
       kind: 'file',
@@ -103,7 +103,7 @@ describe('a file', () => {
     })
   })
 
-  test('of an account that the machine does not have fails', async () => {
+  test('fails if its owner does not exist on the machine', async () => {
     const owned: Resource = {
       kind: 'file',
       path: '/etc/x',
@@ -125,7 +125,7 @@ describe('a directory', () => {
     origin: ORIGIN,
   })
 
-  test('is made, changed in mode, and goes again', async () => {
+  test('is created, has its mode changed, and is removed on rollback', async () => {
     const root = makeTree()
     await roundTrip(root, [directory('/srv/data/deep', 0o1777), directory('/home', 0o711)], () => {
       expect(lstatSync(join(root, 'srv/data/deep')).mode & 0o7777).toBe(0o1777)
@@ -133,7 +133,7 @@ describe('a directory', () => {
     })
   })
 
-  test('into which somebody has put a file since is kept, and told', async () => {
+  test('that has gained a file in the meantime is kept and reported', async () => {
     const root = makeTree()
     const applied = await applyResources(depsFor(root), [directory('/srv/data')])
     fillTree(root, { 'srv/data/mine': 'x' })
@@ -142,7 +142,7 @@ describe('a directory', () => {
     expect(readTree(root, 'srv/data/mine')).toBe('x')
   })
 
-  test('is not made in the place of a file', async () => {
+  test('does not replace a file', async () => {
     await expect(applyResources(depsFor(makeTree()), [directory('/etc/hostname')])).rejects.toMatchObject({
       code: 'wrong-type',
     })
@@ -152,7 +152,7 @@ describe('a directory', () => {
 describe('a link', () => {
   const link = (path: string, target: string): Resource => ({ kind: 'link', path, target, origin: ORIGIN })
 
-  test('is made, replaces another link or a file, and goes again', async () => {
+  test('is created, replaces another link or a file, and is removed on rollback', async () => {
     const root = makeTree()
     fillTree(root, { 'etc/old': { link: 'hostname' } })
     await roundTrip(
@@ -165,7 +165,7 @@ describe('a link', () => {
     )
   })
 
-  test('does not nest into a directory that is there', async () => {
+  test('is not nested inside an existing directory', async () => {
     await expect(applyResources(depsFor(makeTree()), [link('/etc/skel', '/x')])).rejects.toMatchObject({
       code: 'wrong-type',
     })
@@ -182,7 +182,7 @@ describe('an edit of a file', () => {
     origin: ORIGIN,
   })
 
-  test('keeps mode and other lines, and is taken back', async () => {
+  test('keeps the mode and other lines, and can be rolled back', async () => {
     const root = makeTree()
     fillTree(root, { 'etc/site.conf': { text: '# note\nA=0\nB=2\n', mode: 0o600 } })
     await roundTrip(root, [edit('/etc/site.conf')], () => {
@@ -191,7 +191,7 @@ describe('an edit of a file', () => {
     })
   })
 
-  test('makes a missing file, skips it, or fails, as asked', async () => {
+  test('creates a missing file, skips it, or fails, as configured', async () => {
     const root = makeTree()
     await roundTrip(root, [edit('/etc/new.conf'), edit('/etc/none.conf', 'skip')], () => {
       expect(readTree(root, 'etc/new.conf')).toBe('A=1\n')
@@ -202,7 +202,7 @@ describe('an edit of a file', () => {
     })
   })
 
-  test('makes no squid.conf where squid is absent, says so, and edits it once squid is there', async () => {
+  test('creates no squid.conf without squid, reports that, and edits it once squid is installed', async () => {
     const root = makeTree()
     const deps = depsFor(root)
     const context = '[amiconfig]\nplugins=squid\n[squid]\nbackends=stratum.example.org\n'
@@ -228,7 +228,7 @@ describe('an edit of a file', () => {
 })
 
 describe('without root', () => {
-  test('a tree of one’s own is changed, and owners that cannot be set are told as not done', async () => {
+  test('a tree owned by the user is changed, and owners that cannot be set are reported as not done', async () => {
     const root = makeTree()
     const { notDone } = await applyResources(depsFor(root), [file('/etc/x', '1')], { isRoot: false })
     const needsRoot = process.geteuid?.() !== 0
@@ -237,7 +237,7 @@ describe('without root', () => {
     if (needsRoot) expect(notDone).toHaveLength(1)
   })
 
-  test('a directory that cannot be written is named', async () => {
+  test('an unwritable directory is reported', async () => {
     if (isRoot) return
     const root = makeTree()
     chmodSync(join(root, 'etc'), 0o500)

@@ -12,7 +12,7 @@ import { shellTreeSource } from '../shell-tree.ts'
 import { isRoot, snapshot, temporaryDirectory } from '../tree-fixture.ts'
 
 const ENTRY = fileURLToPath(new URL('../crash-entry.ts', import.meta.url))
-/** A length of sleep that no other process has, by which the script's child is found. */
+/** A unique sleep duration that identifies the script's child process. */
 const MARKER = '86399.25'
 const SCRIPT = `#!/bin/bash\necho half > /etc/hostname\nmkdir /srv\nsleep ${MARKER}\nexit 0\n[amiconfig]\nplugins=cernvm\n`
 
@@ -33,7 +33,7 @@ async function until(isTrue: () => boolean): Promise<void> {
 }
 
 describe.runIf(isRoot)('an agent that is killed while a script runs in a tree', () => {
-  test('takes the script with it, and leaves neither half an effect nor a scratch directory', async () => {
+  test('takes the script down with it, and leaves no partial changes or scratch directory', async () => {
     const root = makeShellTree()
     const state = join(temporaryDirectory(), 's')
     const before = snapshot(root, { withTimes: true })

@@ -34,11 +34,11 @@ function script(text: string, more: Partial<Extract<Resource, { kind: 'script' }
   }
 }
 
-/** What this process has left; others on this machine may run scripts too. */
+/** Scratch directories left by this process; other processes on this machine may run scripts too. */
 const scratchNames = () => readdirSync('/var/tmp').filter((name) => name.startsWith(`muster-overlay-${process.pid}-`))
 
 describe.runIf(isRoot)('a script in a tree', () => {
-  test('changes the tree, and all of it is taken back byte for byte', async () => {
+  test('changes the tree, and is rolled back byte for byte', async () => {
     const root = makeShellTree()
     fillTree(root, {
       'srv/gone/deep/file': 'x',
@@ -76,7 +76,7 @@ describe.runIf(isRoot)('a script in a tree', () => {
     expect(scratchNames()).toEqual([])
   })
 
-  test('finds amiconfig among its ancestors, a clean environment, its own processes and bash', async () => {
+  test('runs in bash with amiconfig as an ancestor, a clean environment and isolated processes', async () => {
     const root = makeShellTree()
     const text = `
       guard=$(pid=$$; while [ $pid -ne 1 ]; do pid=$(ps -o ppid= -p $pid); cat /proc/$(echo $pid)/cmdline; done)
@@ -97,7 +97,7 @@ describe.runIf(isRoot)('a script in a tree', () => {
     expect(Number(readTree(root, 'processes'))).toBeLessThan(6)
   })
 
-  test('of plain sh runs in POSIX mode', async () => {
+  test('for plain sh runs in POSIX mode', async () => {
     const root = makeShellTree()
     const posix = script('shopt -oq posix && echo posix > /mode', {
       interpreter: { program: '/bin/bash', posix: true },
@@ -106,7 +106,7 @@ describe.runIf(isRoot)('a script in a tree', () => {
     expect(readTree(root, 'mode')).toBe('posix\n')
   })
 
-  test('that fails is a warning with its real exit code, and what it did stays', async () => {
+  test('that fails produces a warning with its real exit code, and its changes stay', async () => {
     const root = makeShellTree()
     const deps = depsFor(root)
     const { warnings, runs, runState } = await applyResources(deps, [script('echo 1 > /one; echo loud; exit 3')])
@@ -116,7 +116,7 @@ describe.runIf(isRoot)('a script in a tree', () => {
     expect(runState.get('script:after')).toBe('digest')
   })
 
-  test('above its time limit is killed with all it has started, and leaves nothing', async () => {
+  test('that times out is killed with all its children, and leaves nothing behind', async () => {
     const root = makeShellTree()
     const before = snapshot(root)
     const text = 'echo half > /half; (trap "" TERM; sleep 61) & trap "" TERM; while :; do sleep 61; done'
@@ -128,7 +128,7 @@ describe.runIf(isRoot)('a script in a tree', () => {
     expect(execFileSync('ps', ['-eo', 'args'], { encoding: 'utf8' })).not.toMatch(/^sleep 61$/m)
   })
 
-  test('prints into a closed file, bounded, and nowhere else', async () => {
+  test('writes its output only to a private, size-limited file', async () => {
     const root = makeShellTree()
     const deps = depsFor(root)
     const text =
@@ -155,7 +155,7 @@ describe.runIf(isRoot)('a script in a tree', () => {
     expect(readTree(root, 'runs')).toBe('run\nrun\nrun\n')
   })
 
-  test('works on the tree itself where no overlay can be mounted, and says that it cannot be undone', async () => {
+  test('runs directly on the tree if no overlay can be mounted, and reports that it cannot be undone', async () => {
     const root = makeShellTree()
     const tools = temporaryDirectory()
     const real = execFileSync('sh', ['-c', 'command -v mount'], { encoding: 'utf8' }).trim()
@@ -173,7 +173,7 @@ describe.runIf(isRoot)('a script in a tree', () => {
     expect(scratchNames()).toEqual([])
   })
 
-  test.each(['dev', 'proc'])('keeps inside a tree whose /%s is a link to a place outside', async (name) => {
+  test.each(['dev', 'proc'])('stays inside a tree whose /%s links outside it', async (name) => {
     const outside = temporaryDirectory()
     const root = makeShellTree()
     rmSync(join(root, name), { recursive: true })
@@ -195,7 +195,7 @@ describe.runIf(isRoot)('a script in a tree', () => {
 })
 
 describe('a script that cannot be run', () => {
-  test('for want of a shell in the tree is told as not done', async () => {
+  test('because the tree has no shell is reported as not done', async () => {
     const { actions, notDone } = await applyResources(depsFor(makeTree()), [script('true')], { isRoot: true })
     expect(actions).toEqual(['none'])
     expect(notDone).toEqual([
@@ -203,7 +203,7 @@ describe('a script that cannot be run', () => {
     ])
   })
 
-  test('for want of root is told as not done', async () => {
+  test('without root is reported as not done', async () => {
     const { notDone } = await applyResources(depsFor(makeTree()), [script('true')], { isRoot: false })
     expect(notDone).toEqual([
       { address: 'script:after', reason: expect.stringContaining('requires root'), needsRoot: true },
@@ -223,7 +223,7 @@ describe.runIf(isRoot)('a command in a tree', () => {
     ...more,
   })
 
-  test('runs without a shell as its account, and is taken back', async () => {
+  test('runs without a shell under its account, and is rolled back', async () => {
     const root = makeShellTree()
     fillTree(root, { 'etc/group': 'root:x:0:\nextra:x:77:ann\nann:x:1234:\n', srv: { directory: 0o777 } })
     fillTree(root, { 'etc/passwd': 'root:x:0:0::/root:/bin/sh\nann:x:1234:1234::/home/ann:/bin/bash\n' })
@@ -237,7 +237,7 @@ describe.runIf(isRoot)('a command in a tree', () => {
     expect(snapshot(root, { withTimes: true })).toEqual(before)
   })
 
-  test('does not run when what it makes is there, and tells when it does not make it', async () => {
+  test('is skipped if the file it creates exists, and is reported if it fails to create it', async () => {
     const root = makeShellTree()
     const made = { completion: { creates: '/srv/made' } }
     const { warnings } = await applyResources(depsFor(root), [command(['/bin/touch', '/etc/other'], made)])
@@ -248,7 +248,7 @@ describe.runIf(isRoot)('a command in a tree', () => {
     ])
   })
 
-  test('that fails aborts or is told, as asked', async () => {
+  test('that fails aborts the apply or is reported, as configured', async () => {
     const root = makeShellTree()
     const failing = ['/bin/bash', '-c', 'exit 5']
     await expect(applyResources(depsFor(root), [command(failing)])).rejects.toMatchObject({ code: 'command-failed' })
@@ -259,7 +259,7 @@ describe.runIf(isRoot)('a command in a tree', () => {
     })
   })
 
-  test('that the machine does not have is told as not done', async () => {
+  test('that is not installed is reported as not done', async () => {
     const request = command(['squid', '-z'], { onFailure: 'continue' })
     const { notDone } = await applyResources(depsFor(makeShellTree()), [request])
     expect(notDone[0]?.reason).toContain('squid is not installed')

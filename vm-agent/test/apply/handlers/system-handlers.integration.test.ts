@@ -37,7 +37,7 @@ describe('a service in a tree', () => {
     'etc/systemd/system/sshd.service': { link: '/lib/systemd/system/ssh.service' },
   } as const
 
-  test('is enabled by the links of its unit and of those that it brings along', async () => {
+  test('is enabled by creating the links for its unit and the units it pulls in', async () => {
     const root = makeTree(UNITS)
     await roundTrip(root, [service('squid')], () => {
       const wantsLink = 'etc/systemd/system/multi-user.target.wants/squid.service'
@@ -74,7 +74,7 @@ describe('a service in a tree', () => {
     expect((await applyResources(depsFor(makeTree(UNITS)), [service('static')])).actions).toEqual(['none'])
   })
 
-  test('that is missing or masked is a warning, and the apply goes on', async () => {
+  test('that is missing or masked produces a warning, and the apply continues', async () => {
     const { warnings, actions } = await applyResources(depsFor(makeTree(UNITS)), [
       service('nope'),
       service('off'),
@@ -84,7 +84,7 @@ describe('a service in a tree', () => {
     expect(actions).toEqual(['none', 'none', 'create'])
   })
 
-  test('with an init script only gets its run-level links', async () => {
+  test('with only an init script gets its run-level links', async () => {
     const header = '#!/bin/sh\n# Default-Start: 3 5\n# Default-Stop: 0 6\n'
     const root = makeTree({
       'etc/init.d/old': { text: header, mode: 0o755 },
@@ -103,7 +103,7 @@ describe('a service in a tree', () => {
     ['org.example', 'org.example.service'],
   ])('named %s means the unit %s', (name, unit) => expect(unitName(name)).toBe(unit))
 
-  test('cannot make links elsewhere by names in its unit file', () => {
+  test('cannot create links elsewhere through names in its unit file', () => {
     const install = decodeInstall(
       '[Install]\nWantedBy=../../../tmp/x.target a.target\nWantedBy=%i.target\nAlias=\n',
       'w@b.service',
@@ -122,7 +122,7 @@ describe('a service in a tree', () => {
 })
 
 describe('a host name in a tree', () => {
-  test('is written where this system keeps it', async () => {
+  test('is written where the distribution stores it', async () => {
     const root = makeTree()
     fillTree(root, { 'etc/sysconfig/network': 'NETWORKING=yes\nHOSTNAME=old\n' })
     await roundTrip(root, [{ kind: 'hostname', name: 'worker-1.example.org', origin: ORIGIN }], () => {
@@ -135,7 +135,7 @@ describe('a host name in a tree', () => {
 describe('a kernel parameter in a tree', () => {
   const parameter = (key: string, value: string): Resource => ({ kind: 'sysctl', key, value, origin: ORIGIN })
 
-  test('is kept for the next start beside others', async () => {
+  test('is persisted for the next boot alongside others', async () => {
     const root = makeTree()
     await roundTrip(
       root,
@@ -148,7 +148,7 @@ describe('a kernel parameter in a tree', () => {
     )
   })
 
-  test.each(['../../etc/passwd', 'a b', '-w', ''])('named %j is refused', async (key) => {
+  test.each(['../../etc/passwd', 'a b', '-w', ''])('named %j is rejected', async (key) => {
     await expect(applyResources(depsFor(makeTree()), [parameter(key, '1')])).rejects.toMatchObject({
       code: 'wrong-type',
     })
@@ -158,7 +158,7 @@ describe('a kernel parameter in a tree', () => {
 describe('a swap file in a tree', () => {
   const swap = (sizeMiB: number): Resource => ({ kind: 'swap', path: '/mnt/.rw/swapfile', sizeMiB, origin: ORIGIN })
 
-  test('has its size on the disk, its signature and is closed', async () => {
+  test('is fully allocated, has a swap signature and is private', async () => {
     const root = makeTree()
     await roundTrip(root, [swap(5)], () => {
       const stats = statSync(join(root, 'mnt/.rw/swapfile'))
@@ -169,7 +169,7 @@ describe('a swap file in a tree', () => {
     })
   })
 
-  test('that cannot fit is refused before the disk is filled', async () => {
+  test('that cannot fit is rejected before the disk fills up', async () => {
     const applying = applyResources(depsFor(makeTree()), [swap(1024 * 1024 * 1024)])
     await expect(applying).rejects.toMatchObject({ code: 'disk-full' })
   })
@@ -179,7 +179,7 @@ describe('a whole context', () => {
   const CONTEXT =
     '[amiconfig]\nplugins=cernvm hostname\n[cernvm]\nusers=ann:ann:topsecret-pw,bea:bea:\nenvironment=A=1\n[hostname]\nhostname=h1\n'
 
-  test('is applied, found unchanged, and holds no secret in report or state', async () => {
+  test('is applied, is unchanged on a second apply, and leaks no secret into the report or state', async () => {
     const root = makeTree()
     const deps = depsFor(root)
     const report = await applyText(deps, CONTEXT)
@@ -197,7 +197,7 @@ describe('a whole context', () => {
     expect(JSON.stringify([report.lines, report.warnings, state])).not.toContain('topsecret-pw')
   })
 
-  test('that is strict is refused before anything is touched when a unit is missing', async () => {
+  test('in strict mode is rejected before any change if a unit is missing', async () => {
     const root = makeTree()
     const before = snapshot(root, { withTimes: true })
     const report = await applyText(depsFor(root), '[cernvm]\nservices=nope\n', { isStrict: true })
@@ -205,7 +205,7 @@ describe('a whole context', () => {
     expect(snapshot(root, { withTimes: true })).toEqual(before)
   })
 
-  test('with errors is refused, and not even the state directory is made', async () => {
+  test('with errors is rejected, and not even the state directory is created', async () => {
     const deps = depsFor(makeTree())
     const report = await applyText(deps, '[cernvm]\nusers=broken\n')
     expect(report.summary).toMatchObject({ outcome: 'refused', errorCode: 'refused' })
@@ -215,7 +215,7 @@ describe('a whole context', () => {
 
   test('that fails in the middle leaves the machine as it was', async () => {
     const root = makeTree()
-    // Where homes shall be made lies a file.
+    // Put a file where the home directories would be created.
     rmSync(join(root, 'home'), { recursive: true })
     writeFileSync(join(root, 'home'), '')
     const before = snapshot(root, { withTimes: true })
@@ -224,7 +224,7 @@ describe('a whole context', () => {
     expect(snapshot(root, { withTimes: true })).toEqual(before)
   })
 
-  test('lacks what this machine cannot have, and says so', async () => {
+  test('skips what this machine does not support, and reports it', async () => {
     const root = makeTree()
     rmSync(join(root, 'etc/hostname'))
     mkdirSync(join(root, 'etc/hostname'))
@@ -249,7 +249,7 @@ describe('a whole context', () => {
     expect(reported.at(-1)?.total).toBeGreaterThan(summary.changes)
   })
 
-  test('that is told to stop is taken back', async () => {
+  test('that is aborted is rolled back', async () => {
     const root = makeTree()
     const before = snapshot(root, { withTimes: true })
     const stopping = new AbortController()

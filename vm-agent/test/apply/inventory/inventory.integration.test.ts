@@ -48,8 +48,8 @@ const password = (name: string, hash: string): Resource => ({
 const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIBnkVqJ5mVgmOCWTOTdmh8nNRt6bAvVSkEGR9AmC2sEx ann@home'
 const key = (name: string): Resource => ({ kind: 'ssh-key', user: name, key: KEY, origin: ORIGIN })
 
-describe('another context', () => {
-  test('leaves nothing of the one before it, and a dry run says so first', async () => {
+describe('switching to another context', () => {
+  test('removes everything from the previous one, and a dry run shows that first', async () => {
     const deps = depsFor(makeTree())
     await applyText(deps, FIRST)
     const before = snapshot(deps.root, { withTimes: true })
@@ -66,7 +66,7 @@ describe('another context', () => {
     expect((await applyText(deps, SECOND)).summary.outcome).toBe('unchanged')
   })
 
-  test('with errors removes nothing of the one before, and says so in plan, report and history', async () => {
+  test('with errors removes nothing from the previous one, as shown in the plan, report and history', async () => {
     const deps = depsFor(makeTree())
     await applyText(deps, FIRST)
     const broken = SECOND.replace('[cernvm]\n', '[cernvm]\nusers=broken\n')
@@ -88,7 +88,7 @@ describe('another context', () => {
     expect((await applyText(deps, SECOND)).warnings).not.toContainEqual(warning)
   })
 
-  test('can be taken back: the machine has the one before it again, by name and version', async () => {
+  test('can be rolled back to the previous one, with its name and version', async () => {
     const deps = depsFor(makeTree())
     const named = (name: string, version: number, text: string) =>
       applyText(deps, text, { context: { ...requestFor(text).context, name, version } })
@@ -113,7 +113,7 @@ describe('another context', () => {
     expect(again.changes.some(({ action }) => action === 'remove')).toBe(true)
   })
 
-  test('brings back what the system had before the first of them, with its time', async () => {
+  test('restores the original system files, with their timestamps', async () => {
     const deps = depsFor(makeTree({ ...MINIMAL, 'etc/motd': 'of the system\n' }))
     const before = snapshot(deps.root, { withTimes: true })
     await applyAs(deps, 'a', [file('/etc/motd', 'a')])
@@ -127,7 +127,7 @@ describe('another context', () => {
     expect(snapshot(deps.root)).toEqual(snapshot(makeTree({ ...MINIMAL, 'etc/motd': 'of the system\n' })))
   })
 
-  test('leaves what somebody else has changed since, and names it once', async () => {
+  test('keeps what was changed by hand in the meantime, and reports it once', async () => {
     const deps = depsFor(makeTree())
     const directory: Resource = { kind: 'directory', path: '/srv/data', mode: 0o755, ...common }
     await applyAs(deps, 'a', [file('/etc/ours', 'a'), directory, settings('/etc/both', { A: '1', B: '1' })])
@@ -146,7 +146,7 @@ describe('another context', () => {
     expect((await applyAs(deps, 'c', [])).warnings).toEqual([])
   })
 
-  test('does not take the machine out of the cluster that it joined by its user-data', async () => {
+  test('does not remove the machine from the cluster that it joined through user-data', async () => {
     const deps = depsFor(makeTree())
     await applyAs(deps, 'user-data', [file('/etc/muster/join.conf', new Secret('token'))])
     const { warnings, changed } = await applyAs(deps, 'of the owner', [])
@@ -156,7 +156,7 @@ describe('another context', () => {
     expect((await applyAs(deps, 'another', [])).warnings).toEqual([])
   })
 
-  test('keeps neither secrets nor what it needs no more in the state directory', async () => {
+  test('leaves no secrets or obsolete data in the state directory', async () => {
     const deps = depsFor(makeTree({ ...MINIMAL, 'etc/motd': 'of the system\n' }))
     await applyAs(deps, 'a', [file('/etc/motd', new Secret('hunter2')), settings('/etc/x', { PASSWORD: 'hunter2' })])
     const originals = join(deps.stateDirectory, 'originals')
@@ -169,7 +169,7 @@ describe('another context', () => {
   })
 })
 
-describe.runIf(isRoot)('an account that the next context does not name', () => {
+describe.runIf(isRoot)('an account that the next context does not list', () => {
   const ann = [group('ann'), user('ann'), password('ann', HASH), key('ann')]
 
   test('is locked for passwords and keys, leaves its groups, and keeps its home', async () => {
@@ -183,7 +183,7 @@ describe.runIf(isRoot)('an account that the next context does not name', () => {
     expect(existsSync(join(deps.root, 'home/ann/.ssh'))).toBe(false)
   })
 
-  test('is open again when a later one names it, as if it were new', async () => {
+  test('is unlocked, as if new, when a later context lists it', async () => {
     const [old, fresh] = [depsFor(makeTree()), depsFor(makeTree())]
     await applyAs(old, 'a', ann)
     await applyAs(old, 'b', [])
@@ -192,7 +192,7 @@ describe.runIf(isRoot)('an account that the next context does not name', () => {
     expect(snapshot(old.root)).toEqual(snapshot(fresh.root))
   })
 
-  test('gets back what it had when it is older than the contexts', async () => {
+  test('is restored to its original state if it predates the contexts', async () => {
     const passwd = `${MINIMAL['etc/passwd']}bob:x:1000:100::/home/bob:/bin/sh\n`
     const shadow = { text: 'root:*:19000:0:99999:7:::\nbob:$6$own$hash:18000:0:99999:7:::\n', mode: 0o640 }
     const deps = depsFor(makeTree({ ...MINIMAL, 'etc/passwd': passwd, 'etc/shadow': shadow, 'home/bob/.x': '' }))

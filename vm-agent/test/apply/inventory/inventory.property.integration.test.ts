@@ -31,7 +31,7 @@ async function applied(deps: ReturnType<typeof depsFor>, name: string, resources
   }
 }
 
-test('a machine that had any context is as one that had none, once it has another', { timeout: 120_000 }, async () => {
+test('the result of applying a context does not depend on the previous context', { timeout: 120_000 }, async () => {
   let compared = 0
   const ofPaths = specs.map((all) => all.filter(({ kind }) => kind !== 'user' && kind !== 'group'))
   await fc.assert(
@@ -49,7 +49,7 @@ test('a machine that had any context is as one that had none, once it has anothe
   expect(compared).toBeGreaterThan(20)
 })
 
-test('taking any context back leaves the machine as the one before had left it', { timeout: 120_000 }, async () => {
+test('rolling back any context restores the state left by the previous one', { timeout: 120_000 }, async () => {
   await fc.assert(
     fc.asyncProperty(tree, specs, specs, async (nodes, first, second) => {
       const deps = machineWith(nodes)

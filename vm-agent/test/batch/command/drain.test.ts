@@ -5,7 +5,7 @@ import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createProgramJobs } from '../../../src/batch/command/drain.ts'
 
-test('a program of the context keeps jobs away, and says when none is left', async () => {
+test('a program from the context blocks new jobs, and reports when none are left', async () => {
   const shared = { clock: createVirtualClock(), log: silentLog, changed: createNotifier() }
   const reported: string[] = []
   const state = { isDraining: true, hasJobs: true, isThere: true }

@@ -22,18 +22,18 @@ test.each([
   ['no JSON', 'waiting: 3', 'it is not JSON'],
   ['a key that is misspelled', '{"waitng": [], "machines": []}', 'waiting'],
   ['a number that is none', '{"waiting": [{"slots": 1, "jobs": "2"}], "machines": []}', '/waiting/0/jobs'],
-])('%s is refused with its place', async (_, text, location) => {
+])('%s is rejected with its location', async (_, text, location) => {
   await expect(print(text)).rejects.toMatchObject({ code: 'bad-report', message: expect.stringContaining(location) })
   await expect(print(text)).rejects.toThrow('The output of /bin/echo')
 })
 
-test('a program that fails, and a queue that nobody can read, are named', async () => {
+test('a failing program and an unreadable queue are reported', async () => {
   const command = ['/bin/sh', '-c', 'echo the queue is away >&2; exit 3']
   await expect(readQueue({ source: 'command', command }, signal)).rejects.toThrow('the queue is away')
   await expect(readQueue({ source: 'pigeons' }, signal)).rejects.toThrow('does not support the queue source "pigeons"')
 })
 
-test('a program that hangs is ended after 20 seconds, and named', async () => {
+test('a program that hangs is killed after 20 seconds and reported', async () => {
   const clock = createVirtualClock()
   const read = createQueueClient({ clock, log: silentLog, run: createQueueProgramRunner(clock) }).readQueue
   const ended = read({ source: 'command', command: ['/bin/sleep', '3600'] }, signal).catch((error: unknown) => error)

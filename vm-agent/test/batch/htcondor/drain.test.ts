@@ -5,7 +5,7 @@ import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { createCondorJobs } from '../../../src/batch/htcondor/drain.ts'
 
-/** A machine that drains, with these daemons. */
+/** A draining machine that runs these daemons. */
 function start(running: Set<string>) {
   const clock = createVirtualClock()
   const shared = { clock, log: silentLog, changed: createNotifier() }
@@ -29,14 +29,14 @@ function start(running: Set<string>) {
   return { jobs, clock, reported, state, changed: shared.changed }
 }
 
-test('a machine without HTCondor has no jobs to end', async () => {
+test('a machine without HTCondor has no jobs to wait for', async () => {
   const { jobs, clock, reported } = start(new Set())
   await clock.advance(1)
   expect(jobs.isPending()).toBe(false)
   expect(reported).toEqual([])
 })
 
-test('HTCondor is told once, its last job is waited for, and it is switched on again', async () => {
+test('HTCondor is turned off once, its last job is awaited, and it is turned on again', async () => {
   const running = new Set(['condor_master', 'condor_startd'])
   const { jobs, clock, reported, state, changed } = start(running)
   await clock.advance(60_000)
@@ -51,7 +51,7 @@ test('HTCondor is told once, its last job is waited for, and it is switched on a
   expect(reported.slice(1)).toEqual(['condor_on -daemon startd'])
 })
 
-test('a machine whose HTCondor does not obey is not given up, not even between two starts of its daemon', async () => {
+test('a machine is not drained while HTCondor ignores the command, even between daemon restarts', async () => {
   const { jobs, clock, reported, state } = start(new Set(['condor_master']))
   state.isResponsive = false
   await clock.advance(10_000)

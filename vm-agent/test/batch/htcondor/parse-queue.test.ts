@@ -2,10 +2,10 @@ import { expect, test } from 'vitest'
 import { condorAddresses } from '../../../src/batch/htcondor/parse-pool.ts'
 import { decodeCondorQueue, INITIAL_CONDOR_STATE } from '../../../src/batch/htcondor/parse-queue.ts'
 
-/** When HTCondor 23.9.6 printed these lines, but for their memory. */
+/** The time at which HTCondor 23.9.6 printed these lines (apart from the memory values). */
 const NOW = 1_798_044_340_000
 
-/** Jobs with one license, for two machines, from two factories, and one for four processors. */
+/** Jobs that need one license, two machines or four processors, and jobs from two factories. */
 const JOBS = `6 9 2 5 1 1 0 0 0 128 slot1_1@w1@w1 <10.99.0.2:17927?alias=w1> 1798044281 concurrency limit licence reached\u0020
 6 9 1 5 1 1 0 0 0 128 - - 1798044321 concurrency limit licence reached\u0020
 6 9 1 5 1 1 0 0 0 128 - - 0 -
@@ -31,7 +31,7 @@ const poll = (jobs: string, machines = '', memory = INITIAL_CONDOR_STATE, now = 
 const pollTwice = (jobs: string, machines: string) => poll(jobs, machines, poll(jobs, machines).memory)
 const waitingOf = (jobs: string) => poll(jobs).report.waiting
 
-test('jobs are counted by their processors, factories with all that follows, licenses not at all', () => {
+test('jobs are counted by processors, factories include their future jobs, and licenses are not counted', () => {
   expect(pollTwice(JOBS, MACHINES).report).toEqual({
     // Two of the parallel job, three of a factory that may have 42 more, two of the other.
     waiting: [
@@ -46,7 +46,7 @@ test('jobs are counted by their processors, factories with all that follows, lic
   })
 })
 
-test('an empty pool sees its first job; an empty queue prints nothing', () => {
+test('the first job in an empty pool is detected, and an empty queue prints nothing', () => {
   expect(poll('1 1 1 5 1 1 0 0 0 128 - - 0 -\n').report).toEqual({
     waiting: [{ slots: 1, jobs: 1, memoryMiB: 128 }],
     machines: [],
@@ -55,19 +55,19 @@ test('an empty pool sees its first job; an empty queue prints nothing', () => {
   expect(poll('').report).toEqual({ waiting: [], machines: [], unfit: 0 })
 })
 
-test('jobs that begin later, run on the head or belong to other queues bring no machines', () => {
+test('jobs that are deferred, run on the head or belong to other queues launch no machines', () => {
   expect(waitingOf('1 1 1 5 1 1 2000000000 0 0 128 - - 0 -\n')).toEqual([])
   expect(waitingOf('1 1 1 5 1 1 1798044339 0 0 128 - - 0 -\n')).toEqual([{ slots: 1, jobs: 1, memoryMiB: 128 }])
   for (const universe of [7, 9, 12]) expect(waitingOf(`1 1 1 ${universe} 1 1 0 0 0 128 - - 0 -\n`)).toEqual([])
 })
 
-test('a limit of which nothing was heard for long keeps no job from its machine', () => {
+test('a limit with stale data does not keep a job from getting a machine', () => {
   const job = (refusedAt: number) => `1 1 1 5 1 1 0 0 0 128 - - ${refusedAt} concurrency limit licence reached\n`
   expect(waitingOf(job(NOW / 1000 - 60))).toEqual([])
   expect(waitingOf(job(NOW / 1000 - 600))).toEqual([{ slots: 1, jobs: 1, memoryMiB: 128 }])
 })
 
-test('machines are those that take jobs, whole ones and those in parts, and busy as soon as the queue says so', () => {
+test('machines that accept jobs are listed, whole or partitioned, and are busy as soon as the queue shows it', () => {
   const lines = [
     'a.example.org <10.0.0.2:9618?addrs=10.0.0.2-9618+[fd00--2]-9618> Unclaimed false 8 8 true 8000 8000',
     ...[
@@ -87,7 +87,7 @@ test('machines are those that take jobs, whole ones and those in parts, and busy
   ])
 })
 
-test('a job that begins or ends between the two lists counts once', () => {
+test('a job that starts or ends between the two listings counts once', () => {
   const machine = (free: number) => `w1 <10.0.0.2:9618> Unclaimed false ${free} 4 true ${free * 1000} 4000\n`
   const waiting = '1 1 1 5 1 1 0 0 0 1000 - - 0 -\n'
   const running = '1 1 2 5 1 1 0 0 0 1000 slot1_1@w1 - 0 -\n'
@@ -98,13 +98,13 @@ test('a job that begins or ends between the two lists counts once', () => {
   expect(poll('', machine(3), ended.memory).report.machines).toMatchObject([{ usedSlots: 0 }])
 })
 
-test('a parallel job takes slots of all its machines as soon as it runs', () => {
+test('a parallel job occupies slots on all its machines as soon as it runs', () => {
   const machines = ['w1', 'w2'].map((name) => `${name} <10.0.0.2:9618> Unclaimed false 4 4 true 4000 4000\n`).join('')
   const { report } = poll('1 1 2 11 2 3 0 0 0 128 slot1_1@w1,slot1_1@w2,slot1_2@w2 - 0 -\n', machines)
   expect(report.machines.map(({ usedSlots }) => usedSlots)).toEqual([2, 4])
 })
 
-test('the queue reckons with all machines that it lists, and with those of running jobs', () => {
+test("the queue's known machines are those it lists plus those with running jobs", () => {
   const lost = '1 1 2 5 1 1 0 0 0 128 slot1_1@w9 <10.99.0.9:5955?alias=w9> 0 -\n'
   const former = '1 2 1 5 1 1 0 0 0 128 - <10.99.0.8:5955?alias=w8> 0 -\n'
   const drained = 'w3 <10.99.0.4:5955?alias=w3> Drained true 4 4 true 4000 4000\n'
@@ -112,7 +112,7 @@ test('the queue reckons with all machines that it lists, and with those of runni
   expect(condorAddresses(MACHINES + drained, JOBS + lost + former)).toEqual(addresses)
 })
 
-test('a job that an empty machine does not get is told, and brings no more; after an hour another one is tried', () => {
+test('a job that matches no idle machine is reported and launches no more; another is tried after an hour', () => {
   const machines = 'w1 <10.0.0.2:9618> Unclaimed false 4 4 true 4000 4000\n'
   const jobs = (refusedAt: number) =>
     `3 7 1 5 1 1 0 0 0 128 - - ${refusedAt} no match found \n3 7 1 5 1 1 0 0 0 128 - - 0 -\n4 8 1 5 8 1 0 0 0 128 - - ${refusedAt} no match found \n`
@@ -136,7 +136,7 @@ test('a job that an empty machine does not get is told, and brings no more; afte
   expect(poll(jobs(NOW / 1000 + 10), '', alone.memory, at(3700)).report).toMatchObject({ waiting: all, unfit: 0 })
 })
 
-test('jobs are counted by their memory too, and a machine with too little of it proves nothing against them', () => {
+test('memory is counted too, and a machine with too little memory does not make a job unschedulable', () => {
   const machines = 'w1 <10.0.0.2:9618> Unclaimed false 4 4 true 4000 4000\n'
   const jobs = `3 7 1 5 1 1 0 0 0 16000 - - ${NOW / 1000 + 10} no match found \n4 7 1 5 1 1 0 0 0 error - - 0 -\n`
   let last = poll(jobs, machines)

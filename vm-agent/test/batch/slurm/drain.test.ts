@@ -17,7 +17,7 @@ test.each([
   [true, 'inval', 'Low CPUs', 'DRAIN'],
   [true, 'inval', DRAIN_REASON, undefined],
   [false, 'inval', DRAIN_REASON, 'RESUME'],
-] as const)('draining: %s, the head says "%s (%s)": %s', (isDraining, state, reason, step) => {
+] as const)('draining: %s, the head reports "%s (%s)": %s', (isDraining, state, reason, step) => {
   expect(nextSlurmStep(isDraining, { state, reason, isBusy: false })).toBe(step)
 })
 
@@ -25,7 +25,11 @@ test('the jobs of an invalid worker are waited for', () => {
   expect(nextSlurmStep(true, { state: 'inval', reason: DRAIN_REASON, isBusy: true })).toBe('wait')
 })
 
-/** Jobs of a machine that drains, whose tools answer like this. @param name - in Slurm, if it has that */
+/**
+ * The jobs of a draining machine whose Slurm tools respond as `run` does.
+ *
+ * @param name - its Slurm node name, if it has one
+ */
 function start(name: string | undefined, run: (program: string) => string | undefined) {
   const clock = createVirtualClock()
   const shared = { clock, log: silentLog, changed: createNotifier() }
@@ -44,13 +48,13 @@ function start(name: string | undefined, run: (program: string) => string | unde
   return { jobs, clock }
 }
 
-test('a machine without Slurm has no jobs to end', async () => {
+test('a machine without Slurm has no jobs to wait for', async () => {
   const { jobs, clock } = start(undefined, () => undefined)
   await clock.advance(1)
   expect(jobs.isPending()).toBe(false)
 })
 
-test('a worker without jobs is drained as soon as the head was told', async () => {
+test('a worker without jobs is drained as soon as the head is notified', async () => {
   let state = 'idle 0/2/0/2 none'
   const { jobs, clock } = start('node', (program) => {
     if (program === 'scontrol') state = `drained 0/0/2/2 ${DRAIN_REASON}`
@@ -60,7 +64,7 @@ test('a worker without jobs is drained as soon as the head was told', async () =
   expect(jobs.isPending()).toBe(false)
 })
 
-test('while the head is silent, the jobs that run are waited for, and the machine itself sees to it that no others begin', async () => {
+test('while the head is unreachable, the machine waits for running jobs and blocks new ones itself', async () => {
   let running: string | undefined = '4711\n'
   const printed: string[] = []
   const { jobs, clock } = start('node', (program) => {

@@ -63,22 +63,22 @@ test.each([
   expect(jobsOf(`1|2|${machines}|None|100M|cpu=2|${constraint}\n`)[0]?.needs).toEqual(needs)
 })
 
-test('a constraint with a thousand choices is cut, and a longer one is not read', () => {
+test('a constraint with a thousand alternatives is truncated, and a longer one is not parsed', () => {
   const needsOf = (pairs: number) => jobsOf(`1|1|1|None|100M|cpu=1|${'(a|b)&'.repeat(pairs)}c\n`)[0]?.needs
   expect(needsOf(10)).toHaveLength(64)
   expect(needsOf(20)).toEqual([])
 })
 
-test('jobs that Slurm holds for want of a node are told, and not counted', () => {
+test('jobs that Slurm blocks for lack of a node are reported, not counted', () => {
   expect(pending('1_[1-3]|1|1|BadConstraints\n')).toMatchObject({ waiting: [], unfit: 3 })
 })
 
-test('reasons are whole sentences, and lines of another form are left out', () => {
+test('reasons can be whole sentences, and malformed lines are skipped', () => {
   const sentence = 'Nodes required for job are DOWN, DRAINED or reserved for jobs in higher priority partitions'
   expect(jobsOf(`1|1|1|(${sentence})\nslurm_load_jobs error\n|||\n`)).toEqual([{ slots: 1, jobs: 1 }])
 })
 
-test('machines are those that take jobs, each once', () => {
+test('machines that accept jobs are listed once each', () => {
   const lines = [
     ...[
       'w0|idle|0/4/0/4|10.0.0.2',
@@ -108,14 +108,14 @@ const node = (name: string, used: number) => `${name}|mix|${used}/${4 - used}/0/
 const usedOf = ({ report }: ReturnType<typeof decodeSlurmQueue>) =>
   report.machines.map(({ usedSlots, usedMemoryMiB }) => [usedSlots, usedMemoryMiB])
 
-test('a job that begins after the jobs were listed waits beside a free slot, and runs at the next look', () => {
+test('a job that starts after the job listing is pending next to a free slot, and running at the next poll', () => {
   const first = decodeSlurmQueue('PD||1|1|1|None|100M|cpu=1,mem=100M,node=1|(null)\n', node('w1', 1))
   expect([first.report.waiting, usedOf(first)]).toEqual([[{ slots: 1, jobs: 1, memoryMiB: 100 }], [[0, 0]]])
   const next = decodeSlurmQueue('R|w1|1|1|1|None|100M|cpu=1,mem=100M,node=1|(null)\n', node('w1', 1), first.unexplained)
   expect([next.report.waiting, usedOf(next)]).toEqual([[], [[1, 100]]])
 })
 
-test('so does the next job on the same machine', () => {
+test('the same applies to the next job on the same machine', () => {
   const job = (state: string, id: number) =>
     `${state}|${state === 'R' ? 'w1' : ''}|${id}|1|1|None|100M|cpu=1,mem=100M|(null)\n`
   const first = decodeSlurmQueue(job('PD', 1), node('w1', 1))
@@ -123,7 +123,7 @@ test('so does the next job on the same machine', () => {
   expect([next.report.waiting[0]?.jobs, usedOf(next)]).toEqual([1, [[1, 100]]])
 })
 
-test('a job on several machines is shared out evenly at first, and then as it is', () => {
+test('a multi-machine job is split evenly at first, and then by its actual allocation', () => {
   const [job, nodes] = ['R|w[1-2]|1|5|2|None|100M|cpu=5,mem=500M,node=2|(null)\n', node('w1', 4) + node('w2', 1)]
   const first = decodeSlurmQueue(job, nodes)
   expect(usedOf(first).flat()).toEqual([3, 250, 1, 100])
@@ -135,10 +135,10 @@ test.each([
   ['far,near', ['far', 'near']],
   ['w[08-10,12],far', ['w08', 'w09', 'w10', 'w12', 'far']],
   ['m-[1-2]-a[3,5]-1', ['m-1-a3-1', 'm-1-a5-1', 'm-2-a3-1', 'm-2-a5-1']],
-])('the list of nodes "%s" is read', (text, names) => {
+])('the node list "%s" is parsed', (text, names) => {
   expect(decodeHostlist(text)).toEqual(names)
 })
 
-test.each(['w[0-99999999999]x[0-99999999999]', 'w[0-99999999999]x[2-1]'])('the endless list %s is cut', (text) => {
+test.each(['w[0-99999999999]x[0-99999999999]', 'w[0-99999999999]x[2-1]'])('the huge list %s is truncated', (text) => {
   expect(decodeHostlist(text)).toHaveLength(20_000)
 })
