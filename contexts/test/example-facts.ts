@@ -1,6 +1,6 @@
 import type { InstanceFacts } from '../src/resources/facts.ts'
 
-/** A machine for plans: two processors, Debian, nothing from a cloud. */
+/** Example machine for plans: two CPUs, Debian, no cloud metadata. */
 export const FACTS: InstanceFacts = {
   hostname: 'vm',
   fqdn: 'vm.example.org',

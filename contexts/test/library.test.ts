@@ -13,7 +13,7 @@ const DOCUMENTATION = readFileSync(new URL('../../docs/reference/contexts.md', i
 /** Written by `vitest run -u`. */
 const GOLDEN = new URL('./testdata/plans/', import.meta.url)
 
-/** The plan as JSON: secrets masked, bytes as their number and digest, places as lines. */
+/** The plan as JSON, with secrets masked, bytes as length and digest, and locations as line numbers. */
 function masked(resources: readonly Resource[]): string {
   const replace = (key: string, value: unknown): unknown => {
     if (value instanceof Uint8Array) {
@@ -25,12 +25,12 @@ function masked(resources: readonly Resource[]): string {
   return `${JSON.stringify(resources, replace, 1)}\n`
 }
 
-describe('the library of ready contexts', () => {
+describe('the library of built-in contexts', () => {
   for (const name of NAMES) {
     describe(name, () => {
       const text = readFileSync(new URL(name, LIBRARY), 'utf8')
 
-      it('has not one problem, and the recorded plan', async () => {
+      it('has no diagnostics and matches the recorded plan', async () => {
         const metadata = { publicKeys: [], localHostname: 'node1.example.org' }
         const { diagnostics, resources } = planText(text, { metadata })
         expect(diagnostics).toEqual([])
@@ -38,7 +38,7 @@ describe('the library of ready contexts', () => {
         await expect(masked(resources)).toMatchFileSnapshot(fileURLToPath(new URL(`${name}.plan`, GOLDEN)))
       })
 
-      it('says what it is for', () => {
+      it('describes its purpose', () => {
         const document = decodeContext(text)
         const heading = readHeading(document)
         expect(heading?.title).toMatch(/^[A-Z].{2,30}$/)

@@ -10,18 +10,20 @@ import { onTestFinished } from 'vitest'
 const LAUNCHER = fileURLToPath(new URL('../../bin/muster-coordinator', import.meta.url))
 
 /**
- * Nothing of the tester's own environment, such as a DATABASE_URL, but for what makes the launcher start quickly: other tests
- * start the same program.
+ * Excludes the developer's environment (such as DATABASE_URL), except the variables that speed up the launcher: other
+ * tests start the same program.
  */
 const ENVIRONMENT = {
   PATH: '/usr/local/bin:/usr/bin:/bin',
   NODE_COMPILE_CACHE: fileURLToPath(new URL('../../.cache/node', import.meta.url)),
   MUSTER_PROGRAMS: process.env['MUSTER_PROGRAMS'] ?? '',
 }
-/** Arguments of `setpriv`, which becomes the program: that does not outlive this process, even when it is killed. */
+/**
+ * Arguments for `setpriv`, which execs the program so that it dies with this process, even if this process is killed.
+ */
 const ENDS_WITH_TEST = ['--pdeathsig', 'KILL', '--'] as const
 
-/** A folder for one test, removed at its end. */
+/** Creates a temporary folder that is removed when the test ends. */
 export async function testFolder(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'muster-coordinator-child-'))
   onTestFinished(() => rm(folder, { recursive: true, force: true }))
@@ -35,7 +37,7 @@ export interface CommandResult {
   readonly errors: string
 }
 
-/** Runs one command of the coordinator to its end. */
+/** Runs one coordinator command to completion. */
 export async function runCommand(args: readonly string[], input = ''): Promise<CommandResult> {
   const child = spawn('setpriv', [...ENDS_WITH_TEST, LAUNCHER, ...args], {
     stdio: ['pipe', 'pipe', 'pipe'],
@@ -46,17 +48,17 @@ export async function runCommand(args: readonly string[], input = ''): Promise<C
   return { exitCode, output, errors }
 }
 
-/** A coordinator that serves in a process of its own. */
+/** A coordinator running in a child process. */
 export interface ServingChild {
   readonly origin: string
   readonly child: ChildProcess
   /** What it has logged so far. */
   log(): string
-  /** Sends a signal and waits for the end. @returns the exit code, null when the signal ended it */
+  /** Sends a signal and waits for the process to exit. @returns the exit code, or null if the signal killed it */
   end(signal: NodeJS.Signals): Promise<number | null>
 }
 
-/** Starts `serve` on a free port and waits until it listens. @param before - words that run the launcher */
+/** Starts `serve` on a free port and waits until it listens. @param before - command prefix that runs the launcher */
 export async function startServing(folder: string, before: readonly string[] = []): Promise<ServingChild> {
   const mesh = ['--mesh-listen', '/ip4/127.0.0.1/tcp/0']
   const args = ['serve', '--listen', '127.0.0.1:0', '--data', folder, ...mesh]

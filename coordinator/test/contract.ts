@@ -21,10 +21,10 @@ interface Operation {
 }
 
 /**
- * Checks a reply against the description that the same server gives at `/openapi.json`: the status is described, the
- * media type is one of the described, and the body fits its schema.
+ * Checks a response against the server's own `/openapi.json`: the status and media type must be documented, and the
+ * body must match its schema.
  *
- * @returns what does not fit, or undefined
+ * @returns the mismatch, or undefined
  */
 export function contractBreach(app: App, method: string, path: string, reply: Reply): string | undefined {
   const described = descriptionOf(app)
@@ -45,16 +45,16 @@ export function contractBreach(app: App, method: string, path: string, reply: Re
   return `${method} ${path} ${reply.statusCode}: ${JSON.stringify(validator.Errors(value))}`
 }
 
-/** An operation of the description. */
+/** An operation in the OpenAPI document. */
 export interface DescribedOperation {
   readonly method: string
-  /** Template. */
+  /** Path template. */
   readonly path: string
-  /** Kinds of credentials of which one is needed; empty when none is. */
+  /** Accepted kinds of credentials; empty if none is required. */
   readonly credentials: readonly string[]
 }
 
-/** All operations of the description. */
+/** All operations in the OpenAPI document. */
 export function describedOperations(app: App): readonly DescribedOperation[] {
   const { paths } = descriptionOf(app)
   return Object.entries(paths).flatMap(([path, operations]) =>
@@ -70,7 +70,7 @@ let description: Described | undefined
 const validators = new WeakMap<object, Validator>()
 const patterns = new Map<string, RegExp>()
 
-/** The description as a client gets it: every server gives the same, and takes long to make it. */
+/** The OpenAPI document as a client gets it. Cached, because it is the same for every server and slow to generate. */
 function descriptionOf(app: App): Described {
   description ??= JSON.parse(JSON.stringify(app.swagger())) as Described
   return description
@@ -99,7 +99,7 @@ function patternOf(template: string): RegExp {
   return pattern
 }
 
-/** The schema with its references into `components` put in place. */
+/** Inlines the schema's references to `components`. */
 function resolve(schema: unknown, described: Described): unknown {
   if (Array.isArray(schema)) return schema.map((item) => resolve(item, described))
   if (typeof schema !== 'object' || schema === null) return schema

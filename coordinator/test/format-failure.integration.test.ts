@@ -3,7 +3,7 @@ import { createServer } from 'node:net'
 import { expect, test } from 'vitest'
 import { formatFailure } from '../src/format-failure.ts'
 
-test('a port that is taken is named, with what to do', async () => {
+test('a port in use is reported with a next step', async () => {
   const first = createServer().listen(0, '127.0.0.1')
   await once(first, 'listening')
   try {
@@ -18,7 +18,7 @@ test('a port that is taken is named, with what to do', async () => {
   }
 })
 
-test('other errors keep their words, and their next step if they have one', () => {
+test('other errors keep their message, and their next step if they have one', () => {
   expect(formatFailure(new Error('odd'))).toEqual({ message: 'odd' })
   expect(formatFailure(Object.assign(new Error('odd'), { hint: 'Try again.' }))).toEqual({
     message: 'odd',

@@ -45,7 +45,7 @@ const store = (server: ServingChild, cookie: string, name: string, size: number)
     headers: { cookie, 'idempotency-key': name },
   })
 
-/** Fills the disk up to the reserve. @returns contexts that were stored */
+/** Fills the disk up to the reserve. @returns the contexts that were stored */
 async function fill(server: ServingChild, cookie: string): Promise<readonly Reply[]> {
   const made: Reply[] = []
   for (const size of [1_000_000, 10_000, 1]) {
@@ -67,13 +67,13 @@ async function remove(server: ServingChild, cookie: string, context: Reply | und
   return (await call(server, 'DELETE', `/api/v2/contexts/${context?.body['id']}`, { headers })).status
 }
 
-/** What other programs write until nothing is left. */
+/** Simulates other programs filling the disk completely. */
 async function fillByOthers({ view }: SmallDisk): Promise<void> {
   const writing = writeFile(join(view, 'others'), new Uint8Array(64 * 1024 * 1024))
   await expect(writing).rejects.toMatchObject({ code: 'ENOSPC' })
 }
 
-/** A cluster with one worker in a cloud of this person. @returns how the agent of the cloud tells its news */
+/** Deploys a cluster with one worker in this user's cloud. @returns a function that sends the cloud agent's report */
 async function deployWorker(server: ServingChild, cookie: string) {
   const headers = (key: string) => ({ cookie, 'idempotency-key': key })
   const cloud = await call(server, 'POST', '/api/v2/clouds', { body: { name: 'north' }, headers: headers('cloud') })
@@ -104,7 +104,7 @@ async function deployWorker(server: ServingChild, cookie: string) {
 }
 
 describe.runIf(isRoot)('a full disk', () => {
-  test('keeps no agent from its answers, and what machines do is still known', async () => {
+  test('does not block responses to agents, and machine status stays available', async () => {
     const folder = await testFolder()
     const disk = await makeSmallDisk(folder, 32)
     const server = await startServing(folder, disk.inside)
@@ -126,7 +126,7 @@ describe.runIf(isRoot)('a full disk', () => {
     expect((await sendReport(2, update)).body).toMatchObject({ isFull: true, isEnabled: false })
   }, 180_000)
 
-  test('is told as such, and people still sign in and delete, also when others have filled it and after a kill', async () => {
+  test('is reported as such, and users can still sign in and delete, even if others filled it and after a kill', async () => {
     const folder = await testFolder()
     const disk = await makeSmallDisk(folder, 32)
     const server = await startServing(folder, disk.inside)
@@ -143,6 +143,6 @@ describe.runIf(isRoot)('a full disk', () => {
     const next = await startServing(folder, disk.inside)
     expect(await remove(next, await enter(next, '/api/v2/sessions'), made[2])).toBe(204)
     expect(await next.end('SIGTERM')).toBe(0)
-    // Two coordinators are started here, which takes its time on a busy machine.
+    // This starts two coordinators, which is slow on a busy host.
   }, 180_000)
 })

@@ -5,7 +5,7 @@ import { Compile } from 'typebox/compile'
 import { expect, test } from 'vitest'
 import { createIds } from '../src/ids.ts'
 
-test('identifiers fit the wire and sort in the order in which they were made, whatever the clock does', async () => {
+test('IDs match the wire format and sort in creation order, even if the clock jumps', async () => {
   const clock = createVirtualClock(Date.UTC(2026, 10, 22))
   const ids = createIds({ clock, random: createSeededRandom(5) })
   const made: string[] = []

@@ -6,7 +6,7 @@ import { readConfig } from '../src/config.ts'
 
 const SETTINGS = join(import.meta.dirname, '../../packaging/files/muster-coordinator/etc/muster/coordinator.ini')
 
-test('the settings of the package are understood, also those that wait behind a semicolon', async () => {
+test('the packaged settings are valid, including the commented-out ones', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'muster-settings-'))
   try {
     const config = join(folder, 'coordinator.ini')

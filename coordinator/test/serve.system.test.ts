@@ -31,7 +31,7 @@ const signIn = (server: ServingChild, path = '/api/v2/sessions') =>
   call(server, path, { login: 'alice', password: PASSWORD })
 
 describe('serve', () => {
-  test('killed in the middle of writes loses nothing that it acknowledged, and no change is there twice', async () => {
+  test('loses no acknowledged write and duplicates none when killed in the middle of writes', async () => {
     const folder = await testFolder()
     const acknowledged: string[] = []
     let desired = 0
@@ -77,33 +77,33 @@ describe('serve', () => {
     expect(await server.end('SIGTERM')).toBe(0)
   })
 
-  test('ends on SIGTERM with streams and waiting requests open, and answers these', async () => {
+  test('exits on SIGTERM with open streams and long polls, and responds to them', async () => {
     const server = await startServing(await testFolder())
     const { cookie } = await signIn(server, '/api/v2/accounts')
     const stream = await fetch(`${server.origin}/api/v2/events`, { headers: { cookie } })
     const issued = await call(server, '/api/v2/pairings', { facts: FACTS, agentPublicKey: PUBLIC_KEY })
     const path = `/api/v2/pairings/${issued.body['pairingId']}/messages?state=waiting&waitMs=25000`
     const poll = call(server, path, undefined, { authorization: `Bearer ${issued.body['agentToken']}` })
-    // An answer on the same server shows that the poll, which was sent before, has arrived.
+    // A response from the same server shows that the earlier poll has arrived.
     await call(server, '/livez', undefined)
     expect(await server.end('SIGTERM')).toBe(0)
     expect((await poll).status).toBe(200)
     expect(await stream.text()).toBe('retry: 2000\n\n')
   })
 
-  test('ends on SIGTERM while the first cluster is being made, and answers that', async () => {
+  test('exits on SIGTERM while the first cluster is being created, and responds to that request', async () => {
     const server = await startServing(await testFolder())
     const { cookie } = await signIn(server, '/api/v2/accounts')
     const cluster = { name: 'first', services: [{ name: 'worker', kind: 'scalable' }], clouds: [{ name: 'here' }] }
     const made = call(server, '/api/v2/clusters', cluster, { cookie, 'idempotency-key': 'first' })
-    // An answer on the same server shows that the request, which was sent before, has arrived.
+    // A response from the same server shows that the earlier request has arrived.
     await call(server, '/livez', undefined)
     expect(await server.end('SIGTERM')).toBe(0)
     expect((await made).status).toBe(201)
     expect(server.log()).not.toContain('did not stop in time')
   })
 
-  test('writes neither passwords nor tokens nor PINs nor contents into log or files', async () => {
+  test('writes no passwords, tokens, PINs or contents to the log or to files', async () => {
     const folder = await testFolder()
     const server = await startServing(folder)
     const { cookie } = await signIn(server, '/api/v2/accounts')
@@ -153,7 +153,7 @@ describe('serve', () => {
 })
 
 describe('the commands', () => {
-  test('make accounts, back up and restore while it runs, and examine', async () => {
+  test('create accounts, back up and restore while the server runs, and run diagnostics', async () => {
     const folder = await testFolder()
     const data = join(folder, 'data')
     const server = await startServing(data)
@@ -204,7 +204,7 @@ describe('the commands', () => {
     ])
   })
 
-  test('serve from one folder in one process only, and a killed one is in nobody’s way', async () => {
+  test('allow only one server per folder, and a killed one does not block the next', async () => {
     const data = join(await testFolder(), 'data')
     const server = await startServing(data)
     const second = await runCommand(['serve', '--listen', '127.0.0.1:0', '--mesh-listen', 'off', '--data', data])
@@ -217,7 +217,7 @@ describe('the commands', () => {
     expect(await (await startServing(data)).end('SIGTERM')).toBe(0)
   }, 180_000)
 
-  test('end with the exit codes of every Muster program', async () => {
+  test('use the exit codes common to all Muster programs', async () => {
     const folder = await testFolder()
     const data = join(folder, 'data')
     const badConfig = join(folder, 'bad.ini')

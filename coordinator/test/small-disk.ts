@@ -2,15 +2,15 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { onTestFinished } from 'vitest'
 
-/** A disk of its own at a folder, seen by the programs that are started through it and by nobody else. */
+/** A private disk mounted at a folder, visible only to the programs started through it. */
 export interface SmallDisk {
-  /** Words before a command that shall see the disk. */
+  /** Command prefix that makes the disk visible to a command. */
   readonly inside: readonly string[]
-  /** The folder as this process can reach it. */
+  /** Path at which this process can reach the folder. */
   readonly view: string
 }
 
-/** Makes a disk of a few MiB at an existing folder; needs root. It goes with the test. */
+/** Mounts a disk of a few MiB at an existing folder until the test ends. Requires root. */
 export async function makeSmallDisk(folder: string, sizeMiB: number): Promise<SmallDisk> {
   const script = 'mount -t tmpfs -o "size=$2m" tmpfs "$1" && echo ready && read -r _'
   const holder = spawn(

@@ -18,7 +18,7 @@ export interface SseClient {
   close(): void
 }
 
-/** Opens a stream over a real connection; it is closed at the test's end. */
+/** Opens a stream over a real connection; it is closed when the test ends. */
 export async function openStream(url: string, headers: Readonly<Record<string, string>>): Promise<SseClient> {
   const outgoing = request(url, { headers })
   onTestFinished(() => void outgoing.destroy())

@@ -18,8 +18,8 @@ function post(person: TestPerson, path: string, body: unknown, headers: Readonly
 const usedBytes = async (person: TestPerson) =>
   Number(pick(await person.call('GET', '/api/v2/session'), 'storage.usedBytes'))
 
-describe('what an account stores', () => {
-  test('is counted with all versions, sealed ones and clusters, and is free again when deleted', async () => {
+describe("an account's storage", () => {
+  test('counts all versions, sealed contexts and clusters, and is freed on deletion', async () => {
     const { signUp } = await createTestApp({ createMeshes: silentMeshes })
     const alice = await signUp('alice')
     expect(await usedBytes(alice)).toBe(0)
@@ -38,7 +38,7 @@ describe('what an account stores', () => {
     expect(await usedBytes(alice)).toBe(0)
   })
 
-  test('is bounded for her alone, with a next step, and deleting makes room', async () => {
+  test('is limited per account, with a next step, and deleting frees space', async () => {
     const { signUp } = await createTestApp({ createMeshes: silentMeshes, limits: { storedBytesPerAccount: 50_000 } })
     const alice = await signUp('alice')
     const make = (person: TestPerson, name: string) =>
@@ -61,16 +61,16 @@ describe('what an account stores', () => {
     expect((await post(alice, '/api/v2/contexts', { name: 'x', format: 'plain', body: 'small' })).status).toBe(201)
   })
 
-  test('for a day or for its history is bounded too, by number', async () => {
+  test('of one-day records and history is also limited, by count', async () => {
     const { signUp, location, store, app } = await createTestApp({ limits: { keyedChangesPerDay: 3 } })
     const alice = await signUp('alice')
     const make = () => post(alice, '/api/v2/contexts', { name: `context-${keys}`, format: 'plain', body: 'x' })
     for (const status of [201, 201, 201, 429]) expect((await make()).status).toBe(status)
-    // A day later; her session would have ended.
+    // A day later; her session would have expired.
     await runSql(location, 'update idempotent_replies set created_at = 0')
     await app.sweep()
     expect((await make()).status).toBe(201)
-    // As if she had done as much as is kept, and one more thing.
+    // As if she had caused one more event than is retained.
     const counter = `events:${alice.id}`
     await runSql(location, `update counters set value = ${MAX_EVENTS_PER_ACCOUNT + 1} where name = '${counter}'`)
     expect((await store.read.events.bounds(alice.id)).prunedThrough).toBe(0)
@@ -78,7 +78,7 @@ describe('what an account stores', () => {
     expect((await store.read.events.bounds(alice.id)).prunedThrough).toBe(2)
   })
 
-  test('in mailboxes has a bound of its own, over all pairings of the account', async () => {
+  test('in mailboxes has its own limit, across all pairings of the account', async () => {
     const testApp = await createTestApp({ limits: { mailboxBytesPerAccount: 3_000_000, storedBytesPerAccount: 1 } })
     const alice = await testApp.signUp('alice')
     const send = async (chars: number) => {

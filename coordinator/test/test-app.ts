@@ -22,7 +22,7 @@ export const PASSWORD = 'correct horse battery'
 
 type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE' | 'HEAD'
 
-/** What a call may add. */
+/** Options of a call. */
 export interface CallOptions {
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: unknown
@@ -30,7 +30,7 @@ export interface CallOptions {
   readonly from?: string
 }
 
-/** An answer, its body decoded when it is JSON. */
+/** A response, with its body decoded if it is JSON. */
 export interface TestResponse {
   readonly status: number
   readonly headers: Readonly<Record<string, string>>
@@ -39,7 +39,7 @@ export interface TestResponse {
   readonly json: Readonly<Record<string, unknown>>
 }
 
-/** The value at a dotted path of an answer's body; undefined when there is none. */
+/** The value at a dotted path in a response body; undefined if there is none. */
 export function pick(response: TestResponse, path: string): unknown {
   let value: unknown = response.json
   for (const name of path.split('.')) {
@@ -48,66 +48,66 @@ export function pick(response: TestResponse, path: string): unknown {
   return value
 }
 
-/** The text at a dotted path of an answer's body; fails the test when there is none. */
+/** The string at a dotted path in a response body; fails the test if there is none. */
 export function textAt(response: TestResponse, path: string): string {
   const value = pick(response, path)
   if (typeof value !== 'string') throw new Error(`no text at ${path} of ${response.text}`)
   return value
 }
 
-/** The list at a dotted path of an answer's body; fails the test when there is none. */
+/** The list at a dotted path in a response body; fails the test if there is none. */
 export function listAt(response: TestResponse, path: string): readonly Readonly<Record<string, unknown>>[] {
   const value = pick(response, path)
   if (!Array.isArray(value)) throw new Error(`no list at ${path} of ${response.text}`)
   return value
 }
 
-/** Calls the server as somebody. */
+/** Calls the server with some identity. */
 export type Call = (method: Method, path: string, options?: CallOptions) => Promise<TestResponse>
 
-/** A server on a store of its own and a clock that stands still until it is moved. */
+/** A server with its own store and a manually advanced clock. */
 export interface TestApp {
   readonly app: App
   readonly store: Store
   readonly clock: VirtualClock
   readonly folder: string
-  /** Of the store. */
+  /** Location of the store. */
   readonly location: StoreLocation
   /** Everything that was logged so far. */
   log(): string
-  /** Calls without any credential; every reply is checked against the description. */
+  /** Calls without credentials; every response is checked against the OpenAPI document. */
   readonly call: Call
-  /** Makes an account; `call` is its browser. */
+  /** Creates an account; `call` acts as its browser. */
   signUp(login: string, from?: string): Promise<TestPerson>
   close(): Promise<void>
 }
 
-/** Somebody with an account. */
+/** A user with an account. */
 export interface TestPerson {
   readonly id: string
   readonly cookie: string
   readonly call: Call
-  /** Makes an API token. */
+  /** Creates an API token. */
   token(...scopes: readonly string[]): Promise<string>
 }
 
-/** What a test may change. */
+/** Settings that a test can override. */
 export interface TestAppOptions extends AppOptions {
   readonly passwordHasher?: PasswordHasher
   /** @default none */
   readonly releases?: ReleaseFolder
-  /** Of an earlier server of the same test, to start again on its data. */
+  /** Data folder of an earlier server in the same test, to restart on its data. */
   readonly folder?: string
-  /** Of a migrated store. @default one of its own, or that of the earlier server */
+  /** Location of a migrated store. @default a new store, or that of the earlier server */
   readonly location?: StoreLocation
   readonly clock?: VirtualClock
   /** @default no mesh */
-  /** In place of the clock that stands still: for tests with a real network. */
+  /** Replaces the manual clock, for tests with a real network. */
   readonly realClock?: Clock
   readonly createMeshes?: (deps: Omit<AppDeps, 'meshes' | 'passwordHasher'>) => ClusterMeshes
 }
 
-/** Builds a server for one test; it is closed and its folder removed at the test's end. */
+/** Builds a server for one test; it is closed and its folder removed when the test ends. */
 export async function createTestApp(options: TestAppOptions = {}): Promise<TestApp> {
   const folder = options.folder ?? (await mkdtemp(join(tmpdir(), 'muster-coordinator-test-')))
   const clock = options.clock ?? createVirtualClock(START_MS)
@@ -169,10 +169,10 @@ function sqliteIn(folder: string): StoreLocation {
   return { kind: 'sqlite', folder }
 }
 
-/** Where the store of each folder is, for tests that start again on its data. */
+/** The store location of each folder, for tests that restart on the same data. */
 const locations = new Map<string, StoreLocation>()
 
-/** Makes the store of a new folder; it is removed at the test's end, after the server that uses it is closed. */
+/** Creates the store for a new folder. It is removed when the test ends, after its server is closed. */
 async function createStoreLocation(folder: string): Promise<StoreLocation> {
   const { location, remove } = await createMigratedDatabase(folder)
   locations.set(folder, location)
@@ -183,7 +183,7 @@ async function createStoreLocation(folder: string): Promise<StoreLocation> {
   return location
 }
 
-/** Calls with some headers each time, such as those of an agent. */
+/** Creates a caller that always sends these headers, such as an agent's. */
 export function createCall(app: App, always: Readonly<Record<string, string>>): Call {
   return async (method, path, { headers = {}, body, from } = {}) => {
     const reply = await app.inject({
@@ -225,7 +225,7 @@ async function signUp(app: App, call: Call, login: string, from?: string): Promi
   }
 }
 
-/** The cookie of an answer as a browser would send it back. */
+/** The cookie of a response, as a browser would send it back. */
 export function cookieOf(response: TestResponse): string {
   return String(response.headers['set-cookie']).split(';')[0] ?? ''
 }

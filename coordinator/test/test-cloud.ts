@@ -8,39 +8,39 @@ import { bearer, type Call, listAt, type TestApp, type TestPerson, type TestResp
 export interface TestCloud {
   readonly id: string
   readonly identity: Identity
-  /** With the agent's token. */
+  /** Calls with the agent's token. */
   readonly call: Call
-  /** What the definition of a cluster says of this cloud. */
+  /** This cloud's entry in a cluster definition. */
   readonly inDefinition: { readonly name: string; readonly agents: readonly object[] }
 }
 
 const random = createSeededRandom(11)
 let keyCount = 0
 
-/** A header for requests that are done once. */
+/** An idempotency key header. */
 export function onceKey() {
   keyCount += 1
   return { 'idempotency-key': `cloud-${keyCount}` }
 }
 
-/** Keys of a new agent. */
+/** Generates the keys of a new agent. */
 export async function drawAgent() {
   const party = await openParty(await generateParty(random))
   const identity = createIdentity(random.bytes(32))
   return { identity, keys: { peer: identity.peer, sealing: party.keys.sealing } }
 }
 
-/** A person makes a cloud known. */
+/** Registers a cloud as this user. */
 export function addCloud(person: Pick<TestPerson, 'call'>, name: string): Promise<TestResponse> {
   return person.call('POST', '/api/v2/clouds', { body: { name }, headers: onceKey() })
 }
 
-/** Shows a right to enroll, once. */
+/** Redeems a single-use enrollment token. */
 export function enroll({ app }: TestApp, token: string, keys: object): Promise<TestResponse> {
   return bearer(app, token)('POST', '/api/v2/clouds/enroll', { body: keys })
 }
 
-/** A cloud of a person, with an agent that has enrolled and told nothing yet. */
+/** Creates a user's cloud, with an agent that has enrolled but not reported yet. */
 export async function createCloud(testApp: TestApp, person: TestPerson, name = 'north'): Promise<TestCloud> {
   const added = await addCloud(person, name)
   expect(added.status).toBe(201)
@@ -69,7 +69,7 @@ export const CATALOG = {
   maxUserDataBytes: 16_384,
 }
 
-/** An agent tells what the change says, and asks what there is to do. */
+/** Sends an agent report with these overrides and polls for work. */
 export function sendReport(
   { call }: Pick<TestCloud, 'call'>,
   change: Readonly<Record<string, unknown>> = {},
@@ -108,12 +108,12 @@ export async function createCluster(
   return textAt(made, 'id')
 }
 
-/** So many workers in a cloud. */
+/** This many workers in a cloud. */
 export function workers(count: number, cloud = 'north') {
   return { service: 'worker', cloud, count, flavor: 'small', image: 'debian' }
 }
 
-/** A person replaces what a cluster has in its clouds. */
+/** Replaces a cluster's deployment as this user. */
 export function deploy(
   person: Pick<TestPerson, 'call'>,
   clusterId: string,
@@ -122,7 +122,7 @@ export function deploy(
   return person.call('PUT', `/api/v2/clusters/${clusterId}/deployment`, { body: { after: 0, machines: [], ...body } })
 }
 
-/** What an agent was given: the orders by cluster. */
+/** The deployments in a response to an agent, by cluster. */
 export function ordersOf(response: TestResponse): ReadonlyMap<unknown, Readonly<Record<string, unknown>>> {
   return new Map(listAt(response, 'deployments').map((order) => [order['cluster'], order]))
 }

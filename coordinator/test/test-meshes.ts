@@ -9,7 +9,7 @@ type Deps = Omit<AppDeps, 'meshes' | 'passwordHasher'>
 /** The coordinator's key in tests. */
 export const SEED = new Uint8Array(32).fill(7)
 
-/** A small definition that is right. */
+/** A small valid definition. */
 export const DEFINITION = {
   services: [
     { name: 'proxy', kind: 'per-cloud', count: 2, provides: [{ name: 'http', port: 3128, probe: { type: 'tcp' } }] },
@@ -18,7 +18,7 @@ export const DEFINITION = {
   clouds: [{ name: 'north' }, { name: 'south', max: 4 }],
 } as const
 
-/** Meshes that sign and whose sockets cannot be opened. */
+/** Meshes that can sign but cannot open sockets. */
 export function createSilentMeshes(deps: Deps, seed = SEED): RunningMeshes {
   const unavailable = () => new MeshError('unreachable', 'no network here', { hint: 'None.' })
   return createClusterMeshes({
@@ -33,7 +33,7 @@ export function createSilentMeshes(deps: Deps, seed = SEED): RunningMeshes {
   })
 }
 
-/** The same, not running: for what needs only signatures. */
+/** The same meshes, not started, for tests that only need signatures. */
 export function silentMeshes(deps: Deps): ClusterMeshes {
   return createSilentMeshes(deps).meshes
 }

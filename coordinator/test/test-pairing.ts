@@ -23,10 +23,10 @@ export interface TestAgent {
   readonly token: string
 }
 
-/** Longest that requests may take to reach their wait, in real time: a database server answers in its own time. */
+/** Real-time timeout for requests to start waiting; a database server does not follow the test clock. */
 const WAITING_WITHIN_MS = 10_000
 
-/** Resolves when so many long polls wait on the test's clock. */
+/** Resolves when this many long polls are waiting on the test clock. */
 export async function untilWaiting({ clock }: TestApp, count = 1): Promise<void> {
   const deadline = systemClock.monotonic() + WAITING_WITHIN_MS
   while (clock.pending < count && systemClock.monotonic() < deadline) {
@@ -35,7 +35,7 @@ export async function untilWaiting({ clock }: TestApp, count = 1): Promise<void>
   expect(clock.pending, 'requests that wait').toBeGreaterThanOrEqual(count)
 }
 
-/** A machine asks for a PIN. */
+/** Requests a PIN as a machine. */
 export async function issuePairing(
   test: TestApp,
   options: {
@@ -63,21 +63,21 @@ export async function issuePairing(
   }
 }
 
-/** A person claims it. @returns the claim's id */
+/** Claims the pairing as this user. @returns the claim's ID */
 export async function claimPairing(person: TestPerson, agent: TestAgent): Promise<string> {
   const claimed = await person.call('POST', '/api/v2/pairings/claim', { body: { locator: agent.locator } })
   expect(claimed.status).toBe(201)
   return textAt(claimed, 'claimId')
 }
 
-/** A machine that belongs to a person. */
+/** A machine that belongs to a user. */
 export interface TestMachine {
   readonly id: string
   readonly token: string
   readonly call: Call
 }
 
-/** Goes all the way from PIN to machine. */
+/** Runs the whole pairing flow, from PIN to machine. */
 export async function pairMachine(
   test: TestApp,
   person: TestPerson,
@@ -91,22 +91,22 @@ export async function pairMachine(
   return { id: textAt(done, 'machineId'), token, call: bearer(test.app, token) }
 }
 
-/** What a machine reports. */
+/** The body of a machine's status report. */
 export function statusBody(change: Readonly<Record<string, unknown>> = {}) {
   return { state: 'configured', hostname: 'vm-1', addresses: ['192.0.2.10'], agentVersion: '0.1.0', ...change }
 }
 
-/** What a machine tells and asks in an exchange. */
+/** The body of a machine's exchange request. */
 export function exchangeBody(change: Readonly<Record<string, unknown>> = {}) {
   return { status: statusBody(), keyring: 0, responses: [], received: [], waitMs: 0, ...change }
 }
 
-/** A machine asks for its orders, and tells what the change says. */
+/** Polls for orders as a machine, with these overrides in the request. */
 export function exchange(machine: Pick<TestMachine, 'call'>, change: Readonly<Record<string, unknown>> = {}) {
   return machine.call('POST', '/api/v2/machines/self/exchange', { body: exchangeBody(change) })
 }
 
-/** An order of a person for some of her machines. */
+/** Sends an order from a user to some of their machines. */
 export function sendOrder(
   person: TestPerson,
   machines: readonly TestMachine[],

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { createWakeups } from '../src/wakeups.ts'
 
-test('a notice between two waits is not missed, and one of another topic is not heard', async () => {
+test('a notification between two waits is not missed, and other topics are ignored', async () => {
   const wakeups = createWakeups()
   const subscription = wakeups.subscribe('a')
   const never = new AbortController()

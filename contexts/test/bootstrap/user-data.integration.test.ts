@@ -46,7 +46,7 @@ const INPUT: UserDataInput = {
   format: 'cloud-config',
 }
 
-/** Texts with what shells, YAML, MIME and readers of contexts take for something else. */
+/** Strings with characters that are special to shells, YAML, MIME or context parsers. */
 const hostile = fc
   .array(
     fc.oneof(
@@ -74,14 +74,14 @@ const hostile = fc
   .map((pieces) => pieces.join(''))
 
 describe('user-data', () => {
-  test.each(USER_DATA_FORMATS)('as %s leaves more than half of what clouds take for a context', (format) => {
+  test.each(USER_DATA_FORMATS)("as %s leaves more than half of the clouds' size limit for the context", (format) => {
     const { text, sizeBytes } = renderUserData({ ...INPUT, format })
     expect(sizeBytes).toBe(new TextEncoder().encode(text).length)
     expect(sizeBytes).toBeLessThan(MAX_USER_DATA_BYTES / 2)
     expect(renderUserData({ ...INPUT, format }).text).toBe(text)
   })
 
-  test.each(USER_DATA_FORMATS)('as %s is nothing to apply for the agent, and no problem either', (format) => {
+  test.each(USER_DATA_FORMATS)('as %s gives the agent nothing to apply and causes no diagnostics', (format) => {
     const {
       ini,
       scripts: [script],
@@ -94,7 +94,7 @@ describe('user-data', () => {
     ])
   })
 
-  test.each(USER_DATA_FORMATS)('as %s gives context and join token back, whatever the context is', (format) => {
+  test.each(USER_DATA_FORMATS)('as %s round-trips the join token and any context', (format) => {
     fc.assert(
       fc.property(hostile, (context) => {
         const { text } = renderUserData({ ...INPUT, format, context, join: JOIN })
@@ -111,7 +111,7 @@ describe('user-data', () => {
     )
   })
 
-  test('as a message gives every part back, byte for byte', () => {
+  test('as a MIME message round-trips every part byte for byte', () => {
     fc.assert(
       fc.property(fc.array(hostile, { minLength: 1, maxLength: 4 }), (texts) => {
         const parts = texts.map((text, index) => ({ contentType: 'text/plain', fileName: `part-${index}`, text }))
@@ -121,7 +121,7 @@ describe('user-data', () => {
     )
   })
 
-  test('as cloud-config has the files that the layout says, and two commands', () => {
+  test('as cloud-config has the files of the layout and two commands', () => {
     const document: unknown = parse(renderUserData(INPUT).text)
     expect(document).toMatchObject({
       write_files: [
@@ -141,7 +141,7 @@ describe('user-data', () => {
     expect(renderUserData({ ...INPUT, format: 'script' }).text).toContain(files[0]?.content ?? 'nothing')
   })
 
-  test('above the limit says by how much, and gzip of it can fit and be read', async () => {
+  test('above the limit reports the excess, and can fit and be read when gzipped', async () => {
     const context = `[cernvm]\n${'environment=A=1\n'.repeat(2000)}`
     const { text, sizeBytes } = renderUserData({ ...INPUT, context })
     expect(() => checkUserDataSize(sizeBytes, false)).toThrow(
@@ -175,7 +175,7 @@ describe('a quoted word', () => {
     expect(execFileSync('/bin/sh', { input: script, encoding: 'utf8' }).split('\0').slice(0, -1)).toEqual(texts)
   })
 
-  test('of an address is what the program in the machine fetches from', () => {
+  test('holding a URL is what the program on the machine fetches from', () => {
     const tricky = fc.webUrl({ withFragments: false }).map((url) => `${url}/'$(id)\`x\`\\"*[a]`)
     for (const address of fc.sample(tricky, { numRuns: 50, seed: 3 })) {
       const { text } = renderUserData({ ...INPUT, mirrors: [address] })

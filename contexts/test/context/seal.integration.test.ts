@@ -12,13 +12,13 @@ import { isSealed, openText, sealText } from '../../src/context/seal.ts'
 const run = promisify(execFile)
 const PASSPHRASE = new Secret('correct horse battery')
 const TEXT = '[cernvm]\r\nusers=alice:atlas:$6$salt$hash\ncontextualization_command=ünïcode\n'
-/** Cheap: what is tested here does not depend on the cost. */
+/** A low work factor: these tests do not depend on the cost. */
 const CHEAP = { workFactor: 4 }
 
 const failsWith = (code: string) => expect.objectContaining({ name: 'ContextError', code })
 
 describe('a sealed context', () => {
-  test('is ASCII, shows nothing, and opens to the same text', async () => {
+  test('is ASCII, reveals nothing, and decrypts to the same text', async () => {
     const sealed = await sealText(TEXT, PASSPHRASE, CHEAP)
     expect(sealed).toMatch(/^-----BEGIN AGE ENCRYPTED FILE-----\n[\n\x20-\x7e]*$/)
     expect(sealed).not.toContain('alice')
@@ -48,7 +48,7 @@ describe('a sealed context', () => {
     await expect(openText(sealed, new Secret('x'.repeat(2000)))).rejects.toThrowError(failsWith('wrong-passphrase'))
   })
 
-  test('that was altered anywhere does not open', async () => {
+  test('does not open if it was altered anywhere', async () => {
     const sealed = await sealText('short', PASSPHRASE, CHEAP)
     const bytes = armor.decode(sealed)
     for (let at = 0; at < bytes.length; at += 1) {
@@ -64,19 +64,19 @@ describe('a sealed context', () => {
     ['without its last lines', (sealed: string) => sealed.split('\n').slice(0, -3).join('\n')],
     ['plain text', () => TEXT],
     ['empty', () => ''],
-  ])('that is %s is damaged', async (_, change) => {
+  ])('that is %s is reported as damaged', async (_, change) => {
     const sealed = await sealText(TEXT, PASSPHRASE, CHEAP)
     await expect(openText(change(sealed), PASSPHRASE)).rejects.toThrowError(failsWith('damaged'))
   })
 
-  test('for a key instead of a passphrase is refused with that reason', async () => {
+  test('encrypted to a key instead of a passphrase is rejected with that reason', async () => {
     const encrypter = new Encrypter()
     encrypter.addRecipient(await identityToRecipient(await generateIdentity()))
     const sealed = armor.encode(await encrypter.encrypt(TEXT))
     await expect(openText(sealed, PASSPHRASE)).rejects.toThrowError(/sealed with a key/)
   })
 
-  test('that holds no text is damaged', async () => {
+  test('that does not contain text is reported as damaged', async () => {
     const encrypter = new Encrypter()
     encrypter.setPassphrase(PASSPHRASE.reveal())
     encrypter.setScryptWorkFactor(4)
@@ -96,25 +96,25 @@ describe('sealing refuses', () => {
   })
 })
 
-test('opening refuses a text above the limit before it decodes it', async () => {
+test('opening rejects oversized input before decoding it', async () => {
   await expect(openText('x'.repeat(1_500_001), PASSPHRASE)).rejects.toThrowError(failsWith('too-large'))
 })
 
-test('a scrypt cost made to keep the reader busy is refused', async () => {
+test('an excessive scrypt cost is rejected', async () => {
   const sealed = await sealText(TEXT, PASSPHRASE, CHEAP)
   const header = new TextDecoder('latin1').decode(armor.decode(sealed))
   const costly = Uint8Array.from(header.replace(/(-> scrypt \S+) 4\n/, '$1 30\n'), (char) => char.charCodeAt(0))
   await expect(openText(armor.encode(costly), PASSPHRASE)).rejects.toThrowError(failsWith('damaged'))
 })
 
-describe.runIf(existsSync('/usr/bin/age') && existsSync('/usr/bin/python3'))('the age program of the system', () => {
+describe.runIf(existsSync('/usr/bin/age') && existsSync('/usr/bin/python3'))("the system's age program", () => {
   let folder = ''
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'muster-seal-'))
   })
   afterAll(() => rm(folder, { recursive: true, force: true }))
 
-  /** age reads a passphrase from a terminal only: python's pty module gives it one. */
+  /** age only reads passphrases from a terminal, so Python's pty module provides one. */
   async function age(prompts: number, ...args: readonly string[]): Promise<void> {
     const script = [
       'import os, pty, sys',
@@ -134,14 +134,14 @@ describe.runIf(existsSync('/usr/bin/age') && existsSync('/usr/bin/python3'))('th
     await run('/usr/bin/python3', ['-c', script, String(prompts), PASSPHRASE.reveal(), '/usr/bin/age', ...args])
   }
 
-  test('opens what was sealed here', async () => {
+  test('decrypts what Muster sealed', async () => {
     const [sealedFile, openedFile] = [join(folder, 'sealed'), join(folder, 'opened')]
     await writeFile(sealedFile, await sealText(TEXT, PASSPHRASE, CHEAP))
     await age(1, '--decrypt', '--output', openedFile, sealedFile)
     expect(await readFile(openedFile, 'utf8')).toBe(TEXT)
   })
 
-  test('seals what opens here', async () => {
+  test('encrypts files that Muster can open', async () => {
     const [plainFile, sealedFile] = [join(folder, 'plain'), join(folder, 'sealed-by-age')]
     await writeFile(plainFile, TEXT)
     await age(2, '--passphrase', '--armor', '--output', sealedFile, plainFile)

@@ -13,7 +13,7 @@ const TEXT = '# mine\r\n[cernvm]\r\nshell=/bin/bash ; kept\r\nedition = Desktop\
 const SHELL = { section: 'cernvm', key: { key: 'shell' } }
 
 describe('an option set by a form', () => {
-  test('changes its value and nothing else, not even a comment behind it', () => {
+  test('changes only its value, and keeps a trailing comment', () => {
     expect(setOption(TEXT, SHELL, '/bin/zsh')).toBe(TEXT.replace('/bin/bash', '/bin/zsh'))
     expect(setOption(TEXT, SHELL, undefined)).toBe(TEXT.replace('shell=/bin/bash ; kept\r\n', ''))
     expect(setOption(TEXT, { section: 'cernvm', key: { key: 'keyboard' } }, 'us')).toBe(
@@ -24,21 +24,21 @@ describe('an option set by a form', () => {
     )
   })
 
-  test('takes out all lines of a key that is given twice, under any of its spellings', () => {
+  test('removes every line of a duplicated key, under any of its spellings', () => {
     const text = '[cernvm]\neos-server=a\neos_server=b\nshell=x\neos-server=c\n'
     const location = { section: 'cernvm', key: { key: 'eos-server', aliases: ['eos_server'] } }
     expect(setOption(text, location, undefined)).toBe('[cernvm]\nshell=x\n')
     expect(setOption(text, location, 'd')).toBe(text.replace('=c', '=d'))
   })
 
-  test('is refused when the text would read another value, or another text', () => {
+  test('is rejected if the result would parse as a different value or text', () => {
     for (const value of ['a\n[evil]\nb=1', ' a', 'a ;b']) expect(setOption(TEXT, SHELL, value), value).toBeUndefined()
     const encoded = Buffer.from('[cernvm]\nshell=/bin/sh\n').toString('base64')
     expect(setOption(encoded, SHELL, '/bin/zsh')).toBeUndefined()
   })
 })
 
-test('every key of every plugin means the same, set by a form or by hand', () => {
+test('every plugin key means the same whether set by a form or by hand', () => {
   const planOf = (text: string) => {
     const { plan, diagnostics } = planContext(decodeContext(text), FACTS)
     const resources = (plan?.resources ?? []).map(({ origin: { plugin }, ...rest }) => ({ plugin, ...rest }))
@@ -56,9 +56,9 @@ test('every key of every plugin means the same, set by a form or by hand', () =>
   }
 })
 
-describe('an entry of a list set by a form', () => {
+describe('a list entry set by a form', () => {
   const users = 'alice:a:x,  bob:b:y'
-  test('leaves the others as they are written', () => {
+  test('leaves the other entries as written', () => {
     expect(setEntry(users, 'users', { index: 0, entry: 'eve:a:x' })).toBe('eve:a:x,  bob:b:y')
     expect(setEntry(users, 'users', { index: 0, entry: undefined })).toBe('bob:b:y')
     expect(setEntry(users, 'users', { index: 1, entry: undefined })).toBe('alice:a:x')
@@ -66,7 +66,7 @@ describe('an entry of a list set by a form', () => {
     expect(setEntry('', 'users', { index: 0, entry: 'eve:a:x' })).toBe('eve:a:x')
   })
 
-  test('is one entry, or refused', () => {
+  test('stays a single entry or is rejected', () => {
     fc.assert(
       fc.property(
         fc.constantFrom('users', 'environment', 'list', 'repositories' as const),
@@ -84,7 +84,7 @@ describe('an entry of a list set by a form', () => {
   })
 })
 
-test('a plugin is selected once, and where the choice of plugins stands', () => {
+test('a plugin is selected once, in the existing plugin list', () => {
   expect(selectPlugin('', 'squid')).toBe('[amiconfig]\nplugins=squid\n')
   expect(selectPlugin('', 'cernvm')).toBe('')
   const text = '[amiconfig]\nplugins=cernvm squid\n'
@@ -96,7 +96,7 @@ test('a plugin is selected once, and where the choice of plugins stands', () => 
   )
 })
 
-test('settings of the boot loader are set in their block, which is made if need be', () => {
+test('boot loader settings go into their block, which is created if needed', () => {
   const text = setBootSetting('[cernvm]\nshell=x\n', 'cvmfs_branch', 'a') ?? ''
   expect(text).toBe('[cernvm]\nshell=x\n\n[ucernvm-begin]\ncvmfs_branch=a\n[ucernvm-end]\n')
   expect(setBootSetting(text, 'cvmfs_branch', 'b')).toBe(text.replace('=a', '=b'))

@@ -18,7 +18,7 @@ token = ${TOKEN}
 `
 
 describe('a [muster] section', () => {
-  test('becomes the file that the agent joins with, readable by root alone, its token shown nowhere', () => {
+  test("becomes the agent's join file, readable only by root, and its token is never shown", () => {
     const planned = planText(SECTION)
     expect(planned.codes).toEqual([])
     const files = planned.of('file').filter(({ path }) => path === '/etc/muster/join.conf')
@@ -27,7 +27,7 @@ describe('a [muster] section', () => {
     expect(JSON.stringify(planned.resources) + planned.resources.map(describeResource).join()).not.toContain(TOKEN)
   })
 
-  test('knows the addresses of the issuer from those of others', () => {
+  test("distinguishes the issuer's addresses from other addresses", () => {
     const { settings } = decodeJoinText(SECTION)
     expect(settings).toMatchObject({
       cluster: 'clu_1',
@@ -41,7 +41,7 @@ describe('a [muster] section', () => {
     })
   })
 
-  test('written to admit a machine is read as the same settings', () => {
+  test('round-trips when written to admit a machine', () => {
     const addresses = ['/ip4/192.0.2.7/tcp/4001', '/dns/a.example.org/tcp/1']
     const admission = {
       cluster: 'clu_1',
@@ -56,7 +56,7 @@ describe('a [muster] section', () => {
     expect(settings?.token.reveal()).toBe(TOKEN)
   })
 
-  test('written as a file is read as the same settings', () => {
+  test('round-trips when written as a file', () => {
     const text = `${SECTION}listen=/ip6/::/tcp/7\nannounce=/ip4/1.2.3.4/tcp/9\nmdns=off\nrelay=on\naddress=fd00::1\ninstance=i-1\n`
     const { settings, diagnostics } = decodeJoinText(text)
     expect(diagnostics).toEqual([])
@@ -66,7 +66,7 @@ describe('a [muster] section', () => {
     expect(again?.token.reveal()).toBe(TOKEN)
   })
 
-  test('tells all its problems at once, each at its place, and never the token', () => {
+  test('reports all problems at once, each with its location, and never the token', () => {
     const text = `[muster]
 cluster = no such!
 coordinator = 12D3KooWshort
@@ -88,7 +88,7 @@ address = head
     expect(shown).not.toContain('bad!')
   })
 
-  test('without what it needs is an error for each missing key', () => {
+  test('reports an error for each missing required key', () => {
     const { codes, resources } = planText('[muster]\ntoken=\n')
     expect(codes).toEqual(Array(5).fill('error:key-missing'))
     expect(resources).toEqual([])
@@ -107,8 +107,8 @@ describe('a file without the section', () => {
   })
 })
 
-describe('an address through a relay', () => {
-  test('is of the one behind it', () => {
+describe('a relayed address', () => {
+  test('belongs to the peer behind the relay', () => {
     const relay = `/ip4/192.0.2.9/tcp/1/p2p/${COORDINATOR}/p2p-circuit`
     const text = SECTION.replace(/addresses = .*/, `addresses = ${relay},${relay}/p2p/${ISSUER}`)
     expect(decodeJoinText(text).settings).toMatchObject({ addresses: [relay, relay], rendezvous: [] })

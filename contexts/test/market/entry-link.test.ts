@@ -9,7 +9,7 @@ pool-password = secret
 owner = users
 `
 
-test('a link keeps its values, whatever is in them', () => {
+test('a link round-trips arbitrary values', () => {
   const values = { site: 'a&b=c #1 ü', workers: '8' }
   const link = entryLink('https://muster.test/', 'alice', 'my desk', values)
   expect(link).toMatch(/^https:\/\/muster\.test\/market\/alice\/my%20desk#site=/)
@@ -18,7 +18,7 @@ test('a link keeps its values, whatever is in them', () => {
   expect(readLinkedValues('')).toEqual({})
 })
 
-test('a context takes what fits, and neither secrets nor names that it does not have', () => {
+test('a context accepts valid values, but no secrets or undeclared names', () => {
   const linked = { workers: '8', site: 'CERN', 'pool-password': 'known to all', owner: 'eve:eve:x', other: 'x' }
   expect(usableValues(TEXT, linked)).toEqual({ workers: '8', site: 'CERN' })
   expect(usableValues(TEXT, { workers: '65' })).toEqual({})

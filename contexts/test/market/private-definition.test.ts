@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { findPrivateInDefinition } from '../../src/market/private-definition.ts'
 
-test('secrets and private addresses in the definition of a cluster are found, by service', () => {
+test('secrets and private addresses in a cluster definition are found, per service', () => {
   const probe = { type: 'command', command: ['check', '--password', 'hunter2'] } as const
   const services = [
     { name: 'head', kind: 'singleton', provides: [{ name: 'db', port: 1, probe }] },

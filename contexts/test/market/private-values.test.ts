@@ -35,7 +35,7 @@ environment=API_TOKEN=abc,SITE=CERN
 condor_secret=poolword
 `
 
-test('passwords, keys and private addresses become parameters, wherever they stand', () => {
+test('passwords, keys and private addresses become parameters wherever they appear', () => {
   const { text, parameters, left } = parameterizePrivateValues(ATLAS)
   for (const value of [
     'hunter2',
@@ -63,14 +63,14 @@ test('passwords, keys and private addresses become parameters, wherever they sta
     'api-token',
     'condor-secret',
   ])
-  // No shell fills in a variable there.
+  // No shell expands variables there.
   expect(left.map(({ line, kind }) => [line, kind])).toEqual([[11, 'address']])
   expect(text).toContain(
     'users=alice:atlas:{{parameter.alice-password}},bob:atlas:,carol:atlas:{{parameter.carol-password}}',
   )
 })
 
-test('with the old values, the new text is the old one again', () => {
+test('filling in the old values restores the original text', () => {
   const { text, parameters } = parameterizePrivateValues(ATLAS)
   const values = [
     'hunter2',
@@ -93,7 +93,7 @@ test('with the old values, the new text is the old one again', () => {
   expect(planContext(decodeContext(text), FACTS).diagnostics.filter(isError)).toEqual([])
 })
 
-test('each secret of each plugin can be left open, and the context still works with an example', () => {
+test('every plugin secret can become a parameter, and the context still works with an example value', () => {
   for (const { section, name, schema } of PLUGINS.values()) {
     if (section === 'muster') continue
     for (const { key, isSecret, example } of schema.keys) {
@@ -111,7 +111,7 @@ test('each secret of each plugin can be left open, and the context still works w
   }
 })
 
-test('a text that takes no section keeps its values, to be taken out by hand', () => {
+test('a text that cannot take a section keeps its values, for manual removal', () => {
   const text = [
     'Content-Type: multipart/mixed; boundary="b"',
     '',
@@ -126,13 +126,13 @@ test('a text that takes no section keeps its values, to be taken out by hand', (
   expect(parameterizePrivateValues(text)).toMatchObject({ text, parameters: [], left: [{ line: 7, fill: undefined }] })
 })
 
-test('the token of a cluster cannot be left open: it has to go', () => {
+test('a cluster token cannot become a parameter and must be removed', () => {
   const text = '[muster]\njoin-token=eyJhbGciOi.abcdefghijkl\n'
   expect(checkPrivateValues(text)).toMatchObject([{ kind: 'secret', line: 2, fill: undefined }])
   expect(parameterizePrivateValues(text)).toMatchObject({ text, parameters: [] })
 })
 
-test('variables, parameters, paths and networks of everybody are nobody’s secret', () => {
+test('variables, parameters, paths and well-known networks are not treated as private', () => {
   const text = `#!/bin/sh
 TOKEN=$(cat /run/token)
 PASSWORD="$PARAMETER_PASSWORD"
@@ -149,14 +149,14 @@ users=eve:eve:{{parameter.password}}
   expect(checkPrivateValues(text)).toEqual([])
 })
 
-test('the ready contexts hold nothing private', () => {
+test('the built-in contexts contain nothing private', () => {
   const library = new URL('../../library/', import.meta.url)
   for (const name of readdirSync(library)) {
     expect(checkPrivateValues(readFileSync(new URL(name, library), 'utf8')), name).toEqual([])
   }
 })
 
-test('a long text of almost secrets is read in a moment', () => {
+test('a long text of near-secrets is scanned quickly', () => {
   for (const piece of ['password', 'eyJ', 'eyJ-', '10.1.', '://a:', '--secret ', "token='", 'fd00:', 'echo a:']) {
     const startedAt = process.cpuUsage().user
     checkPrivateValues(`#!/bin/sh\n${piece.repeat(200_000 / piece.length)}\nexit 0\n`)

@@ -26,7 +26,7 @@ const STORED = {
   abstract: { html_body: FORM },
 }
 
-test('the form of an abstract context becomes parameters, and its hidden fields values', () => {
+test('the form of an abstract context becomes parameters, and its hidden fields become values', () => {
   const imported = importAbstract(JSON.stringify(STORED))
   expect(imported?.notes).toEqual(['"custom.text" has no equivalent in a context and was skipped'])
   expect(imported?.text).toBe(`[amiconfig]
@@ -57,7 +57,7 @@ cache_dir_size={{parameter.cache-dir-size}}
   expect(diagnostics.filter(({ severity }) => severity !== 'info')).toEqual([])
 })
 
-test('other texts are none', () => {
+test('other texts are not recognized as abstract contexts', () => {
   for (const text of ['', '{}', '[cernvm]\n', '{"values":{},"enabled":{}}'])
     expect(importAbstract(text)).toBeUndefined()
   const hostile = { ...STORED, abstract: { html_body: '<input "'.repeat(50_000) } }

@@ -40,9 +40,9 @@ function written(text: string, parameters?: ParameterSources): string {
 }
 
 describe('the parameters of a context', () => {
-  test('are put into options, and given to the script as variables', () => {
+  test('are substituted into options and passed to the script as variables', () => {
     const { resources, problems } = plan(POOL, given({ workers: '8', 'pool-password': 'it is $(secret)' }))
-    // The password goes to the machine alone: nobody is told to hash it.
+    // The password only goes to the machine, so there is no advice to hash it.
     expect(problems).toEqual([])
     const script = resources.find((one) => one.kind === 'script')
     expect(script?.text.reveal()).toContain("#!/bin/sh\nPARAMETER_WORKERS='8'\necho")
@@ -60,19 +60,19 @@ describe('the parameters of a context', () => {
     expect(written(POOL, given({ 'pool-password': 'x' }))).toContain('"SLOTS","value":"4"')
   })
 
-  test('have examples in a look at the context', () => {
+  test('use example values in a preview', () => {
     const { plan: previewed, problems } = plan(POOL)
     expect(previewed).toBeDefined()
     expect(problems).toEqual([])
   })
 
-  test('keep what was filled in before, unless there is something new', () => {
+  test('keep their previous values unless new ones are given', () => {
     const kept = { 'pool-password': 'old', workers: '9', gone: 'x' }
     expect(written(POOL, given({}, kept))).toContain('"SLOTS","value":"9"')
     expect(written(POOL, given({ workers: '7' }, kept))).toContain('"SLOTS","value":"7"')
   })
 
-  test('refuse what is not of their type, is out of range or does not exist, without repeating secrets', () => {
+  test('reject wrong types, out-of-range values and unknown names without echoing secrets', () => {
     const refusal = (values: Readonly<Record<string, string>>) =>
       plan(POOL, given({ 'pool-password': 'x', ...values })).diagnostics.find(
         ({ code }) => code === 'parameter-refused',
@@ -84,7 +84,7 @@ describe('the parameters of a context', () => {
     expect(refusal({ 'pool-password': 'x'.repeat(1024 * 1024) })?.message).toContain('"pool-password"')
   })
 
-  test('that nothing uses, or that are not declared, are told', () => {
+  test('are reported when unused or undeclared', () => {
     const text = '[parameters]\na = text\n[cernvm]\nenvironment=A={{parameter.b}},B=1\nshell={{parameter.c}}\n'
     const { problems, resources } = plan(text)
     expect(problems).toEqual(['parameter-unused:2', 'parameter-unknown:4', 'parameter-unknown:5'])
@@ -92,14 +92,14 @@ describe('the parameters of a context', () => {
     expect(JSON.stringify(resources)).not.toContain('"key":"A"')
   })
 
-  test('are never put into the text of a script', () => {
+  test('are never substituted into the text of a script', () => {
     const text = '#!/bin/sh\nrm -r {{parameter.folder}}\nexit 0\n[parameters]\nfolder = text\n[cernvm]\nshell=/bin/sh\n'
     const { diagnostics, resources } = plan(text, given({ folder: '/' }))
     expect(diagnostics.find(({ code }) => code === 'parameter-in-script')?.hint).toBe('Write "$PARAMETER_FOLDER".')
     expect(resources.some((one) => one.kind === 'script')).toBe(false)
   })
 
-  test('are refused where they cannot be filled in, with the line and what to do instead', () => {
+  test('are rejected where they cannot be substituted, with the line and a hint', () => {
     const block = '[ucernvm-begin]\ncvmfs_tag={{parameter.a}}\ncvmfs_server={{parameter.b}}\n[ucernvm-end]\n'
     const text = `[parameters]\na = text\n[amiconfig]\nplugins={{parameter.a}}\n${block}[cernvm]\nshell=/bin/sh\n`
     const { problems } = plan(text)
@@ -112,7 +112,7 @@ describe('the parameters of a context', () => {
     expect(rendered.diagnostics.map(({ code }) => code)).toEqual(['parameter-misplaced', 'parameter-unknown'])
   })
 
-  test('do not show secrets in the words of a plan', () => {
+  test('do not reveal secrets in plan descriptions', () => {
     const text = '[parameters]\nkey = secret\n[cernvm]\nproxy=http://me:{{parameter.key}}@squid:3128\n'
     const { resources } = plan(text, given({ key: 'Tr0ub4dor' }))
     expect(JSON.stringify(resources)).toContain('Tr0ub4dor')
@@ -126,7 +126,7 @@ describe('a declaration', () => {
       .diagnostics.filter(({ code }) => code === 'parameter-invalid')
       .map(({ span, message, hint = '' }) => `${span.start.line}:${span.start.column} ${message}. ${hint}`)
 
-  test('has a known type, and attributes that fit to it', () => {
+  test('has a known type and matching attributes', () => {
     expect(problemsOf('a = integr')).toEqual(['2:5 "integr" is not a valid parameter type. Did you mean "integer"?'])
     expect(problemsOf('a = integer\na.maximun = 3')[0]).toContain(
       '3:1 Unknown parameter attribute "maximun". Did you mean',
@@ -138,7 +138,7 @@ describe('a declaration', () => {
     expect(problemsOf('a = text\na_b = text')[0]).toContain('is not a valid parameter name')
   })
 
-  test('gives no secret a default', () => {
+  test('cannot give a secret a default', () => {
     expect(problemsOf('a = secret\na.default = hunter2')[0]).toMatch(/3:1 The secret "a" cannot have a default/)
   })
 })
@@ -146,7 +146,7 @@ describe('a declaration', () => {
 describe('a rendered context', () => {
   const values = given({ workers: '8', 'pool-password': "it's $(secret)" })
 
-  test('means to readers that know no parameters what the context means with its values', () => {
+  test('is equivalent to the context with its values, for parsers without parameter support', () => {
     const { text = '' } = renderContext(POOL, values)
     expect(text).toBe(`#!/bin/sh
 PARAMETER_WORKERS='8'
@@ -162,7 +162,7 @@ users=pool:pool:it's $(secret)
     expect(bare(plan(text).resources)).toBe(bare(plan(POOL, values).resources).replace(',"hasPlaceholders":true', ''))
   })
 
-  test('keeps comments and everything else, wherever the section stands', () => {
+  test('keeps comments and everything else, wherever the section is', () => {
     const around = '# Pool\n\n[cernvm]\nshell=/bin/sh\n'
     const section = '[Parameters]\n# slots\nworkers = integer\n\n'
     const end = '# People\n[hostname]\nhostname={{parameter.workers}}\n'
@@ -171,7 +171,7 @@ users=pool:pool:it's $(secret)
     )
   })
 
-  test('is refused with the reasons that a machine would have', () => {
+  test('is rejected for the same reasons as on a machine', () => {
     const codes = (text: string, sources: ParameterSources) => {
       const { text: rendered, diagnostics } = renderContext(text, sources)
       expect(rendered).toBeUndefined()

@@ -6,7 +6,7 @@ import { planContext } from '../../src/plan/plan-context.ts'
 import { decodeContext } from '../../src/userdata/decode.ts'
 import { FACTS } from '../example-facts.ts'
 
-/** What people paste, and what others would like them to paste. */
+/** Values that people paste, including malicious ones. */
 const value = fc.oneof(
   fc
     .array(
@@ -63,7 +63,7 @@ function planWith(text: string, a: string, b: string) {
   return { plan, refused, kinds }
 }
 
-test('a value makes neither another user, variable, repository nor command, or is refused by name', () => {
+test('a value cannot inject a user, variable, repository or command, or is rejected by name', () => {
   fc.assert(
     fc.property(fc.constantFrom(...OPTIONS), value, value, (option, a, b) => {
       const text = `[parameters]\na = text\nb = text\n[cernvm]\nshell=/bin/sh\n${option}\n`
@@ -74,7 +74,7 @@ test('a value makes neither another user, variable, repository nor command, or i
         return
       }
       const most = planWith(text, 'x', option.startsWith('extra') ? 'eA==' : 'y').kinds
-      // A value may be no name and leave its entry out; it never brings something of its own.
+      // An invalid name may drop its entry, but a value never adds one.
       for (const kind of new Set(kinds)) {
         const count = (all: readonly string[]) => all.filter((one) => one === kind).length
         expect(count(kinds), `${option} ${JSON.stringify([a, b])}`).toBeLessThanOrEqual(count(most))
@@ -88,7 +88,7 @@ test('a value makes neither another user, variable, repository nor command, or i
   )
 })
 
-test('a shell gives a script exactly the values, whatever is in them', () => {
+test('a shell passes arbitrary values to a script unchanged', () => {
   const values = fc.sample(value, { numRuns: 400, seed: 7 }).filter((one) => !/(?!\t)\p{Cc}/u.test(one) && one !== '')
   const names = values.slice(0, 190).map((_, index) => `p${index}`)
   const lines = names.map((name) => `printf '%s\\0' "$PARAMETER_${name.toUpperCase()}"`)
@@ -102,7 +102,7 @@ test('a shell gives a script exactly the values, whatever is in them', () => {
   }
 })
 
-test('the boot loader of old images, which has a shell read its settings, gets exactly the values', () => {
+test('the boot loader of old images, which reads its settings with a shell, gets the values unchanged', () => {
   const settings = {
     cvmfs_tag: '{{parameter.a}}',
     cvmfs_http_proxy: '"http://{{parameter.a}}:3128;DIRECT"',
@@ -120,7 +120,7 @@ test('the boot loader of old images, which has a shell read its settings, gets e
         expect(diagnostics.find(({ severity }) => severity === 'error')?.message).toContain('"a"')
         continue
       }
-      // As the loader does it: the lines between the marks, with a name of their own before the key.
+      // Like the loader: take the lines between the markers and prefix each key.
       const block = rendered.split('\n').slice(1, -2)
       lines.push(...block.map((line) => `_UCONTEXT_${line}`), `printf '%s\\0' "$_UCONTEXT_${key}"`)
       expected.push(

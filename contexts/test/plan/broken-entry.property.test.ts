@@ -10,7 +10,7 @@ import { FACTS } from '../example-facts.ts'
 const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIG0Bd3Bn4oL6J4bXk0TgkqUuGSqGRZUjJ9CLyzDGnYXf mia@example.org'
 const CLOUD = { ...FACTS, metadata: { publicKeys: [KEY] } }
 
-/** Of the shape of the published contexts: a guarded script, the usual sections, a boot block. */
+/** Shaped like the published contexts: a guarded script, the usual sections, a boot block. */
 const OWN = `#!/bin/sh.before
 if ! cat /proc/$PPID/cmdline | grep -q amiconfig; then
 exit 0
@@ -49,7 +49,7 @@ cvmfs_branch=cernvm-sl7.cern.ch
 
 const SHARED = new URL('../../../../shared/data/public-contexts/', import.meta.url)
 
-/** Ways in which one entry goes wrong: a key, a value, a piece of a list or a whole line. */
+/** Ways to break one entry: its key, its value, a list item or the whole line. */
 const breakage = fc.oneof(
   fc.constantFrom(
     '',
@@ -75,7 +75,7 @@ interface Entry {
   readonly to: number
 }
 
-/** Entries of all options below the script: between the separator, commas and the line's end. */
+/** The entries of all options below the script, delimited by the separator, commas and the end of the line. */
 function entriesOf(text: string): readonly Entry[] {
   const start = Math.max(0, text.search(/^\[(?:amiconfig|cernvm|squid|hostname)\]/m))
   return Array.from(text.slice(start).matchAll(/(?<=[=,])[^,\n]+(?=[,\n])/g), ({ index, 0: entry }) => ({
@@ -116,17 +116,17 @@ async function contains(text: string): Promise<void> {
       const accounts = await accountsIn(Buffer.concat([bytes[0] ?? odd, bytes[1] ?? odd, odd, bytes[2] ?? odd]))
       const broken = text.slice(entry.from, entry.to).trim().split(':', 1)[0] ?? ''
       const unconcerned = whole.filter((one) => one !== `user ${broken}`)
-      // Naming a plugin that does not run is a choice, not a fault of what it would have made.
+      // Naming a plugin that does not run changes the selection; it is not a fault in that plugin's resources.
       expect(accounts).toEqual(expect.arrayContaining(unconcerned))
     }),
     { numRuns: 400, seed: 11 },
   )
 }
 
-describe('one entry that is broken at random', () => {
-  test('leaves the users and keys that are not concerned, in a context of the usual shape', () => contains(OWN))
+describe('one randomly broken entry', () => {
+  test('leaves unrelated users and keys intact in a typical context', () => contains(OWN))
 
-  test.skipIf(!existsSync(SHARED))('leaves them in every public context', async () => {
+  test.skipIf(!existsSync(SHARED))('leaves them intact in every public context', async () => {
     const names = readdirSync(SHARED)
     expect(names.length).toBeGreaterThan(0)
     for (const name of names) await contains(readFileSync(new URL(name, SHARED), 'utf8'))

@@ -7,7 +7,7 @@ import { FACTS } from '../example-facts.ts'
 
 const resourcesOf = (text: string) => planContext(decodeContext(text), FACTS).plan?.resources ?? []
 
-test('two versions differ in what they want of a machine, not in how they say it', () => {
+test('two versions are compared by desired state, not by how they are written', () => {
   const first = '[hostname]\nhostname=desk\n[cernvm]\nenvironment=A=1,B=2\n[rootsshkeys]\n'
   const same = '# A comment\n[cernvm]\nenvironment=A=1, B=2\n[hostname]\nhostname = desk\n'
   expect(comparePlans(resourcesOf(first), resourcesOf(same))).toEqual([])

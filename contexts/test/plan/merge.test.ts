@@ -26,27 +26,27 @@ function merged(...desired: readonly Resource[]): { resources: readonly Resource
   return { resources, messages: diagnostics.map((one) => `${one.code}: ${one.message}`) }
 }
 
-describe('wishes of several plugins', () => {
-  it('that are equal become one', () => {
+describe('resources from several plugins', () => {
+  it('are deduplicated when equal', () => {
     expect(merged(file('a', 'x'), file('b', 'x')).resources).toEqual([file('a', 'x')])
     const secret = new Secret('s')
     expect(merged(file('a', secret), file('b', new Secret('s'))).messages).toEqual([])
   })
 
-  it('that differ at one address are a conflict, which names both and no content', () => {
+  it('conflict when they differ at one address; the error names both but shows no content', () => {
     const { messages } = merged(file('a', new Secret('hunter2')), file('b', new Secret('swordfish')))
     expect(messages).toEqual(['conflict: "b" and "a" have conflicting settings for /etc/f; the first one is used'])
     expect(merged(file('a', 'x'), file('a', 'y')).messages).toHaveLength(1)
     expect(merged(file('a', 'x'), edit('b', [])).messages).toHaveLength(1)
   })
 
-  it('keep the order of the first wish', () => {
+  it('keep the order of first appearance', () => {
     const first = file('a', 'x', '/1')
     const second = file('a', 'x', '/2')
     expect(merged(first, second, file('b', 'x', '/1')).resources).toEqual([first, second])
   })
 
-  it('to edit one file are put together, and conflict by key', () => {
+  it('that edit one file are merged, and conflict per key', () => {
     const line: TextEdit = { edit: 'line', line: 'x' }
     const { resources, messages } = merged(
       edit('a', [set('A', '1'), line], 'skip'),
@@ -59,7 +59,7 @@ describe('wishes of several plugins', () => {
     ])
   })
 
-  it('for one service are put together', () => {
+  it('for one service are merged', () => {
     const service = (plugin: string, restartOn: readonly string[], reloadOn: readonly string[]): Resource => ({
       kind: 'service',
       unit: 'sshd',

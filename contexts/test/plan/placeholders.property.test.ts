@@ -23,7 +23,7 @@ const piece = fc.oneof(
 const value = fc.stringMatching(/^[A-Za-z0-9.:_-]{1,20}$/)
 
 describe('replacing placeholders in any text', () => {
-  test('changes the placeholders and nothing else, and what was put in is not looked at again', () => {
+  test('changes only the placeholders and does not rescan substituted text', () => {
     fc.assert(
       fc.property(
         fc.array(piece, { maxLength: 12 }),
@@ -50,7 +50,7 @@ describe('replacing placeholders in any text', () => {
     )
   })
 
-  test('gives the same a second time, and leaves a text without placeholders alone', () => {
+  test('is idempotent and leaves a text without placeholders alone', () => {
     fc.assert(
       fc.property(fc.string(), (text) => {
         const written = decodeContext(text)
@@ -62,7 +62,7 @@ describe('replacing placeholders in any text', () => {
     )
   })
 
-  test('is fast on a long text of openings', () => {
+  test('is fast on a long run of opening delimiters', () => {
     const text = `#!/bin/sh\n${'{{service.'.repeat(100_000)}\n${'{{self.no}}\n'.repeat(20_000)}exit\n`
     const { diagnostics } = substituteValues(decodeContext(text), FACTS, { kind: 'no-cluster' })
     expect(diagnostics.at(-1)?.code).toBe('too-many-problems')

@@ -49,20 +49,20 @@ describe('a placeholder in an option', () => {
     expect(waitingFor).toEqual([])
   })
 
-  test('leaves the digest of the context as it is written', () => {
+  test('does not change the digest of the context', () => {
     const digests = ['10.1.2.3', '10.1.2.4'].map(
       (address) => planWith(SQUID, cluster({ 'service.head.address': address })).plan?.contextDigest,
     )
     expect(digests[0]).toBe(digests[1])
   })
 
-  test('of the old form is the address of the first fixed service', () => {
+  test('in the legacy form is the address of the first fixed service', () => {
     const text = SQUID.replace('{{service.head.address}}', '###MASTER_IP_PLACEHOLDER###')
     const { resources } = planWith(text, cluster({ 'first-service.address': '10.9.9.9' }))
     expect(textOf(resources, SQUID_FILE)).toContain('dst 10.9.9.9\n')
   })
 
-  test('may ask for the machine itself, in a cluster or not', () => {
+  test('can refer to the machine itself, in a cluster or not', () => {
     const text = SQUID.replace('{{service.head.address}}', '{{self.name}},{{self.address}}')
     const alone = planWith(text, { kind: 'no-cluster' })
     expect(textOf(alone.resources, SQUID_FILE)).toMatch(/dst 10\.0\.0\.2\n[\s\S]*dstdomain vm\n/)
@@ -70,7 +70,7 @@ describe('a placeholder in an option', () => {
     expect(textOf(known.resources, SQUID_FILE)).toMatch(/dst 10\.7\.7\.7\n[\s\S]*dstdomain vm\n/)
   })
 
-  test('keeps later problems of the value at the place in the text', () => {
+  test('keeps the source location for later diagnostics about the value', () => {
     const text = SQUID.replace('other.example.org', 'no/host')
     const { diagnostics } = planWith(text, cluster({ 'service.head.address': 'x' }))
     const [found] = diagnostics
@@ -79,8 +79,8 @@ describe('a placeholder in an option', () => {
   })
 })
 
-describe('a value that the cluster does not tell yet', () => {
-  test('makes the plan wait, with words and a place and without an error', () => {
+describe('a value that the cluster has not provided yet', () => {
+  test('makes the plan wait, with a message and a location but no error', () => {
     const { resources, codes, waitingFor, plan, diagnostics } = planWith(SQUID, cluster({}, ['service.head.address']))
     expect(plan).toBeDefined()
     expect(resources).toEqual([])
@@ -93,18 +93,18 @@ describe('a value that the cluster does not tell yet', () => {
     expect(diagnostics[0]?.hint).toBeUndefined()
   })
 
-  test('does not hide the errors of the rest', () => {
+  test('does not hide other errors', () => {
     const { plan, codes } = planWith(`${SQUID}cache_dir=relative\n`, cluster({}))
     expect(plan?.resources).toEqual([])
     expect(codes).toEqual(['info:placeholder-unresolved', 'error:invalid-value'])
   })
 
-  test('of a service that the definition lacks names the one that was meant', () => {
+  test('suggests the intended service if the definition lacks the named one', () => {
     const { diagnostics } = planWith(SQUID, cluster({ 'service.heat.address': '1.2.3.4' }))
     expect(diagnostics[0]?.hint).toMatch(/does not contain this name.*"service\.heat\.address"/)
   })
 
-  test('does not keep the machine from joining: that part is planned', () => {
+  test('does not stop the machine from joining: that part is still planned', () => {
     for (const source of [cluster({}), { kind: 'no-cluster' } as const]) {
       const { resources, waitingFor } = planWith(`${SQUID}${JOIN}`, source)
       expect(resources).toMatchObject([{ kind: 'file', path: '/etc/muster/join.conf' }])
@@ -112,7 +112,7 @@ describe('a value that the cluster does not tell yet', () => {
     }
   })
 
-  test('is an error on a machine that is in no cluster, and what needs it is left out', () => {
+  test('is an error outside a cluster, and whatever depends on it is skipped', () => {
     const text = `#!/bin/sh\necho {{service.head.address}}\nexit 0\n${SQUID}[cernvm]\nshell={{cluster.name}}\n`
     const { resources, codes, diagnostics } = planWith(text, { kind: 'no-cluster' })
     expect(textOf(resources, SQUID_FILE)).toMatch(/dstdomain other\.example\.org\nhttp_access/)
@@ -122,8 +122,8 @@ describe('a value that the cluster does not tell yet', () => {
   })
 })
 
-describe('a value with characters that mean something elsewhere', () => {
-  test.each(['1.2.3.4; reboot', '$(id)', 'a\nb', '', 'x'.repeat(129)])('is never put in: %j', (value) => {
+describe('a value with special characters', () => {
+  test.each(['1.2.3.4; reboot', '$(id)', 'a\nb', '', 'x'.repeat(129)])('is never substituted: %j', (value) => {
     const { resources, waitingFor } = planWith(SQUID, cluster({ 'service.head.address': value }))
     expect(resources).toEqual([])
     expect(waitingFor).toEqual(['service head'])
@@ -133,7 +133,7 @@ describe('a value with characters that mean something elsewhere', () => {
 describe('a script', () => {
   const SCRIPT = '#!/bin/bash\necho {{service.head.http}} "{{ .State }}" {{self.py}} {{ self.name }} {{.x}}\nexit 0\n'
 
-  test('has its placeholders replaced, and templates of others left alone', () => {
+  test('has its placeholders replaced, while other template syntax is left alone', () => {
     const { resources, codes, diagnostics } = planWith(SCRIPT, cluster({ 'service.head.http': '10.1.2.3:80' }))
     const script = scriptOf(resources)
     expect(script?.text.reveal()).toBe(SCRIPT.replace('{{service.head.http}}', '10.1.2.3:80'))
@@ -150,7 +150,7 @@ describe('a script', () => {
     expect(diagnostics[1]?.hint).toBe('Write {{self.name}} without spaces.')
   })
 
-  test('is planned only when all is known', () => {
+  test('is planned only when all values are known', () => {
     expect(scriptOf(planWith(SCRIPT, cluster({})).resources)).toBeUndefined()
   })
 
@@ -160,12 +160,12 @@ describe('a script', () => {
   })
 })
 
-describe('a secret of the cluster', () => {
+describe('a cluster secret', () => {
   const VALUE = 'Zk3-pool_Password0123456789abcdefghijklmnop'
   const source = cluster({ 'cluster.secret.pool': VALUE })
   const CERNVM = '[cernvm]\nenvironment=POOL={{cluster.secret.pool}}\nproxy=http://{{cluster.secret.pool}}:1;DIRECT\n'
 
-  test('is put in, and no description of the plan shows it or its beginning', () => {
+  test('is substituted, and no plan description shows it or its prefix', () => {
     const { resources, waitingFor, values } = planWith(CERNVM, source)
     expect(waitingFor).toEqual([])
     expect(values.get('cluster.secret.pool')).toBe(VALUE)
@@ -175,18 +175,18 @@ describe('a secret of the cluster', () => {
     expect(shown).not.toContain(VALUE.slice(0, 4))
   })
 
-  test('is in no problem that quotes the value it stands in', () => {
+  test('is hidden in diagnostics that quote the surrounding value', () => {
     const { diagnostics } = planWith('[cernvm]\nswap_size={{cluster.secret.pool}}\n', source)
     expect(diagnostics.map(({ message }) => message)).toEqual(['"••••••" is not a valid swap size; it is left out'])
     expect(JSON.stringify(diagnostics)).not.toContain(VALUE.slice(0, 4))
   })
 
-  test('is waited for by its name', () => {
+  test('is awaited by name', () => {
     expect(planWith(CERNVM, cluster({})).waitingFor).toEqual(['cluster secret pool'])
   })
 })
 
-describe('away from any machine', () => {
+describe('without a machine', () => {
   test('a context with every placeholder is valid, also where hosts and ports are checked', () => {
     const names = ['address', 'cloud', 'name', 'service', 'slot'].map((one) => `{{self.${one}}}`)
     const text = `#!/bin/sh\necho ${names.join(' ')} {{cluster.name}} {{cluster.id}} {{cluster.secret.pool}}\nexit\n[amiconfig]\nplugins=squid hostname\n[hostname]\nhostname={{self.name}}\n[squid]\nbackends={{service.a-b.address}},###MASTER_IP_PLACEHOLDER###\n[cernvm]\nproxy=http://{{service.proxy.http}};DIRECT\n`
@@ -202,14 +202,14 @@ describe('away from any machine', () => {
     '{{cluster.size}}',
     '{{cluster.secret.A}}',
     '{{service.a.b.c}}',
-  ])('%s is no placeholder, and is told', (text) => {
+  ])('%s is reported as an invalid placeholder', (text) => {
     const { diagnostics } = planContext(decodeContext(`[cernvm]\nproxy=${text}\n`), FACTS)
     expect(diagnostics).toMatchObject([{ code: 'placeholder-unknown', span: { start: { line: 2, column: 7 } } }])
   })
 })
 
-describe('the sections that come before the cluster', () => {
-  test('are taken as they are written', () => {
+describe('the sections that are applied before joining the cluster', () => {
+  test('are used literally', () => {
     const { codes } = planWith('[amiconfig]\nplugins={{service.a.b}}\n', cluster({ 'service.a.b': 'squid' }))
     expect(codes).toContain('warning:unknown-plugin')
     const joined = planWith(JOIN.replace('cluster=c', 'cluster={{cluster.id}}'), cluster({ 'cluster.id': 'c' }))

@@ -28,11 +28,11 @@ describe('the plan of a context', () => {
     }
   })
 
-  it('has no script of a kind that is not run', () => {
+  it('omits scripts of a kind that is not run', () => {
     expect(planText('#!/usr/bin/python\nexit\n').of('script')).toEqual([])
   })
 
-  it('lacks what has an error and nothing else, and all problems are told at once', () => {
+  it('omits only what has an error, and reports all problems at once', () => {
     const text = '[amiconfig]\nplugins=sqiud\n[cernvm]\nusers=a,b:b:\nenvironment=b\n  c\n[cernmv]\n'
     const { plan, diagnostics } = planContext(decodeContext(text), FACTS)
     expect(plan?.resources.filter(({ kind }) => kind === 'user')).toMatchObject([{ name: 'b' }])
@@ -45,7 +45,7 @@ describe('the plan of a context', () => {
     ])
   })
 
-  it('takes warnings as errors when strict, and leaves notes alone', () => {
+  it('treats warnings as errors in strict mode, but not notes', () => {
     const warned = decodeContext('[cernvm]\nedition=Basic\nkeybord=us\n')
     expect(planContext(warned, FACTS).plan).toBeDefined()
     expect(planContext(warned, FACTS, { isStrict: true })).toMatchObject({
@@ -60,7 +60,7 @@ describe('the plan of a context', () => {
     expect(planContext(decodeContext('ENCRYPTED:abc'), FACTS).plan).toBeUndefined()
   })
 
-  it('warns about sections that nobody reads', () => {
+  it('warns about unused sections', () => {
     const rows: readonly (readonly [text: string, code: string | undefined, hint?: string])[] = [
       ['[squid]\ncache_dir_size=1\n', 'section-not-used', 'Add plugins=squid to the [amiconfig] section.'],
       ['[ganglia]\nx=1\n', 'section-not-used'],
@@ -90,14 +90,14 @@ describe('the plan of a context', () => {
     expect(diagnostics).toMatchObject([{ severity: 'error', code: 'too-many-resources' }])
   })
 
-  it('tells a bounded number of problems for a context of unknown names', () => {
+  it('reports a bounded number of problems for a context full of unknown names', () => {
     const sections = Array.from({ length: 40_000 }, (_, index) => `[condro${index}]`).join('\n')
     const names = Array.from({ length: 40_000 }, (_, index) => `sqiud${index}`).join(' ')
     const { diagnostics } = planText(`[amiconfig]\nplugins=${names}\n${sections}\n`)
     expect(diagnostics.length).toBeLessThan(1100)
   })
 
-  it('of endless lists has their beginning, is told soon, and is bounded', () => {
+  it('truncates huge lists, reports that quickly, and stays bounded', () => {
     const keys = ['users', 'environment', 'services', 'repositories', 'extra_repositories', 'organisations']
     for (const [section, key, entry] of [
       ...keys.map((one) => ['cernvm', one, 'a b|:,'] as const),
@@ -162,7 +162,7 @@ describe('the plan of a context', () => {
         .join(''),
     )
 
-  it('never fails, and is the same for the same text and facts', () => {
+  it('never throws, and is deterministic for the same text and facts', () => {
     fc.assert(
       fc.property(text, (input) => {
         const first = planContext(decodeContext(input), FACTS)

@@ -15,9 +15,9 @@ const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIG0Bd3Bn4oL6J4bXk0TgkqUuGSqGRZU
 interface Row {
   readonly name: string
   readonly input: string | Uint8Array
-  /** Names of the users that are made. */
+  /** Names of the users that are created. */
   readonly users: readonly string[]
-  /** What runs each script. @default none */
+  /** The interpreter of each script. @default none */
   readonly scripts?: readonly string[]
   /** Line and code of each problem. */
   readonly reported: readonly string[]
@@ -233,7 +233,7 @@ describe.each([
   ['a script', SCRIPTS],
   ['a text that came wrapped', WRAPPED],
 ])('%s', (_, rows) => {
-  test.each(rows)('is used as far as it goes, and what is odd has its line: $name', async (row) => {
+  test.each(rows)('is used as far as possible, and each oddity is reported with its line: $name', async (row) => {
     const { users, scripts, reported } = await planned(row.input)
     expect({ users, scripts, reported }).toEqual({
       users: row.users,
@@ -243,7 +243,7 @@ describe.each([
   })
 })
 
-describe('a text that holds no context', () => {
+describe('a text that contains no context', () => {
   test.each([
     ['', 'an empty text'],
     ['\n# later\n', 'nothing but comments'],
@@ -257,7 +257,7 @@ describe('a text that holds no context', () => {
     ['<powershell>\nGet-Date\n</powershell>\n', 'a Windows script'],
     [`${KEY}\n`, 'an SSH key'],
     ['echo hello\n', 'not a context'],
-  ])('is refused with one message that says what it is: %j', async (text, what) => {
+  ])('is rejected with one message that identifies it: %j', async (text, what) => {
     const { plan, diagnostics } = await planned(text)
     expect(plan).toBeUndefined()
     expect(diagnostics.filter(isError)).toMatchObject([
@@ -267,7 +267,7 @@ describe('a text that holds no context', () => {
   })
 
   test.each(['[cernvm]\nusers=mia\n', '[condor]\ncondor_master=m\n', '[cernmv]\nusers=mia:mia:\n'])(
-    'is none of a success when all that it asks for is left out: %j',
+    'is not a success when everything in it is skipped: %j',
     async (text) => {
       const { plan, diagnostics } = await planned(text)
       expect(plan).toBeUndefined()
@@ -276,7 +276,7 @@ describe('a text that holds no context', () => {
   )
 })
 
-test('a strict plan is none as soon as anything is left out or odd', async () => {
+test('a strict plan fails as soon as anything is skipped or odd', async () => {
   for (const { input, reported } of [...VALUES, ...SCRIPTS]) {
     const { text, diagnostics } = await planned(input)
     const isClean = diagnostics.every(({ severity }) => severity === 'info')
@@ -286,7 +286,7 @@ test('a strict plan is none as soon as anything is left out or odd', async () =>
   }
 })
 
-test('the administrator is who stands first in the list, and nobody else when that one is left out', async () => {
+test('the first listed user is the administrator, and nobody else is if that user is skipped', async () => {
   const admins = async (users: string) => {
     const { plan } = await planned(`[cernvm]\nusers=${users}\nauto_login=on\nedition=Desktop\n`)
     return plan?.resources.flatMap((one) => (one.kind === 'user' && one.groupsWhenCreated.length > 0 ? [one.name] : []))
@@ -295,7 +295,7 @@ test('the administrator is who stands first in the list, and nobody else when th
   expect(await admins('mia:lab,guest:guest:')).toEqual([])
 })
 
-test('a certificate whose owner cannot be is given to nobody', async () => {
+test('a certificate whose owner is invalid is not installed for anyone', async () => {
   const text = `${INI}x509-user=no/body\nx509-cert=${Buffer.from('PEM\n').toString('base64')}\n`
   const { plan, reported } = await planned(text)
   expect(plan?.resources.filter((one) => one.kind === 'file')).toEqual([])
@@ -303,7 +303,7 @@ test('a certificate whose owner cannot be is given to nobody', async () => {
 })
 
 const TRIALS = new URL('../../../../shared/data/trials/', import.meta.url)
-/** Users and scripts of each trial; one for cloud-init, and one of a service that has ended, have neither. */
+/** Users and scripts of each trial. The one for cloud-init and the one for a discontinued service have neither. */
 const TRIAL_RESULTS: Readonly<Record<string, readonly [users: readonly string[], scripts: number]>> = {
   t01: [['ada'], 0],
   t02: [['ada'], 1],
@@ -323,7 +323,7 @@ const TRIAL_RESULTS: Readonly<Record<string, readonly [users: readonly string[],
   t43: [['ada'], 0],
 }
 
-test.skipIf(!existsSync(TRIALS))('the agreed trials give what their table says', async () => {
+test.skipIf(!existsSync(TRIALS))('the trial contexts produce the results in their table', async () => {
   const files = readdirSync(TRIALS).filter((name) => /^t\d/.test(name))
   expect(files).toHaveLength(Object.keys(TRIAL_RESULTS).length)
   for (const name of files) {

@@ -89,7 +89,7 @@ describe('the selection of plugins', () => {
     expect(plan?.resources).not.toEqual([])
   })
 
-  it('points at the unknown name and suggests the one that was meant', () => {
+  it('points at the unknown name and suggests the intended one', () => {
     const text = '[amiconfig]\nplugins=cernvm sqiud\n'
     const { diagnostics } = planContext(decodeContext(text), FACTS)
     const [first] = diagnostics
@@ -97,7 +97,7 @@ describe('the selection of plugins', () => {
     expect(text.slice(first?.span.start.offset, first?.span.end.offset)).toBe('sqiud')
   })
 
-  it('runs plugins in one order, whatever the context says', () => {
+  it('runs plugins in a fixed order, regardless of the order in the context', () => {
     const names = selected('[amiconfig]\nplugins=squid hostname disablesshpasswdauth\n').names
     expect(names).toEqual(['hostname', 'rootsshkeys', 'disablesshpasswdauth', 'cernvm', 'squid'])
     for (const name of PLUGINS.keys()) expect(PLUGIN_ORDER).toContain(name)

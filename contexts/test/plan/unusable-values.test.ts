@@ -12,12 +12,12 @@ function reasons(values: Readonly<Record<string, string>>) {
   return Object.fromEntries(Array.from(found, ([name, { message }]) => [name, message]))
 }
 
-test('a name that no account can have is a reason not to go on, and belongs to its parameter', () => {
+test('an invalid account name is a blocking problem, attributed to its parameter', () => {
   expect(reasons({ user: 'Anna Müller', password: 'four quiet penguins' })).toEqual({
     user: 'This is not a valid username',
   })
 })
 
-test('values that the context can use have no reason, nor have those that are only unusual', () => {
+test('usable values cause no problem, even unusual ones', () => {
   expect(reasons({ user: 'anna', key: '', screen: 'big', repositories: 'atlas sft' })).toEqual({})
 })

@@ -17,11 +17,11 @@ user bind control = yes
 `
 
 describe('apptainer', () => {
-  it('shows containers the software of the experiments, and changes nothing else', () => {
+  it("exposes the experiments' software to containers and changes nothing else", () => {
     expect(planText(SELECT).file(CONFIG, INSTALLED)).toBe(`${INSTALLED}bind path = /cvmfs\n`)
   })
 
-  it('changes the settings that are there', () => {
+  it('updates existing settings', () => {
     const text = `${SELECT}bind=/data:/mnt/data,/scratch\nmount_home=off\nuser_binds=no\nsetuid=off\n`
     expect(planText(text).codes).toEqual([])
     expect(planText(text).file(CONFIG, INSTALLED)).toBe(
@@ -32,7 +32,7 @@ describe('apptainer', () => {
     )
   })
 
-  it('does not make the configuration of a program that is not installed, and says so', () => {
+  it('does not create the configuration if Apptainer is not installed, and reports that', () => {
     expect(
       planText(SELECT)
         .of('edit')

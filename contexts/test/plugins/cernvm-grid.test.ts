@@ -6,7 +6,7 @@ function lines(text: string | undefined): readonly string[] {
 }
 
 describe('grid proxy and EOS', () => {
-  it('installs the proxy for the first user, under the number that this user will have (C14)', () => {
+  it("installs the proxy for the first user, under that user's future UID (C14)", () => {
     const planned = planText('[cernvm]\nusers=u:u:$6$s$h\nx509-cert=UEVNCg==\n')
     const [file] = planned.of('file')
     expect(file).toMatchObject({ path: '/tmp/x509up_u{uid}', uidOf: 'u', mode: 0o600, owner: { user: 'u' } })
@@ -16,14 +16,14 @@ describe('grid proxy and EOS', () => {
     expect(JSON.stringify(planned.resources)).not.toContain('PEM')
   })
 
-  it('goes to root without users, to x509-user when given, and may be copied from a file', () => {
+  it('goes to root if there are no users, to x509-user if set, and can be copied from a file', () => {
     expect(planText('[cernvm]\nx509-cert=UEVNCg==\n').of('file')).toMatchObject([{ uidOf: 'root' }])
     expect(planText('[cernvm]\nx509-user=bob\nx509-cert=UEVNCg==\n').of('file')).toMatchObject([{ uidOf: 'bob' }])
     const copied = planText('[cernvm]\nx509-user=bob\nx509-cert-file=/mnt/proxy.pem\n').of('file')
     expect(copied).toMatchObject([{ uidOf: 'bob', mode: 0o600, content: { copyOf: '/mnt/proxy.pem' } }])
   })
 
-  it('refuses a proxy that is not base64 and a path that is none', () => {
+  it('rejects a proxy that is not base64, and an invalid path', () => {
     expect(planText('[cernvm]\nx509-cert=???\n').codes).toEqual(['error:invalid-value'])
     expect(planText('[cernvm]\nx509-cert=/w==\n').codes).toEqual(['error:invalid-value'])
     expect(planText('[cernvm]\nx509-cert-file=../x\n').codes).toEqual(['error:invalid-value'])
@@ -41,7 +41,7 @@ describe('grid proxy and EOS', () => {
     }
   })
 
-  it('takes the spelling that stands last, and the sizes of its caches', () => {
+  it('uses the last spelling given, and its cache sizes', () => {
     const text =
       '[cernvm]\neos_server=eosatlas.cern.ch\neos-server=eoscms.cern.ch\neos-readaheadsize=1\neos_readcachesize=2\n'
     const planned = planText(text)
@@ -54,7 +54,7 @@ describe('grid proxy and EOS', () => {
     ])
   })
 
-  it('needs no configuration for the server that every image knows, and agrees with services=eosd', () => {
+  it('needs no configuration for the default server, and is compatible with services=eosd', () => {
     const planned = planText(
       '[cernvm]\neos-server=eosuser.cern.ch\nservices=eosd\neos-user=bob\neos-x509-cert=UEVNCg==\n',
     )

@@ -29,7 +29,7 @@ function lines(text: string | undefined): readonly string[] {
 }
 
 describe('[cernvm] and its files', () => {
-  it('records what a context for a desktop says, the shell too (C1)', () => {
+  it('records the settings of a desktop context, including the shell (C1)', () => {
     const planned = planText(DESKTOP)
     expect(lines(planned.file(SITE))).toEqual([
       'CERNVM_AUTOLOGIN=on',
@@ -56,7 +56,7 @@ describe('[cernvm] and its files', () => {
     expect(planned.resources).toHaveLength(1)
   })
 
-  it('removes the entry of an option that is given empty, and leaves alone what is not given', () => {
+  it('removes the entry of an empty option and leaves unset options alone', () => {
     const before = 'CERNVM_ORGANISATION=ALICE\nCERNVM_KEYBOARD=us\n'
     const site = planText('[cernvm]\norganisations=\n').file(SITE, before)
     expect(site).not.toContain('ORGANISATION')
@@ -110,7 +110,7 @@ describe('[cernvm] and its files', () => {
     expect(planText(text).codes).toEqual([])
   })
 
-  it('says what to do instead of naming a context of a service that has ended', () => {
+  it('suggests an alternative to naming a context of a discontinued service', () => {
     const { diagnostics, resources } = planText('[cernvm]\ncontextualization_key=0123456789abcdef:secret\n')
     expect(resources).toEqual([])
     expect(diagnostics).toMatchObject([{ code: 'key-ended', hint: expect.stringContaining('your coordinator') }])
@@ -123,7 +123,7 @@ describe('[cernvm] and its files', () => {
   })
 })
 
-describe('repositories of others', () => {
+describe('third-party repositories', () => {
   it('get a configuration and a key', () => {
     const planned = planText(
       `[cernvm]\nextra_repositories=a.example.org|s.example.org:8000|${base64('PEM')},b.x|s.x|${base64('KEY\n')}\n`,
@@ -135,7 +135,7 @@ describe('repositories of others', () => {
     expect(planned.file('/etc/cvmfs/keys/b.x.pub')).toBe('KEY\n')
   })
 
-  it('never leave the folder of the configuration (C13)', () => {
+  it('cannot escape the configuration folder (C13)', () => {
     for (const name of ['../../x', '..', '.x', 'a/b', '-x', 'a..b']) {
       const planned = planText(`[cernvm]\nextra_repositories=${name}|s|UEVN\n`)
       expect(planned.resources, name).toEqual([])
@@ -144,7 +144,7 @@ describe('repositories of others', () => {
     }
   })
 
-  it('need a key and a host; entries of another shape are left out with a warning', () => {
+  it('need a key and a host; malformed entries are skipped with a warning', () => {
     expect(planText('[cernvm]\nextra_repositories=a|s|!!!\n').codes).toEqual(['error:invalid-value'])
     expect(planText('[cernvm]\nextra_repositories=a|s|\n').codes).toEqual(['error:invalid-value'])
     expect(planText('[cernvm]\nextra_repositories=a|s/../x|UEVN\n').codes).toEqual(['error:invalid-value'])
@@ -157,31 +157,31 @@ describe('repositories of others', () => {
 describe('the environment', () => {
   const PATH = '/etc/cernvm/environment.conf'
 
-  it('is a line for each variable, and their list (C10)', () => {
+  it('has one line per variable, plus a list of them (C10)', () => {
     const planned = planText('[cernvm]\nenvironment=A=1,B=2\n')
     expect(planned.file(PATH)).toBe('A=1\nB=2\n')
     expect(planned.file(SITE)).toContain('CERNVM_ENVIRONMENT_VARS=+A+B\n')
   })
 
-  it('splits at the first = (C11), takes quotes off, and quotes what a shell would touch', () => {
+  it('splits at the first = (C11), strips quotes, and quotes shell metacharacters', () => {
     expect(planText('[cernvm]\nenvironment=A=x=y\n').file(PATH)).toBe('A=x=y\n')
     expect(planText('[cernvm]\nenvironment=A="x y", B=a;b ,C=\n').file(PATH)).toBe('A="x y"\nB="a;b"\nC=\n')
   })
 
-  it('is written as it stands, and says so', () => {
+  it('is written literally, with a diagnostic that says so', () => {
     const planned = planText('[cernvm]\nenvironment=A=$HOME/x\n')
     expect(planned.file(PATH)).toBe('A="\\$HOME/x"\n')
     expect(planned.codes).toEqual(['warning:not-expanded'])
   })
 
-  it('masks values whose name says that they are secret', () => {
+  it('masks values whose name suggests a secret', () => {
     const [edit] = planText('[cernvm]\nenvironment=API_TOKEN=hunter2\n')
       .of('edit')
       .filter((one) => one.path === PATH)
     expect(edit?.edits).toMatchObject([{ key: 'API_TOKEN', isSecret: true }])
   })
 
-  it('points at an entry that is none', () => {
+  it('points at an invalid entry', () => {
     const text = '[cernvm]\nenvironment=A=1,B,2C=x\n'
     const { diagnostics } = planText(text)
     const ranges = diagnostics.map((one) => text.slice(one.span.start.offset, one.span.end.offset))
@@ -190,7 +190,7 @@ describe('the environment', () => {
 })
 
 describe('desktop and edition', () => {
-  it('puts icons where new homes come from, before the users (C17)', () => {
+  it('puts icons in the home skeleton before users are created (C17)', () => {
     const planned = planText('[cernvm]\ndesktop_icons=My~Icon,RklMRQ==%B,Qg==\nusers=u:u:$6$s$h\n')
     expect(planned.file('/etc/skel/Desktop/My Icon.desktop')).toBe('FILE')
     expect(planned.file('/etc/skel/Desktop/B.desktop')).toBe('B')
@@ -199,14 +199,14 @@ describe('desktop and edition', () => {
     expect(planned.of('file').map((one) => one.mode)).toEqual([0o755, 0o755])
   })
 
-  it('refuses icons that would land elsewhere or are not base64', () => {
+  it('rejects icons that would escape the folder or are not base64', () => {
     for (const icon of ['../x,QQ==', '.x,QQ==', ',QQ==', 'x', 'x,???', 'x,']) {
       const { codes } = planText(`[cernvm]\ndesktop_icons=${icon}\n`)
       expect(new Set(codes), icon).toEqual(new Set(['error:invalid-value']))
     }
   })
 
-  it('starts no desktop for another edition, or when told not to, and decides nothing without an edition', () => {
+  it('starts no desktop for another edition or when disabled, and changes nothing without an edition', () => {
     const target = (text: string): string | undefined => planText(`[cernvm]\n${text}\n`).of('link')[0]?.target
     expect(target('edition=Desktop')).toMatch(/graphical\.target$/)
     expect(target('edition=Desktop\nstartxdm=off')).toMatch(/multi-user\.target$/)
@@ -216,7 +216,7 @@ describe('desktop and edition', () => {
     expect(planText('[cernvm]\nedition=desktop\n').codes).toEqual(['warning:unusual-value'])
   })
 
-  it('logs the first user in only where lxdm is, and takes it back', () => {
+  it('enables auto-login for the first user only where lxdm exists, and can undo it', () => {
     const config = '/etc/lxdm/lxdm.conf'
     const before = '[base]\n# autologin=dgod\nsession=/usr/bin/startlxde\n'
     const on = planText('[cernvm]\nusers=u:u:$6$s$h\nedition=Desktop\nauto_login=on\n')
@@ -245,7 +245,7 @@ describe('services, command and swap', () => {
     ])
   })
 
-  it('refuses a command without a user, or by root, and a service that is none', () => {
+  it('rejects a command without a user or run as root, and an invalid service', () => {
     for (const line of [
       'contextualization_command=/bin/true',
       'contextualization_command=root:/bin/true',
@@ -275,15 +275,15 @@ describe('services, command and swap', () => {
     })
   }
 
-  it('refuses a swap file of no size or of any size', () => {
+  it('rejects a swap file with an invalid or excessive size', () => {
     for (const text of ['lots', '-1G', '1000000G', '9'.repeat(40)]) {
       expect(planText(`[cernvm]\nswap_size=${text}\n`).codes, text).toEqual(['error:invalid-value'])
     }
   })
 })
 
-describe('what the schema checks', () => {
-  it('warns about unknown keys with a suggestion, and refuses values of another type', () => {
+describe('schema validation', () => {
+  it('warns about unknown keys with a suggestion, and rejects values of the wrong type', () => {
     const text = '[cernvm]\nauto_login=maybe\nkeybord=us\neos-readcachesize=big\n'
     expect(planText(text).diagnostics).toMatchObject([
       { severity: 'error', code: 'invalid-value', span: { start: { line: 2, column: 12 } } },
@@ -292,14 +292,14 @@ describe('what the schema checks', () => {
     ])
   })
 
-  it('refuses a shell that is no path, and warns about a resolution that is none', () => {
+  it('rejects a shell that is not a path, and warns about an invalid resolution', () => {
     for (const shell of ['bash', '/bin/a b', '/bin/../sh', '/', '/bin//sh', '/bin/sh:0:0', '/bin/sh\u010aeve\u013a']) {
       expect(planText(`[cernvm]\nshell=${shell}\n`).codes, shell).toEqual(['error:invalid-value'])
     }
     expect(planText('[cernvm]\nscreenres=big\n').codes).toEqual(['warning:unusual-value'])
   })
 
-  it('refuses control characters and endless lists', () => {
+  it('rejects control characters and overlong lists', () => {
     expect(planText('[cernvm]\nkeyboard=a\u0007b\n').codes).toEqual(['error:invalid-value'])
     expect(planText(`[cernvm]\nservices=${'a,'.repeat(2000)}\n`).codes).toEqual(['error:invalid-value'])
   })

@@ -8,7 +8,7 @@ const CONFIG = '/etc/condor/config.d/50-muster'
 const HEAD = '/etc/condor/config.d/49-muster-head'
 const PASSWORD = '/etc/condor/muster-pool'
 
-/** Lines `NAME = VALUE` of the configuration. */
+/** The `NAME = VALUE` lines of the configuration. */
 function settingsOf(text: string): Readonly<Record<string, string>> {
   const planned = planText(SELECT + text)
   const files = [HEAD, CONFIG].map((path) => planned.file(path) ?? '')
@@ -20,7 +20,7 @@ function settingsOf(text: string): Readonly<Record<string, string>> {
 }
 
 describe('condor', () => {
-  it('makes a head of a machine that names none', () => {
+  it('configures a machine as the head if it names no head', () => {
     expect(planText(SELECT + SECRET).codes).toEqual([])
     expect(settingsOf(SECRET)).toMatchObject({
       CONDOR_HOST: '10.0.0.2',
@@ -29,7 +29,7 @@ describe('condor', () => {
     })
   })
 
-  it('makes workers that say what jobs can ask for', () => {
+  it('configures workers to advertise what jobs can request', () => {
     const settings = settingsOf(`${SECRET}head=10.0.0.9\nattributes=Cloud=cern,Note=a "b"\n`)
     expect(settings).toMatchObject({
       CONDOR_HOST: '10.0.0.9',
@@ -40,7 +40,7 @@ describe('condor', () => {
     })
   })
 
-  it('lets a worker go on with its jobs when its head has moved', () => {
+  it('lets a worker keep running its jobs when its head has moved', () => {
     const files = (head: string) => {
       const planned = planText(`${SELECT}${SECRET}head=${head}\n`)
       return { settings: planned.file(CONFIG), head: planned.file(HEAD), services: planned.of('service') }
@@ -51,7 +51,7 @@ describe('condor', () => {
     expect(after.services).toMatchObject([{ restartOn: [CONFIG, PASSWORD], reloadOn: [HEAD] }])
   })
 
-  it('reads the names of the old agent', () => {
+  it('accepts the option names of the old agent', () => {
     const text = `condor_master=head.example.org
 condor_secret=0123456789abcdef
 uid_domain=*
@@ -86,13 +86,13 @@ use_ips=true
     expect(planText(SELECT + SECRET.replace('f', 'e')).file(PASSWORD)).not.toBe(password)
   })
 
-  it('warns of a secret that can be guessed, without showing it', () => {
+  it('warns about a guessable secret without showing it', () => {
     const { codes, diagnostics } = planText(`${SELECT}secret=hunter2\n`)
     expect(codes).toEqual(['warning:unusual-value'])
     expect(JSON.stringify(diagnostics)).not.toContain('hunter2')
   })
 
-  it('makes no head of a worker whose head is mistyped', () => {
+  it('does not turn a worker into a head when its head is mistyped', () => {
     const text = `${SECRET}head=10.0.0.9,\n`
     expect(planText(SELECT + text).codes).toEqual(['warning:unusual-value'])
     expect(settingsOf(text)).toMatchObject({ DAEMON_LIST: 'MASTER, STARTD' })

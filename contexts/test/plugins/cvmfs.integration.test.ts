@@ -4,8 +4,8 @@ import { planText } from './plan-text.ts'
 
 const SELECT = '[amiconfig]\nplugins=cvmfs\n'
 /**
- * The file for settings of a site, and those of its settings that are used here, as documented at
- * https://cvmfs.readthedocs.io: "Client Configuration" and the appendix "Client parameters", version 2.11 and newer.
+ * The site configuration file and the settings used here, as documented at https://cvmfs.readthedocs.io: "Client
+ * Configuration" and the appendix "Client parameters", version 2.11 and newer.
  */
 const CONFIG = '/etc/cvmfs/default.local'
 const DOCUMENTED = [
@@ -17,7 +17,7 @@ const DOCUMENTED = [
   'CVMFS_STRICT_MOUNT',
 ]
 
-/** The settings as the client reads them: it has `/bin/sh` do it. */
+/** The settings as the client reads them, which is through `/bin/sh`. */
 function settingsIn(text: string): Readonly<Record<string, string>> {
   const names = Array.from(text.matchAll(/^(\w+)=/gm), ([, name = '']) => name)
   expect(DOCUMENTED).toEqual(expect.arrayContaining(names))
@@ -27,13 +27,13 @@ function settingsIn(text: string): Readonly<Record<string, string>> {
 }
 
 describe('cvmfs', () => {
-  it('suits a single machine without any setting', () => {
+  it('has defaults that suit a single machine', () => {
     const planned = planText(SELECT)
     expect(planned.codes).toEqual([])
     expect(settingsIn(planned.file(CONFIG) ?? '')).toEqual({ CVMFS_CLIENT_PROFILE: 'single' })
   })
 
-  it('writes what is set where the client reads it', () => {
+  it('writes the settings where the client reads them', () => {
     const planned = planText(`${SELECT}[cvmfs]
 repositories=atlas, sft.cern.ch
 unlisted=off
@@ -51,13 +51,13 @@ cache_size=20000
     })
   })
 
-  it('leaves the settings of others alone, but for a profile that would overrule the proxy', () => {
+  it('leaves other settings alone, except a profile that would override the proxy', () => {
     const planned = planText(`${SELECT}[cvmfs]\nproxy=http://a.example.org:3128\n`)
     const before = 'CVMFS_CLIENT_PROFILE=single\nCVMFS_TIMEOUT=7\n'
     expect(planned.file(CONFIG, before)).toBe('CVMFS_TIMEOUT=7\nCVMFS_HTTP_PROXY=http://a.example.org:3128\n')
   })
 
-  it('has the client set itself up, and mounts anew when something has changed', () => {
+  it("runs the client's setup, and remounts when something has changed", () => {
     const planned = planText(`${SELECT}[cvmfs]\nextra_repositories=repo.example.org|s1.example.org|a2V5\n`)
     expect(planned.file('/etc/cvmfs/keys/repo.example.org.pub')).toBe('key\n')
     const config = '/etc/cvmfs/config.d/repo.example.org.conf'

@@ -7,14 +7,14 @@ import { decodeContext } from '../../src/userdata/decode.ts'
 import type { Diagnostic } from '../../src/userdata/diagnostics/diagnostic.ts'
 import { FACTS } from '../example-facts.ts'
 
-/** What a context plans, made easy to compare. */
+/** The plan of a context, in a form that is easy to compare. */
 export interface PlannedText {
   readonly resources: readonly Resource[]
   readonly diagnostics: readonly Diagnostic[]
   readonly codes: readonly string[]
   /** Resources of one kind. */
   of<K extends ResourceKind>(kind: K): readonly Extract<Resource, { kind: K }>[]
-  /** Content that the plan gives a file: whole, or by edits of `before`. Undefined when it does not touch it. */
+  /** The planned content of a file, either whole or as edits of `before`. Undefined if the plan does not touch it. */
   file(path: string, before?: string): string | undefined
 }
 
@@ -37,7 +37,7 @@ export function planText(text: string, facts: Partial<InstanceFacts> = {}): Plan
   }
 }
 
-/** The text of a planned file; for a copy the path of the other file. */
+/** The text of a planned file, or the source path for a copy. */
 export function contentOf(content: FileResource['content']): string {
   if (content instanceof Secret) return content.reveal()
   return 'copyOf' in content ? content.copyOf : new TextDecoder().decode(content)

@@ -11,11 +11,11 @@ const DOCS = new URL('../../../docs/reference/', import.meta.url)
 const SOURCES = new URL('../../src/', import.meta.url)
 
 describe('the reference pages', () => {
-  it('of plugins say what the schemas check', async () => {
+  it('for plugins match the schemas', async () => {
     await expect(renderPluginReference()).toMatchFileSnapshot(fileURLToPath(new URL('plugins.md', DOCS)))
   })
 
-  it('of diagnostics list every code', async () => {
+  it('for diagnostics list every code', async () => {
     await expect(renderDiagnosticReference()).toMatchFileSnapshot(fileURLToPath(new URL('diagnostics.md', DOCS)))
   })
 
@@ -41,7 +41,7 @@ describe('the example of an option', () => {
         const { codes } = planText(
           `[amiconfig]\nplugins=${plugin.name}\n[${plugin.section}]\n${required}${key.key}=${key.example}\n`,
         )
-        // Its account is made by users, which stands in another example.
+        // Its account is created by the users option, which is in another example.
         const expected = new Set(['warning:account-missing'])
         expect(codes.filter((one) => !one.startsWith('info') && !expected.has(one))).toEqual([])
       })

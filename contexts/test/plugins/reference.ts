@@ -4,7 +4,7 @@ import type { KeySchema, PluginSchema } from '../../src/sections/schema.ts'
 import { BOOT_KEY_ALIASES, BOOT_KEYS } from '../../src/userdata/boot/boot-keys.ts'
 import { DIAGNOSTIC_CODES } from '../../src/userdata/diagnostics/diagnostic-codes.ts'
 
-/** How the types of options are called, and what is written for them. */
+/** Display name and syntax of each option type. */
 const TYPE_NAMES: Readonly<Record<KeySchema['type'], string>> = {
   text: 'text',
   boolean: '`on` or `off` (also `yes`, `true`, `1`, `no`, `false`, `0`)',
@@ -21,7 +21,7 @@ const TYPE_NAMES: Readonly<Record<KeySchema['type'], string>> = {
   'ssh-key': 'OpenSSH public key',
 }
 
-/** The reference page of all sections and options, in Markdown: made of the schemas that check them. */
+/** Renders the Markdown reference of all sections and options from their schemas. */
 export function renderPluginReference(): string {
   const plugins = PLUGIN_ORDER.flatMap((name) => {
     const plugin = PLUGINS.get(name)

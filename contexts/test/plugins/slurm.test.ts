@@ -10,7 +10,7 @@ const CONFIG = '/etc/slurm/slurm.conf'
 const KEY = '/etc/munge/munge.key'
 
 describe('slurm', () => {
-  it('makes a head that has its own name and address, and needs no list of workers', () => {
+  it('configures a head with its own name and address, without a list of workers', () => {
     const planned = planText(HEAD, { hostname: 'node1.example.org' })
     expect(planned.codes).toEqual([])
     expect(planned.file(CONFIG)).toContain('\nSlurmctldHost=node1(10.0.0.2)\n')
@@ -18,7 +18,7 @@ describe('slurm', () => {
     expect(planned.of('service').map(({ unit }) => unit)).toEqual(['munge', 'slurmctld'])
   })
 
-  it('makes workers that tell the head what they have', () => {
+  it('configures workers to report their resources to the head', () => {
     const planned = planText(`${WORKER}features=cern fast,cern\n`, { cpus: 4, memoryMiB: 1000 })
     expect(planned.file(CONFIG)).toContain('\nSlurmctldHost=head(slurm-head.muster)\n')
     expect(planned.file(CONFIG)).toContain('10.0.0.9')
@@ -31,7 +31,7 @@ describe('slurm', () => {
     expect(elsewhere.file('/etc/sysconfig/slurmd')).toContain('SLURMD_OPTIONS=')
   })
 
-  it('gives all machines the same key, which only MUNGE can read, and starts again what uses it', () => {
+  it('gives all machines the same key, readable only by MUNGE, and restarts the services that use it', () => {
     const keyFile = planText(HEAD)
       .of('file')
       .find(({ path }) => path === KEY)
@@ -44,7 +44,7 @@ describe('slurm', () => {
     for (const { restartOn } of planText(WORKER).of('service')) expect(restartOn).toContain(KEY)
   })
 
-  it('says where Slurm is not installed, as far as that is known', () => {
+  it('reports that Slurm is not installed, where that is known', () => {
     const missing = planText(HEAD, { accounts: ['root', 'munge'] }).diagnostics
     expect(missing).toMatchObject([{ code: 'account-missing', hint: expect.stringContaining('Install that') }])
     expect(planText(HEAD, { accounts: ['root', 'munge', 'slurm'] }).codes).toEqual([])

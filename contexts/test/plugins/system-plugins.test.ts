@@ -11,7 +11,7 @@ describe('rootsshkeys', () => {
     return planText('[amiconfig]\n', { metadata: { publicKeys } })
   }
 
-  it('takes every well-formed key of the cloud once, trimmed', () => {
+  it('uses each well-formed key from the cloud once, trimmed', () => {
     const planned = keysOf([ED25519, `${ED25519}\n`, ` ${RSA} \n`])
     expect(planned.of('ssh-key')).toMatchObject([
       { user: 'root', key: ED25519 },
@@ -20,7 +20,7 @@ describe('rootsshkeys', () => {
     expect(planned.codes).toEqual([])
   })
 
-  it('refuses what is no key and says how many were', () => {
+  it('rejects invalid keys and reports how many there were', () => {
     const bad = [
       '<html>not found</html>',
       'ssh-rsa AAAA',
@@ -46,7 +46,7 @@ describe('rootsshkeys', () => {
 describe('hostname', () => {
   const SELECT = '[amiconfig]\nplugins=hostname\n'
 
-  it('is what the section says, or else the cloud', () => {
+  it('comes from the section, or else from the cloud', () => {
     expect(planText(`${SELECT}[hostname]\nhostname=node1.example.org\n`).of('hostname')).toMatchObject([
       { name: 'node1.example.org' },
     ])
@@ -54,7 +54,7 @@ describe('hostname', () => {
     expect(planText(SELECT, { metadata }).of('hostname')).toMatchObject([{ name: 'ip-10-0-0-2.internal' }])
   })
 
-  it('stays as it is, with a warning, when nobody gives a good one', () => {
+  it('is left unchanged, with a warning, when no valid one is given', () => {
     for (const localHostname of [undefined, 'bad_name', 'x;reboot']) {
       const metadata = { publicKeys: [], ...(localHostname === undefined ? {} : { localHostname }) }
       const planned = planText(SELECT, { metadata })
@@ -63,7 +63,7 @@ describe('hostname', () => {
     }
   })
 
-  it('must be a name of RFC 1123', () => {
+  it('must be a valid RFC 1123 name', () => {
     for (const name of ['-a', 'a-', 'a..b', 'a_b', 'a b', `${'a'.repeat(64)}.org`, 'a.'.repeat(130)]) {
       const planned = planText(`${SELECT}[hostname]\nhostname=${name}\n`)
       expect(planned.codes, name).toEqual(['error:invalid-value'])
@@ -74,7 +74,7 @@ describe('hostname', () => {
 describe('disablesshpasswdauth', () => {
   const SELECT = '[amiconfig]\nplugins=disablesshpasswdauth\n'
 
-  it('switches passwords off once, even in a comment, and comments the others out', () => {
+  it('disables passwords once, even in a commented line, and comments out the other lines', () => {
     const [edit] = planText(SELECT)
       .of('edit')
       .filter((one) => one.path === '/etc/ssh/sshd_config')
@@ -85,7 +85,7 @@ describe('disablesshpasswdauth', () => {
     expect(applyTextEdits(after, edit?.edits ?? [])).toBe(after)
   })
 
-  it('starts the ssh service of the distribution again when a file changed', () => {
+  it("restarts the distribution's ssh service when a file has changed", () => {
     const restartOn = ['/etc/ssh/sshd_config', '/etc/ssh/sshd_config.d/50-cloud-init.conf']
     expect(planText(SELECT).of('service')).toMatchObject([{ unit: 'ssh', restartOn, whenMissing: 'skip' }])
     const needed = planText(`${SELECT.replace('=', '=cernvm ')}[cernvm]\nservices=ssh\n`)
@@ -98,7 +98,7 @@ describe('disablesshpasswdauth', () => {
 describe('squid', () => {
   const SELECT = '[amiconfig]\nplugins=squid\n'
 
-  it('writes its configuration and has it read first (C29)', () => {
+  it('writes its configuration so that it is read first (C29)', () => {
     const planned = planText(`${SELECT}[squid]\nbackends=a,10.0.0.7,b\ncache_dir_size=1000\n`)
     expect(planned.file('/etc/squid/cernvm.conf')).toBe(
       [
@@ -130,7 +130,7 @@ describe('squid', () => {
     expect(config).not.toContain('backend')
   })
 
-  it('refuses hosts, paths and sizes that are none', () => {
+  it('rejects invalid hosts, paths and sizes', () => {
     for (const line of [
       'backends=a_b',
       'backends=a,http://b',

@@ -5,7 +5,7 @@ import { planText } from './plan-text.ts'
 const HASH = '$6$musterSalt$55/HlHi43ov8L4TjkK7an4FlaDmkNSTBEN4HAKPNGy911Ug8Q26'
 
 describe('users', () => {
-  it('come with their groups first: wheel, then a system group of another name', () => {
+  it('are preceded by their groups: wheel, then a system group with a different name', () => {
     const planned = planText(`[cernvm]\nusers=a:g:${HASH}\n`)
     expect(planned.resources.slice(1)).toMatchObject([
       { kind: 'group', name: 'wheel', isSystem: true },
@@ -22,13 +22,13 @@ describe('users', () => {
     ])
   })
 
-  it('have a group of their own when it bears their name', () => {
+  it('get a private group when the group has their name', () => {
     const planned = planText(`[cernvm]\nusers=u:u:${HASH}\n`)
     expect(planned.of('group')).toMatchObject([{ name: 'wheel' }, { name: 'u', isSystem: false }])
     expect(planned.of('user')).toMatchObject([{ groups: [] }])
   })
 
-  it('let the first one alone administrate (C5)', () => {
+  it('make only the first one an administrator (C5)', () => {
     const planned = planText('[cernvm]\nusers=a:g:p,b:h:q\n')
     expect(planned.of('user').map((one) => [one.name, one.groupsWhenCreated])).toEqual([
       ['a', ['wheel', 'docker', 'sudo']],
@@ -47,7 +47,7 @@ describe('users', () => {
     expect(planned.codes.filter((one) => one.startsWith('error'))).toEqual([])
   })
 
-  it('get a password that is drawn on the machine when none is given (C4)', () => {
+  it('get a password generated on the machine when none is given (C4)', () => {
     expect(planText('[cernvm]\nusers=a:g:\n').of('password')).toMatchObject([
       { user: 'a', password: { form: 'generated' } },
     ])
@@ -64,7 +64,7 @@ describe('users', () => {
     ])
   })
 
-  it('are nobody for an empty value', () => {
+  it('are not created for an empty value', () => {
     expect(planText('[cernvm]\nusers=\n').of('user')).toEqual([])
     expect(planText('[cernvm]\nusers=\n').codes).toEqual([])
   })
@@ -74,7 +74,7 @@ describe('users', () => {
     expect(planText('[cernvm]\nusers=a::p\n').of('user')).toMatchObject([{ group: 'a' }])
   })
 
-  it('have a password whose hash is kept whatever its kind, and never shown (C8)', () => {
+  it('keep a password hash of any kind, and it is never shown (C8)', () => {
     const hashes = [
       '$6$salt$hash',
       '$6$rounds=5000$s$h',
@@ -100,7 +100,7 @@ describe('users', () => {
     expect(JSON.stringify(planText(`[cernvm]\nusers=a:a:${HASH}\n`))).not.toContain('musterSalt')
   })
 
-  it('that are written wrong are pointed at one by one', () => {
+  it('that are malformed are reported individually', () => {
     const text = '[cernvm]\nusers=a:b, 0x:g:p,a:g:p,a:g:q,x:../y:p,root:wheel:p, toor:toor:p:q\n'
     const planned = planText(text)
     const ranges = planned.diagnostics
@@ -111,11 +111,11 @@ describe('users', () => {
     expect(JSON.stringify(planned.diagnostics)).not.toContain('q"')
   })
 
-  it('may be root, who needs no group to administrate', () => {
+  it('may include root, who needs no admin group', () => {
     expect(planText(`[cernvm]\nusers=root:root:${HASH}\n`).of('user')).toMatchObject([{ groupsWhenCreated: [] }])
   })
 
-  it('with a plain password are told that a hash is possible', () => {
+  it('with a plaintext password get a hint to use a hash', () => {
     const planned = planText('[cernvm]\nusers=a:a:hunter2\n')
     expect(planned.codes).toEqual(['info:plain-password'])
     expect(JSON.stringify(planned.diagnostics)).not.toContain('hunter2')
@@ -125,7 +125,7 @@ describe('users', () => {
 describe('ssh keys of users', () => {
   const ADA = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ/W0Px191R2Em7g9Axe3SZ5FOIuoLLuKT+fdOXp0mNQ'
 
-  it('belong to the accounts that the context makes', () => {
+  it('belong to the accounts that the context creates', () => {
     const planned = planText(`[cernvm]\nusers=ada:g:,emmy:g:\nssh_keys=ada:${ADA} ada@home laptop,emmy:${ADA}\n`)
     expect(planned.codes).toEqual([])
     expect(planned.of('ssh-key')).toMatchObject([
@@ -136,12 +136,12 @@ describe('ssh keys of users', () => {
     expect(kinds.indexOf('ssh-key')).toBeGreaterThan(kinds.lastIndexOf('user'))
   })
 
-  it('may be left out, as by an empty parameter', () => {
+  it('may be omitted, for example by an empty parameter', () => {
     const planned = planText('[cernvm]\nusers=ada:g:\nssh_keys=ada:\n')
     expect([planned.codes, planned.of('ssh-key')]).toEqual([[], []])
   })
 
-  it('are refused one by one', () => {
+  it('are rejected individually', () => {
     const text = `[cernvm]\nusers=ada:g:\nssh_keys=ada:${ADA},${ADA},ada:ssh-ed25519 AAAA,../x:${ADA}\n`
     const planned = planText(text)
     expect(planned.codes).toEqual(['error:invalid-value', 'error:invalid-value', 'error:invalid-value'])

@@ -5,7 +5,7 @@ import { hideSecrets } from '../../src/resources/hide-secrets.ts'
 
 const VALUE = 'q7Rt-secret_of-the-pool'
 
-test('a text shows no secret, wherever it is cut off', () => {
+test('a text reveals no secret, wherever it is truncated', () => {
   const text = `before ${VALUE} between ${VALUE} after`
   for (let length = 1; length <= text.length; length++) {
     const shown = hideSecrets(shorten(text, length), [new Secret(VALUE)])

@@ -31,7 +31,7 @@ const COMMAND: Resource = {
 }
 
 describe('rendered changes', () => {
-  it('have a sign, what cannot be undone, notes, and a summary', () => {
+  it('have a sign, a marker for irreversible changes, notes and a summary', () => {
     const changes = [
       change('create', GROUP, 'exact'),
       change('update', PASSWORD, 'exact', ['needs root']),
@@ -55,7 +55,7 @@ describe('rendered changes', () => {
     expect(hasEffect(changes.slice(4))).toBe(false)
   })
 
-  it('cannot steer the terminal', () => {
+  it('cannot inject terminal control sequences', () => {
     const sly: Change = { ...change('create', GROUP, 'exact', ['\u001b[2J']), summary: 'a\r\u001b[1A\u202eb' }
     for (const obeyed of ['\u001b', '\r', '\u202e']) expect(renderChange(sly)).not.toContain(obeyed)
   })

@@ -27,8 +27,8 @@ const edit: fc.Arbitrary<TextEdit> = fc.oneof(
   }),
 )
 
-describe('edits of a text', () => {
-  test('are taken out to the byte while nobody else has changed it', () => {
+describe('text edits', () => {
+  test('are reverted byte for byte if nobody else has changed the text', () => {
     fc.assert(
       fc.property(text, fc.array(edit, { maxLength: 4 }), (before, edits) => {
         const after = applyTextEdits(before, edits)
@@ -65,7 +65,7 @@ describe('edits of a text', () => {
     expect(revertTextChange(now, change, hash)).toEqual({ text: desired, isWhole })
   })
 
-  test('do not tell the lines that they brought', () => {
+  test('do not reveal the lines that they added', () => {
     expect(JSON.stringify(compareTexts('a\n', 'a\npassword=secret\n', hash))).not.toContain('secret')
   })
 })

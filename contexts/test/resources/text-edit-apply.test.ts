@@ -59,15 +59,15 @@ const ROWS: readonly Row[] = [
   { id: 'no match', before: 'x\n', edits: [PASSWORDS], after: 'x\nPasswordAuthentication no\n' },
 ]
 
-describe('edits of a text', () => {
+describe('text edits', () => {
   for (const { id, before, edits, after } of ROWS) {
-    it(`give the wanted text once and twice: ${id}`, () => {
+    it(`produce the desired text when applied once or twice: ${id}`, () => {
       expect(applyTextEdits(before, edits)).toBe(after)
       expect(applyTextEdits(after, edits)).toBe(after)
     })
   }
 
-  it('leave a text that is as wanted alone, byte for byte', () => {
+  it('leave a text that is already in the desired state unchanged', () => {
     for (const before of ['A=1', 'A=1\n', '\n\nA=1\r\n', 'A=1\n\n\n']) {
       expect(applyTextEdits(before, [set('B', undefined)])).toBe(before)
     }
@@ -128,7 +128,7 @@ describe('edits of a text', () => {
   })
 })
 
-describe('an assignment for a shell', () => {
+describe('a shell assignment', () => {
   const rows: readonly (readonly [value: string | undefined, written: string | undefined])[] = [
     ['sft,grid', 'sft,grid'],
     ['http://h:3128;DIRECT', '"http://h:3128;DIRECT"'],

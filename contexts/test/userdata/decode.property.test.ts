@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { decodeContext } from '../../src/userdata/decode.ts'
 import { MAX_CONTEXT_BYTES, printDocument } from '../../src/userdata/document.ts'
 
-/** Pieces of which hostile and ordinary contexts are made. */
+/** Building blocks for hostile and ordinary contexts. */
 const piece = fc.constantFrom(
   ...['#!/bin/sh', '#!', '.before', '\n', '\r\n', '\r', '\n\n', ' ', '\t', '[cernvm]', '[amiconfig]', '[', ']', '[]'],
   ...[
@@ -41,7 +41,7 @@ const text = fc.oneof(
 )
 
 describe('decoding and printing', () => {
-  it('gives every text back, and every place lies in it', () => {
+  it('round-trips every text, and every location is within it', () => {
     fc.assert(
       fc.property(text, (input) => {
         const document = decodeContext(input)
@@ -56,7 +56,7 @@ describe('decoding and printing', () => {
     )
   })
 
-  it('is the same for the same text', () => {
+  it('is deterministic', () => {
     fc.assert(
       fc.property(text, (input) => {
         expect(decodeContext(input)).toEqual(decodeContext(input))
@@ -66,7 +66,7 @@ describe('decoding and printing', () => {
   })
 })
 
-/** As much of a repeated piece as a context may have. */
+/** Repeats a piece up to the maximum size of a context. */
 function filled(piece: string, start = ''): string {
   return start + piece.repeat(Math.floor((MAX_CONTEXT_BYTES - start.length) / piece.length))
 }
@@ -97,9 +97,9 @@ const HOSTILE: readonly (readonly [name: string, text: string])[] = [
   ['pilot marks', filled('#### -cluster 1')],
 ]
 
-describe('a hostile text of the largest size', () => {
+describe('a hostile text of the maximum size', () => {
   for (const [name, input] of HOSTILE) {
-    it(`made of ${name} is decoded in time that grows with its length only`, () => {
+    it(`made of ${name} is decoded in linear time`, () => {
       const started = performance.now()
       const document = decodeContext(input)
       // Linear work takes well below a second here; anything quadratic takes minutes.

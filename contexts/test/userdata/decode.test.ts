@@ -5,7 +5,7 @@ const PILOT =
   'ZXhlY3V0YWJsZSA9IHgKYXJncyA9IC12IHN0ZCAtcGFyYW1fQ0VSTlZNX0NNU19QUk9YWSBodHRwLmNvbG9uLC8vc3F1aWQuZG90LGNlcm4uZG90LGNoLmNvbG9uLDMxMjguc2VtaWNvbG9uLERJUkVDVCAtcGFyYW1fT1RIRVIgeQo=#### -cluster 12 -subcluster 34####'
 
 describe('the text of a glideinWMS pilot', () => {
-  it('gives its proxies and nothing else (G1)', () => {
+  it('yields only its proxies (G1)', () => {
     const { bootBlock, ini, diagnostics } = decodeContext(PILOT)
     expect(Object.fromEntries(bootBlock.settings)).toEqual({ CVMFS_HTTP_PROXY: 'http://squid.cern.ch:3128;DIRECT' })
     expect(ini.sections.size).toBe(0)
@@ -45,7 +45,7 @@ describe('a context as a whole', () => {
     expect(diagnostics.map((one) => one.code)).toEqual(['byte-order-mark'])
   })
 
-  it('has its problems in the order of the text', () => {
+  it('lists its problems in source order', () => {
     const text = '  x\n[ucernvm-begin]\nnonsense\n[ucernvm-end]\n[a]\nb\n[ c ]\n'
     const lines = decodeContext(text).diagnostics.map((one) => one.span.start.line)
     expect(lines).toEqual([1, 3, 6, 7])

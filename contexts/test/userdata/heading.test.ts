@@ -19,7 +19,7 @@ describe('the heading of a context', () => {
     expect(headingOf(text)).toEqual({ title: 'A desk', description: 'For those who sit.' })
   })
 
-  it('goes on with details', () => {
+  it('continues with details', () => {
     const text = `${HEADING}# Much\n# more.\n#\n#\n# The end.\n`
     expect(readHeadingDetails(decodeContext(text + SECTION))).toEqual(['More. Much more.', 'The end.'])
     expect(readHeadingDetails(decodeContext(`# A desk\n${SECTION}`))).toEqual([])
@@ -38,9 +38,9 @@ describe('the heading of a context', () => {
     ['a sealed text', '-----BEGIN AGE ENCRYPTED FILE-----\nYWdl\n-----END AGE ENCRYPTED FILE-----\n'],
     ['a comment without words', `#####\n#\n# x\n${SECTION}`],
     ['a comment of many pages', `# A desk\n#\n# ${'word '.repeat(200)}\n${SECTION}`],
-  ])('is not made of %s', (_, text) => expect(headingOf(text)).toBeUndefined())
+  ])('is not taken from %s', (_, text) => expect(headingOf(text)).toBeUndefined())
 
-  it('is one text where there is room for one', () => {
+  it('is joined into one text where only one fits', () => {
     expect(describeHeading({ title: 'A desk', description: 'For those who sit.' })).toBe('A desk: For those who sit.')
     expect(describeHeading({ title: 'A desk', description: '' })).toBe('A desk')
   })

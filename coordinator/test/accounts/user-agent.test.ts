@@ -7,6 +7,6 @@ test.each([
   ['bell\u0007 tab\there \u202eturned\u00e9', 'bell tab here turned'],
   ['x'.repeat(5000), 'x'.repeat(200)],
   [undefined, ''],
-])('what a browser calls itself is printable and short: %j', (header, kept) => {
+])('a user agent is made printable and short: %j', (header, kept) => {
   expect(describeUserAgent(header)).toBe(kept)
 })

@@ -4,7 +4,7 @@ import { createTestApp } from '../test-app.ts'
 import { createCloud, createCluster, deploy, workers } from '../test-cloud.ts'
 import { silentMeshes } from '../test-meshes.ts'
 
-test('a cluster whose time is over ends, however many others cannot be ended', async () => {
+test('an expired cluster is ended, however many others cannot be ended', async () => {
   const testApp = await createTestApp({ createMeshes: silentMeshes })
   const alice = await testApp.signUp('alice')
   const north = await createCloud(testApp, alice, 'north')

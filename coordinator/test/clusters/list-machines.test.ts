@@ -35,7 +35,7 @@ const statesOf = (sources: Partial<MachineSources>) =>
     ({ slot, cloud, state }) => `${cloud} ${slot} ${state}`,
   )
 
-test('machines of clouds are told as their agents tell them, and those that joined by themselves beside them', () => {
+test('cloud machines are listed as their agents report them, along with manually joined ones', () => {
   const deployment = deployed([report(1), report(0, 'booting')])
   const members = [member(1, 'alive'), member(7, 'alive', 'desk'), member(8, 'gone', 'desk'), member(9, 'left', 'desk')]
   const agent = { ...member(5, 'alive'), role: 'cloud-agent' } as const
@@ -47,7 +47,7 @@ test('machines of clouds are told as their agents tell them, and those that join
   ])
 })
 
-test('a machine that is not heard is silent, and so is what a silent agent told last, but for members that are heard', () => {
+test('a machine is silent when it or its agent stops reporting, unless its member is still seen', () => {
   const reports = [report(0), report(1), report(2, 'deleting')]
   const members = [member(0, 'gone'), member(1, 'alive'), member(2, 'gone')]
   expect(statesOf({ deployment: deployed(reports), members })).toEqual([
@@ -62,7 +62,7 @@ test('a machine that is not heard is silent, and so is what a silent agent told 
   ])
 })
 
-test('a member whose machine its agent has deleted is no machine any more', () => {
+test('a member is no longer listed once its agent has deleted its machine', () => {
   expect(statesOf({ deployment: deployed([]), members: [member(3, 'gone')] })).toEqual([])
 })
 

@@ -12,7 +12,7 @@ const NUMBERS = {
   ...{ dials: 0, dialFailures: 0, suspicions: 0, refutations: 0, receivedBytes: 0, sentBytes: 0 },
 }
 
-test('a member whose machine was deleted has left; one that its cloud still has, or that has none, is gone', () => {
+test('a member whose machine was deleted has left; one whose machine still exists, or that has none, is gone', () => {
   const members = [
     memberOf('deleted', 'north', 'gone'),
     memberOf('broken', 'north', 'gone'),

@@ -19,7 +19,7 @@ function rig(options: { readonly width: number; readonly maxWaiting: number }) {
         () => 'done',
         (error: Error) => error.message,
       )
-  /** Ends the oldest running task and lets the next one begin. */
+  /** Finishes the oldest running task and lets the next one start. */
   const end = async () => {
     ends.shift()?.()
     await new Promise((resolve) => setImmediate(resolve))
@@ -28,7 +28,7 @@ function rig(options: { readonly width: number; readonly maxWaiting: number }) {
 }
 
 describe('turns', () => {
-  test('run so many at once, and the others in their order', async () => {
+  test('limit concurrency and run the rest in order', async () => {
     const { begun, run, end } = rig({ width: 2, maxWaiting: 9 })
     const all = ['a 1', 'a 2', 'a 3', 'a 4'].map(run)
     await end()
@@ -37,14 +37,14 @@ describe('turns', () => {
     expect(await Promise.all(all)).toEqual(['done', 'done', 'done', 'done'])
   })
 
-  test('go to each group in turn, however many wait in one', async () => {
+  test('serve groups round-robin, however many wait in one', async () => {
     const { begun, run, end } = rig({ width: 1, maxWaiting: 9 })
     for (const groups of ['crowd 1', 'crowd 1', 'crowd 1', 'crowd 2', 'alone 1', 'alone 1']) void run(groups)
     for (let count = 0; count < 6; count += 1) await end()
     expect(begun).toEqual(['crowd 1', 'alone 1', 'crowd 2', 'alone 1', 'crowd 1', 'crowd 1'])
   })
 
-  test('refuse when too many wait, first those of the group with the most', async () => {
+  test('reject tasks when too many wait, starting with the largest group', async () => {
     const { turns, begun, run, end } = rig({ width: 1, maxWaiting: 2 })
     const [running, first, second, third] = ['crowd', 'crowd', 'crowd', 'crowd'].map(run)
     expect(await third).toBe('too many')
@@ -56,7 +56,7 @@ describe('turns', () => {
     expect(begun).toEqual(['crowd', 'alone', 'crowd'])
   })
 
-  test('refuse who has waited too long, and who comes later is served', async () => {
+  test('reject a task that has waited too long, and serve later ones', async () => {
     const { clock, run, end } = rig({ width: 1, maxWaiting: 9 })
     const [running, late] = [run('a'), run('a')]
     await clock.advance(1001)
@@ -67,7 +67,7 @@ describe('turns', () => {
     expect(await next).toBe('done')
   })
 
-  test('go on after a task that fails', async () => {
+  test('continue after a task fails', async () => {
     const { turns, run, end } = rig({ width: 1, maxWaiting: 2 })
     const failing = turns.run(['a'], () => Promise.reject(new Error('broken')))
     const next = run('a')

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { createFairSlots, type FairSlots, type SlotRequest } from '../../src/fairness/fair-slots.ts'
 
-/** Takes a place and writes down who had to leave. */
+/** Acquires slots and records who was evicted. */
 function caller(slots: FairSlots) {
   const left: string[] = []
   return {
@@ -13,7 +13,7 @@ function caller(slots: FairSlots) {
 }
 
 describe('places', () => {
-  test('are all for one group while nobody else wants them, and can be given back once', () => {
+  test('can all go to one group while there is no contention, and are released only once', () => {
     const slots = createFairSlots({ capacity: 3 })
     const { take } = caller(slots)
     const leave = take('a')
@@ -26,7 +26,7 @@ describe('places', () => {
     expect(take('a')).toBeDefined()
   })
 
-  test('go from the group with the most to those who have less, until all have as many', () => {
+  test('move from the largest group to smaller ones until all are equal', () => {
     const slots = createFairSlots({ capacity: 6 })
     const { take, left } = caller(slots)
     for (let count = 0; count < 6; count += 1) take('crowd')
@@ -46,7 +46,7 @@ describe('places', () => {
     expect(left).toEqual(['net greedy'])
   })
 
-  test('of many groups with one each stay, and who was right before gets one all the same', () => {
+  test('are kept by many groups with one each, but a previously authenticated caller still gets one', () => {
     const { take, left } = caller(createFairSlots({ capacity: 4 }))
     for (const network of ['a', 'b', 'c', 'd']) take(`new ${network}`)
     expect(take('new e')).toBeUndefined()
@@ -55,7 +55,7 @@ describe('places', () => {
     expect(left).toEqual(['new a', 'new b'])
   })
 
-  test('have sizes: a small wish takes one place of a big holder, and one that fits nowhere changes nothing', () => {
+  test('have sizes: a small request evicts one slot of a big holder, and one that cannot fit changes nothing', () => {
     const slots = createFairSlots({ capacity: 100 })
     const { take, left } = caller(slots)
     for (let count = 0; count < 4; count += 1) take('big', { size: 25 })
@@ -66,7 +66,7 @@ describe('places', () => {
     expect([left, slots.taken]).toEqual([['big', 'big'], 80])
   })
 
-  test('are bounded for one name wherever it comes from', () => {
+  test('are limited per name, regardless of origin', () => {
     const { take } = caller(createFairSlots({ capacity: 10 }))
     const budgets = [{ name: 'alice', max: 2 }]
     const leave = take('a', { budgets })
@@ -76,7 +76,7 @@ describe('places', () => {
     expect(take('c', { budgets })).toBeDefined()
   })
 
-  test('that are used least go first, and idle ones go to anybody', () => {
+  test('are evicted least-used first, and idle ones go to anyone', () => {
     const { take } = caller(createFairSlots({ capacity: 3, minRate: 10 }))
     const left: number[] = []
     const paces = [50, 20, 30]

@@ -3,7 +3,7 @@ import { createTestApp } from '../test-app.ts'
 
 const headers = { 'accept-encoding': 'gzip, br' }
 
-test('lists are compressed, texts that may hold secrets never', async () => {
+test('lists are compressed, but texts that may contain secrets never are', async () => {
   const { signUp } = await createTestApp()
   const { call } = await signUp('alice')
   const body = `[amiconfig]\nplugins=cernvm\n[cernvm]\nusers=ann:ann:${'secret'.repeat(500)}\n`

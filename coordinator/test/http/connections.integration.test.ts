@@ -3,7 +3,7 @@ import { connect } from 'node:net'
 import { expect, test } from 'vitest'
 import { createTestApp } from '../test-app.ts'
 
-test('a connection on which nobody has asked anything does not hold up the end', async () => {
+test('a connection that has sent no request does not delay shutdown', async () => {
   const { app } = await createTestApp()
   const { port } = new URL(await app.listen({ host: '127.0.0.1', port: 0 }))
   const accepted = once(app.server, 'connection')

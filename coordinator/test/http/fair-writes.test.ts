@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { createTestApp, PASSWORD } from '../test-app.ts'
 
-test('many writes from one host do not make somebody else wait for all of them', async () => {
+test('a burst of writes from one host does not make others wait for all of them', async () => {
   const testApp = await createTestApp()
   const [alice, bob] = [await testApp.signUp('alice'), await testApp.signUp('bob')]
   const done: string[] = []
@@ -20,7 +20,7 @@ test('many writes from one host do not make somebody else wait for all of them',
 test.each([
   ['networks', (number: number) => `10.0.${number}.1`],
   ['hosts of her own network', (number: number) => `198.51.100.${number + 10}`],
-])('wrong passwords from many %s do not keep a person waiting who was right before', async (_from, addressOf) => {
+])('wrong passwords from many %s do not delay a user who has signed in before', async (_from, addressOf) => {
   const testApp = await createTestApp()
   await testApp.signUp('alice')
   const done: string[] = []

@@ -5,7 +5,7 @@ import { sendProblem } from '../../src/http/errors/problem.ts'
 import { createIdempotencyGuard } from '../../src/http/idempotency.ts'
 import { createTestApp } from '../test-app.ts'
 
-test('a request whose twin is still being answered is told to wait, and another one is not', async () => {
+test('a duplicate of an in-flight request must retry later, but other requests proceed', async () => {
   const { store, clock, signUp } = await createTestApp()
   const alice = await signUp('alice')
   const runIdempotent = createIdempotencyGuard({ store, clock })

@@ -5,7 +5,7 @@ import type { Limits } from '../../src/limits.ts'
 import { createTestApp, listAt, type TestApp, type TestPerson } from '../test-app.ts'
 import { claimPairing, issuePairing, type TestAgent } from '../test-pairing.ts'
 
-/** A server that listens, with a machine that alice has claimed. */
+/** Starts a listening server with a machine that Alice has claimed. */
 async function start(limits: Partial<Limits> = {}) {
   const testApp = await createTestApp({ limits })
   await testApp.app.listen({ host: '127.0.0.1', port: 0 })
@@ -13,7 +13,7 @@ async function start(limits: Partial<Limits> = {}) {
   return { testApp, alice, agent }
 }
 
-/** Opens a connection from an address of its own and sends a text. */
+/** Opens a connection from the given source address and sends a text. */
 async function send({ app }: TestApp, from: string, text: string): Promise<Socket> {
   const address = app.server.address()
   if (address === null || typeof address === 'string') throw new Error('not listening')
@@ -25,7 +25,7 @@ async function send({ app }: TestApp, from: string, text: string): Promise<Socke
   return socket
 }
 
-/** Asks until the server has taken in what other connections sent. */
+/** Polls until the server has processed what other connections sent. */
 async function untilTrue(isSo: () => Promise<boolean> | boolean): Promise<void> {
   for (let check = 0; check < 10_000; check += 1) {
     if (await isSo()) return
@@ -52,7 +52,7 @@ function mailboxOf(alice: TestPerson, agent: TestAgent, claimId: string, after =
   return alice.call('GET', `${agent.path}/messages?claim=${claimId}&after=${after}`)
 }
 
-test('silent connections of one host make room for others', async () => {
+test('idle connections from one host are evicted for other hosts', async () => {
   const { testApp } = await start({ connections: 3 })
   const silent: Socket[] = []
   for (let count = 0; count < 3; count += 1) silent.push(await send(testApp, '127.0.5.1', ''))
@@ -63,15 +63,15 @@ test('silent connections of one host make room for others', async () => {
   await closed
 })
 
-describe('requests that are being received', () => {
-  test('are refused before their body when nobody has claimed the machine', async () => {
+describe('incoming requests', () => {
+  test('are rejected before the body is read if the machine is unclaimed', async () => {
     const { testApp, agent } = await start()
     const socket = await send(testApp, '127.0.5.1', head(agent, 2_000_000))
     const [response] = (await once(socket, 'data')) as [Buffer]
     expect(response.toString()).toMatch(/^HTTP\/1.1 410 .*"code":"claim-ended"/s)
   })
 
-  test('end when they have not arrived in time', async () => {
+  test('time out if they arrive too slowly', async () => {
     const { testApp, alice, agent } = await start({ requestMs: 200 })
     await claimPairing(alice, agent)
     const socket = await send(testApp, '127.0.5.1', `${head(agent, 1000)}{`)
@@ -80,7 +80,7 @@ describe('requests that are being received', () => {
     await once(socket, 'close')
   })
 
-  test('of one machine have a bound, and those of a crowded host make room for others', async () => {
+  test('are limited per machine, and those from a busy host are evicted for others', async () => {
     const { testApp, alice, agent } = await start({ receivedBytes: 100_000, receivedBytesPerParty: 60_000 })
     const claimId = await claimPairing(alice, agent)
     const others = await Promise.all([1, 2].map(() => issuePairing(testApp)))
@@ -99,7 +99,7 @@ describe('requests that are being received', () => {
 })
 
 describe('answers', () => {
-  test('have messages of 2 MB at a time, and the next question gets the next ones', async () => {
+  test('carry 2 MB of messages at a time, and the next request gets the next batch', async () => {
     const { alice, agent } = await start()
     const claimId = await claimPairing(alice, agent)
     for (const size of [900_000, 900_000, 300_000, 1_999_000, 10])
@@ -113,7 +113,7 @@ describe('answers', () => {
     expect(parts).toEqual([[1, 2], [3], [4, 5]])
   })
 
-  test('that nobody takes are few for one account, and end', async () => {
+  test('that are never read are limited per account and time out', async () => {
     const { testApp, alice, agent } = await start({ sentBytesPerParty: 4_000_000 })
     const claimId = await claimPairing(alice, agent)
     await post(agent, claimId, 1_990_000)
@@ -121,7 +121,7 @@ describe('answers', () => {
     const lines = [`GET ${agent.path}/messages?claim=${claimId} HTTP/1.1`, 'host: x', `authorization: Bearer ${token}`]
     const text = [...lines, '', ''].join('\r\n')
     const readers = [await send(testApp, '127.0.5.1', text), await send(testApp, '127.0.5.1', text)]
-    // The system's buffers take the first ones.
+    // The kernel's buffers absorb the first ones.
     await untilTrue(async () => {
       for (const reader of readers) reader.write(text)
       return (await sentBytes(testApp)) > 3_900_000

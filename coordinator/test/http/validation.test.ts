@@ -7,14 +7,14 @@ test.each([
   '/api/v2/machines/mch_0000000000000000000000000',
   '/api/v2/clusters/CLU_00000000000000000000000000',
   '/api/v2/clusters/clu_0/mesh',
-])('a mistyped address is answered like any other at which there is nothing: %s', async (path) => {
+])('a malformed URL gets the same response as any unknown URL: %s', async (path) => {
   const { signUp } = await createTestApp()
   const { call } = await signUp('alice')
   const response = await call('GET', path)
   expect([response.status, textAt(response, 'code')]).toEqual([404, 'not-found'])
 })
 
-test('a text of the wrong form is told the right form in words', async () => {
+test('a malformed string gets a plain description of the expected format', async () => {
   const { call } = await createTestApp()
   const response = await call('POST', '/api/v2/accounts', { body: { login: 'Ann A.', password: 'long enough it is' } })
   expect(response.status).toBe(400)
@@ -35,7 +35,7 @@ test('a NUL character is refused without showing a pattern', async () => {
   ])
 })
 
-test('each pattern that a body can break is described in words', async () => {
+test('every pattern that a body can violate has a plain description', async () => {
   const { call } = await createTestApp()
   const { json } = await call('GET', '/openapi.json')
   const bare: string[] = []

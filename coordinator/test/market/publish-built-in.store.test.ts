@@ -35,12 +35,12 @@ async function entry(person: TestPerson, name: string) {
   return { id: String(found?.['id']), ...found }
 }
 
-/** The same with another text of one context. */
+/** The same set, with the text of one context changed. */
 function changed(name: string, text: string): ReadyTexts {
   return { ...TEXTS, contexts: TEXTS.contexts.map((one) => (one.name === name ? { name, text } : one)) }
 }
 
-test('what comes with Muster is in the market of a new coordinator, and is used like entries of people', async () => {
+test("built-in entries are in the market of a new coordinator and work like users' entries", async () => {
   const { testApp, bob } = await start()
   const all = await entries(bob)
   expect(all.map(({ name }) => name)).toEqual([...TEXTS.contexts, ...TEXTS.clusters].map(({ name }) => name))
@@ -62,11 +62,11 @@ test('what comes with Muster is in the market of a new coordinator, and is used 
     owner: 'muster',
     right: 'use',
   })
-  // No mesh has members of it.
+  // No mesh has any members for it.
   expect(await testApp.store.read.clusters.all()).toEqual([])
 })
 
-test('nobody signs in as the publisher, or finds it among people', async () => {
+test('nobody can sign in as the publisher or find it among users', async () => {
   const { testApp, bob } = await start()
   const credentials = { body: { login: 'muster', password: PASSWORD } }
   expect((await testApp.call('POST', '/api/v2/accounts', credentials)).json).toMatchObject({ code: 'login-taken' })
@@ -80,7 +80,7 @@ test('nobody signs in as the publisher, or finds it among people', async () => {
   expect((await bob.call('PUT', '/api/v2/administration/operators/muster')).status).toBe(404)
 })
 
-test('a new release adds versions of what it has changed, and leaves the rest as it is', async () => {
+test('a new release adds versions of changed entries and leaves the rest alone', async () => {
   const { testApp, bob } = await start()
   expect(await publish(testApp)).toBe(false)
   const at = testApp.clock.now()
@@ -108,20 +108,20 @@ test('a new release adds versions of what it has changed, and leaves the rest as
     deprecation: { reason: expect.stringContaining('No longer included') },
   })
 
-  // One that is shown again has heard of it, too.
+  // An entry that is unhidden has received the update too.
   await bob.call('PUT', `/api/v2/administration/market/${tutorial.id}`, { body: { isHidden: false } })
   expect(await entry(bob, 'tutorial')).toHaveProperty('deprecation')
 
-  // During an upgrade, a coordinator of the release before may start again.
+  // During an upgrade, a coordinator of the previous release may restart.
   expect(await publish(testApp, TEXTS, '1.0.0')).toBe(false)
   expect(await publish(testApp, TEXTS, '1.3.0')).toBe(true)
   expect(await entry(bob, 'script')).not.toHaveProperty('deprecation')
   expect(await entry(bob, 'desktop')).toMatchObject({ version: 3 })
 })
 
-test('coordinators that start at the same moment publish everything once', async () => {
+test('coordinators that start concurrently publish everything once', async () => {
   const testApp = await createTestApp()
-  // Two embedded stores of one process would wait for each other without letting the other go on.
+  // Two embedded stores in one process would deadlock.
   const other = STORE_KIND === 'postgres' ? await openStore(testApp.location) : testApp.store
   const done = await Promise.all([publish(testApp), publish({ ...testApp, store: other })])
   if (other !== testApp.store) await other.close()
@@ -129,7 +129,7 @@ test('coordinators that start at the same moment publish everything once', async
   expect(await entries(await testApp.signUp('bob'))).toHaveLength(TEXTS.contexts.length + TEXTS.clusters.length)
 })
 
-test('a person who is called like the publisher already keeps the name', async () => {
+test("an existing user with the publisher's name keeps it", async () => {
   const testApp = await createTestApp()
   const id = `acc_${'1'.repeat(26)}`
   await runSql(testApp.location, `insert into accounts (id, login, created_at) values ('${id}', 'muster', 1)`)

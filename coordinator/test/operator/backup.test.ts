@@ -21,7 +21,7 @@ async function start() {
 }
 
 describe('a backup', () => {
-  test('of a store in use is restored into an empty folder and serves', async () => {
+  test('of a live store can be restored into an empty folder and served', async () => {
     const { testApp, folder, file } = await start()
     await testApp.signUp('bob')
     expect(((await stat(file)).mode & 0o777).toString(8)).toBe('600')
@@ -43,7 +43,7 @@ describe('a backup', () => {
     await expect(restore(file, join(folder, 'data'))).rejects.toMatchObject({ code: 'not-empty' })
   })
 
-  test('that was altered, lost its manifest, or comes from a newer program is refused and leaves nothing', async () => {
+  test('that was altered, has no manifest or comes from a newer version is rejected and leaves nothing behind', async () => {
     const { folder, file } = await start()
     const target = join(folder, 'data')
     const manifest = await readFile(`${file}.json`, 'utf8')
@@ -69,7 +69,7 @@ describe('a backup', () => {
     await expect(stat(join(target, SQLITE_FILE))).rejects.toThrow('ENOENT')
   })
 
-  test('holds the mesh key beside it, and restores it unless it is left out or another one is there', async () => {
+  test('includes the mesh key, and restores it unless it is excluded or a different key exists', async () => {
     const { testApp, folder } = await start()
     const keyFile = join(folder, 'keys', 'mesh.key')
     const seed = await openKeyFile(keyFile, createSeededRandom(5))

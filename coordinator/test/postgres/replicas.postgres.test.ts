@@ -14,19 +14,19 @@ import { createCloud, createCluster, deploy, sendReport, workers } from '../test
 import { silentMeshes } from '../test-meshes.ts'
 import { claimPairing, issuePairing, untilWaiting } from '../test-pairing.ts'
 
-/** Resolves with the first topic that the store's listeners are told and that is wanted. */
+/** Resolves with the first matching topic that the store's listeners are notified of. */
 function reported(store: Store, requested: (topic: string) => boolean): Promise<string> {
   return new Promise((resolve) => store.onCommit((topic) => requested(topic) && resolve(topic)))
 }
 
-/** A second server on the data of the first, which hears of its changes. */
+/** Starts a second server on the same data, subscribed to the first one's changes. */
 async function startReplica(first: TestApp): Promise<TestApp> {
   const replica = await createTestApp({ folder: first.folder, clock: first.clock })
   await startFollowing(replica.store)
   return replica
 }
 
-/** Lets a store hear of others' changes until the test ends; resolves once it does. */
+/** Subscribes a store to other stores' changes until the test ends; resolves once subscribed. */
 async function startFollowing(store: Store): Promise<void> {
   if (store.follow === undefined) throw new Error('the store is not one of a server')
   const stop = new AbortController()
@@ -39,12 +39,12 @@ async function startFollowing(store: Store): Promise<void> {
   await listens
 }
 
-/** Ends all connections to a database from its server's side. */
+/** Terminates all connections to a database on the server side. */
 const CUT = `select pg_terminate_backend(pid) from pg_stat_activity
   where datname = current_database() and pid <> pg_backend_pid()`
 
 describe('several coordinators on one database', () => {
-  test('an agent that waits at one hears at once of a claim at another, and the claimant of its answer', async () => {
+  test('an agent polling one is notified at once of a claim at another, and the claimant of its response', async () => {
     const one = await createTestApp()
     const other = await startReplica(one)
     await startFollowing(one.store)
@@ -60,7 +60,7 @@ describe('several coordinators on one database', () => {
     expect(pick(await claimantWaits, 'messages.0.body')).toBe('eA')
   })
 
-  test('the agent of a cloud that waits at one hears at once of a deployment at another', async () => {
+  test('a cloud agent polling one is notified at once of a deployment at another', async () => {
     const one = await createTestApp({ createMeshes: silentMeshes })
     const other = await createTestApp({ folder: one.folder, clock: one.clock, createMeshes: silentMeshes })
     await startFollowing(one.store)
@@ -74,7 +74,7 @@ describe('several coordinators on one database', () => {
     expect(pick(await waiting, 'deployments.0.cluster')).toBe(cluster)
   })
 
-  test('a keyed request that reaches two of them at the same moment is done once', async () => {
+  test('an idempotent request that reaches two of them concurrently runs once', async () => {
     const one = await createTestApp()
     const other = await createTestApp({ folder: one.folder, clock: one.clock })
     const alice = await one.signUp('alice')
@@ -89,7 +89,7 @@ describe('several coordinators on one database', () => {
 /** Name of a server's socket in the folder that clients are given. */
 const SOCKET = '.s.PGSQL.5432'
 
-/** A way to the server of a database that can be taken away and given back, as if the server were. */
+/** A proxy to the database server that can be cut and restored to simulate an outage. */
 async function createWay(location: StoreLocation) {
   if (location.kind !== 'postgres') throw new Error('the store is not one of a server')
   const url = new URL(location.url.replace('@/', '@socket/'))
@@ -126,8 +126,8 @@ async function createWay(location: StoreLocation) {
   return { location: { kind: 'postgres', url: own } as const, give, take }
 }
 
-describe('a coordinator whose database server goes away', () => {
-  test('answers that it is unavailable while it is away, and serves when it is back', async () => {
+describe('a coordinator whose database server goes down', () => {
+  test('responds as unavailable during the outage and recovers afterwards', async () => {
     const { location, remove } = await createMigratedDatabase('')
     onTestFinished(remove)
     const way = await createWay(location)
@@ -135,7 +135,7 @@ describe('a coordinator whose database server goes away', () => {
     await signUp('alice')
     await way.take()
     const signIn = () => call('POST', '/api/v2/sessions', { body: { login: 'alice', password: PASSWORD } })
-    // On connections that broke, and when new ones cannot be made.
+    // Both on broken connections and when new ones cannot be opened.
     expect(await signIn()).toMatchObject({ status: 503, json: { code: 'unavailable' } })
     expect((await call('GET', '/readyz')).status).toBe(503)
     expect(await signIn()).toMatchObject({ status: 503, json: { code: 'unavailable' } })
@@ -145,7 +145,7 @@ describe('a coordinator whose database server goes away', () => {
     expect((await signIn()).status).toBe(201)
   })
 
-  test('keeps nothing of a transaction that was cut off, and goes on by itself when the server is back', async () => {
+  test('rolls back an interrupted transaction and recovers by itself when the server is back', async () => {
     const { location, remove } = await createMigratedDatabase('')
     onTestFinished(remove)
     const store = await openStore(location)
@@ -166,7 +166,7 @@ describe('a coordinator whose database server goes away', () => {
     expect(await store.write((tx) => tx.settings.getOrCreate('a', '2'))).toBe('2')
   })
 
-  test('hears of changes again, and takes everything for changed that it may have missed', async () => {
+  test('resubscribes to changes and treats everything it may have missed as changed', async () => {
     const test = await createTestApp()
     const { store, clock } = test
     if (store.follow === undefined) throw new Error('the store is not one of a server')
@@ -184,7 +184,7 @@ describe('a coordinator whose database server goes away', () => {
     await ended
   })
 
-  test('that nobody reaches is named at the start, without the password', async () => {
+  test('names the unreachable server at startup, without the password', async () => {
     const url = 'postgres://muster:very-secret@127.0.0.1:1/muster'
     const failing = openStore({ kind: 'postgres', url })
     await expect(failing).rejects.toMatchObject({ code: 'unusable', message: expect.stringContaining('ECONNREFUSED') })
@@ -197,7 +197,7 @@ function fail(): never {
   throw new Error('no answer')
 }
 
-test('a full disk of the server has the same error as one of our own', async () => {
+test('a full disk on the database server gives the same error as a full local disk', async () => {
   const testApp = await createTestApp()
   const alice = await testApp.signUp('alice')
   await runSql(

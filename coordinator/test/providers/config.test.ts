@@ -29,7 +29,7 @@ async function write(name: string, text: string): Promise<string> {
 
 const read = async (text: string) => readConfig({ config: await write('coordinator.ini', text) }, FACTS)
 
-test('each provider has a section; what is not said has a default', async () => {
+test('each provider has a section, and omitted settings have defaults', async () => {
   expect((await readConfig({}, FACTS)).providers).toEqual([])
   const more = 'title = CERN\ngroups-claim = cern_roles\nregistration-groups = atlas, cms\nlogin-claim = cern_upn\n'
   const { providers, providerTokenMs } = await read(`${CERN}${more}${CERN.replaceAll('cern]', 'iam]')}`)
@@ -62,7 +62,7 @@ test.each([
   await expect(read(text)).rejects.toMatchObject({ message: expect.stringContaining(reason) })
 })
 
-test('the secret is a file of this user, and nobody else may read it afterwards', async () => {
+test('the secret is a file owned by this user, and nobody else can read it afterwards', async () => {
   const file = await write('secret', ' a secret \n')
   expect(await readSecret(file)).toBe('a secret')
   const { stat } = await import('node:fs/promises')

@@ -24,7 +24,7 @@ const groupsOf = (groups: unknown) => {
 }
 
 describe('a person', () => {
-  test('is what the ID token and userinfo say together', () => {
+  test('combines the ID token and userinfo', () => {
     const person = describePerson(CONFIG, { ...TOKEN, 'wlcg.groups': ['/atlas/users'] }, { sub: '7', name: 'Alice A.' })
     expect(person).toEqual({
       issuer: 'https://iam.test',
@@ -53,7 +53,7 @@ describe('a person', () => {
   })
 })
 
-describe('a name for signing in', () => {
+describe('a login name', () => {
   test.each([
     ['alice', 'alice'],
     ['Zoë.Miller@example.org', 'zoe.miller'],
@@ -62,11 +62,11 @@ describe('a name for signing in', () => {
     ['O’Neil, Pat', 'o-neil-pat'],
     [undefined, 'user'],
     ['x'.repeat(80), 'x'.repeat(40)],
-  ])('made of %s is %s', (input, login) => {
+  ])('derived from %s is %s', (input, login) => {
     expect(toLogin(input)).toBe(login)
   })
 
-  test('has others like it, all of which can be used', () => {
+  test('has similar alternatives, all of them valid', () => {
     const logins = similarLogins('x'.repeat(40), createSeededRandom(1))
     const first = Array.from({ length: 12 }, () => logins.next().value)
     expect(new Set(first).size).toBe(12)
@@ -75,7 +75,7 @@ describe('a name for signing in', () => {
   })
 })
 
-test('a reply is recognized by the browser that has asked, for that provider and purpose alone', () => {
+test('a callback is accepted only for the browser, provider and purpose that started it', () => {
   const proof = proveBrowser('msb_one', 'cern', 'link', createSeededRandom(1))
   expect(recognizeBrowser('msb_one', 'cern', proof.state)).toEqual(proof)
   expect(proof.verifier).toMatch(/^[\w-]{43}$/)

@@ -18,10 +18,10 @@ const CERN: ProviderConfig = {
   registration: 'open',
   operatorGroups: [],
 }
-/** Calls herself as an account here does, by name and by mail. */
+/** Has the same name and email as an existing account. */
 const LOOKALIKE = { iss: CERN.issuer, sub: '7', preferred_username: 'alice', email: 'alice@example.org' }
 
-test('a person with the name and mail of an account gets one of her own, or none where registration is closed', async () => {
+test('a user with the name and email of an existing account gets a separate one, or none if registration is closed', async () => {
   const { store, clock, signUp } = await createTestApp()
   const alice = await signUp('alice')
   const random = createSeededRandom(1)

@@ -4,7 +4,7 @@ import { createTestApp } from '../test-app.ts'
 
 const CERN = { name: 'cern', operatorGroups: ['admins'] }
 
-test('of thousands of groups those that give rights are kept, wherever they stand', async () => {
+test('out of thousands of groups, those that grant rights are kept, wherever they are in the list', async () => {
   const { store } = await createTestApp()
   const share = (audience: string) =>
     store.write((tx) => tx.shares.set('ctx_1', { audience, right: 'read', sharedAt: 1 }))

@@ -14,7 +14,7 @@ const FACTS = {
   readyTexts: '/none',
 }
 
-test('the folder of releases is that of the command line, of the file, or none; keys alone make no sense', async () => {
+test('the releases folder comes from the command line or the file, or is unset; keys without it are rejected', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'muster-config-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   const config = join(folder, 'config')
@@ -27,7 +27,7 @@ test('the folder of releases is that of the command line, of the file, or none; 
   await expect(readConfig({ config }, FACTS)).rejects.toMatchObject({ code: 'invalid' })
 })
 
-test('a file of keys that is missing, or holds something else, keeps the coordinator from starting', async () => {
+test('a missing or invalid key file prevents the coordinator from starting', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'muster-config-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   const keysFile = join(folder, 'keys')

@@ -18,7 +18,7 @@ async function servingApp(options: { readonly downloads?: number } = {}) {
 }
 
 describe('a channel', () => {
-  test('is served as it was signed, and again only when it has changed', async () => {
+  test('is served as signed, and resent only when it has changed', async () => {
     const { dist, call } = await servingApp()
     await dist.publish('stable', { x64: AGENT })
     const first = await call('GET', '/dist/channels/stable.jws')
@@ -36,7 +36,7 @@ describe('a channel', () => {
     expect(changed.status).toBe(200)
   })
 
-  test('that is half written is told apart from one that is not there, and the others are listed still', async () => {
+  test('that is half written is distinguished from a missing one, and the others are still listed', async () => {
     const { dist, call } = await servingApp()
     await dist.publish('stable', { x64: AGENT })
     const { text } = await call('GET', '/dist/channels/stable.jws')
@@ -52,7 +52,7 @@ describe('a channel', () => {
     })
   })
 
-  test('that another key has signed is broken where keys are configured', async () => {
+  test('signed by another key is broken if keys are configured', async () => {
     const [dist, other] = [createTestReleases(), createTestReleases()]
     await dist.publish('stable', { x64: AGENT })
     const { call } = await createTestApp({ releases: createReleaseFolder(dist.folder, [other.signer.x]) })
@@ -60,14 +60,14 @@ describe('a channel', () => {
     expect(list.json).toMatchObject({ items: [], broken: [{ channel: 'stable' }] })
   })
 
-  test('passed off under the name of another is broken', async () => {
+  test("served under another channel's name is broken", async () => {
     const { dist, call } = await servingApp()
     await dist.publish('edge', { x64: AGENT })
     renameSync(join(dist.folder, 'channels/edge.jws'), join(dist.folder, 'channels/stable.jws'))
     expect((await call('GET', '/dist/channels/stable.jws')).json['code']).toBe('release-broken')
   })
 
-  test('and its files are not found where the operator has named no folder', async () => {
+  test('and its files are not found if no folder is configured', async () => {
     const { call } = await createTestApp()
     expect((await call('GET', '/dist/channels/stable.jws')).status).toBe(404)
     expect((await call('GET', `/dist/sha256/${'0'.repeat(64)}`)).status).toBe(404)
@@ -75,10 +75,10 @@ describe('a channel', () => {
   })
 })
 
-describe('a file of a release', () => {
+describe('a release file', () => {
   const content = randomBytes(1000)
 
-  test('is served whole, for ever', async () => {
+  test('is served whole and can be cached forever', async () => {
     const { dist, app } = await servingApp()
     const sum = dist.putFile(content)
     const whole = await app.inject(`/dist/sha256/${sum}`)
@@ -101,7 +101,7 @@ describe('a file of a release', () => {
     ['bytes=990-5000', 990, 1000],
     ['bytes=-10', 990, 1000],
     ['bytes=-5000', 0, 1000],
-  ])('is served in parts: %s', async (range, start, end) => {
+  ])('is served in ranges: %s', async (range, start, end) => {
     const { dist, app } = await servingApp()
     const sum = dist.putFile(content)
     const part = await app.inject({ url: `/dist/sha256/${sum}`, headers: { range } })
@@ -110,7 +110,7 @@ describe('a file of a release', () => {
   })
 
   test.each(['bytes=5-1', 'bytes=0-1,5-6', 'bytes=-', 'lines=1-2', 'nonsense'])(
-    'is served whole for a range that is none: %s',
+    'is served whole for an invalid range: %s',
     async (range) => {
       const { dist, app } = await servingApp()
       const whole = await app.inject({ url: `/dist/sha256/${dist.putFile(content)}`, headers: { range } })
@@ -118,13 +118,13 @@ describe('a file of a release', () => {
     },
   )
 
-  test('has no bytes beyond its end, and says where the end is', async () => {
+  test('rejects a range beyond its end and reports its size', async () => {
     const { dist, call } = await servingApp()
     const beyond = await call('GET', `/dist/sha256/${dist.putFile(content)}`, { headers: { range: 'bytes=1000-' } })
     expect([beyond.status, beyond.headers['content-range']]).toEqual([416, 'bytes */1000'])
   })
 
-  test('is continued only when it is still the same', async () => {
+  test('is resumed only if it has not changed', async () => {
     const { dist, app } = await servingApp()
     const sum = dist.putFile(content)
     const send = async (ifRange: string) => {
@@ -144,7 +144,7 @@ describe('a file of a release', () => {
     expect([empty.statusCode, empty.headers['content-length'], empty.payload]).toEqual([200, '0', ''])
   })
 
-  test('is a regular file of the folder and nothing else', async () => {
+  test('must be a regular file in the folder', async () => {
     const { dist, app } = await servingApp()
     const [linked, folder] = ['1'.repeat(64), '2'.repeat(64)]
     symlinkSync('/etc/passwd', join(dist.folder, 'sha256', linked))
@@ -162,13 +162,13 @@ describe('a file of a release', () => {
   })
 })
 
-/** Starts a download from an address; it is not read before somebody does. */
+/** Starts a download from a source address, without reading the body yet. */
 async function openDownload(url: string, localAddress: string) {
   const request = get(url, { agent: false, localAddress })
   request.on('error', () => undefined)
   onTestFinished(() => void request.destroy())
   const [response] = (await once(request, 'response')) as [IncomingMessage]
-  // It may be broken off before anybody reads it.
+  // It may be aborted before it is read.
   response.on('error', () => undefined)
   return { request, response }
 }
@@ -179,8 +179,8 @@ async function sizeOf(response: IncomingMessage): Promise<number> {
   return size
 }
 
-describe('a storm of downloads', () => {
-  test('takes its places and no more: the API answers, the next one is told when to come, a place gets free', async () => {
+describe('a flood of downloads', () => {
+  test('is limited to its slots: the API still responds, the next download gets a retry time, and slots are freed', async () => {
     const { dist, app, call, clock } = await servingApp({ downloads: 2 })
     const sum = dist.putFile(randomBytes(16 * 1024 * 1024))
     const origin = await app.listen({ host: '127.0.0.1', port: 0 })
@@ -202,11 +202,11 @@ describe('a storm of downloads', () => {
     )
     const next = await start()
     expect([next.response.statusCode, await sizeOf(next.response)]).toEqual([200, 16 * 1024 * 1024])
-    // The server notices the end of a download a little after its reader.
+    // The server notices the end of a download slightly after the client.
     await vi.waitFor(() => expect(clock.pending).toBeLessThanOrEqual(1), { timeout: 30_000 })
   })
 
-  test('of one host leaves others their places, and a download that takes nothing goes for anybody', async () => {
+  test('from one host leaves slots for others, and a stalled download is evicted for anyone', async () => {
     const { dist, app, clock } = await servingApp({ downloads: 3 })
     const sum = dist.putFile(randomBytes(16 * 1024 * 1024))
     const origin = await app.listen({ host: '127.0.0.1', port: 0 })
@@ -220,7 +220,7 @@ describe('a storm of downloads', () => {
     const idle = [await start('127.0.5.1'), await start('127.0.5.1'), await start('127.0.5.1')]
     expect(idle.map(({ response }) => response.statusCode)).toEqual([200, 200, 200])
     expect((await start('127.0.5.1')).response.statusCode).toBe(503)
-    // What still goes into the buffers of the system counts as taken, so it may need some looks.
+    // Data that goes into the kernel's buffers counts as progress, so this may take several polls.
     const isFree = async () => {
       await clock.advance(60_000)
       expect((await start('127.0.5.1')).response.statusCode).toBe(200)
@@ -228,12 +228,12 @@ describe('a storm of downloads', () => {
     await vi.waitFor(isFree, { timeout: 30_000 })
   })
 
-  test('does not last longer than half an hour for each, nor longer than the coordinator', async () => {
+  test('lasts at most half an hour per download, and ends when the coordinator stops', async () => {
     const { dist, app, clock, close } = await servingApp()
     const sum = dist.putFile(randomBytes(16 * 1024 * 1024))
     const origin = await app.listen({ host: '127.0.0.1', port: 0 })
-    // Listens from the start: an end that comes before anybody does is told to nobody. What is on its way is read later, to
-    // its end, which is not that of the file.
+    // Listens from the start, or an early close event would be missed. Data in flight is read later, and ends before
+    // the end of the file.
     const start = async () => {
       const request = get(`${origin}/dist/sha256/${sum}`, { agent: false })
       const [response] = (await once(request, 'response')) as [IncomingMessage]

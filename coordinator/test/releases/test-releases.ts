@@ -6,17 +6,17 @@ import { type ReleaseSigner, sealChannel } from '@muster/protocol/release/channe
 import { channelPath, filePath, type Release } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { onTestFinished } from 'vitest'
 
-/** A folder of releases for one test; it is removed at the test's end. */
+/** A releases folder that is removed when the test ends. */
 export interface TestReleases {
   readonly folder: string
   readonly signer: ReleaseSigner
-  /** Puts a file of this content there. @returns its sum */
+  /** Writes a file with this content. @returns its checksum */
   putFile(content: Uint8Array | string): string
   /** Publishes agents with these contents in a channel. */
   publish(channel: string, agents: Partial<Record<'x64' | 'arm64', Uint8Array | string>>): Promise<Release>
 }
 
-/** Makes the folder with a key of its own. */
+/** Creates the folder with its own signing key. */
 export function createTestReleases(): TestReleases {
   const folder = mkdtempSync(join(tmpdir(), 'muster-dist-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))

@@ -21,8 +21,8 @@ async function createWorld() {
   return { dist, testApp, alice, publish }
 }
 
-describe('user-data of the API', () => {
-  test('names the coordinator as people reach it, the sum of the agent and the key of its release', async () => {
+describe('user-data from the API', () => {
+  test("contains the coordinator's public URL, the agent's checksum and the release key", async () => {
     const { dist, alice } = await createWorld()
     const { files } = await dist.publish('stable', { x64: 'agent' })
     const response = await alice.call('POST', '/api/v2/user-data', { body: { format: 'cloud-config' } })
@@ -39,7 +39,7 @@ describe('user-data of the API', () => {
     expect(response.json).toMatchObject({ channel: 'stable', version: '0.2.0+abcdef0', sizeBytes: text.length })
   })
 
-  test('takes a readable context along, of the asking account alone', async () => {
+  test("embeds a plain context, only from the caller's account", async () => {
     const { dist, testApp, alice, publish } = await createWorld()
     await dist.publish('stable', { x64: 'agent' })
     const body = { format: 'script', context: { id: await publish('mine', 'plain', CONTEXT) } }
@@ -52,7 +52,7 @@ describe('user-data of the API', () => {
     expect((await alice.call('POST', '/api/v2/user-data', { body: later })).json['code']).toBe('not-found')
   })
 
-  test('takes what is in the market along for everybody, and no other version', async () => {
+  test('embeds a published version for anyone, but no other version', async () => {
     const { dist, testApp, alice, publish } = await createWorld()
     await dist.publish('stable', { x64: 'agent' })
     const id = await publish('desk', 'plain', '[hostname]\nhostname=desk\n')

@@ -29,7 +29,7 @@ function publish(
 }
 
 describe('contexts', () => {
-  test('a context is made, read, gets versions that never change, and is listed newest first', async () => {
+  test('a context is created, read, gets immutable versions, and is listed newest first', async () => {
     const { signUp, clock } = await createTestApp()
     const alice = await signUp('alice')
     const made = await create(alice, { note: 'first' })
@@ -59,7 +59,7 @@ describe('contexts', () => {
     expect(read.json).toEqual(second.json)
   })
 
-  test('lists are narrowed by exact name and by part of name or description', async () => {
+  test('lists are filtered by exact name and by part of the name or description', async () => {
     const { signUp } = await createTestApp()
     const alice = await signUp('alice')
     await create(alice, { name: 'web', description: 'Apache for the 100% case' })
@@ -91,7 +91,7 @@ describe('contexts', () => {
     expect(renamed.json['code']).toBe('name-taken')
   })
 
-  test('sealed bodies are kept as they are and must be sealed', async () => {
+  test('sealed bodies are stored unchanged and must really be sealed', async () => {
     const { signUp } = await createTestApp()
     const alice = await signUp('alice')
     const sealed = await create(alice, { format: 'age', body: SEALED })
@@ -151,7 +151,7 @@ describe('contexts', () => {
   })
 })
 
-test('a context tells how many machines have which of its versions', async () => {
+test('a context reports how many machines use each of its versions', async () => {
   const testApp = await createTestApp()
   const alice = await testApp.signUp('alice')
   const made = await create(alice)
@@ -200,7 +200,7 @@ describe('If-Match', () => {
     expect(done.status).toBe({ PATCH: 200, DELETE: 204, POST: 201 }[method])
   })
 
-  test('of two changes from the same state one wins', async () => {
+  test('only one of two changes from the same state succeeds', async () => {
     const { signUp } = await createTestApp()
     const alice = await signUp('alice')
     const made = await create(alice)
@@ -226,7 +226,7 @@ describe('Idempotency-Key', () => {
   const post = (person: TestPerson, key: string | undefined, body: unknown = input) =>
     person.call('POST', PATH, { body, headers: key === undefined ? {} : { 'idempotency-key': key } })
 
-  test('the same request gets the stored answer, another body is refused, another account is another', async () => {
+  test('a repeated request gets the stored response, a different body is rejected, and keys are per account', async () => {
     const { signUp } = await createTestApp()
     const [alice, bob] = [await signUp('alice'), await signUp('bob')]
     const first = await post(alice, 'k')
@@ -239,7 +239,7 @@ describe('Idempotency-Key', () => {
     expect(listAt(await alice.call('GET', PATH), 'items')).toHaveLength(1)
   })
 
-  test('without a key, or with one that is none, nothing is made', async () => {
+  test('nothing is created with a missing or invalid key', async () => {
     const { signUp } = await createTestApp()
     const alice = await signUp('alice')
     expect((await post(alice, undefined)).json['code']).toBe('idempotency-key-missing')
@@ -248,7 +248,7 @@ describe('Idempotency-Key', () => {
     expect(listAt(await alice.call('GET', PATH), 'items')).toEqual([])
   })
 
-  test('the same request many times at the same moment makes one context', async () => {
+  test('concurrent copies of the same request create one context', async () => {
     const { signUp } = await createTestApp()
     const alice = await signUp('alice')
     const responses = await Promise.all(Array.from({ length: 10 }, () => post(alice, 'k')))
@@ -259,7 +259,7 @@ describe('Idempotency-Key', () => {
     expect(listAt(await alice.call('GET', PATH), 'items')).toHaveLength(1)
   })
 
-  test('a refused request may be repeated with its key, and after 24 hours a key is new', async () => {
+  test('a rejected request can be retried with its key, and keys expire after 24 hours', async () => {
     const { signUp, clock } = await createTestApp()
     const alice = await signUp('alice')
     expect((await post(alice, 'k', { ...input, format: 'age' })).status).toBe(422)
@@ -304,7 +304,7 @@ describe('pages', () => {
     )
   })
 
-  test('what is made or deleted between two pages neither repeats nor hides the others', async () => {
+  test('items created or deleted between pages neither repeat nor hide other items', async () => {
     const { signUp, clock } = await createTestApp()
     const alice = await signUp('alice')
     for (const name of ['a', 'b', 'c', 'd']) {

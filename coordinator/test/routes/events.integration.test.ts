@@ -6,7 +6,7 @@ import { untilWaiting } from '../test-pairing.ts'
 async function start(options: TestAppOptions = {}) {
   const testApp = await createTestApp(options)
   const origin = await testApp.app.listen({ host: '127.0.0.1', port: 0 })
-  // The cookie's name depends on the origin, which is known from here on.
+  // The cookie's name depends on the origin, which is only known now.
   const [alice, bob] = [await testApp.signUp('alice'), await testApp.signUp('bob')]
   const open = async (person: TestPerson, query = '', headers: Readonly<Record<string, string>> = {}) => {
     const stream = await openStream(`${origin}/api/v2/events${query}`, { cookie: person.cookie, ...headers })
@@ -34,7 +34,7 @@ async function read(stream: SseClient, count: number) {
 }
 
 describe('the event stream', () => {
-  test('tells what happens from now on, of the own account alone, without contents', async () => {
+  test("emits new events for the caller's account only, without contents", async () => {
     const { alice, bob, open } = await start()
     const stream = await open(alice)
     await makeContext(bob, 'not-mine')
@@ -55,7 +55,7 @@ describe('the event stream', () => {
     })
   })
 
-  test('replays what was missed, by Last-Event-ID or by a number in the query, without gaps or doubles', async () => {
+  test('replays missed events by Last-Event-ID or a query parameter, without gaps or duplicates', async () => {
     const { alice, open } = await start()
     for (let index = 0; index < 250; index += 1) await makeContext(alice, `c${index}`)
     const all = await read(await open(alice, '?after=0'), 252)
@@ -70,7 +70,7 @@ describe('the event stream', () => {
     expect(await read(live, 1)).toMatchObject([{ data: { name: 'after-the-replay' } }])
   })
 
-  test('tells a client to resync that is too far behind, before what was pruned, or ahead of the log', async () => {
+  test('sends a resync to a client that is too far behind, before the pruned range, or ahead of the log', async () => {
     const { testApp, alice, open } = await start({ limits: { replayedEvents: 5, eventRetentionMs: 60_000 } })
     for (let index = 0; index < 10; index += 1) await makeContext(alice, `c${index}`)
     const { latest } = await testApp.store.read.events.bounds(alice.id)
@@ -90,7 +90,7 @@ describe('the event stream', () => {
     expect(await read(current, 1)).toMatchObject([{ sequence: latest + 1 }])
   })
 
-  test('numbers the events of each account by themselves: nobody learns how much others do', async () => {
+  test("numbers events per account, so that other accounts' activity is not revealed", async () => {
     const { alice, bob, open } = await start()
     for (let index = 0; index < 7; index += 1) await makeContext(bob, `c${index}`)
     await makeContext(alice, 'mine')
@@ -99,7 +99,7 @@ describe('the event stream', () => {
     expect([ahead?.event, ahead?.id, ahead?.data]).toEqual(['resync', '3', '{"sequence":3}'])
   })
 
-  test('sends a comment each 15 seconds', async () => {
+  test('sends a comment every 15 seconds', async () => {
     const { testApp, alice, open } = await start()
     const stream = await open(alice)
     for (let beat = 0; beat < 2; beat += 1) {
@@ -110,7 +110,7 @@ describe('the event stream', () => {
     }
   })
 
-  test('is limited in number for each account, and a closed one makes room', async () => {
+  test('is limited per account, and closing one frees its slot', async () => {
     const { testApp, alice, bob, open } = await start({ limits: { streamsPerAccount: 2 } })
     const first = await open(alice)
     await open(alice)
@@ -129,7 +129,7 @@ describe('the event stream', () => {
     expect(await ended).toBeUndefined()
   })
 
-  test('is refused without a right, with a bad number, and ignores an id that is none', async () => {
+  test('is rejected without permission or with a bad number, and ignores an invalid ID', async () => {
     const { testApp, alice, open } = await start()
     expect((await testApp.call('GET', '/api/v2/events')).status).toBe(401)
     expect((await open(alice, '?after=-1')).response.statusCode).toBe(400)
@@ -158,7 +158,7 @@ async function turn(): Promise<void> {
 
 async function untilStreams(testApp: Awaited<ReturnType<typeof createTestApp>>, count: number): Promise<void> {
   for (let check = 0; check < 1000; check += 1) {
-    // Injected requests alone never let the process hear of a closed connection.
+    // With only injected requests, the event loop would never notice a closed connection.
     await turn()
     const { text } = await testApp.call('GET', '/metrics')
     if (text.includes(`muster_coordinator_event_streams ${count}\n`)) return

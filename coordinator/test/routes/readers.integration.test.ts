@@ -3,7 +3,7 @@ import { accountsOf } from '../../src/sharing/audience.ts'
 import { GROUP_PROOF_MS } from '../../src/store/accounts/provider-groups.ts'
 import { createTestApp, textAt } from '../test-app.ts'
 
-test('events of a thing go to exactly those whom requests about it are answered', async () => {
+test('events about a resource go to exactly the users who can read it', async () => {
   const testApp = await createTestApp()
   const { store, clock } = testApp
   const alice = await testApp.signUp('alice')
@@ -15,7 +15,9 @@ test('events of a thing go to exactly those whom requests about it are answered'
   const group = await alice.call('POST', '/api/v2/groups', { body: { name: 'pool' }, headers })
   const now = clock.now()
   const [contextId, groupId] = [textAt(made, 'id'), textAt(group, 'id')]
-  /** Ages of the proof that somebody is in `cern:atlas`; for the others, what else lets them see the context. */
+  /**
+   * Age of each user's proof of membership in `cern:atlas`; for the others, what else gives them access to the context.
+   */
   const ages = { fresh: 0, late: GROUP_PROOF_MS, lapsed: GROUP_PROOF_MS + 1 }
   const people = new Map<string, { readonly id: string; readonly canSee: () => Promise<boolean> }>()
   for (const login of [...Object.keys(ages), 'direct', 'member', 'stranger']) {

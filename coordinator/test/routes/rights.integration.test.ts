@@ -11,7 +11,7 @@ const API = '/api/v2'
 const PEER = '12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5'
 const CLUSTER = { services: [{ name: 'web', kind: 'singleton' }], clouds: [{ name: 'here' }] }
 const PUBLICATION = { version: 1, summary: 'mine now', description: '', tags: [], license: 'MIT' }
-/** Bodies that would be valid there. */
+/** A valid body for each route. */
 const BODIES: Readonly<Record<string, object>> = {
   'PATCH /contexts/{id}': { description: 'mine now' },
   'POST /contexts/{id}/versions': { format: 'plain', body: 'mine now' },
@@ -41,7 +41,7 @@ const BODIES: Readonly<Record<string, object>> = {
   'POST /machines/{id}/owner': { statement: 'bWluZQ', keys: 'bWluZQ' },
 }
 /**
- * What each role may do with the context, the definition of the cluster, the machine, the cloud, and the group `alice/pool`. An
+ * What each role may do with the context, the cluster definition, the machine, the cloud and the group `alice/pool`. An
  * operator sees no more of them than a stranger.
  */
 const ROLES = {
@@ -58,16 +58,16 @@ const ROLES = {
 } as const satisfies Readonly<Record<string, Readonly<Partial<Record<SharedKind | 'clouds' | 'groups', string>>>>>
 const SHARED = ['contexts', 'clusters', 'machines'] as const
 type SharedKind = (typeof SHARED)[number]
-/** The random part of an id that nothing has. */
+/** The random part of an ID that does not exist. */
 const NO_ID = `_${'0'.repeat(26)}`
 const ORDER = ['read', 'use', 'edit', 'own', 'manage']
 
-/** People with whom the owner stops sharing, once by session and once by token. */
+/** Users with whom the owner stops sharing, once by session and once by token. */
 const EXTRA = { session: 'spare', token: 'another-spare' } as const
 
 type Role = keyof typeof ROLES
 
-/** Alice has one thing of each kind. The others have an account, and what their role says. */
+/** Alice has one resource of each kind. The others have an account and the rights of their role. */
 async function start() {
   const testApp = await createTestApp({ createMeshes: silentMeshes })
   const alice = await testApp.signUp('alice')
@@ -136,12 +136,12 @@ async function start() {
       things['clouds'] ?? '',
     ]
     await tx.operators.set({ accountId: operator, basis: 'appointed', provenAt: null })
-    // As the agent of the cloud tells it.
+    // As the cloud agent reports it.
     await tx.shares.set(cloud, { audience: user, right: 'use', sharedAt: 1 })
     await tx.shares.set(cloud, { audience: people.get('heir')?.id ?? '', right: 'own', sharedAt: 1 })
     await tx.clouds.saveCatalog(cloud, { catalog: CATALOG, reportedAt: 1 })
   })
-  /** Another thing of Alice, in the market. */
+  /** Another resource of Alice's, published in the market. */
   const publish = async (kind: 'contexts' | 'clusters') => {
     const id = await make(`/${kind}`, {
       name: 'open',
@@ -160,7 +160,7 @@ async function start() {
   }
 }
 
-test('every route does for each role, by session and by token, what the table says, and tells others nothing', async () => {
+test('every route follows the table for each role, by session and by token, and reveals nothing to others', async () => {
   const { testApp, people, things, about } = await start()
   const routes = describedOperations(testApp.app)
     .filter(({ method, path }) => method !== 'HEAD' && path.startsWith(API))
@@ -186,7 +186,7 @@ test('every route does for each role, by session and by token, what the table sa
   }
 })
 
-test('what is published everybody may use, and for the rest of it hears what is said of nothing', async () => {
+test('anyone can use what is published, and its other routes respond as if it did not exist', async () => {
   const { testApp, people, about, publish } = await start()
   const things = { contexts: await publish('contexts'), clusters: await publish('clusters') }
   const expectSilence = createSilence()
@@ -209,7 +209,7 @@ test('what is published everybody may use, and for the rest of it hears what is 
   }
 })
 
-test('no token reaches what would make a stolen one last, or take the account over', async () => {
+test('no token can reach routes that would let a thief keep access or take over the account', async () => {
   const testApp = await createTestApp()
   const needSession = describedOperations(testApp.app)
     .filter(({ method, credentials }) => method !== 'HEAD' && credentials.join() === 'session')
@@ -225,7 +225,9 @@ test('no token reaches what would make a stolen one last, or take the account ov
   }
 })
 
-/** Compares what a route says of a thing with what it says of one that does not exist, which is the same to everybody. */
+/**
+ * Compares a route's response for a resource with its response for a nonexistent one, which is the same for everyone.
+ */
 function createSilence() {
   const absences = new Map<string, TestResponse>()
   return async (name: string, response: TestResponse, query: Probe, call: Call) => {
@@ -241,10 +243,10 @@ function createSilence() {
   }
 }
 
-/** What a route has to say to somebody about the thing of its kind. */
+/** The expected outcome of a route for a role, on the resource of the route's kind. */
 function expectationFor(role: Role, route: string): 'allowed' | 'too little' | 'absent' | 'not tried' {
   const [rule, kind] = [RULES[route] ?? 'owner', kindOf(route)]
-  // What the owner may do is tried by the tests of each route: here it would end what the others are asked about.
+  // Each route's own tests cover the owner: here it would delete the resources that the other roles are tested on.
   if (rule === 'owner') return role === 'owner' ? 'not tried' : 'absent'
   if (rule === 'operator' && role === 'operator') return 'not tried'
   const right = rightOf(role, kind)
@@ -260,11 +262,11 @@ interface Probe {
   readonly id: string
   readonly claimId: string
   readonly machineId: string
-  /** Account of somebody who may use the machine. */
+  /** Account of a user who may use the machine. */
   readonly guestId: string
 }
 
-/** What a route answers about a thing. An old ETag changes nothing, and is looked at after the right. */
+/** Calls a route on a resource. A stale ETag prevents changes, and is checked after the permission. */
 function send(call: Call, { way, route, id, claimId, machineId, guestId }: Probe): Promise<TestResponse> {
   const [method = '', template = ''] = route.split(' ')
   const path = template
@@ -313,7 +315,7 @@ test('lists show each role what it may see, and nothing else', async () => {
   }
 })
 
-test('on every route that needs somebody, nobody is told 401 before anything else is looked at', async () => {
+test('every authenticated route returns 401 to anonymous callers before any other check', async () => {
   const testApp = await createTestApp()
   for (const [route, rule] of Object.entries(RULES)) {
     if (rule === 'anybody') continue

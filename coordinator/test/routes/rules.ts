@@ -1,11 +1,11 @@
 /**
- * Who may use a route: `read` to `manage` somebody with this right on the thing in its path · `owner` the owner alone · `account`
- * everybody, about the own account · `operator` those alone · `anybody` also without an account · `program` agents and machines,
- * and no person.
+ * Who may use a route. `read` to `manage`: a user with this right on the resource in the path. `owner`: only the owner.
+ * `account`: any user, for their own account. `operator`: only operators. `anybody`: no account needed. `program`:
+ * agents and machines, but no users.
  */
 export type Rule = 'read' | 'use' | 'edit' | 'own' | 'manage' | 'owner' | 'account' | 'operator' | 'anybody' | 'program'
 
-/** Each route of the API has its line here: a new one that has none fails the test. */
+/** Every API route has an entry here; a new route without one fails the test. */
 export const RULES: Readonly<Record<string, Rule>> = {
   'POST /accounts': 'anybody',
   'POST /sessions': 'anybody',
@@ -57,7 +57,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   'POST /market/notices': 'account',
   'GET /account/counting': 'account',
   'PUT /account/counting': 'account',
-  // Everybody, once its owner has published it: see below.
+  // Open to everyone once its owner has published it: see below.
   'GET /market/{id}': 'owner',
   'PUT /market/{id}/star': 'owner',
   'DELETE /market/{id}/star': 'owner',
@@ -152,8 +152,8 @@ export const RULES: Readonly<Record<string, Rule>> = {
 }
 
 /**
- * Routes that take no token, whatever it may do: by them somebody who has stolen one could keep the account, or take it over. A
- * session needs the password, or the approval of a browser.
+ * Routes that accept no token, whatever its scopes, because a thief could use them to keep access to the account or
+ * take it over. A session requires the password or approval from a browser.
  */
 export const SESSION_ONLY: readonly string[] = [
   'DELETE /sessions/{id}',
@@ -172,8 +172,8 @@ export const SESSION_ONLY: readonly string[] = [
 ]
 
 /**
- * What everybody with an account may do with a context or the definition of a cluster that is in the market. The other routes answer
- * them as if it did not exist.
+ * What any user may do with a context or cluster definition that is in the market. The other routes respond as if it
+ * did not exist.
  */
 export const OPEN_ONCE_PUBLISHED: ReadonlySet<string> = new Set([
   'GET /market/{id}',

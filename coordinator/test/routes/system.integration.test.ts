@@ -7,7 +7,7 @@ import { ERROR_TABLE } from '../../src/http/errors/error-table.ts'
 import { createTestApp, listAt, pick } from '../test-app.ts'
 
 describe('for operators', () => {
-  test('the process says that it lives, and that it is ready with each check and its time', async () => {
+  test('the process reports liveness, and readiness with each check and its duration', async () => {
     const { call, store } = await createTestApp()
     expect((await call('GET', '/livez')).json).toEqual({ status: 'ok' })
     const ready = await call('GET', '/readyz')
@@ -23,7 +23,7 @@ describe('for operators', () => {
     expect((await call('GET', '/livez')).status).toBe(200)
   })
 
-  test('the numbers are in the exposition format, with units and labels from closed lists', async () => {
+  test('metrics use the exposition format, with units and labels from fixed sets', async () => {
     const { call, signUp } = await createTestApp({ hasProcessMetrics: true })
     await signUp('alice')
     await call('GET', '/no/such/path/12345')
@@ -42,7 +42,7 @@ describe('for operators', () => {
     expect(text).not.toContain('12345')
   })
 
-  test('a program that knows the address finds the API', async () => {
+  test('a client can discover the API from the base URL', async () => {
     const { call } = await createTestApp({ publicUrl: 'https://muster.example/' })
     expect((await call('GET', '/.well-known/muster.json')).json).toMatchObject({
       name: 'muster',
@@ -52,7 +52,7 @@ describe('for operators', () => {
     })
   })
 
-  test('the description is OpenAPI 3.1 and has a page', async () => {
+  test('the API description is OpenAPI 3.1 and has a page', async () => {
     const { call } = await createTestApp()
     const description = await call('GET', '/openapi.json')
     expect(description.json).toMatchObject({ openapi: '3.1.0', components: { schemas: { Problem: {} } } })
@@ -64,7 +64,7 @@ describe('for operators', () => {
 })
 
 describe('problems', () => {
-  test('each code has a page, and the problem names it', async () => {
+  test('each error code has a page, and the problem response links to it', async () => {
     const { call } = await createTestApp({ publicUrl: 'https://muster.example' })
     const missing = await call('GET', '/nothing?secret=1')
     expect(missing.headers['content-type']).toContain('application/problem+json')
@@ -96,7 +96,7 @@ describe('problems', () => {
     ['plain text', 'POST', '/api/v2/sessions', 'hello', 'text/plain', 415, 'unsupported-media-type'],
     ['a large body', 'POST', '/api/v2/sessions', `{"a":"${'x'.repeat(5000)}"}`, 'application/json', 413, 'too-large'],
     ['a list', 'POST', '/api/v2/sessions', '[]', 'application/json', 400, 'invalid-request'],
-  ] as const)('%s is a problem', async (_what, method, url, payload, type, status, code) => {
+  ] as const)('%s gets a problem response', async (_what, method, url, payload, type, status, code) => {
     const { app } = await createTestApp()
     const reply = await app.inject({ method, url, payload, headers: { 'content-type': type } })
     expect([reply.statusCode, reply.json().code]).toEqual([status, code])
@@ -104,7 +104,7 @@ describe('problems', () => {
     if (status === 405) expect(reply.headers['allow']).toBe('GET, HEAD, POST')
   })
 
-  test('a failure of ours says nothing of its cause but the id under which the log has it', async () => {
+  test('an internal error reveals only the ID under which it is logged', async () => {
     const { call, store, log } = await createTestApp()
     await store.close()
     const headers = { authorization: `Bearer mst_${'a'.repeat(43)}` }
@@ -114,7 +114,7 @@ describe('problems', () => {
     expect(log()).toContain(String(failed.json['requestId']))
   })
 
-  test('an id of a proxy is kept when it is harmless', async () => {
+  test("a proxy's request ID is kept if it is harmless", async () => {
     const { call } = await createTestApp()
     const idOf = async (given: string) =>
       (await call('GET', '/livez', { headers: { 'x-request-id': given } })).headers['x-request-id']
@@ -124,7 +124,7 @@ describe('problems', () => {
 })
 
 describe('headers', () => {
-  test('every answer has the security headers, and HTTPS is remembered', async () => {
+  test('every response has the security headers, including HSTS on HTTPS', async () => {
     const { call } = await createTestApp({ publicUrl: 'https://muster.example' })
     for (const path of ['/livez', '/api/v2/contexts', '/nothing', '/problems/not-found', '/docs']) {
       const { headers } = await call('GET', path)
@@ -150,7 +150,7 @@ describe('the pages', () => {
   }
   const html = { accept: 'text/html' }
 
-  test('are served: the start for every page address, hashed files for ever', async () => {
+  test('are served: the index for every page URL, and hashed files with permanent caching', async () => {
     const { call } = await createTestApp({ webRoot: await webRoot() })
     for (const path of ['/', '/pair?code=x', '/contexts/ctx_1/versions/2', '/device']) {
       const page = await call('GET', path, { headers: html })
@@ -161,7 +161,7 @@ describe('the pages', () => {
     expect(asset.headers['cache-control']).toBe('public, max-age=31536000, immutable')
   })
 
-  test('begin with the front page, compressed too, whatever a program says that it accepts', async () => {
+  test("start with the front page, also compressed, whatever the client's Accept header says", async () => {
     const folder = await webRoot()
     await writeFile(join(folder, 'index.html.br'), brotliCompressSync('<title>small</title>'))
     const { call } = await createTestApp({ webRoot: folder })
@@ -171,7 +171,7 @@ describe('the pages', () => {
     }
   })
 
-  test('are sent compressed to browsers that can read it, and as they are to others', async () => {
+  test('are compressed for browsers that support it, and uncompressed for others', async () => {
     const folder = await webRoot()
     await writeFile(join(folder, 'assets', 'app-4fG7xY2k.js.br'), brotliCompressSync('let x'))
     const { call } = await createTestApp({ webRoot: folder })
@@ -189,7 +189,7 @@ describe('the pages', () => {
     expect([plain.text, plain.headers['content-encoding']]).toEqual(['let x', undefined])
   })
 
-  test('do not hide what is missing: API, assets, and programs that want no page', async () => {
+  test('do not mask a 404 for the API, for assets, or for clients that do not accept HTML', async () => {
     const { call } = await createTestApp({ webRoot: await webRoot() })
     for (const path of ['/api/v2/nothing', '/assets/gone.js', '/problems/none', '/../package.json']) {
       expect((await call('GET', path, { headers: html })).status, path).toBe(404)
@@ -198,7 +198,7 @@ describe('the pages', () => {
     expect((await call('POST', '/pair', { headers: html, body: {} })).status).toBe(404)
   })
 
-  test('in folders begin with the index of their folder', async () => {
+  test("in folders are served from the folder's index", async () => {
     const folder = await webRoot()
     await mkdir(join(folder, 'help'))
     await writeFile(join(folder, 'help', 'index.html'), '<title>help</title>')
@@ -208,7 +208,7 @@ describe('the pages', () => {
     expect((await call('GET', '/help')).status).toBe(404)
   })
 
-  test('are not needed', async () => {
+  test('are optional', async () => {
     const { call } = await createTestApp({ webRoot: '/does/not/exist' })
     expect((await call('GET', '/', { headers: html })).status).toBe(404)
     expect((await call('GET', '/livez')).status).toBe(200)

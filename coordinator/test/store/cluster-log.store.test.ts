@@ -7,7 +7,7 @@ import { createMigratedDatabase } from './test-database.ts'
 
 const CLUSTER = { id: 'clu_1', ownerId: 'acc_1', name: 'farm', coordinator: '', version: 1, createdAt: 1, updatedAt: 1 }
 
-test('the log of a cluster keeps its newest entries within a number of bytes, and goes on counting', async () => {
+test("a cluster's log keeps its newest entries within a byte limit, and numbering continues", async () => {
   const folder = await mkdtemp(join(tmpdir(), 'muster-log-'))
   onTestFinished(() => rm(folder, { recursive: true, force: true }))
   const { location, remove } = await createMigratedDatabase(folder)

@@ -23,7 +23,7 @@ async function start() {
   return store
 }
 
-test('the history of a cluster is kept for a week, with what held when the week began', async () => {
+test("a cluster's history is kept for a week, including the state at the start of that week", async () => {
   const store = await start()
   const add = (cloud: string, at: number, why: string) =>
     store.write((tx) => tx.clusterHistory.add(CLUSTER.id, cloud, at, { why }))

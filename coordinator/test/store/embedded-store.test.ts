@@ -11,7 +11,7 @@ async function folder(): Promise<string> {
 }
 
 describe('the embedded store', () => {
-  test('is made with files that only their owner can read, and one that was open to others is closed', async () => {
+  test('is created with owner-only files, and looser permissions are tightened', async () => {
     const path = join(await folder(), 'data')
     const store = await openStore({ kind: 'sqlite', folder: path })
     onTestFinished(() => store.close())
@@ -22,7 +22,7 @@ describe('the embedded store', () => {
     }
   })
 
-  test('that cannot be opened says so', async () => {
+  test('reports when it cannot be opened', async () => {
     const path = await folder()
     await writeFile(join(path, SQLITE_FILE), 'this is no database, it is a letter to the operator'.repeat(100))
     await expect(openStore({ kind: 'sqlite', folder: path })).rejects.toMatchObject({ code: 'unusable' })

@@ -5,7 +5,7 @@ import { initial } from '../../src/store/migrations/0001-initial.ts'
 import { eventPositions } from '../../src/store/migrations/0004-event-positions.ts'
 import type { Tables } from '../../src/store/schema/tables.ts'
 
-test('events that are there are numbered within their account, and the next one goes on', async () => {
+test('existing events are numbered per account, and new ones continue the sequence', async () => {
   const db = new Kysely<Tables>({ dialect: createSqliteDialect(openSqlite(':memory:')) })
   onTestFinished(() => db.destroy())
   await initial.up(db)

@@ -14,13 +14,13 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-test('a query that was prepared before answers with the rows and columns of now, however many came between', async () => {
+test('a cached prepared query returns the current rows and columns, however many queries ran in between', async () => {
   const db = new Kysely<Record<string, never>>({ dialect: createSqliteDialect(openSqlite(join(folder, 'a.sqlite'))) })
   open.push(db)
   await sql`create table seen (number integer)`.execute(db)
   const all = () => sql`select * from seen`.execute(db)
   expect((await all()).rows).toEqual([])
-  // Each its own text, and more of them than are kept.
+  // Distinct statements, more than the cache holds.
   for (let number = 0; number < 600; number++) await sql.raw(`insert into seen values (${number})`).execute(db)
   expect((await all()).rows).toHaveLength(600)
   await sql`alter table seen add column name text default 'x'`.execute(db)

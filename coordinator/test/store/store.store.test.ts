@@ -29,7 +29,7 @@ async function open(create = createMigratedDatabase, count = 1): Promise<readonl
   return [await openOne(), ...(await Promise.all(Array.from({ length: count - 1 }, openOne)))]
 }
 
-/** A store as a former program has left it, and what brings it forward. */
+/** A store as an older version left it, and a way to migrate it. */
 async function openFormer(migration: string) {
   const { location, remove } = await createEmptyDatabase(await folder())
   onTestFinished(remove)
@@ -53,7 +53,7 @@ const event = (login: string) => ({
   subject: `acc_${login}`,
   actor: `acc_${login}`,
 })
-/** Of one database in this process: two embedded ones would wait for each other without letting the other go on. */
+/** Stores on one database in this process. Two embedded ones would deadlock. */
 const PROGRAMS = STORE_KIND === 'postgres' ? 3 : 1
 const NAMES = [
   '0001-initial',
@@ -111,14 +111,14 @@ describe('the store', () => {
     await store.ping()
   })
 
-  test('is migrated once by programs that start at the same moment', async () => {
+  test('is migrated once by processes that start concurrently', async () => {
     const stores = await open(createEmptyDatabase, PROGRAMS)
     const applied = await Promise.all(stores.map((store) => store.migrate()))
     expect(applied.flat()).toEqual(NAMES)
     expect((await stores[0].migrations()).pending).toEqual([])
   })
 
-  test('forgets the digests of contexts that machines had reported, and keeps the rest of their status', async () => {
+  test('drops the context digests that machines had reported, and keeps the rest of their status', async () => {
     const { db, migrate } = await openFormer('0005-stored-bytes')
     await sql`insert into accounts (id, login, password_hash, created_at) values ('acc_a', 'a', 'x', 1)`.execute(db)
     const context = { name: 'web', version: 2 }
@@ -137,7 +137,7 @@ describe('the store', () => {
     ])
   })
 
-  test('keeps the accounts of a former program, each with its password and its things', async () => {
+  test('keeps the accounts of an older version, each with its password and resources', async () => {
     const { db, migrate, location } = await openFormer('0007-pin-requests')
     for (const login of ['a', 'b']) {
       await sql`insert into accounts (id, login, password_hash, created_at)
@@ -155,7 +155,7 @@ describe('the store', () => {
     expect(await store.integrity()).toEqual([])
   })
 
-  test('of a newer program is refused and left alone', async () => {
+  test('of a newer version is rejected and left alone', async () => {
     const { location, remove } = await createMigratedDatabase(await folder())
     onTestFinished(remove)
     await runSql(location, `insert into kysely_migration (name, timestamp) values ('9999-later', '2030')`)
@@ -165,7 +165,7 @@ describe('the store', () => {
     await expect(store.migrations()).rejects.toMatchObject({ code: 'too-new' })
   })
 
-  test('writes all of a transaction or nothing, and tells nobody of what was rolled back', async () => {
+  test('commits a transaction atomically, and sends no notification on rollback', async () => {
     const [store] = await open()
     const reported: string[] = []
     store.onCommit((topic) => reported.push(topic))
@@ -186,7 +186,7 @@ describe('the store', () => {
     expect(await store.read.events.after('acc_alice', 0, 10)).toMatchObject([{ sequence: 1 }])
   })
 
-  test('numbers events of transactions at the same moment without gaps, those of several programs too', async () => {
+  test('numbers the events of concurrent transactions without gaps, even across processes', async () => {
     const stores = await open(createMigratedDatabase, PROGRAMS)
     const writes = stores.flatMap((store) =>
       Array.from({ length: 20 }, () => store.write((tx) => tx.events.append(event('alice')))),
@@ -194,7 +194,7 @@ describe('the store', () => {
     expect((await Promise.all(writes)).sort((left, right) => left - right)).toEqual(writes.map((_, index) => index + 1))
   })
 
-  test('lets transactions take turns: what one has read is so until its end, whoever writes meanwhile', async () => {
+  test('serializes transactions: what one has read stays valid until it ends, despite concurrent writers', async () => {
     const stores = await open(createMigratedDatabase, PROGRAMS)
     const takeSlot = (store: Store, number: number) =>
       store.write(async (tx) => {
@@ -206,7 +206,7 @@ describe('the store', () => {
     expect(await stores[0].read.accounts.count()).toBe(5)
   })
 
-  test('knows the groups that each provider has proven, until another sign-in or time ends them', async () => {
+  test('keeps the groups that each provider has confirmed, until another sign-in or expiry', async () => {
     const [store] = await open()
     const many = Array.from({ length: 5000 }, (_, index) => `group-${index}`)
     await store.write(async (tx) => {

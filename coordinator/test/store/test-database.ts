@@ -7,23 +7,23 @@ import { Client } from 'pg'
 import { inject } from 'vitest'
 import { openStore, SQLITE_FILE, type StoreLocation } from '../../src/store/store.ts'
 
-/** The kind of store that this run of the test file is about. */
+/** The kind of store that this run of the test file uses. */
 export const STORE_KIND = inject('store') ?? 'sqlite'
 
-/** A place for a store that nobody else uses. */
+/** An isolated database for one store. */
 export interface TestDatabase {
   readonly location: StoreLocation
   remove(): Promise<void>
 }
 
-/** Makes a place with nothing in it. @param folder - for an embedded store; it is not removed */
+/** Creates an empty database. @param folder - for an embedded store; it is not removed */
 export async function createEmptyDatabase(folder: string): Promise<TestDatabase> {
   return STORE_KIND === 'postgres'
     ? createOnServer('template0')
     : { location: { kind: 'sqlite', folder }, remove: async () => undefined }
 }
 
-/** Makes a place with a migrated store: migrated once for each worker, then copied. */
+/** Creates a migrated database. Migrations run once per worker, and the result is copied. */
 export async function createMigratedDatabase(folder: string): Promise<TestDatabase> {
   if (STORE_KIND === 'postgres') {
     serverTemplate ??= createServerTemplate()
@@ -34,7 +34,7 @@ export async function createMigratedDatabase(folder: string): Promise<TestDataba
   return { location: { kind: 'sqlite', folder }, remove: async () => undefined }
 }
 
-/** Runs a statement beside the store, as another program would. */
+/** Runs a statement outside the store, as another process would. */
 export async function runSql(location: StoreLocation, statement: string): Promise<void> {
   if (location.kind === 'sqlite') {
     const database = new SqliteDatabase(join(location.folder, SQLITE_FILE))
@@ -45,7 +45,7 @@ export async function runSql(location: StoreLocation, statement: string): Promis
   await runOnServer(location.url, statement)
 }
 
-/** On a connection of its own: test files share their worker, and none knows whether it is the last. */
+/** Uses its own connection: test files share a worker, and none knows whether it is the last. */
 async function runOnServer(url: string, statement: string): Promise<void> {
   const client = new Client({ connectionString: url })
   await client.connect()

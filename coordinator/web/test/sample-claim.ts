@@ -1,6 +1,6 @@
 import type { Claim } from '@muster/protocol/wire/machines/pairings.ts'
 
-/** A claim as the coordinator gives it. */
+/** A claim as the coordinator returns it. */
 export const sampleClaim: Claim = {
   claimId: 'clm_01hzzzzzzzzzzzzzzzzzzzzzzz',
   pairingId: 'pair_01hzzzzzzzzzzzzzzzzzzzzzzz',

@@ -32,7 +32,7 @@ async function failureOf(promise: Promise<unknown>): Promise<ApiError> {
 }
 
 describe('a request', () => {
-  test('carries token, body, validator and a fresh idempotency key, and brings value and ETag back', async () => {
+  test('sends token, body, validator and a fresh idempotency key, and returns value and ETag', async () => {
     await using server = await startServer((_, response) => sendJson(response, 201, CONTEXT, { etag: '"v2"' }))
     const api = createApiClient(server.options({ token: new Secret('mst_secret'), userAgent: 'muster/1' }))
     const body = { format: 'plain', body: '[x]', note: 'n' } as const
@@ -79,7 +79,7 @@ describe('a request', () => {
     expect(server.seen.map(({ method, url }) => `${method} ${url}`)).toEqual([line])
   })
 
-  test('keeps a path in front of the API', async () => {
+  test('keeps a path prefix before the API', async () => {
     const meta = {
       name: 'muster',
       version: '1',
@@ -94,7 +94,7 @@ describe('a request', () => {
     expect(server.seen[0]?.url).toBe('/muster/.well-known/muster.json')
   })
 
-  test('of the mailbox waits longer than others, by as much as the coordinator may', async () => {
+  test("to the mailbox extends its timeout by the coordinator's maximum wait", async () => {
     const mailbox = { state: 'claimed', messages: [] }
     await using server = await startServer((_, response) => sendJson(response, 200, mailbox))
     const api = createApiClient(server.options())
@@ -104,7 +104,7 @@ describe('a request', () => {
     )
   })
 
-  test('with another token leaves the first client as it is', async () => {
+  test('with another token leaves the original client unchanged', async () => {
     await using server = await startServer((_, response) => void response.writeHead(204).end())
     const api = createApiClient(server.options({ token: new Secret('one') }))
     await api.withToken(new Secret('two')).accounts.signOut()
@@ -114,7 +114,7 @@ describe('a request', () => {
   })
 })
 
-describe('an answer', () => {
+describe('a response', () => {
   test('may have fields that this version does not know', async () => {
     const future = { ...CONTEXT, color: 'blue', latest: { ...VERSION, signedBy: 'alice' } }
     await using server = await startServer((_, response) => sendJson(response, 200, future))
@@ -186,13 +186,13 @@ describe('a failure', () => {
     [503, true],
     [400, false],
     [404, false],
-  ])('with status %i and no problem is still an ApiError', async (status, isTransient) => {
+  ])('with status %i and no problem body is still an ApiError', async (status, isTransient) => {
     await using server = await startServer((_, response) => void response.writeHead(status).end('<h1>oops</h1>'))
     const error = await failureOf(createApiClient(server.options()).accounts.session())
     expect(error).toMatchObject({ code: 'bad-response', status, isTransient })
   })
 
-  test('by redirection names the other address and does not follow with the token', async () => {
+  test('caused by a redirect names the other URL and does not follow it with the token', async () => {
     await using server = await startServer(
       (_, response) => void response.writeHead(308, { location: 'https://new.example.org/' }).end(),
     )
@@ -201,7 +201,7 @@ describe('a failure', () => {
     expect(server.seen).toHaveLength(1)
   })
 
-  test('holds neither the token nor what was sent', async () => {
+  test('contains neither the token nor the request body', async () => {
     await using server = await startServer((_, response) => sendJson(response, 422, problem))
     const api = createApiClient(server.options({ token: new Secret('mst_hidden') }))
     const password = 'hidden-password'
@@ -210,8 +210,8 @@ describe('a failure', () => {
   })
 })
 
-describe('no answer', () => {
-  test('from a closed port is refused', async () => {
+describe('no response', () => {
+  test('from a closed port is reported as refused', async () => {
     const server = await startServer(() => undefined)
     await server[Symbol.asyncDispose]()
     const error = await failureOf(createApiClient(server.options()).accounts.session())
@@ -219,19 +219,19 @@ describe('no answer', () => {
     expect(error.hint).toContain('port')
   })
 
-  test('within the time is a timeout', async () => {
+  test('in time is a timeout', async () => {
     await using server = await startServer(() => undefined)
     const error = await failureOf(createApiClient(server.options({ timeoutMs: 50 })).accounts.session())
     expect(error).toMatchObject({ code: 'unreachable', kind: 'timeout' })
   })
 
-  test('of which the body stops within the time is a timeout too', async () => {
+  test('after a partial body is also a timeout', async () => {
     await using server = await startServer((_, response) => void response.writeHead(200).write('{'))
     const error = await failureOf(createApiClient(server.options({ timeoutMs: 100 })).accounts.session())
     expect(error).toMatchObject({ code: 'unreachable', kind: 'timeout' })
   })
 
-  test('because the caller has had enough is the reason she gives', async () => {
+  test("because the caller aborted throws the caller's reason", async () => {
     await using server = await startServer(() => undefined)
     const enough = new AbortController()
     const call = createApiClient(server.options()).accounts.session({ signal: enough.signal })
@@ -250,7 +250,7 @@ describe('no answer', () => {
     ['timeout', coded('UND_ERR_CONNECT_TIMEOUT'), true],
     ['network', coded('EWHATEVER'), true],
     ['network', undefined, true],
-  ])('is told apart by its cause: %s', async (kind, cause, isTransient) => {
+  ])('is classified by its cause: %s', async (kind, cause, isTransient) => {
     const fetch = async () => {
       throw new TypeError('fetch failed', { cause })
     }

@@ -11,15 +11,15 @@ export interface SeenRequest {
   readonly body: string
 }
 
-/** A server on a free port of this machine that a test scripts. */
+/** A scripted server on a free local port. */
 export interface ScriptedServer extends AsyncDisposable {
   readonly baseUrl: string
   readonly seen: readonly SeenRequest[]
-  /** Options of a requester for it. */
+  /** Requester options for this server. */
   options(more?: Partial<RequesterOptions>): RequesterOptions
 }
 
-/** Starts a server that answers each request with `response`. */
+/** Starts a server that handles each request with `response`. */
 export async function startServer(
   handler: (request: SeenRequest, response: ServerResponse) => void | Promise<void>,
 ): Promise<ScriptedServer> {
@@ -50,7 +50,7 @@ export async function startServer(
   }
 }
 
-/** Answers with JSON. */
+/** Responds with JSON. */
 export function sendJson(
   response: ServerResponse,
   status: number,

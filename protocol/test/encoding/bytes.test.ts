@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeBase64url, encodeBase64url, lvCat, prependLength } from '../../src/encoding/bytes.ts'
 
-test('base64url gives every byte string back', () => {
+test('base64url round-trips every byte string', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       const text = encodeBase64url(bytes)
@@ -12,7 +12,7 @@ test('base64url gives every byte string back', () => {
   )
 })
 
-test('base64url of a megabyte is read back', () => {
+test('base64url round-trips a megabyte', () => {
   const bytes = Uint8Array.from({ length: 1024 * 1024 + 1 }, (_, index) => index % 251)
   expect(Buffer.from(decodeBase64url(encodeBase64url(bytes))).equals(Buffer.from(bytes))).toBe(true)
 })

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { isSameJson, parseJson } from '../../src/encoding/json.ts'
 
-test('two values are the same JSON when they are equal after being written and read', () => {
+test('two values are the same JSON when they are equal after a round trip', () => {
   // Few choices, so that many pairs are equal or nearly so.
   const { value } = fc.letrec((tie) => ({
     value: fc.oneof(

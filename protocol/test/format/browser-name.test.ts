@@ -18,6 +18,6 @@ test.each([
   ['Firefox/1', 'Firefox'],
   ['curl/8.14.1', 'curl/8.14.1'],
   ['', 'Unknown client'],
-])('a browser is named in few words: %j', (userAgent, name) => {
+])('a browser gets a short name: %j', (userAgent, name) => {
   expect(browserName(userAgent)).toBe(name)
 })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { hardwareFacts } from '../../src/format/hardware.ts'
 
-test('hardware is told part by part, and what there is none of is said', () => {
+test('hardware is described part by part, including missing parts', () => {
   const facts = hardwareFacts({
     disks: [
       { name: 'sda', model: 'QEMU HARDDISK', sizeMiB: 20_480 },

@@ -10,7 +10,7 @@ import { ACCOUNT, openLaptop } from './parties.ts'
 const CLOUD = `cld_${'1'.repeat(26)}`
 const userOf = (account: string) => ({ account, allowance: {} })
 
-test('a list from before a restore lets nobody back in until the owner signs it', async () => {
+test('a list from before a restore readmits nobody until the owner signs it', async () => {
   let stored: StoredCloudAccess = { version: 0 }
   const signed: string[][] = []
   await using server = await startServer(({ method, url, body }, response) => {
@@ -27,7 +27,7 @@ test('a list from before a restore lets nobody back in until the owner signs it'
   stored = { version: 3, statement: client.signAccess(list) }
   expect(await readCloudUsers(client, CLOUD)).toMatchObject({ users: [userOf('carol')], void: [] })
 
-  // The agent of the cloud says that it has had four more.
+  // The cloud agent reports that it has seen four more versions.
   stored = { ...stored, version: 7 }
   expect(await readCloudUsers(client, CLOUD)).toMatchObject({ users: [], void: [userOf('carol')] })
   await expect(shareCloud(client, CLOUD, 'bob', () => ({}))).rejects.toThrow('signed again first')

@@ -16,20 +16,20 @@ function signed(keyring: Keyring, by: Party): Uint8Array {
 }
 
 describe('a keyring', () => {
-  test('grows by the word of a known client, through several versions at once', async () => {
+  test('accepts updates signed by a known client, across several versions at once', async () => {
     const { alice, bob, eve, first } = await cast()
     const second = withClient(first, clientOf(bob, 'bob'))
     const third = withClient(second, clientOf(eve, 'eve'))
     expect(applyKeyrings(first, [signed(second, alice), signed(third, bob)])).toEqual(third)
   })
 
-  test('does not change by the word of anybody else', async () => {
+  test('ignores updates signed by anyone else', async () => {
     const { eve, first } = await cast()
     const taken = withClient(first, clientOf(eve, 'eve'))
     expect(applyKeyrings(first, [signed(taken, eve)])).toEqual(first)
   })
 
-  test('never goes back: a removed client cannot be brought back by an old version', async () => {
+  test('never rolls back: an old version cannot restore a removed client', async () => {
     const { alice, bob, first } = await cast()
     const second = withClient(first, clientOf(bob, 'bob'))
     const third = withoutClient(second, bob.keys.signing)
@@ -39,13 +39,13 @@ describe('a keyring', () => {
     expect(applyKeyrings(known, [signed({ ...second, version: 9 }, bob)])).toEqual(third)
   })
 
-  test('of another account says nothing', async () => {
+  test('of another account is ignored', async () => {
     const { alice, bob, first } = await cast()
     const other = { ...withClient(first, clientOf(bob, 'bob')), accountId: ACCOUNT.replace('01', '02') }
     expect(applyKeyrings(first, [signed(other, alice)])).toEqual(first)
   })
 
-  test('passes over what is no keyring', async () => {
+  test('skips invalid keyrings', async () => {
     const { alice, first } = await cast()
     expect(applyKeyrings(first, [new Uint8Array(), new Uint8Array(500), signed(first, alice)])).toEqual(first)
   })

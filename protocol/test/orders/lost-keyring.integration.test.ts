@@ -5,7 +5,7 @@ import type { KeyringChange, StoredKeyring } from '../../src/wire/accounts/keyri
 import { sendJson, startServer } from '../api/http-server.ts'
 import { clientOf, newParty, openLaptop } from './parties.ts'
 
-test('a coordinator that has lost clients of the account gets their list back, and makes this one forget nobody', async () => {
+test("a coordinator that has lost the account's clients gets the list back, and this client forgets none", async () => {
   let stored: StoredKeyring = { version: 0, statements: [] }
   const changes: KeyringChange[] = []
   await using server = await startServer(({ method, body }, response) => {
@@ -25,7 +25,7 @@ test('a coordinator that has lost clients of the account gets their list back, a
     expect(await client.synchronize()).toBe(true)
     expect(client.keyring()).toEqual(second)
   }
-  // The same number again: machines that have more would not believe less because of a coordinator that lies.
+  // The same version again: a lying coordinator must not make machines with a later version trust fewer clients.
   expect(changes.map(({ version, after }) => [version, after])).toEqual([
     [1, undefined],
     [2, undefined],

@@ -16,7 +16,7 @@ export function clientOf({ keys }: Party, name: string): Client {
   return { ...keys, name, addedAt: '2026-01-01T00:00:00Z' }
 }
 
-/** Opens the first client of the account, which remembers what it saves. */
+/** Opens the account's first client, which remembers what it saves. */
 export function openLaptop(api: ApiClient): Promise<OwnerClient> {
   let record: ClientRecord | undefined
   return openClient({

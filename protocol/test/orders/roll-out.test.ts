@@ -20,7 +20,7 @@ test('one machine is changed first, and the others at the same time after its su
   expect(begun).toEqual(MACHINES)
 })
 
-test.each(['badly', undefined])('the others stay as they are when the first one ends %s', async (result) => {
+test.each(['badly', undefined])('the others are left unchanged when the first one ends %s', async (result) => {
   const begun: string[] = []
   const rolled = await rollOut(MACHINES, {
     change: async (machine) => {
@@ -34,7 +34,7 @@ test.each(['badly', undefined])('the others stay as they are when the first one 
   expect(rolled.slice(1)).toEqual(MACHINES.slice(1).map((machine) => ({ machine, isDone: false, error: undefined })))
 })
 
-test('a machine that fails later does not keep the others from theirs', async () => {
+test('a later failure on one machine does not stop the others', async () => {
   const rolled = await rollOut(MACHINES, {
     change: async (machine) => {
       if (machine === 'c') throw new Error('silent')

@@ -11,18 +11,18 @@ import {
 
 const THING = 'cld_1'
 
-/** A browser or command line of the owner, with what it remembers. */
+/** One of the owner's browsers or CLIs, with its remembered state. */
 interface Memory {
   lists: SeenLists
 }
 
-/** Every list that the owner has signed, the newest last; `now` is what the coordinator has of them. */
+/** Every list that the owner has signed, newest last; `now` is the coordinator's copy. */
 interface History {
   readonly signed: SeenList[]
   now: number
 }
 
-/** Looks as a client does. @param at - how many lists the coordinator shows of the history */
+/** Checks the list as a client does. @param at - how many lists of the history the coordinator shows */
 function inspect(client: Memory, { signed }: History, at: number) {
   const shown = signed[at - 1]
   const seen = client.lists[THING]
@@ -41,7 +41,7 @@ function sign(client: Memory, history: History, version: number): void {
 
 const who = fc.nat({ max: 2 })
 
-test('clients that take turns at an honest coordinator never doubt each other', () => {
+test("clients that take turns at an honest coordinator never flag each other's lists", () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(who, fc.boolean()), { maxLength: 40 }), (moves) => {
       const clients: Memory[] = [{ lists: {} }, { lists: {} }, { lists: {} }]
@@ -56,7 +56,7 @@ test('clients that take turns at an honest coordinator never doubt each other', 
   )
 })
 
-test('whatever list a coordinator shows or goes back to, a client signs only above the newest that it has seen', () => {
+test('whatever list a coordinator shows or rolls back to, a client signs only above the newest that it has seen', () => {
   const move = fc.record({ index: who, shown: fc.nat({ max: 1000 }), isChange: fc.boolean(), isYes: fc.boolean() })
   fc.assert(
     fc.property(fc.array(move, { maxLength: 60 }), (moves) => {
@@ -71,14 +71,14 @@ test('whatever list a coordinator shows or goes back to, a client signs only abo
         const isSame = seen?.digest === history.signed[at - 1]?.digest
         expect(staleReason, `list ${version} after ${newest}`).toBe(version > newest || isSame ? undefined : 'older')
         expect(next).toBeGreaterThan(Math.max(version, newest))
-        // The owner looks through an older list before it is signed.
+        // The owner reviews an older list before signing it.
         if (isChange && (staleReason === undefined || isYes)) sign(client, history, next)
       }
     }),
   )
 })
 
-test('a list counts when neither the client nor its follower has a newer one, and its signer is known', () => {
+test('a list is valid when neither the client nor its follower has a newer one, and its signer is known', () => {
   const [three, other] = [seenListOf(3, 'a list'), seenListOf(3, 'another list')]
   const shown = { ...three, isSignerKnown: true }
   expect(findStaleReason(3, shown, three)).toBeUndefined()
@@ -89,7 +89,7 @@ test('a list counts when neither the client nor its follower has a newer one, an
   expect(findStaleReason(7, undefined, undefined), 'of a former owner').toBeUndefined()
 })
 
-test('pages of one browser may bring their memories together in any order, and as often as they like', () => {
+test("merging the state of a browser's tabs is order-independent and idempotent", () => {
   const list = fc.record({ version: fc.integer({ min: 1, max: 4 }), digest: fc.constantFrom('a', 'b') })
   const lists = fc.dictionary(fc.constantFrom('mch_1', 'mch_2', 'cld_1'), list)
   fc.assert(

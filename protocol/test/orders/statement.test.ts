@@ -8,13 +8,13 @@ import { newParty } from './parties.ts'
 const Payload = Type.Object({ text: Type.String() })
 const forged = expect.objectContaining({ code: 'forged' })
 
-test('a statement says who signed it, and what', async () => {
+test('a statement yields its signer and content', async () => {
   const alice = await newParty(1)
   const bytes = signStatement('order', { text: 'grüße\n' }, alice.signer)
   expect(readStatement('order', Payload, bytes)).toEqual({ by: alice.keys.signing, value: { text: 'grüße\n' } })
 })
 
-test('a statement for one purpose is none for another', async () => {
+test('a statement for one purpose is invalid for another', async () => {
   const bytes = signStatement('order', { text: 'x' }, (await newParty(1)).signer)
   for (const purpose of ['reply', 'keyring', 'machine-keys', 'welcome'] satisfies Purpose[])
     expect(() => readStatement(purpose, Payload, bytes)).toThrow(forged)
@@ -40,7 +40,7 @@ test('anything else is refused with a code', () => {
   )
 })
 
-test('each of those it is sealed to opens a message, and nobody else', async () => {
+test('every recipient can open a sealed message, and nobody else can', async () => {
   const [alice, bob, eve] = await Promise.all([newParty(1), newParty(2), newParty(3)])
   const sealed = await sealFor([alice.keys.sealing, bob.keys.sealing], new TextEncoder().encode('hello'))
   for (const { identity } of [alice, bob])
@@ -49,7 +49,7 @@ test('each of those it is sealed to opens a message, and nobody else', async () 
   await expect(openSealed(alice.identity, `${sealed.slice(0, -4)}AAAA`)).rejects.toEqual(forged)
 })
 
-test('what the coordinator would not pass on is refused before it is sent', async () => {
+test('a message that the coordinator would not relay is rejected before it is sent', async () => {
   const { keys } = await newParty(1)
   await expect(sealFor([keys.sealing], new Uint8Array(1_600_000))).rejects.toMatchObject({ code: 'too-large' })
 })

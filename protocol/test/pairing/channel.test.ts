@@ -41,7 +41,7 @@ describe('the sealed channel', () => {
     expect(machine.open(claimant.seal(FIRST))).toEqual(FIRST)
   })
 
-  test('gives back any text unchanged', () => {
+  test('round-trips any text', () => {
     const { claimant, machine } = openChannels()
     fc.assert(
       fc.property(fc.string({ unit: 'binary', maxLength: 5000 }), (text) => {
@@ -50,7 +50,7 @@ describe('the sealed channel', () => {
     )
   })
 
-  test('notices a change of any byte, and still expects the true frame', () => {
+  test('detects a change to any byte, and still accepts the genuine frame', () => {
     const { claimant, machine } = openChannels()
     const frame = claimant.seal(FIRST)
     for (let at = 0; at < frame.length; at += 1) {
@@ -62,7 +62,7 @@ describe('the sealed channel', () => {
     expect(machine.open(frame)).toEqual(FIRST)
   })
 
-  test('refuses a repeated, a skipped and a returned frame', () => {
+  test('rejects replayed, skipped and reflected frames', () => {
     const { claimant, machine } = openChannels()
     const [first, second] = [claimant.seal(FIRST), claimant.seal(SECOND)]
     expect(() => machine.open(second)).toThrowError(forged)
@@ -77,13 +77,13 @@ describe('the sealed channel', () => {
     expect(() => machine.open(new Uint8Array(length).fill(1))).toThrowError(forged)
   })
 
-  test('refuses a frame above the limit before it opens it', () => {
+  test('rejects an oversized frame before decrypting it', () => {
     const { machine } = openChannels()
     const refusal = expect.objectContaining({ code: 'too-large' })
     expect(() => machine.open(new Uint8Array(MAX_FRAME_BYTES + 1))).toThrowError(refusal)
   })
 
-  test('carries a long message, and refuses what no mailbox would take', () => {
+  test('carries a long message, and rejects one that is too large for a mailbox', () => {
     const { claimant, machine } = openChannels()
     const long = closed('a'.repeat(1024 * 1024))
     const frame = machine.seal(long)
@@ -92,7 +92,7 @@ describe('the sealed channel', () => {
     expect(() => machine.seal(closed('\u0001'.repeat(1024 * 1024)))).toThrowError(
       expect.objectContaining({ code: 'too-large' }),
     )
-    // A refused message takes no place in the order.
+    // A rejected message does not use up a sequence number.
     expect(claimant.open(machine.seal(closed('no')))).toEqual(closed('no'))
   })
 
@@ -108,7 +108,7 @@ describe('the sealed channel', () => {
     expect(machine.open(sealed({ ...FIRST, mood: 'fine' }))).toMatchObject(FIRST)
   })
 
-  test('makes short messages equally long, and tells of long ones their magnitude only', () => {
+  test('pads short messages to the same length, and reveals only the magnitude of long ones', () => {
     const { machine } = openChannels()
     expect(machine.seal(closed(''))).toHaveLength(machine.seal(closed('x'.repeat(200))).length)
     const sizes = new Set(Array.from({ length: 400 }, (_, i) => machine.seal(closed('x'.repeat(20_000 + i))).length))
@@ -118,7 +118,7 @@ describe('the sealed channel', () => {
   })
 })
 
-test('what a relay sees holds neither the PIN nor what is said', () => {
+test('a relay sees neither the PIN nor the content', () => {
   const { messages, claimant } = runHandshake({ claimantPin: 'QXZW', machinePin: 'QXZW' })
   const seen = [...messages, createClaimantChannel(claimant).seal(FIRST)]
     .map((bytes) => Buffer.from(bytes))

@@ -11,7 +11,7 @@ import {
   transcript,
 } from '../../src/pairing/cpace.ts'
 
-/* Numbers of draft-irtf-cfrg-cpace, appendix B.3 (ristretto255, SHA-512): of revision 21, and of one before it. */
+/* Test vectors from draft-irtf-cfrg-cpace, appendix B.3 (ristretto255, SHA-512): revision 21 and an earlier one. */
 const PRS = utf8ToBytes('Password')
 const SID = hexToBytes('7e4b4791d6a8ef019b936c79fb7f2c57')
 const SCALAR_A = 'da3d23700a9e5699258aef94dc060dfda5ebb61f02a5ea77fad53f4ff0976d08'

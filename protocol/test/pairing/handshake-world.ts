@@ -11,7 +11,7 @@ import {
 import { Secret } from '../../src/secret.ts'
 import { createSeededBytes } from './seeded-bytes.ts'
 
-/** Public facts of a pairing, as both sides see them when nobody lies. */
+/** Public facts of a pairing, as both sides see them when nobody tampers with them. */
 export const BINDING: HandshakeBinding = {
   pairingId: 'pair_01jd0000000000000000000001',
   claimId: 'clm_01jd0000000000000000000002',
@@ -19,7 +19,7 @@ export const BINDING: HandshakeBinding = {
   agentPublicKey: encodeBase64url(Uint8Array.from({ length: 32 }, (_, index) => index + 1)),
 }
 
-/** What each side brings, and what happens to the messages on their way. */
+/** The inputs of each side, and what happens to the messages in transit. */
 export interface HandshakeWorld {
   readonly claimantPin?: string
   readonly machinePin?: string

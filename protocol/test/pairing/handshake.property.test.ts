@@ -11,7 +11,7 @@ const seeds = fc.integer({ min: 0, max: 2 ** 31 - 1 })
 /** Curve arithmetic takes tens of milliseconds for each run. */
 const few = { numRuns: 25 }
 
-/** Runs a handshake and says how it ended: `agreed`, or the code of the error. */
+/** Runs a handshake and returns its outcome: `agreed`, or the error code. */
 function outcomeOf(world: Parameters<typeof runHandshake>[0]): string {
   try {
     const { claimant, machine } = runHandshake(world)
@@ -53,12 +53,12 @@ describe('the handshake', () => {
     expect(outcomeOf({ claimantBinding: { ...BINDING, [field]: value } })).toBe('pin-wrong')
   })
 
-  test('does not confuse facts that are the same text in other places', () => {
+  test('does not confuse facts that have the same text in different fields', () => {
     const split = { ...BINDING, pairingId: `${BINDING.pairingId}x`, claimId: BINDING.claimId.slice(1) }
     expect(outcomeOf({ machineBinding: split })).toBe('pin-wrong')
   })
 
-  test.each([1, 2, 3, 4])('notices a change of any byte of message %i', (number) => {
+  test.each([1, 2, 3, 4])('detects a change to any byte of message %i', (number) => {
     const { messages } = runHandshake()
     const length = messages[number - 1]?.length ?? 0
     expect(length).toBeGreaterThan(30)
@@ -69,7 +69,7 @@ describe('the handshake', () => {
     }
   })
 
-  test.each([1, 2, 3, 4])('refuses message %i cut, lengthened, empty or of another step', (number) => {
+  test.each([1, 2, 3, 4])('rejects message %i when truncated, extended, empty or from another step', (number) => {
     const changes: readonly ((message: Uint8Array) => Uint8Array)[] = [
       (message) => message.slice(0, -1),
       (message) => Uint8Array.of(...message, 0),
@@ -82,13 +82,13 @@ describe('the handshake', () => {
     }
   })
 
-  test('refuses a version that it does not know, and says which', () => {
+  test('rejects an unknown version and names it', () => {
     const relay = (message: Uint8Array) => message.with(0, 9)
     const refusal = expect.objectContaining({ code: 'protocol', message: expect.stringContaining('version 9') })
     expect(() => runHandshake({ relay })).toThrowError(refusal)
   })
 
-  test('refuses its own messages sent back', () => {
+  test('rejects its own messages when reflected', () => {
     let first: Uint8Array | undefined
     const relay = (message: Uint8Array, n: number) => {
       first ??= message
@@ -98,7 +98,7 @@ describe('the handshake', () => {
   })
 })
 
-test('another session with the same PIN has other messages and other keys', () => {
+test('another session with the same PIN has different messages and keys', () => {
   const [one, two] = [runHandshake({ seed: 1 }), runHandshake({ seed: 2 })]
   for (const [index, message] of one.messages.entries()) expect(message).not.toEqual(two.messages[index])
   expect(one.claimant.send).not.toEqual(two.claimant.send)

@@ -22,7 +22,7 @@ describe('a typed PIN', () => {
     ['WDJB-MJHA', /7 valid letters/],
     ['123 456', /0 valid letters/],
     ['WDJB-MJHT'.repeat(100), /900 characters/],
-  ])('is refused with the number of its letters: %j', (input, message) => {
+  ])('is rejected with its letter count: %j', (input, message) => {
     const refusal = expect.objectContaining({ code: 'pin-format', message: expect.stringMatching(message) })
     expect(() => parsePin(input)).toThrowError(refusal)
   })
@@ -44,7 +44,7 @@ describe('a typed PIN', () => {
   })
 })
 
-test('every PIN is read back from how it is shown, in any case and with any decoration', () => {
+test('every PIN is parsed back from its display form, in any case and with any decoration', () => {
   const letters = fc.array(fc.constantFrom(...PIN_ALPHABET), { minLength: 4, maxLength: 4 }).map((l) => l.join(''))
   const decoration = fc.string({ unit: fc.constantFrom('-', ' ', '.', '0', 'a', 'e', '—', '\t'), maxLength: 3 })
   fc.assert(
@@ -58,13 +58,13 @@ test('every PIN is read back from how it is shown, in any case and with any deco
   )
 })
 
-describe('a drawn secret', () => {
-  test('never uses the bytes that would favor some letters', () => {
+describe('a generated secret', () => {
+  test('discards bytes that would bias some letters', () => {
     const draws = [Uint8Array.of(255, 240, 250, 0, 19, 20, 239, 1)]
     expect(generateSecret({ bytes: () => draws.shift() ?? new Uint8Array(8) }).reveal()).toBe('BZBZ')
   })
 
-  test('asks for more bytes when too few were usable', () => {
+  test('requests more bytes when too few were usable', () => {
     const draws = [new Uint8Array(8).fill(255), Uint8Array.of(1, 255, 255, 255, 255, 255, 255, 2), new Uint8Array(8)]
     expect(generateSecret({ bytes: () => draws.shift() ?? new Uint8Array(8) }).reveal()).toBe('CDBB')
   })

@@ -1,7 +1,7 @@
 import { sha512 } from '@noble/hashes/sha2.js'
 import type { RandomBytes } from '../../src/ports.ts'
 
-/** The same bytes for the same seed, as many as are asked for: for tests only. */
+/** Deterministic bytes of any length from a seed. For tests only. */
 export function createSeededBytes(seed: number): RandomBytes {
   let block = 0
   return {

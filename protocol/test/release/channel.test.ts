@@ -33,7 +33,7 @@ const signAs = async (signer: ReleaseSigner, payload: unknown, header: object) =
     .sign(await importJWK({ ...signer }, 'EdDSA'))
 
 describe('a channel', () => {
-  test('is believed when one of several pinned keys has signed it, so that keys can overlap', async () => {
+  test('is trusted when signed by any of several pinned keys, so that keys can overlap', async () => {
     expect(await openChannel(await sealChannel(RELEASE, publisher), trust)).toEqual({
       release: RELEASE,
       key: publisher.x,
@@ -46,7 +46,7 @@ describe('a channel', () => {
     expect(await code(openChannel(token, { ...trust, keys: [next.x] }))).toBe('unknown-key')
   })
 
-  test('is refused when somebody else signed it in the name of a pinned key', async () => {
+  test('is rejected when signed by someone impersonating a pinned key', async () => {
     expect(await code(openChannel(await signAs(stranger, RELEASE, {}), trust))).toBe('unknown-key')
   })
 
@@ -78,11 +78,11 @@ describe('a channel', () => {
     ['<html>Sign in to the network</html>', 'malformed'],
     ['a.b.c', 'malformed'],
     ['a'.repeat(70_000), 'too-large'],
-  ])('is not what somebody in between answers', async (text, expected) => {
+  ])('rejects a response from an intermediary', async (text, expected) => {
     expect(await code(openChannel(text, trust))).toBe(expected)
   })
 
-  test('says which file a machine needs, and loses what later versions add', async () => {
+  test('names the file that a machine needs, and drops fields that later versions add', async () => {
     const token = await signAs(publisher, { ...RELEASE, notes: 'https://…' }, {})
     const { release } = await openChannel(token, trust)
     expect(release).toEqual(RELEASE)
@@ -92,7 +92,7 @@ describe('a channel', () => {
 })
 
 describe('pinned keys', () => {
-  test('stand one on each line, with comments', () => {
+  test('are listed one per line, with comments', () => {
     const text = `# since 2026\n\n${publisher.x}   # the old one\n  ${next.x}\n${next.x}\n`
     expect(decodeReleaseKeys(text, 'release.keys')).toEqual([publisher.x, next.x])
   })
@@ -100,10 +100,10 @@ describe('pinned keys', () => {
   test.each([
     ['# nothing\n', /contains no keys/],
     [`${publisher.x}\nnonsense\n`, /release\.keys:2: not a valid Ed25519 public key/],
-    // The neutral element: everybody can sign for it.
+    // The identity element: anyone can forge signatures for it.
     [`${base64url.encode(Uint8Array.from([1, ...Array(31).fill(0)]))}\n`, /:1: not a valid Ed25519 public key/],
     [`${Array.from({ length: 9 }, (_, i) => signerOf(i + 1).x).join('\n')}`, /9 keys/],
-  ])('are refused when they are none', (text, expected) => {
+  ])('are rejected when invalid', (text, expected) => {
     expect(() => decodeReleaseKeys(text, 'release.keys')).toThrow(expected)
   })
 })

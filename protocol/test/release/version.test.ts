@@ -26,7 +26,7 @@ test('versions are ordered as the reference library orders them', () => {
   )
 })
 
-test('the same texts are versions as for the reference library, unless they are very long', () => {
+test('the same strings are valid versions as in the reference library, unless they are very long', () => {
   fc.assert(
     fc.property(fc.oneof(version, fc.stringMatching(/^[0-9a.+-]{1,12}$/)), (text) => {
       expect(isVersion(text)).toBe(semver.parse(text)?.raw === text)
@@ -36,6 +36,6 @@ test('the same texts are versions as for the reference library, unless they are 
 })
 
 test.each(['', 'v1.2.3', '1.2', '01.2.3', '1.2.3-', '1.2.3\n', ' 1.2.3', '1.2.3/../..', `1.2.3-${'a'.repeat(100)}`])(
-  '%j is no version',
+  '%j is not a version',
   (text) => expect(isVersion(text)).toBe(false),
 )

@@ -99,12 +99,12 @@ describe('the boot block', () => {
     })
   }
 
-  it('suggests the key that was meant', () => {
+  it('suggests the intended key', () => {
     const [diagnostic] = decodeContext(inBlock('cvmfs_brnach=x')).diagnostics
     expect(diagnostic).toMatchObject({ code: 'boot-key-unknown', hint: 'Did you mean "cvmfs_branch"?' })
   })
 
-  it('is no section of the INI part, and an unclosed one ends at the next section', () => {
+  it('is not an INI section, and ends at the next section if unclosed', () => {
     const { ini } = decodeContext('[ucernvm-begin]\ncvmfs_tag=a\n[cernvm]\nshell=/bin/sh\n')
     expect([...ini.sections.keys()]).toEqual(['cernvm'])
   })
@@ -115,7 +115,7 @@ describe('the boot block', () => {
     expect(text.slice(span?.start.offset, span?.end.offset)).toBe('[ucernvm-begin]\ncvmfs_tag=a\n[ucernvm-end]')
   })
 
-  it('is not looked for in the script', () => {
+  it('is not recognized inside the script', () => {
     const text = `#!/bin/sh\ncat <<E\n${inBlock('cvmfs_tag=a')}E\nexit\n[cernvm]\n`
     expect(decodeContext(text).bootBlock.settings.size).toBe(0)
   })

@@ -11,7 +11,7 @@ function annotated(text: string): string {
 }
 
 describe('annotated diagnostics', () => {
-  it('show place, code, source line, mark and hint as a compiler does', () => {
+  it('show location, code, source line, marker and hint like a compiler', () => {
     expect(annotated('[ucernvm-begin]\ncvmfs_path=cvm4\n[ucernvm-end]\n')).toBe(
       [
         'my.context:2:1: warning[boot-key-alias]: "cvmfs_path" is read as "cernvm_path"',
@@ -24,13 +24,13 @@ describe('annotated diagnostics', () => {
     expect(annotated('[cernvm]\n')).toBe('')
   })
 
-  it('are one line each when short', () => {
+  it('are one line each in short form', () => {
     const text = '[a]\n  x\n'
     const short = annotate(decodeContext(text).diagnostics, text, { file: 'f', isShort: true })
     expect(short).toBe('f:2:1: warning[line-indented]: An indented line is ignored\n')
   })
 
-  it('show the piece of a long line around the place', () => {
+  it('show the part of a long line around the location', () => {
     const text = `${'a'.repeat(300)}WRONG${'b'.repeat(300)}`
     const [line] = splitLines(text)
     if (line === undefined) throw new Error('a line was expected')
@@ -40,7 +40,7 @@ describe('annotated diagnostics', () => {
     expect(shown[1]?.length).toBeLessThan(140)
   })
 
-  it('cannot steer the terminal', () => {
+  it('cannot inject terminal control sequences', () => {
     const text = '[\u001b[31m\u202e ]\nx\n'
     const shown = annotated(text)
     expect(shown).not.toContain('\u001b')
@@ -56,7 +56,7 @@ describe('annotated diagnostics', () => {
     expect(annotated('[cernvm]\n  users=a:b:hunter2\n')).not.toContain('hunter2')
   })
 
-  it('know every secret option of every plugin', () => {
+  it('cover every secret option of every plugin', () => {
     for (const plugin of PLUGINS.values()) {
       for (const key of plugin.schema.keys.filter((one) => one.isSecret === true)) {
         for (const name of [key.key, ...(key.aliases ?? [])]) expect(SECRET_KEYS.has(name), name).toBe(true)

@@ -20,12 +20,12 @@ describe('the distance between two words', () => {
 })
 
 describe('a suggestion', () => {
-  it('is the nearest candidate, without regard to case', () => {
+  it('is the nearest candidate, ignoring case', () => {
     expect(suggest('USRES', ['shell', 'users'])).toBe('users')
     expect(didYouMean('sheel', ['shell', 'users'])).toBe('Did you mean "shell"?')
   })
 
-  it('is not made when nothing is near or the word is endless', () => {
+  it('is not made when nothing is close or the word is too long', () => {
     expect(suggest('something', ['shell', 'users'])).toBeUndefined()
     expect(suggest('a'.repeat(100), ['a'.repeat(99)])).toBeUndefined()
     expect(didYouMean('x', [])).toBeUndefined()

@@ -17,16 +17,16 @@ async function faultOf(bytes: Uint8Array): Promise<ContextError> {
 }
 
 describe('the transport of a context', () => {
-  it('takes UTF-8 text as it is', async () => {
+  it('passes UTF-8 text through', async () => {
     expect(await readTransport(bytesOf(TEXT))).toEqual({ text: TEXT, diagnostics: [] })
     expect(await readTransport(new Uint8Array())).toEqual({ text: '', diagnostics: [] })
   })
 
-  it('undoes gzip by its magic number (D1)', async () => {
+  it('detects gzip by its magic number and decompresses it (D1)', async () => {
     expect(await readTransport(gzipSync(TEXT))).toEqual({ text: TEXT, diagnostics: [] })
   })
 
-  it('takes bytes that only start like gzip as they are, which is no text (D2)', async () => {
+  it('does not decompress bytes that only start like gzip, and they are not text (D2)', async () => {
     for (const bytes of [
       Uint8Array.of(0x1f, 0x8b),
       Uint8Array.of(0x1f, 0x8b, 0x41, 0x0a),
@@ -39,7 +39,7 @@ describe('the transport of a context', () => {
     }
   })
 
-  it('refuses a text above the limit, packed or not, and takes one at the limit', async () => {
+  it('rejects a text above the limit, compressed or not, and accepts one at the limit', async () => {
     const limit = bytesOf('a'.repeat(MAX_CONTEXT_BYTES))
     expect((await readTransport(limit)).text).toHaveLength(MAX_CONTEXT_BYTES)
     expect((await readTransport(gzipSync(limit))).text).toHaveLength(MAX_CONTEXT_BYTES)
@@ -57,7 +57,7 @@ describe('the transport of a context', () => {
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(64 * 1024 * 1024)
   })
 
-  it('takes bytes that are not UTF-8 for Latin-1, and names their line', async () => {
+  it('reads invalid UTF-8 as Latin-1 and reports the line', async () => {
     const rows: readonly (readonly [name: string, bytes: readonly number[], line: string])[] = [
       ['Latin-1', [0x62, 0xe9, 0x0a], 'bé\n'],
       ['Latin-1 beside UTF-8', [0xc3, 0xa9, 0xe9], 'éé'],
@@ -73,14 +73,14 @@ describe('the transport of a context', () => {
     }
   })
 
-  it('skips the zeros that fill a medium up, and single ones with a word', async () => {
+  it('skips zero padding, and skips stray NUL bytes with a diagnostic', async () => {
     expect(await readTransport(bytesOf(`${TEXT}${'\0'.repeat(5000)}`))).toEqual({ text: TEXT, diagnostics: [] })
     const { text, diagnostics } = await readTransport(bytesOf(`${TEXT}#\0\n${TEXT}`))
     expect(text).toBe(`${TEXT}#\n${TEXT}`)
     expect(diagnostics).toMatchObject([{ code: 'zero-byte', span: { start: { line: 3 } } }])
   })
 
-  it('refuses binary files, says what they are and where it shows', async () => {
+  it('rejects binary files and reports their type and the location', async () => {
     const fault = await faultOf(Uint8Array.of(0x61, 0x0a, 0x00, 0x62))
     expect(fault.code).toBe('not-text')
     expect(fault.details).toEqual({ line: 2, offset: 2 })
@@ -88,7 +88,7 @@ describe('the transport of a context', () => {
     expect(zip.message).toContain('zip archive')
   })
 
-  it('reads UTF-16 with and without its mark', async () => {
+  it('reads UTF-16 with or without a byte order mark', async () => {
     const little = Buffer.from(TEXT, 'utf16le')
     const big = Buffer.from(little).swap16()
     const marked = [Buffer.from([0xff, 0xfe]), little]
@@ -102,7 +102,7 @@ describe('the transport of a context', () => {
     expect((await readTransport(Buffer.from(plain, 'utf16le').swap16())).text).toBe(plain)
   })
 
-  it('undoes base64 and gzip as often as they were put around the text, with a note', async () => {
+  it('unwraps nested layers of base64 and gzip, with a note', async () => {
     const once = Buffer.from(TEXT).toString('base64')
     const rows = [once, `${once.replaceAll('=', '')}\n`, once.replace(/.{10}/g, '$&\r\n'), gzipSync(gzipSync(TEXT))]
     const packed = [gzipSync(once), gzipSync(TEXT).toString('base64'), Buffer.from(once).toString('base64url')]

@@ -134,13 +134,13 @@ const ROWS: readonly Row[] = [
 
 describe('the INI dialect', () => {
   for (const { id, text, sections, problems } of ROWS) {
-    it(`reads ${id} ${JSON.stringify(text)} as the old agent did, or better where the specification says so`, () => {
+    it(`reads ${id} ${JSON.stringify(text)} like the old agent, except where the specification improves on it`, () => {
       expect(sectionsOf(text)).toEqual(sections)
       expect(codesOf(text)).toEqual(problems)
     })
   }
 
-  it('gives each option the place of its key and of its value', () => {
+  it("records the location of each option's key and value", () => {
     const text = '[a]\nkey =  some value ; comment\nempty =\n'
     const options = decodeContext(text).ini.sections.get('a')?.options
     const option = options?.get('key')
@@ -150,7 +150,7 @@ describe('the INI dialect', () => {
     expect(options?.get('empty')?.valueSpan.start).toEqual(options?.get('empty')?.valueSpan.end)
   })
 
-  it('does not repeat a password that stands outside any section', () => {
+  it('does not echo a password that is outside any section', () => {
     const text = 'users=alice:alice:hunter2\nusres=alice:alice:hunter2\n'
     expect(JSON.stringify(decodeContext(text).diagnostics)).not.toContain('hunter2')
   })

@@ -43,7 +43,7 @@ describe('a context in a MIME message', () => {
     }
   })
 
-  it('is decoded from base64 and quoted-printable, and its problems are said to stand in that part (P35)', () => {
+  it('is decoded from base64 and quoted-printable, and its problems are attributed to that part (P35)', () => {
     const body = '[amiconfig]\nplugins=cernvm\n  indented=é\n'
     const encodings = [
       { encoding: 'base64', encoded: base64(body) },
@@ -87,7 +87,7 @@ describe('a context in a MIME message', () => {
     expect(bootBlock.settings.get('CVMFS_TAG')).toBe('t')
   })
 
-  it('leaves parts of others to cloud-init', () => {
+  it('leaves other parts to cloud-init', () => {
     const parts = [
       { type: 'text/cloud-config', body: '#cloud-config\nusers: []\n', filename: 'a.yaml' },
       { type: 'text/amiconfig-user-data', body: CONTEXT },
@@ -117,7 +117,7 @@ describe('a context in a MIME message', () => {
     expect(document.scripts[0]?.phase).toBe('after')
   })
 
-  it('runs both of two scripts and says so', () => {
+  it('runs both scripts if there are two, and reports that', () => {
     const body = '#!/bin/sh\nexit\n'
     const type = 'text/amiconfig-user-data'
     const { scripts, diagnostics } = decodeContext(
@@ -130,7 +130,7 @@ describe('a context in a MIME message', () => {
     expect(diagnostics.map((one) => one.code)).toEqual(['script-repeated'])
   })
 
-  it('reports what cannot be decoded and goes on with the other parts', () => {
+  it('reports undecodable parts and continues with the others', () => {
     const type = 'text/amiconfig-user-data'
     const broken = [
       { type, body: '!!!!', encoding: 'base64' },
@@ -160,7 +160,7 @@ describe('a context in a MIME message', () => {
     expect(decodeContext(deep).diagnostics.map((one) => one.code)).toEqual(['mime-too-many-parts'])
   })
 
-  it('is not seen in a text that only mentions one', () => {
+  it('is not detected in a text that only mentions MIME', () => {
     const text = '[cernvm]\nContent-Type: multipart/mixed; boundary=x\n'
     expect(decodeContext(text).ini.sections.get('cernvm')?.options.has('content-type')).toBe(true)
   })

@@ -56,7 +56,7 @@ describe('the leading script', () => {
     })
   }
 
-  it('is none without #! in the first line that is not blank', () => {
+  it('requires #! on the first non-blank line', () => {
     for (const text of ['echo hi\n', 'x\n #!/bin/sh\n', '[cernvm]\n#!/bin/sh\n', '']) {
       expect(decodeContext(text).scripts[0], text).toBeUndefined()
     }
@@ -84,7 +84,7 @@ describe('the leading script', () => {
     expect([...ini.sections.keys()]).toEqual(['unknown', 'squid'])
   })
 
-  it('does not take "exiting" for an exit', () => {
+  it('does not mistake "exiting" for an exit', () => {
     const {
       scripts: [script],
     } = decodeContext('#!/bin/sh\nexit 0\nexiting\n\n[cernvm]\n')
@@ -96,7 +96,7 @@ describe('the leading script', () => {
     expect(decodeContext(text).scripts[0]?.text).toBe(text)
   })
 
-  it('says so when a misspelled section below it becomes a part of it', () => {
+  it('reports when a misspelled section below it becomes part of it', () => {
     const {
       scripts: [script],
       diagnostics,
@@ -130,7 +130,7 @@ describe('the leading script', () => {
     expect(decodeContext(`${body}[amiconfig]\n`).scripts[0]?.text).toBe(body)
   })
 
-  it('is not fooled by a here-string, a shift or a word whose end never comes', () => {
+  it('is not fooled by a here-string, a shift or a delimiter that never appears', () => {
     for (const line of ['cat <<< E', 'echo $((1<<2))', 'echo $((x<<y))', '# see cat <<E']) {
       const text = `#!/bin/sh\n${line}\nexit 0\n[cernvm]\n`
       expect(decodeContext(text).scripts[0]?.text, line).toBe(`#!/bin/sh\n${line}\nexit 0\n`)

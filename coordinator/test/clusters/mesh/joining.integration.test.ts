@@ -6,7 +6,7 @@ import { DEFINITION } from '../../test-meshes.ts'
 import { eventually, joinBySection, type MeshedApp, startMeshedApp } from './mesh-rig.ts'
 
 const PATH = '/api/v2/clusters'
-/** Real connections on a machine that may be busy. */
+/** Real connections on a possibly busy host. */
 const PATIENT = { timeout: 180_000 }
 
 async function start() {
@@ -39,7 +39,7 @@ const typesOf = async (app: MeshedApp, alice: TestPerson) =>
   (await app.store.read.events.after(alice.id, 0, 1000)).map(({ type }) => type)
 
 describe('machines that the coordinator has authorized', () => {
-  test('join by their section, are seen with place and age, and find each other', PATIENT, async () => {
+  test('join with their section, are listed with slot and age, and find each other', PATIENT, async () => {
     const { app, alice, path } = await start()
     const given = [
       await authorize(alice, path, 'proxy', 'north'),
@@ -82,13 +82,13 @@ describe('machines that the coordinator has authorized', () => {
     const metrics = (await app.call('GET', '/metrics')).text
     expect(metrics).toContain(`muster_mesh_members{cluster="${path.split('/').at(-1)}",status="alive"} 4`)
     expect(metrics.match(/^# TYPE muster_mesh_received_bytes_total/gm)).toHaveLength(1)
-    // What was shown once is nowhere else.
+    // The token is shown once and appears nowhere else.
     const token = /^token ?= ?(.+)$/m.exec(textAt(given[0] ?? waiting, 'section'))?.[1] ?? 'no token'
     expect(app.log()).not.toContain(token)
     expect(JSON.stringify(await app.store.read.events.after(alice.id, 0, 1000))).not.toContain(token)
   })
 
-  test('are refused a second use of their token, and a place beyond the count', PATIENT, async () => {
+  test('cannot reuse their token or get a slot beyond the count', PATIENT, async () => {
     const { alice, path } = await start()
     const section = textAt(await authorize(alice, path, 'proxy', 'north'), 'section')
     await joinBySection(section)
@@ -106,7 +106,7 @@ describe('machines that the coordinator has authorized', () => {
     expect(again.json).toMatchObject({ slot: 0, generation: 1 })
   })
 
-  test('are cut off when they are revoked, and others stay', PATIENT, async () => {
+  test('are disconnected when revoked, while the others stay', PATIENT, async () => {
     const { alice, path } = await start()
     const [kept, cut] = await Promise.all([
       joinBySection(textAt(await authorize(alice, path, 'proxy', 'north'), 'section')),
@@ -119,11 +119,11 @@ describe('machines that the coordinator has authorized', () => {
     await eventually(() =>
       kept.mesh.members().some(({ peer, connection }) => peer === cut.mesh.self && connection) ? undefined : true,
     )
-    // Its place is free again, for a machine of the next generation.
+    // Its slot is free again for a machine of the next generation.
     expect((await authorize(alice, path, 'proxy', 'north')).json).toMatchObject({ generation: 1 })
   })
 
-  test('are known again after a restart, with used tokens and revocations', PATIENT, async () => {
+  test('are remembered after a restart, along with used tokens and revocations', PATIENT, async () => {
     const { app, alice, path } = await start()
     const [first, second] = [
       await authorize(alice, path, 'proxy', 'north'),
@@ -139,7 +139,7 @@ describe('machines that the coordinator has authorized', () => {
     const headers = { cookie: alice.cookie, 'sec-fetch-site': 'same-origin' }
     const view = await again.call('GET', `${path}/mesh`, { headers })
     expect(listAt(view, 'awaited')).toMatchObject([{ slot: second.json['slot'] }])
-    // The port is another one, so the section of before is given the new address.
+    // The port has changed, so the earlier section gets the new address.
     const [address] = listAt(await again.call('GET', '/.well-known/muster.json'), 'mesh.addresses')
     const moved = (section: string) => section.replace(/^addresses ?=.*$/m, `addresses = ${address}`)
     const thief = await joinBySection(moved(textAt(first, 'section')))
@@ -148,7 +148,7 @@ describe('machines that the coordinator has authorized', () => {
     await eventually(() => (late.mesh.phase().phase === 'member' ? true : undefined))
   })
 
-  test('are given the whole definition, of each version, whose hash is in the signed one', PATIENT, async () => {
+  test('receive the full definition of each version, whose hash is in the signed definition', PATIENT, async () => {
     const { alice, path, etag } = await start()
     const member = await joinBySection(textAt(await authorize(alice, path, 'proxy', 'north'), 'section'))
     await connected(alice, path, 1)
@@ -174,7 +174,7 @@ describe('machines that the coordinator has authorized', () => {
     expect(await whole()).toMatchObject({ services })
   })
 
-  test('learn of a further version of the definition, and of its end', PATIENT, async () => {
+  test('receive new versions of the definition, and its end', PATIENT, async () => {
     const { alice, path, etag } = await start()
     const member = await joinBySection(textAt(await authorize(alice, path, 'proxy', 'north'), 'section'))
     await connected(alice, path, 1)

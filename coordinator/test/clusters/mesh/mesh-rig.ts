@@ -19,7 +19,7 @@ import { createTestApp, type TestApp } from '../../test-app.ts'
 const WAIT_MS = 120_000
 const LISTEN = ['/ip4/127.0.0.1/tcp/0']
 
-/** Waits until a look finds something; a busy machine may take its time. */
+/** Polls until the check returns a value. The timeout allows for a busy host. */
 export async function eventually<T>(check: () => Promise<T | undefined> | T | undefined): Promise<T> {
   const deadline = systemClock.monotonic() + WAIT_MS
   for (;;) {
@@ -51,17 +51,17 @@ export async function run(service: Service): Promise<Running> {
   return { stop }
 }
 
-/** A coordinator whose mesh listens on a free port of the loopback, and whose clock is the machine's. */
+/** A coordinator on the real clock whose mesh listens on a free loopback port. */
 export interface MeshedApp extends TestApp {
   readonly mesh: Running
 }
 
-/** @param folder - of an earlier one, to start again on its data */
+/** @param folder - data folder of an earlier coordinator, to restart on its data */
 export async function startMeshedApp(folder?: string): Promise<MeshedApp> {
   const keys = await mkdtemp(join(tmpdir(), 'muster-coordinator-mesh-'))
   onTestFinished(() => rm(keys, { recursive: true, force: true }))
   let running: RunningMeshes | undefined
-  // The store exists only inside of the server's making, so the meshes are opened around it.
+  // The store only exists while the server is being built, so the meshes are opened as part of that.
   const seed = new Uint8Array(32).fill(9)
   const app = await createTestApp({
     ...(folder === undefined ? {} : { folder }),
@@ -75,18 +75,18 @@ export async function startMeshedApp(folder?: string): Promise<MeshedApp> {
   return { ...app, mesh: await run(running.service) }
 }
 
-/** A member of a cluster: a node as a machine has it, without the agent around it. */
+/** A cluster member: the mesh node of a machine, without the agent. */
 export interface TestMember extends Running {
   readonly mesh: Mesh
   readonly programs: MeshNode['programs']
 }
 
-/** Joins by the section that the coordinator gave out. */
+/** Joins with the section that the coordinator issued. */
 export async function joinBySection(section: string): Promise<TestMember> {
   const { settings } = decodeJoinText(section)
   if (settings === undefined) throw new Error('the section cannot be read')
   const folder = await mkdtemp(join(tmpdir(), 'muster-coordinator-member-'))
-  // What was under way when the member stopped may still be written.
+  // Writes that were in flight when the member stopped may still land.
   onTestFinished(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }))
   const parts = { clock: systemClock, random: systemRandom, log: silentLog }
   const storage = await openMeshStorage(folder, parts)

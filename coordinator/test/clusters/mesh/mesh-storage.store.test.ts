@@ -30,8 +30,8 @@ function issued(number: number, expiresAt: number): TokenEntry {
   return { type: 'issued', token: { hash, cluster: 'c', role: 'worker', slot, expiresAt } }
 }
 
-describe('what the coordinator keeps of a cluster', () => {
-  test('outlives it: journal in order, revocations by their highest version, peers, and rising numbers of starts', async () => {
+describe('the mesh state that the coordinator stores for a cluster', () => {
+  test('survives a restart: the ordered journal, the latest revocations, peers and an increasing start counter', async () => {
     const { store, clock, cluster, open, journal } = await start()
     const entries = [issued(1, 10), issued(2, 10), { type: 'voided' as const, hash: '1'.padStart(64, '0') }]
     for (const entry of entries) await journal().append(entry)
@@ -60,7 +60,7 @@ describe('what the coordinator keeps of a cluster', () => {
     expect(await store.read.meshState.revocations(cluster.id)).toHaveLength(1)
   })
 
-  test('a journal that has grown is rewritten to what still matters when it is opened', async () => {
+  test('a large journal is compacted when it is opened', async () => {
     const { store, clock, cluster, journal } = await start()
     const day = 24 * 60 * 60_000
     const expired = Array.from({ length: 1001 }, (_, index) => issued(index, clock.now() - 2 * day))
@@ -70,7 +70,7 @@ describe('what the coordinator keeps of a cluster', () => {
     expect(await store.read.meshState.entries(cluster.id)).toEqual([open])
   })
 
-  test('is gone with the cluster, and nothing is written for it any more', async () => {
+  test('is deleted with the cluster, and later writes are dropped', async () => {
     const { store, cluster, open, journal } = await start()
     const storage = await open()
     await store.write((tx) => tx.clusters.remove(cluster.id))
@@ -80,8 +80,8 @@ describe('what the coordinator keeps of a cluster', () => {
   })
 })
 
-describe('the key of the mesh', () => {
-  test('is drawn once, into a file that only its owner reads, and a file that is none is left alone', async () => {
+describe('the mesh key', () => {
+  test('is generated once into an owner-only file, and an invalid file is left alone', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'muster-coordinator-key-'))
     onTestFinished(() => rm(folder, { recursive: true, force: true }))
     const path = join(folder, 'data', 'mesh.key')

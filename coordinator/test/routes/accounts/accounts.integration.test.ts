@@ -7,7 +7,7 @@ import { untilWaiting } from '../../test-pairing.ts'
 
 const credentials = (login: string, password = PASSWORD) => ({ body: { login, password } })
 
-/** By which a signed-in browser is recognized later; it is no session. */
+/** The cookie that identifies a browser that has signed in before. It is not a session. */
 async function browserCookie(person: TestPerson): Promise<string> {
   const cookie = cookieOf(await person.call('GET', '/api/v2/session'))
   expect(cookie).toMatch(/^__Host-muster-browser=msb_/)
@@ -42,7 +42,7 @@ describe('accounts', () => {
     expect(header.includes('Secure')).toBe(isSecure)
   })
 
-  test('a name that is taken is refused and a name or password out of bounds is explained', async () => {
+  test('a name in use is rejected, and an invalid name or password is explained', async () => {
     const { call } = await createTestApp()
     await call('POST', '/api/v2/accounts', credentials('alice'))
     const taken = await call('POST', '/api/v2/accounts', credentials('alice'))
@@ -52,13 +52,13 @@ describe('accounts', () => {
     expect(listAt(bad, 'errors').map((item) => item['pointer'])).toEqual(['/login', '/password'])
   })
 
-  test('a closed registration lets nobody in but those who have an account', async () => {
+  test('closed registration admits only existing accounts', async () => {
     const { call } = await createTestApp({ isRegistrationOpen: false })
     expect((await call('POST', '/api/v2/accounts', credentials('alice'))).json['code']).toBe('registration-closed')
     expect((await call('GET', '/.well-known/muster.json')).json['isRegistrationOpen']).toBe(false)
   })
 
-  test('many new accounts from one network take turns, neighbors first, and other networks are not hurt', async () => {
+  test('mass sign-ups from one network are throttled fairly per host, without affecting other networks', async () => {
     const limits = { newAccountsPerNetwork: { count: 2, windowMs: HOUR_MS, turnMs: 10_000 } }
     const testApp = await createTestApp({ limits })
     const register = async (login: string, from: string) =>
@@ -76,7 +76,7 @@ describe('accounts', () => {
 })
 
 describe('sessions', () => {
-  test('an unknown name and a wrong password get the same answer, and both cost one hash', async () => {
+  test('an unknown name and a wrong password get the same response, and both cost one hash', async () => {
     const random = createSeededRandom(3)
     const real = createArgon2Hasher(random, { memoryKiB: 64, passes: 1, parallelism: 1 })
     let verified = 0
@@ -108,7 +108,7 @@ describe('sessions', () => {
     expect((await alice.call('GET', '/api/v2/session')).status).toBe(401)
   })
 
-  test('a session that is used all the time ends after 7 days', async () => {
+  test('a session in constant use ends after 7 days', async () => {
     const { signUp, clock } = await createTestApp()
     const alice = await signUp('alice')
     for (let hours = 0; hours < 7 * 24 - 10; hours += 10) {
@@ -121,7 +121,7 @@ describe('sessions', () => {
     expect((await alice.call('GET', '/api/v2/session')).status).toBe(401)
   })
 
-  test('wrong passwords make each further try wait longer, even for the right one, until the wait is over', async () => {
+  test('each wrong password increases the delay, which also applies to the correct password', async () => {
     const { call, signUp, clock } = await createTestApp()
     await signUp('alice')
     const signIn = (password: string, from = '192.0.2.9') =>
@@ -138,7 +138,7 @@ describe('sessions', () => {
     expect((await signIn('not her password')).status).toBe(401)
   })
 
-  test('what a neighbor tries slows down those who are new in the network, and nobody who signed in there', async () => {
+  test("a neighbor's failed attempts slow down newcomers in the network, but not users who have signed in there", async () => {
     const limits = { signInPerNetwork: { count: 3, windowMs: HOUR_MS, turnMs: 1000 } }
     const testApp = await createTestApp({ limits })
     await testApp.signUp('alice', '192.0.2.7')
@@ -156,7 +156,7 @@ describe('sessions', () => {
     expect(await Promise.all(crowd)).toEqual(Array(9).fill(401))
   })
 
-  test('an attack on one name from many networks stops neither her browser nor her network, and slows her elsewhere', async () => {
+  test("a distributed attack on one name blocks neither the user's browser nor her network, and slows her elsewhere", async () => {
     const limits = { signInPerLoginAnywhere: { count: 8, windowMs: HOUR_MS, turnMs: 5000 } }
     const testApp = await createTestApp({ limits })
     const headers = { cookie: await browserCookie(await testApp.signUp('alice', '192.0.2.7')) }
@@ -177,7 +177,7 @@ describe('sessions', () => {
     await Promise.all(attack)
   })
 
-  test('wrong passwords from her own host do not make her browser wait', async () => {
+  test("wrong passwords from the user's own host do not delay her browser", async () => {
     const testApp = await createTestApp()
     const headers = { cookie: await browserCookie(await testApp.signUp('alice')) }
     for (let wrong = 0; wrong < 5; wrong += 1)
@@ -186,7 +186,7 @@ describe('sessions', () => {
     expect((await testApp.call('POST', '/api/v2/sessions', { ...credentials('alice'), headers })).status).toBe(201)
   })
 
-  test('wrong passwords of a time when the clock was ahead lock nobody out', async () => {
+  test('wrong passwords recorded while the clock was ahead lock nobody out', async () => {
     const { call, signUp, clock } = await createTestApp()
     await signUp('alice')
     clock.jump(30 * 24 * HOUR_MS)
@@ -197,7 +197,7 @@ describe('sessions', () => {
   })
 })
 
-describe('requests of other sites', () => {
+describe('cross-site requests', () => {
   const body = { name: 'x', scopes: ['events:read'] }
 
   test.each([
@@ -209,7 +209,7 @@ describe('requests of other sites', () => {
     ['names another origin', { origin: 'https://evil.example' }, 403],
     ['has no origin (a sandboxed frame)', { origin: 'null' }, 403],
     ['says nothing', {}, 403],
-  ])('a change by cookie that %s', async (_what, headers, status) => {
+  ])('a cookie-authenticated change that %s', async (_what, headers, status) => {
     const { signUp, app } = await createTestApp({ publicUrl: 'https://muster.example' })
     const { cookie } = await signUp('alice')
     const response = await createCall(app, { cookie, ...headers })('POST', '/api/v2/tokens', { body })
@@ -217,7 +217,7 @@ describe('requests of other sites', () => {
     if (status === 403) expect(response.json['code']).toBe('cross-site')
   })
 
-  test('another site can neither sign a browser in nor read less than it may', async () => {
+  test('another site cannot sign a browser in, and permitted reads still work', async () => {
     const { call, signUp, app } = await createTestApp()
     const { cookie } = await signUp('alice')
     const headers = { 'sec-fetch-site': 'cross-site' }

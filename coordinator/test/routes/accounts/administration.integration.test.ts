@@ -22,7 +22,7 @@ async function start() {
   return { testApp, alice, bob, store, clock, change, operators }
 }
 
-test('operators see how accounts and machines do, and nothing that people have written', async () => {
+test('operators see the status of accounts and machines, but no user content', async () => {
   const { testApp, alice, bob } = await start()
   await pairMachine(testApp, bob)
   const body = { name: 'secret-name', format: 'plain', body: 'secret text' }
@@ -44,7 +44,7 @@ test('operators see how accounts and machines do, and nothing that people have w
   expect(accounts.text + machines.text).not.toContain('secret')
 })
 
-test('others are refused, also by a token that would allow it, and from the moment on when they are no operators', async () => {
+test('non-operators are refused, even with a sufficient token, and as soon as they lose the role', async () => {
   const { testApp, alice, bob } = await start()
   const routes = [
     ['GET', '/accounts'],
@@ -68,7 +68,7 @@ test('others are refused, also by a token that would allow it, and from the mome
   expect((await alice.call('GET', `${PATH}/accounts`)).status).toBe(403)
 })
 
-test('who is named by a provider is an operator for a week, and the last one stays it', async () => {
+test('an operator named by a provider keeps the role for a week, and the last operator always keeps it', async () => {
   const { alice, bob, store, clock, change, operators } = await start()
   const follow = (id: string, isNamed: boolean) => store.write((tx) => followProvider(tx, id, isNamed, clock.now()))
   expect(await follow(alice.id, false)).toBe('appointed')

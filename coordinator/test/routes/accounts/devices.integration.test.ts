@@ -4,8 +4,8 @@ import { untilWaiting } from '../../test-pairing.ts'
 
 const PATH = '/api/v2/device-authorizations'
 
-describe('sign-in of a program', () => {
-  test('goes from code through approval to a token that is given once', async () => {
+describe('device sign-in', () => {
+  test('goes from code through approval to a token that is issued once', async () => {
     const { app, call, signUp, clock } = await createTestApp({ publicUrl: 'https://muster.example' })
     const alice = await signUp('alice')
     const begun = await call('POST', PATH, { body: { clientName: 'muster on laptop' } })
@@ -30,7 +30,7 @@ describe('sign-in of a program', () => {
     expect((await alice.call('POST', `${PATH}/approve`, { body: { userCode } })).status).toBe(404)
   })
 
-  test('a poll that comes too early makes the interval longer', async () => {
+  test('polling too early increases the interval', async () => {
     const { call, clock } = await createTestApp()
     const begun = await call('POST', PATH)
     const poll = () => call('POST', `${PATH}/token`, { body: { deviceCode: textAt(begun, 'deviceCode') } })
@@ -44,7 +44,7 @@ describe('sign-in of a program', () => {
     expect((await poll()).json['code']).toBe('authorization-pending')
   })
 
-  test('a code that has expired is as unknown as one that never was', async () => {
+  test('an expired code is treated like an unknown one', async () => {
     const { call, signUp, clock } = await createTestApp()
     const alice = await signUp('alice')
     const begun = await call('POST', PATH)
@@ -55,7 +55,7 @@ describe('sign-in of a program', () => {
     expect([polled.status, polled.json['code']]).toEqual([404, 'device-code-expired'])
   })
 
-  test('codes cannot be guessed by the dozen, nor be made by the thousand', async () => {
+  test('guessing and creating codes are both rate limited', async () => {
     const limits = { newDevicesPerNetwork: { count: 2, windowMs: 60_000, turnMs: 5000 } }
     const testApp = await createTestApp({ limits })
     const { call, signUp } = testApp
@@ -73,7 +73,7 @@ describe('sign-in of a program', () => {
     expect((await Promise.all(slowed)).map((response) => response.status)).toEqual([201, 201])
   })
 
-  test('when too many wait, the oldest one makes room', async () => {
+  test('the oldest code is evicted when too many are pending', async () => {
     const { call, signUp } = await createTestApp({ limits: { waitingDevices: 2 } })
     const alice = await signUp('alice')
     const codes: string[] = []
@@ -82,7 +82,7 @@ describe('sign-in of a program', () => {
     expect(statuses).toEqual([404, 200, 200])
   })
 
-  test('codes from one network do not end the one that a person elsewhere is about to approve', async () => {
+  test('codes from one network do not evict one that a user elsewhere is about to approve', async () => {
     const { call, signUp } = await createTestApp({ limits: { waitingDevices: 3 } })
     const alice = await signUp('alice')
     const own = textAt(await call('POST', PATH, { from: '203.0.113.1' }), 'userCode')
@@ -90,7 +90,7 @@ describe('sign-in of a program', () => {
     expect((await alice.call('GET', `${PATH}/${own}`)).status).toBe(200)
   })
 
-  test('only a browser session approves', async () => {
+  test('only a browser session can approve', async () => {
     const { app, call, signUp } = await createTestApp()
     const alice = await signUp('alice')
     const begun = await call('POST', PATH)
@@ -101,10 +101,10 @@ describe('sign-in of a program', () => {
   })
 })
 
-describe('sign-in of a browser by a code', () => {
+describe('browser sign-in with a code', () => {
   const begin = { body: { kind: 'browser', clientName: 'Firefox on Linux' }, from: '203.0.113.1' } as const
 
-  test('gives a session once, and only to the browser that has asked', async () => {
+  test('issues a session once, and only to the requesting browser', async () => {
     const { call, signUp, clock } = await createTestApp()
     const alice = await signUp('alice')
     const begun = await call('POST', PATH, begin)
@@ -125,7 +125,7 @@ describe('sign-in of a browser by a code', () => {
     expect((await call('POST', `${PATH}/session`, { body })).json['code']).toBe('device-code-expired')
   })
 
-  test('works in a new place while strangers in many networks try her name without end', async () => {
+  test("works from a new location while attackers in many networks keep trying the user's name", async () => {
     const limits = { signInPerLoginAnywhere: { count: 8, windowMs: 60 * 60_000, turnMs: 5000 } }
     const testApp = await createTestApp({ limits })
     const { call, signUp, clock } = testApp
@@ -139,7 +139,7 @@ describe('sign-in of a browser by a code', () => {
     await alice.call('POST', `${PATH}/approve`, { body: { userCode: textAt(begun, 'userCode') } })
     const body = { deviceCode: textAt(begun, 'deviceCode') }
     expect((await call('POST', `${PATH}/session`, { body, from: '203.0.113.1' })).status).toBe(201)
-    // That place is known now: her password works there too, at once.
+    // That location is now known, so her password works there immediately too.
     expect((await signIn('203.0.113.1', PASSWORD)).status).toBe(201)
     for (let turn = 0; turn < 9; turn += 1) await clock.advance(5000)
     await Promise.all(attack)
@@ -149,7 +149,7 @@ describe('sign-in of a browser by a code', () => {
 describe('approval of one command', () => {
   const begin = { body: { kind: 'command', clientName: 'muster on laptop, to delete the account' } } as const
 
-  test('is for somebody who has just confirmed that it is her, and gives a session that is confirmed', async () => {
+  test('requires a recent identity confirmation, and issues a confirmed session', async () => {
     const { call, signUp, clock } = await createTestApp()
     const alice = await signUp('alice')
     const begun = await call('POST', PATH, begin)

@@ -28,7 +28,7 @@ async function typesOf({ store }: TestApp, person: TestPerson): Promise<readonly
 }
 
 describe('a new password', () => {
-  test('replaces the old one, ends all other sessions, and leaves this one and the tokens', async () => {
+  test('replaces the old one, ends all other sessions, and keeps this session and the tokens', async () => {
     const testApp = await createTestApp()
     const alice = await testApp.signUp('alice')
     const bob = await testApp.signUp('bob')
@@ -51,7 +51,7 @@ describe('a new password', () => {
     expect(testApp.log()).not.toContain(NEW_PASSWORD)
   })
 
-  test('needs the present one, and one that is long enough', async () => {
+  test('requires the current password and a minimum length', async () => {
     const testApp = await createTestApp()
     const alice = await testApp.signUp('alice')
     const wrong = await change(alice.call, 'not her password')
@@ -75,7 +75,7 @@ describe('a new password', () => {
     expect((await alice.call('GET', '/api/v2/session')).status).toBe(200)
   })
 
-  test('cannot be had by guessing the present one: tries count with those at sign-in', async () => {
+  test('cannot be set by guessing the current one: attempts count toward the sign-in limit', async () => {
     const testApp = await createTestApp()
     const alice = await testApp.signUp('alice')
     for (let wrong = 0; wrong < 3; wrong += 1) expect((await change(alice.call, 'not it')).status).toBe(403)
@@ -89,7 +89,7 @@ describe('a new password', () => {
     expect((await change(alice.call, 'not it')).status).toBe(403)
   })
 
-  test('leaves no way in to a sign-in that was checked against the old one', async () => {
+  test('invalidates an in-flight sign-in that was checked against the old one', async () => {
     const gate = Promise.withResolvers<void>()
     const requested = Promise.withResolvers<void>()
     let isAllocated = false
@@ -116,7 +116,7 @@ describe('a new password', () => {
 })
 
 describe('a deleted account', () => {
-  test('takes sessions, tokens, contexts, clusters, clouds, machines and pairings with it, and nothing of anybody else', async () => {
+  test('loses its sessions, tokens, contexts, clusters, clouds, machines and pairings, and others lose nothing', async () => {
     const testApp = await createTestApp({ createMeshes: silentMeshes })
     const [alice, bob] = [await testApp.signUp('alice'), await testApp.signUp('bob')]
     const context = (person: TestPerson) =>
@@ -159,7 +159,7 @@ describe('a deleted account', () => {
     expect(JSON.stringify(events)).not.toContain(FACTS.agentVersion)
   })
 
-  test('leaves its name free, for somebody who finds nothing of it', async () => {
+  test('frees its name, and the next holder inherits nothing', async () => {
     const testApp = await createTestApp()
     const alice = await testApp.signUp('alice')
     await remove(alice.call)

@@ -15,7 +15,7 @@ import { runSql } from '../../store/test-database.ts'
 import { bearer, createTestApp, listAt, PASSWORD, type TestApp, type TestPerson } from '../../test-app.ts'
 import { untilWaiting } from '../../test-pairing.ts'
 
-/** Nobody listens at port 1, and there is no such file. */
+/** Nothing listens on port 1, and the file does not exist. */
 const DOWN: ProviderConfig = {
   name: 'cern',
   title: 'CERN',
@@ -32,7 +32,7 @@ const DOWN: ProviderConfig = {
 const begin = (call: TestPerson['call'], purpose: string) =>
   call('POST', '/api/v2/providers/cern/requests', { body: { purpose } })
 
-/** An account as somebody has it who has only ever signed in with the provider. */
+/** An account that has only ever signed in through the provider. */
 async function withoutPassword(testApp: TestApp): Promise<TestPerson> {
   const alice = await testApp.signUp('alice')
   await testApp.store.write(async (tx) => {
@@ -47,7 +47,7 @@ async function withoutPassword(testApp: TestApp): Promise<TestPerson> {
 }
 
 describe('an identity provider that is down', () => {
-  test('stops neither the start nor those who have a password', async () => {
+  test('blocks neither startup nor password sign-in', async () => {
     const { call, signUp, log } = await createTestApp({ providers: [DOWN] })
     const meta = await call('GET', '/.well-known/muster.json')
     expect(listAt(meta, 'providers')).toEqual([{ name: 'cern', title: 'CERN' }])
@@ -57,7 +57,7 @@ describe('an identity provider that is down', () => {
     expect((await (await signUp('alice')).call('GET', '/api/v2/session')).status).toBe(200)
   })
 
-  test('is another thing than one that is not known', async () => {
+  test('is distinguished from an unknown provider', async () => {
     const { call } = await createTestApp()
     expect((await begin(call, 'sign-in')).json['code']).toBe('unknown-provider')
     expect((await call('GET', '/.well-known/muster.json')).json['providers']).toBeUndefined()
@@ -79,7 +79,7 @@ describe('an account without a password', () => {
     expect(await send(own)).toBeUndefined()
   })
 
-  test('is deleted only by somebody who has shown to be its owner a moment ago', async () => {
+  test('can be deleted only after a recent identity confirmation', async () => {
     const testApp = await createTestApp({ providers: [DOWN] })
     const alice = await withoutPassword(testApp)
     const remove = () => alice.call('DELETE', '/api/v2/account', { body: {} })
@@ -94,7 +94,7 @@ describe('an account without a password', () => {
     expect((await remove()).status).toBe(204)
   })
 
-  test('loses identities that it does not need, and keeps the last', async () => {
+  test('can unlink identities, except the last one', async () => {
     const testApp = await createTestApp({ providers: [DOWN] })
     const alice = await withoutPassword(testApp)
     const listed = await alice.call('GET', '/api/v2/identities')
@@ -124,7 +124,7 @@ test('an account with a password confirms with it before anything is linked', as
   expect((await alice.call('GET', '/api/v2/session')).json['code']).toBe('not-signed-in')
 })
 
-test('replies of one network take turns when there are very many, since each is a question to the provider', async () => {
+test('a flood of callbacks from one network is throttled, since each causes a request to the provider', async () => {
   const limits = { providerRepliesPerNetwork: { count: 1, windowMs: 60_000, turnMs: 5000 } }
   const testApp = await createTestApp({ providers: [DOWN], limits })
   const token = issueToken('msb', createSeededRandom(7))
@@ -142,8 +142,8 @@ test('replies of one network take turns when there are very many, since each is 
   expect((await slowed).json['code']).toBe('provider-unavailable')
 })
 
-describe('a provider at which somebody signs out', () => {
-  test('ends her sessions here, by a token that it has signed for this client a moment ago', async () => {
+describe('a provider at which a user signs out', () => {
+  test("ends the user's sessions with a fresh token signed for this client", async () => {
     await using provider = await startSigningProvider()
     const testApp = await createTestApp({ providers: [provider.config] })
     const [alice, bob] = [await testApp.signUp('alice'), await testApp.signUp('bob')]
@@ -174,7 +174,7 @@ describe('a provider at which somebody signs out', () => {
     expect([await isSignedIn(alice), await isSignedIn(bob)]).toEqual([false, true])
   })
 
-  test('is told that it has to try again while its own keys cannot be read', async () => {
+  test('gets a retryable error while its keys cannot be fetched', async () => {
     await using provider = await startSigningProvider(500)
     const { app, log } = await createTestApp({ providers: [provider.config] })
     const payload = new URLSearchParams({ logout_token: await provider.sign({ sub: '7' }) }).toString()
@@ -187,7 +187,7 @@ describe('a provider at which somebody signs out', () => {
 
 const LOGOUT = 'http://schemas.openid.net/event/backchannel-logout'
 
-/** The part of an identity provider that signs. @param keyStatus - with which its keys are answered */
+/** The signing part of an identity provider. @param keyStatus - HTTP status of its key endpoint */
 async function startSigningProvider(keyStatus = 200) {
   const { privateKey, publicKey } = await generateKeyPair('RS256')
   const keys = [{ ...(await exportJWK(publicKey)), alg: 'RS256', kid: 'one' }]

@@ -22,7 +22,7 @@ async function signInAgain({ app, call }: TestApp, login: string, userAgent: str
 }
 
 describe('the sessions of an account', () => {
-  test('are listed newest first with browser and times, and say which one asks', async () => {
+  test('are listed newest first with browser and times, and the current one is flagged', async () => {
     const testApp = await createTestApp()
     const alice = await testApp.signUp('alice')
     await testApp.signUp('bob')
@@ -49,7 +49,7 @@ describe('the sessions of an account', () => {
     expect(pick(second, 'nextCursor')).toBeUndefined()
   })
 
-  test('end one by one, with an event, and at once', async () => {
+  test('can be ended individually, immediately and with an event', async () => {
     const testApp = await createTestApp()
     const alice = await testApp.signUp('alice')
     const phone = await signInAgain(testApp, 'alice', 'Phone')
@@ -63,7 +63,7 @@ describe('the sessions of an account', () => {
     expect(events.at(-1)).toMatchObject({ type: 'session-ended', subject: id, actor: alice.id })
   })
 
-  test('the own one ends like a sign-out, and the browser forgets it', async () => {
+  test('ending the current one signs out and clears the cookie', async () => {
     const { signUp } = await createTestApp()
     const alice = await signUp('alice')
     const id = textAt(await alice.call('GET', '/api/v2/sessions'), 'items.0.id')
@@ -72,7 +72,7 @@ describe('the sessions of an account', () => {
     expect((await alice.call('GET', '/api/v2/session')).status).toBe(401)
   })
 
-  test('that have expired are neither listed nor there to be ended', async () => {
+  test('that have expired are not listed and cannot be ended', async () => {
     const testApp = await createTestApp()
     const alice = await testApp.signUp('alice')
     const id = textAt(await alice.call('GET', '/api/v2/sessions'), 'items.0.id')
@@ -82,7 +82,7 @@ describe('the sessions of an account', () => {
     expect((await again('DELETE', `/api/v2/sessions/${id}`)).status).toBe(404)
   })
 
-  test('are not for tokens, nor for requests of other sites', async () => {
+  test('are not accessible to tokens or cross-site requests', async () => {
     const { app, signUp } = await createTestApp()
     const alice = await signUp('alice')
     const token = bearer(app, await alice.token('contexts:read', 'contexts:write'))

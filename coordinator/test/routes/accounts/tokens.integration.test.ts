@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { bearer, createTestApp, listAt, pick, textAt } from '../../test-app.ts'
 
 describe('API tokens', () => {
-  test('a token does what its scopes say and nothing else', async () => {
+  test('a token is limited to its scopes', async () => {
     const { app, signUp } = await createTestApp()
     const alice = await signUp('alice')
     const reader = bearer(app, await alice.token('contexts:read'))
@@ -16,7 +16,7 @@ describe('API tokens', () => {
     expect((await reader('POST', '/api/v2/pairings/claim', { body: { locator: 'BBBB' } })).status).toBe(403)
   })
 
-  test('a token can neither make, list nor take back tokens', async () => {
+  test('a token cannot create, list or revoke tokens', async () => {
     const { app, signUp } = await createTestApp()
     const alice = await signUp('alice')
     const token = bearer(app, await alice.token('contexts:read', 'contexts:write'))
@@ -27,7 +27,7 @@ describe('API tokens', () => {
     expect((await token('DELETE', `/api/v2/tokens/${id}`)).status).toBe(403)
   })
 
-  test('a token that was taken back, has expired or never was is refused alike', async () => {
+  test('revoked, expired and unknown tokens are rejected alike', async () => {
     const { app, signUp, clock } = await createTestApp()
     const alice = await signUp('alice')
     const issued = await alice.call('POST', '/api/v2/tokens', {
@@ -48,7 +48,7 @@ describe('API tokens', () => {
     }
   })
 
-  test('signing out with a token takes that token back', async () => {
+  test('signing out with a token revokes it', async () => {
     const { app, signUp } = await createTestApp()
     const alice = await signUp('alice')
     const call = bearer(app, await alice.token('contexts:read'))
@@ -75,7 +75,7 @@ describe('API tokens', () => {
     [{ name: 'a', scopes: [] }, ['/scopes']],
     [{ name: 'a', scopes: ['root'] }, ['/scopes/0']],
     [{ scopes: ['contexts:read'], expiresInDays: 1000 }, ['/name', '/expiresInDays']],
-  ])('a wish like %j is explained', async (body, pointers) => {
+  ])('an invalid request such as %j is explained', async (body, pointers) => {
     const { signUp } = await createTestApp()
     const alice = await signUp('alice')
     const response = await alice.call('POST', '/api/v2/tokens', { body })

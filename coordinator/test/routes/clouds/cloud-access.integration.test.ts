@@ -28,7 +28,7 @@ async function start() {
   }
   const put = (version: number, statement: string) =>
     alice.call('PUT', `${path}/access`, { body: { version, statement } })
-  /** The agent follows what it was given, and says so. */
+  /** The agent applies the list it received and reports that. */
   const follow = (version: number, ...accounts: string[]) => {
     const use = { allowance: {}, machines: 0, cpus: 0, memoryMiB: 0, spent: [], isSigned: true }
     const users = accounts.map((account) => ({ account, ...use }))
@@ -40,7 +40,7 @@ async function start() {
 const codeOf = ({ json }: { readonly json: Readonly<Record<string, unknown>> }) => json['code']
 const namesFor = async (person: TestPerson) => listAt(await person.call('GET', CLOUDS), 'items').map(({ name }) => name)
 
-test('the agent gets the list and the clients of the owner, and the cloud is open as soon as it follows', async () => {
+test("the agent gets the list and the owner's clients, and access starts as soon as it applies them", async () => {
   const { alice, bob, cloud, path, keyring, sign, put, follow } = await start()
   expect((await alice.call('GET', `${path}/access?with=bob`)).json).toEqual({
     version: 0,
@@ -54,11 +54,11 @@ test('the agent gets the list and the clients of the owner, and the cloud is ope
   expect(await namesFor(bob)).toEqual([])
   expect((await follow(1, 'bob')).json['access']).toBeUndefined()
   expect(await namesFor(bob)).toEqual(['north'])
-  // An older agent, or one whose settings forbid it, is not asked.
+  // The list is not sent to an older agent, or to one whose settings forbid it.
   expect((await sendReport(cloud)).json['access']).toBeUndefined()
 })
 
-test('an agent that waits hears of a change at once', async () => {
+test('a polling agent is notified of a change at once', async () => {
   const { cloud, sign, put } = await start()
   await sendReport(cloud, { access: 0 })
   const waiting = sendReport(cloud, { access: 0, isEnabled: true, waitMs: 50_000 })
@@ -67,7 +67,7 @@ test('an agent that waits hears of a change at once', async () => {
   expect((await waiting).json['access']).toBe(statement)
 })
 
-test('who is taken from the list loses the cloud at once, whatever the agent still says', async () => {
+test('a user removed from the list loses access at once, whatever the agent still reports', async () => {
   const { alice, bob, path, sign, put, follow } = await start()
   await put(1, sign(1, [{ account: 'bob', id: bob.id, allowance: {} }]))
   await follow(1, 'bob')
@@ -78,14 +78,14 @@ test('who is taken from the list loses the cloud at once, whatever the agent sti
   expect(pick(await alice.call('GET', path), 'report.users.0.account')).toBe('bob')
 })
 
-test('only the next list, signed by a client of the owner, is taken', async () => {
+test("only the next version of the list is accepted, signed by one of the owner's clients", async () => {
   const { phone, sign, put, follow } = await start()
   expect(codeOf(await put(1, sign(1, [], phone)))).toBe('wrong-statement')
   expect(codeOf(await put(1, sign(2, [])))).toBe('wrong-statement')
   expect(codeOf(await put(2, sign(2, [])))).toBe('keyring-changed')
   const first = sign(1, [])
   expect([(await put(1, first)).status, (await put(1, first)).status]).toEqual([204, 204])
-  // The store came from a backup: the agent has a later list, and would not take the second.
+  // The store was restored from a backup: the agent has a later list and would reject version 2.
   await follow(6)
   expect([codeOf(await put(2, sign(2, []))), (await put(7, sign(7, []))).status]).toEqual(['keyring-changed', 204])
 })
@@ -107,7 +107,7 @@ async function startTransfer() {
   return { ...started, transferVersion: proposal, take }
 }
 
-test('a cloud has its new owner at once, and its agent gets the proof whenever it names another one', async () => {
+test('a cloud changes owner at once, and its agent gets the proof whenever it reports another owner', async () => {
   const {
     testApp,
     alice,
@@ -149,13 +149,13 @@ test('a cloud has its new owner at once, and its agent gets the proof whenever i
   expect((await bob.call('GET', `${path}/access`)).json).toMatchObject({ version: 2 })
 })
 
-test('an agent gets the proof, though it names the former owner while the cloud is taken over', async () => {
+test('an agent gets the proof even if it reports the former owner during the transfer', async () => {
   const { testApp, alice, cloud, put, transferVersion: proposal, take } = await startTransfer()
   const known = { report: { ...REPORT, access: 1 }, access: 1, owner: alice.id }
   await put(1, proposal(1))
   await sendReport(cloud, { ...known, access: 0 })
 
-  // While somebody else writes, the take-over waits, and the agent is still known as one of alice.
+  // Another write blocks the transfer, so the agent is still authenticated as Alice's.
   const writing = Promise.withResolvers<void>()
   const other = testApp.store.write(() => writing.promise)
   const taken = take(1)
@@ -168,14 +168,14 @@ test('an agent gets the proof, though it names the former owner while the cloud 
   expect((await sendReport(cloud, known)).json).toHaveProperty('newOwner')
 })
 
-test('an offer that the agent no longer has does not count after a restore of the store', async () => {
+test('a transfer offer that the agent no longer has is invalid after the store is restored', async () => {
   const { put, transferVersion: proposal, take, follow } = await startTransfer()
   await put(1, proposal(1))
   await follow(2)
   expect(codeOf(await take(1))).toBe('wrong-statement')
 })
 
-test('a cloud is given back once no cluster has machines there, until its owner offers it anew', async () => {
+test('a user can give up a cloud once no cluster has machines there, until its owner shares it again', async () => {
   const { alice, bob, cloud, path, sign, put, follow } = await start()
   const user = { account: 'bob', id: bob.id, allowance: {} }
   await put(1, sign(1, [user]))
@@ -201,7 +201,7 @@ test('a cloud is given back once no cluster has machines there, until its owner 
   expect((await alice.call('DELETE', `${path}/share`)).status).toBe(400)
 })
 
-test('whoever declines to take a cloud over still uses it', async () => {
+test('a user who declines the transfer of a cloud can still use it', async () => {
   const { alice, bob, path, put, follow, transferVersion: proposal, take } = await startTransfer()
   await put(1, proposal(1, [{ account: 'bob', id: bob.id, allowance: {} }]))
   await follow(1, 'bob')
@@ -212,7 +212,7 @@ test('whoever declines to take a cloud over still uses it', async () => {
   expect((await alice.call('GET', `${path}/access`)).json['declined']).toMatchObject([{ login: 'bob', right: 'own' }])
 })
 
-test('names that mean nobody are told, and counted', async () => {
+test('unknown names are reported and counted', async () => {
   const { alice, path } = await start()
   expect(codeOf(await alice.call('GET', `${path}/access?with=alice`))).toBe('invalid-request')
   const responses = []

@@ -20,7 +20,7 @@ import { SEED, silentMeshes } from '../../test-meshes.ts'
 const PATH = '/api/v2/clouds'
 const PROBLEM = { code: 'auth', message: 'no such project: secret-project', since: '2026-11-22T12:00:00.000Z' }
 
-/** What an agent tells of somebody who may use its cloud. */
+/** An agent's report of a user who may use its cloud. */
 const userOf = (account: string) => ({
   ...{ account, allowance: { machines: 5 }, machines: 0, cpus: 0 },
   ...{ memoryMiB: 0, spent: [] },
@@ -45,7 +45,7 @@ async function start() {
 const namesFor = async (person: TestPerson) =>
   listAt(await person.call('GET', PATH), 'items').map(({ owner, name }) => [owner, name])
 
-test('a cloud is open to the accounts that its agent names, by name or id, as long as it does', async () => {
+test('a cloud is open to the accounts that its agent lists by name or ID, for as long as it lists them', async () => {
   const { bob, alice, mallory, openTo } = await start()
   await openTo('alice', mallory.id)
   expect([await namesFor(bob), await namesFor(alice), await namesFor(mallory)]).toEqual([
@@ -57,7 +57,7 @@ test('a cloud is open to the accounts that its agent names, by name or id, as lo
   expect([await namesFor(alice), await namesFor(mallory)]).toEqual([[['bob', 'desy']], []])
 })
 
-test('who may use a cloud sees what that takes and the own share, and changes nothing', async () => {
+test('a user of a cloud sees what is needed to use it and their own share, and cannot change anything', async () => {
   const { bob, alice, cloud, openTo } = await start()
   await openTo('alice', 'carol')
   const path = `${PATH}/${cloud.id}`
@@ -77,7 +77,7 @@ test('who may use a cloud sees what that takes and the own share, and changes no
   expect(await namesFor(alice)).toEqual([])
 })
 
-test('a cluster runs in the cloud of somebody else when the definition says whose it is', async () => {
+test("a cluster runs in another user's cloud when the definition names the owner", async () => {
   const { alice, cloud, openTo } = await start()
   await openTo('alice')
   const inDefinition = { ...cloud.inDefinition, name: 'north' }
@@ -94,7 +94,7 @@ test('a cluster runs in the cloud of somebody else when the definition says whos
   expect((await alice.call('DELETE', `/api/v2/clusters/${cluster}/deployment`)).status).toBeLessThan(300)
 })
 
-test('a guest leaves room for the clusters of others in a cloud', async () => {
+test("a guest leaves capacity in a cloud for other users' clusters", async () => {
   const { alice, bob, cloud, openTo } = await start()
   await openTo('alice')
   const { inDefinition } = cloud
@@ -111,7 +111,7 @@ test('a guest leaves room for the clusters of others in a cloud', async () => {
   }
 })
 
-test('an agent that claims the key of another one gets none of its clusters', async () => {
+test("an agent that claims another agent's key gets none of its clusters", async () => {
   const { testApp, alice, mallory, cloud, openTo } = await start()
   const { keys } = await drawAgent()
   const token = textAt(await addCloud(mallory, 'desy'), 'token')
@@ -126,7 +126,7 @@ test('an agent that claims the key of another one gets none of its clusters', as
   expect(ordersOf(await sendReport(cloud)).has(cluster)).toBe(true)
 })
 
-test('a cloud is open to the members of a group, whose agent is told by whom they come', async () => {
+test('a cloud is open to the members of a group, and its agent learns through whom they have access', async () => {
   const { testApp, bob, alice, mallory, cloud, openTo } = await start()
   const made = await bob.call('POST', '/api/v2/groups', { body: { name: 'pool' }, headers: { 'idempotency-key': 'g' } })
   const group = `/api/v2/groups/${textAt(made, 'id')}`

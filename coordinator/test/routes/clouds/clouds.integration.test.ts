@@ -16,14 +16,14 @@ async function typesOf({ store }: TestApp, person: TestPerson): Promise<readonly
   return events.map(({ type }) => type).filter((type) => type.startsWith('cloud-'))
 }
 
-/** Resolves when so many requests wait for news. */
+/** Resolves when this many long polls are waiting. */
 async function untilOpen({ call }: TestApp, count = 1): Promise<void> {
   const line = `muster_coordinator_waiting_requests ${count}\n`
   await vi.waitUntil(async () => (await call('GET', '/metrics')).text.includes(line), { timeout: 60_000, interval: 1 })
 }
 
 describe('a cloud', () => {
-  test('is made with the right to enroll one agent, which tells how it is and what can be had', async () => {
+  test('is created with an enrollment token for one agent, which reports its status and catalog', async () => {
     const { testApp, alice } = await start()
     const added = await addCloud(alice, 'north')
     const id = textAt(added, 'cloud.id')
@@ -53,7 +53,7 @@ describe('a cloud', () => {
     expect(await typesOf(testApp, alice)).toEqual(['cloud-created', 'cloud-enrolled', 'cloud-online'])
   })
 
-  test('has a name of its own for its owner, who may have a limited number', async () => {
+  test('has a unique name per owner, and the number per owner is limited', async () => {
     const { testApp, alice } = await start({ cloudsPerAccount: 2 })
     expect((await addCloud(alice, 'north')).status).toBe(201)
     expect((await addCloud(alice, 'north')).json['code']).toBe('cloud-name-taken')
@@ -62,7 +62,7 @@ describe('a cloud', () => {
     expect((await addCloud(alice, 'east')).json['code']).toBe('too-many')
   })
 
-  test('is made once for one key: repeated, it gets another right, until one was used; neither is stored as it is', async () => {
+  test('is created once per idempotency key; a retry gets a new token until one is used; tokens are not stored in plaintext', async () => {
     const { testApp, alice } = await start()
     const headers = onceKey()
     const add = () => alice.call('POST', PATH, { body: { name: 'north' }, headers })
@@ -76,7 +76,7 @@ describe('a cloud', () => {
     expect(testApp.log()).not.toContain(textAt(second, 'token'))
   })
 
-  test('cannot be enrolled with a right that was used, has expired or is none', async () => {
+  test('cannot be enrolled with a used, expired or invalid token', async () => {
     const { testApp, alice } = await start()
     const token = textAt(await addCloud(alice, 'north'), 'token')
     const { keys } = await drawAgent()
@@ -100,7 +100,7 @@ describe('a cloud', () => {
     expect((await enroll(testApp, another, { ...keys, peer: coordinator })).json['code']).toBe('invalid-request')
   })
 
-  test('believes no agent any more whose token was replaced, not even one that waits', async () => {
+  test('rejects an agent whose token was replaced, even in the middle of a long poll', async () => {
     const { testApp, alice } = await start()
     const cloud = await createCloud(testApp, alice)
     const waiting = sendReport(cloud, { waitMs: 50_000 })
@@ -113,7 +113,7 @@ describe('a cloud', () => {
     expect(again.json).toMatchObject({ cloudId: cloud.id })
   })
 
-  test('is forgotten with all that its agent has told', async () => {
+  test('is deleted with everything that its agent has reported', async () => {
     const { testApp, alice } = await start()
     const cloud = await createCloud(testApp, alice)
     await sendReport(cloud, { catalog: CATALOG })
@@ -124,7 +124,7 @@ describe('a cloud', () => {
     expect((await addCloud(alice, 'north')).status).toBe(201)
   })
 
-  test('needs the scopes for clusters', async () => {
+  test('requires the cluster scopes', async () => {
     const { testApp, alice } = await start()
     const reader = { call: bearer(testApp.app, await alice.token('clusters:read')) }
     expect((await reader.call('GET', PATH)).status).toBe(200)
@@ -132,8 +132,8 @@ describe('a cloud', () => {
   })
 })
 
-describe('the request that an agent keeps open', () => {
-  test('is answered at once when its cloud is switched off or on, also while it was not asking', async () => {
+describe("an agent's long poll", () => {
+  test('returns at once when its cloud is switched off or on, even if that happened between polls', async () => {
     const { testApp, alice } = await start()
     const cloud = await createCloud(testApp, alice)
     const change = (isEnabled: boolean) => alice.call('PATCH', `${PATH}/${cloud.id}`, { body: { isEnabled } })
@@ -149,7 +149,7 @@ describe('the request that an agent keeps open', () => {
     expect((await idle).json).toEqual({ isEnabled: true, deployments: [], ended: [] })
   })
 
-  test('ends with the next one of the same agent, and when the coordinator stops', async () => {
+  test("ends with the same agent's next poll, and when the coordinator stops", async () => {
     const { testApp, alice } = await start()
     const cloud = await createCloud(testApp, alice)
     const first = sendReport(cloud, { waitMs: 50_000 })
@@ -161,14 +161,14 @@ describe('the request that an agent keeps open', () => {
     expect((await second).json).toEqual({ isEnabled: true, deployments: [], ended: [] })
   })
 
-  test('shows the cloud online as long as it is repeated, and its end is told once', async () => {
+  test('keeps the cloud online while it is repeated, and going offline is reported once', async () => {
     const { testApp, alice } = await start()
     const cloud = await createCloud(testApp, alice)
     const isOnline = async () => (await alice.call('GET', `${PATH}/${cloud.id}`)).json['isOnline']
     await sendReport(cloud)
     await testApp.clock.advance(60_000)
     await sendReport(cloud)
-    // That it was heard of is written down a little later, by a transaction that nobody waits for.
+    // The last-seen time is written slightly later, in a transaction that is not awaited.
     await testApp.clock.advance(5000)
     await vi.waitUntil(
       async () => (await alice.call('GET', `${PATH}/${cloud.id}`)).json['seenAt'] === '2026-11-22T12:01:00.000Z',

@@ -31,7 +31,7 @@ async function start() {
   const [north, south] = [await createCloud(testApp, alice, 'north'), await createCloud(testApp, alice, 'south')]
   const cluster = await createCluster(alice, [north, south])
   await deploy(alice, cluster, { machines: [workers(2), workers(1, 'south')] })
-  /** Signed, as an agent hands it in. */
+  /** A signed amendment, as an agent submits it. */
   const amendment = (number: number, change: object, { revision = 1, by = laptop } = {}) =>
     encodeBase64url(signStatement('amendment', { cluster, revision, number, change }, by.signer))
   const counts = (requested: ReturnType<typeof machines>) => ({ type: 'machines', machines: requested, drained: [] })
@@ -45,7 +45,7 @@ async function start() {
   }
 }
 
-test('what was ordered at an agent becomes the next revision for all, however many agents hand it in', async () => {
+test('an order given to an agent becomes the next revision for all, however many agents submit it', async () => {
   const { north, south, cluster, amendment, counts, present, log, keyring } = await start()
   const holding = [{ cluster, revision: 1 }]
   const signed = amendment(5, counts(machines(4, 0)))
@@ -59,14 +59,14 @@ test('what was ordered at an agent becomes the next revision for all, however ma
   })
   await sendReport(south, { amendments: [signed], received: holding })
   expect(await present()).toMatchObject({ revision: 2, machines: [workers(4), workers(0, 'south')] })
-  // The owner went on before the agent had heard of the new revision.
+  // The owner gave another order before the agent received the new revision.
   await sendReport(south, { amendments: [amendment(6, counts(machines(1, 3)))], received: holding })
   expect(await present()).toMatchObject({ revision: 3, machines: [workers(1), workers(3, 'south')] })
   await sendReport(north, { amendments: [signed], received: holding })
   expect([(await present())['revision'], await log()]).toEqual([3, []])
 })
 
-test('a pause that was ordered at an agent holds here too, until another order ends it', async () => {
+test('a pause ordered through an agent also applies at the coordinator, until another order ends it', async () => {
   const { north, cluster, amendment, counts, present } = await start()
   const holding = [{ cluster, revision: 1 }]
   const pause = (isPaused?: boolean) => ({ ...counts(machines(2, 1)), ...(isPaused === undefined ? {} : { isPaused }) })
@@ -78,7 +78,7 @@ test('a pause that was ordered at an agent holds here too, until another order e
   expect((await present())['isPaused']).toBeUndefined()
 })
 
-test('an order is void, and the log says so once, when the cluster was also changed through the coordinator', async () => {
+test('an order is discarded, and logged once, if the cluster was also changed through the coordinator', async () => {
   const { alice, north, south, cluster, amendment, counts, present, log } = await start()
   await deploy(alice, cluster, { after: 1, machines: [workers(7)] })
   for (const cloud of [north, south]) await sendReport(cloud, { amendments: [amendment(5, counts(machines(4, 0)))] })
@@ -88,7 +88,7 @@ test('an order is void, and the log says so once, when the cluster was also chan
   ])
 })
 
-test('agents are told to forget the order of somebody who may give none', async () => {
+test('agents are instructed to discard an order from an unauthorized signer', async () => {
   const { north, amendment, counts, present, log, phone, publish, cluster } = await start()
   await sendReport(north, { amendments: [amendment(5, counts(machines(9, 0)), { by: phone }), 'bm9ib2R5'] })
   expect(await present()).toMatchObject({ revision: 2, machines: [workers(2), workers(1, 'south')] })
@@ -105,7 +105,7 @@ test('agents are told to forget the order of somebody who may give none', async 
   expect((await present())['state'], cluster).toBe('running')
 })
 
-test('a cluster that was ended at an agent ends in all clouds', async () => {
+test('a cluster that was ended through an agent ends in all clouds', async () => {
   const { north, south, cluster, amendment, present } = await start()
   await sendReport(north, { amendments: [amendment(5, { type: 'end' })] })
   expect(await present()).toMatchObject({ revision: 2, state: 'ending' })
@@ -114,14 +114,14 @@ test('a cluster that was ended at an agent ends in all clouds', async () => {
   expect(await present()).toMatchObject({ state: 'ended' })
 })
 
-test('agents hear of browsers that were added or removed, if they know a version and serve a cluster of their owner', async () => {
+test('agents receive added and removed browsers if they report a version and serve a cluster of that owner', async () => {
   const { testApp, alice, north, publish, laptop, phone } = await start()
   const known = { keyrings: [{ account: alice.id, version: 1 }] }
   expect((await sendReport(north)).json['keyrings']).toBeUndefined()
   expect((await sendReport(north, known)).json['keyrings']).toBeUndefined()
   const second = await publish(2, [laptop, phone])
   expect((await sendReport(north, known)).json['keyrings']).toEqual([second])
-  // Nobody learns of them who has no cluster of theirs.
+  // An agent without a cluster of that owner does not receive them.
   const elsewhere = await createCloud(testApp, await testApp.signUp('bob'), 'north')
   expect((await sendReport(elsewhere, known)).json['keyrings']).toBeUndefined()
 })
@@ -130,7 +130,7 @@ test.each([
   ['has heard of', [5, 6]],
   ['has missed', [6]],
 ])(
-  'a head that was replaced at an agent moves once, when the coordinator %s that order and gets the next',
+  'a head replaced through an agent moves once, when the coordinator %s that order and gets the next',
   async (_, numbers) => {
     const { alice, north, cluster, amendment, present } = await start()
     const head = (count: number, cloud: string) => ({ ...workers(count, cloud), service: 'head' })

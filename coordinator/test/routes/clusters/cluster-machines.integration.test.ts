@@ -5,7 +5,7 @@ import { silentMeshes } from '../../test-meshes.ts'
 
 const PATH = '/api/v2/cluster-machines'
 
-test('the machines of all clusters of an account are listed by cluster, the newest first', async () => {
+test("the machines of all of an account's clusters are listed by cluster, newest first", async () => {
   const testApp = await createTestApp({ createMeshes: silentMeshes })
   const alice = await testApp.signUp('alice')
   const north = await createCloud(testApp, alice, 'north')

@@ -20,7 +20,7 @@ function create(person: TestPerson, change: Readonly<Record<string, unknown>> = 
 }
 
 describe('a cluster', () => {
-  test('is made with a definition that the coordinator has signed, shown, and listed newest first', async () => {
+  test('is created with a definition signed by the coordinator, can be read, and is listed newest first', async () => {
     const { testApp, alice } = await start()
     const made = await create(alice, { description: 'for the thesis' })
     expect(made.status).toBe(201)
@@ -60,7 +60,7 @@ describe('a cluster', () => {
     expect(signed.document).toMatch(/^[0-9a-f]{64}$/)
   })
 
-  test('is made once for one key, and its name is taken for its owner alone', async () => {
+  test('is created once per idempotency key, and its name is unique per owner', async () => {
     const { testApp, alice } = await start()
     const headers = { 'idempotency-key': 'once' }
     const first = await create(alice, {}, { headers })
@@ -71,7 +71,7 @@ describe('a cluster', () => {
     expect((await create(await testApp.signUp('bob'))).status).toBe(201)
   })
 
-  test('that makes no sense is refused with everything that is wrong, each at its place', async () => {
+  test('that is invalid is rejected with all errors, each with its location', async () => {
     const { alice } = await start()
     const refused = await create(alice, {
       services: [
@@ -94,7 +94,7 @@ describe('a cluster', () => {
     expect(asAgent.json['code']).toBe('invalid-cluster')
   })
 
-  test('gets a further version from the state that was seen, and no other', async () => {
+  test('gets a new version only from the state that the client last saw', async () => {
     const { testApp, alice } = await start()
     const made = await create(alice)
     const path = `${PATH}/${textAt(made, 'id')}/definition`
@@ -109,7 +109,7 @@ describe('a cluster', () => {
     expect(stored).toMatchObject({ version: 2, content: body })
   })
 
-  test('is deleted with all that was kept for it, and its name is free again', async () => {
+  test('is deleted with all its stored data, and its name is free again', async () => {
     const { testApp, alice } = await start()
     const made = await create(alice)
     const id = textAt(made, 'id')
@@ -124,7 +124,7 @@ describe('a cluster', () => {
     expect(types.slice(2)).toEqual(['cluster-created', 'member-revoked', 'cluster-deleted', 'cluster-created'])
   })
 
-  test('needs the scopes for clusters', async () => {
+  test('requires the cluster scopes', async () => {
     const { testApp, alice } = await start()
     const reader = bearer(testApp.app, await alice.token('clusters:read'))
     expect((await reader('GET', PATH)).status).toBe(200)
@@ -136,7 +136,7 @@ describe('a cluster', () => {
 })
 
 describe('without a mesh', () => {
-  test('nothing is signed or admitted and the answer says why, but clusters are read and deleted', async () => {
+  test('signing and admission fail with a reason, but clusters can be read and deleted', async () => {
     const { testApp, alice } = await start()
     const made = await create(alice)
     const id = textAt(made, 'id')
@@ -160,7 +160,7 @@ describe('without a mesh', () => {
     expect((await send('DELETE', `${PATH}/${id}`)).status).toBe(204)
   })
 
-  test('and with one that cannot listen, clusters are signed, and who wants to join is told what is in the way', async () => {
+  test('or with one that cannot listen: clusters are signed, and a join request gets the reason for the failure', async () => {
     const { testApp, alice } = await start()
     const id = textAt(await create(alice), 'id')
     const machine = await alice.call('POST', `${PATH}/${id}/machines`, { body: { service: 'proxy', cloud: 'north' } })
@@ -170,7 +170,7 @@ describe('without a mesh', () => {
     expect(pick(known, 'mesh.peer')).toBe(createIdentity(SEED).peer)
   })
 
-  test('a cluster whose key was lost says so, and is not signed for with another', async () => {
+  test('a cluster whose key was lost reports that, and is not signed with another key', async () => {
     const { testApp, alice } = await start()
     const made = await create(alice)
     const id = textAt(made, 'id')

@@ -28,7 +28,7 @@ const send = (change: object = {}, person: Pick<TestPerson, 'call'> = alice) => 
 const reply = (id: string, agent = north) =>
   agent.call('POST', `/api/v2/clouds/self/console-requests/${id}`, { body: { response: 'c2VhbGVk' } })
 
-/** Asks for what there is to do until there is a question. */
+/** Polls as the agent until a console request arrives. */
 async function consoleRequestFor(agent: TestCloud): Promise<string> {
   const hasConsoleRequests = async () => {
     const response = await sendReport(agent)
@@ -39,10 +39,10 @@ async function consoleRequestFor(agent: TestCloud): Promise<string> {
   return textAt(response, 'consoleRequests.0.id')
 }
 
-test('a question reaches the agent of the cloud, and its answer whoever has asked', async () => {
+test('a console request reaches the cloud agent, and the response reaches the caller', async () => {
   const responded = send()
   const id = await consoleRequestFor(north)
-  // Given once, and again only when the agent has had time to answer.
+  // Delivered once, and again only after the agent has had time to respond.
   expect((await sendReport(north)).json['consoleRequests']).toBeUndefined()
   await testApp.clock.advance(2_000)
   expect(listAt(await sendReport(north), 'consoleRequests').map((one) => one['id'])).toEqual([id])
@@ -53,7 +53,7 @@ test('a question reaches the agent of the cloud, and its answer whoever has aske
   expect((await reply(id)).status).toBe(404)
 })
 
-test('nobody waits for an agent that does not answer, or that is known to be away', async () => {
+test('a request does not hang on an agent that is unresponsive or known to be offline', async () => {
   const responded = send()
   await consoleRequestFor(north)
   await testApp.clock.advance(10_000)
@@ -63,7 +63,7 @@ test('nobody waits for an agent that does not answer, or that is known to be awa
   expect((await send({ cloud: 'south' })).json['code']).toBe('not-deployed')
 })
 
-test('a person has a limit, and no part in the clusters of others', async () => {
+test("a user is rate limited and has no access to other users' clusters", async () => {
   for (let requested = 0; requested < LIMIT.count; requested += 1) {
     const responded = send()
     await reply(await consoleRequestFor(north))

@@ -30,7 +30,7 @@ import { SEED, silentMeshes } from '../../test-meshes.ts'
 const BUNDLE = 'c2VhbGVk'
 const pathOf = (clusterId: string, rest = '/deployment') => `/api/v2/clusters/${clusterId}${rest}`
 
-/** A person with a cloud and a cluster in it. */
+/** A user with a cloud and a cluster in it. */
 async function start() {
   const testApp = await createTestApp({ createMeshes: silentMeshes })
   const alice = await testApp.signUp('alice')
@@ -38,7 +38,7 @@ async function start() {
   return { testApp, alice, north, cluster: await createCluster(alice, [north]) }
 }
 
-/** Resolves when a request waits for news. */
+/** Resolves when a long poll is waiting. */
 async function untilOpen({ call }: TestApp): Promise<void> {
   const line = 'muster_coordinator_waiting_requests 1\n'
   await vi.waitUntil(async () => (await call('GET', '/metrics')).text.includes(line), { timeout: 60_000, interval: 1 })
@@ -53,7 +53,7 @@ async function typesOf({ store }: TestApp, person: TestPerson): Promise<readonly
 const deleteCluster = (person: Pick<TestPerson, 'call'>, cluster: string) =>
   person.call('DELETE', pathOf(cluster, ''), { headers: { 'if-match': '*' } })
 
-/** An agent tells that it follows a revision, with so many workers. */
+/** Reports, as the agent, that it is on a revision with this many workers. */
 const follow = (cloud: TestCloud, cluster: string, revision: number, count: number, change = {}) =>
   sendReport(cloud, {
     clusters: [{ cluster, revision, machines: machinesOf('worker', count) }],
@@ -62,7 +62,7 @@ const follow = (cloud: TestCloud, cluster: string, revision: number, count: numb
   })
 
 describe('a deployment', () => {
-  test('reaches the agent that waits, signed, with its definition and the sealed contexts', async () => {
+  test('reaches the polling agent, signed, with its definition and the sealed contexts', async () => {
     const { testApp, alice, north, cluster } = await start()
     expect((await alice.call('GET', pathOf(cluster))).json['code']).toBe('not-deployed')
     const waiting = sendReport(north, { waitMs: 50_000 })
@@ -87,7 +87,7 @@ describe('a deployment', () => {
     expect(definition.document).toBe(createHash('sha256').update(String(order?.['document'])).digest('hex'))
   })
 
-  test('is given again until the agent holds it, then only its next revision, which keeps the sealed contexts', async () => {
+  test('is resent until the agent acknowledges it; then only the next revision is sent, with the same sealed contexts', async () => {
     const { alice, north, cluster } = await start()
     await deploy(alice, cluster, { machines: [workers(2)], bundle: BUNDLE })
     expect(ordersOf(await sendReport(north)).size).toBe(1)
@@ -102,7 +102,7 @@ describe('a deployment', () => {
     })
   })
 
-  test('shows what its agent tells, of clusters that it has a part in alone', async () => {
+  test('shows what an agent reports, but only for clusters that the agent serves', async () => {
     const { testApp, alice, north, cluster } = await start()
     await deploy(alice, cluster, { machines: [workers(2)] })
     await sendReport(north)
@@ -119,7 +119,7 @@ describe('a deployment', () => {
     expect(await typesOf(testApp, alice)).toEqual(reported)
   })
 
-  test('has a log, in which what an agent repeats is found once', async () => {
+  test('has a log that deduplicates entries that an agent resends', async () => {
     const { alice, north, cluster } = await start()
     await deploy(alice, cluster, { machines: [workers(1)] })
     const event = (number: number, change = {}) => ({
@@ -143,7 +143,7 @@ describe('a deployment', () => {
     expect(listAt(await alice.call('GET', pathOf(cluster, '/log?after=2')), 'items')).toHaveLength(1)
   })
 
-  test('that does not fit the definition is refused, each machine at its place', async () => {
+  test('that does not match the definition is rejected, with the location of each machine entry', async () => {
     const { testApp, alice, north } = await start()
     const bare = { ...north, inDefinition: { name: 'bare', agents: [] } }
     const cluster = await createCluster(alice, [north, bare], 'other')
@@ -169,7 +169,7 @@ describe('a deployment', () => {
     expect(ordersOf(await sendReport(foreign)).size).toBe(0)
   })
 
-  test('leaves a cloud that the definition no longer has, and the cluster goes on', async () => {
+  test('leaves a cloud that was removed from the definition, and the cluster keeps running', async () => {
     const { testApp, alice, north } = await start()
     const south = await createCloud(testApp, alice, 'south')
     const cluster = await createCluster(alice, [north, south], 'both')
@@ -186,7 +186,7 @@ describe('a deployment', () => {
     const trust = { cluster, coordinator: createIdentity(SEED).peer }
     const end = await verifyDeployment(String(order?.['order']), trust)
     expect(end).toMatchObject({ revision: 2, isEnding: true, definition: 1 })
-    // Its agent believes only a definition that names it.
+    // Its agent only accepts a definition that names it.
     const definition = await verifyDefinition(String(order?.['definition']), trust)
     expect(definition.clouds.map(({ name }) => name)).toEqual(['north', 'south'])
     await deploy(alice, cluster, { after: 2, machines: [workers(2)] })
@@ -198,7 +198,7 @@ describe('a deployment', () => {
     expect(listAt(left, 'clouds').map(({ name }) => name)).toEqual(['north'])
   })
 
-  test('may come before the last one has ended, and in other clouds', async () => {
+  test('may start before the previous one has ended, and in other clouds', async () => {
     const { testApp, alice, north, cluster } = await start()
     await deploy(alice, cluster, { machines: [workers(1)] })
     await follow(north, cluster, 1, 1)
@@ -235,7 +235,7 @@ describe('a deployment', () => {
 })
 
 describe('the end of a deployment', () => {
-  test('comes when every agent has said that nothing is left; then the cluster can be deleted', async () => {
+  test('completes when every agent reports that nothing is left; then the cluster can be deleted', async () => {
     const { testApp, alice, north, cluster } = await start()
     await deploy(alice, cluster, { machines: [workers(2)], bundle: BUNDLE })
     await follow(north, cluster, 1, 2)
@@ -260,14 +260,14 @@ describe('the end of a deployment', () => {
     })
     expect((await typesOf(testApp, alice)).at(-1)).toBe('deployment-ended')
     expect((await deleteCluster(alice, cluster)).status).toBe(204)
-    // The agent has not forgotten it yet, and is told so until it has.
+    // The agent still has the cluster, so the instruction to drop it is repeated.
     expect((await sendReport(north, { received: [{ cluster, revision: 2 }] })).json['ended']).toEqual([cluster])
     expect((await sendReport(north)).json).toEqual({ isEnabled: true, deployments: [], ended: [] })
     await testApp.app.sweep()
     expect(await testApp.store.read.deployments.find(cluster)).toBeUndefined()
   })
 
-  test('does not wait for a cloud that was written off, whose agent still ends its machines if it comes back', async () => {
+  test('does not wait for a cloud that was written off, whose agent still deletes its machines if it comes back', async () => {
     const { testApp, alice, north, cluster } = await start()
     await deploy(alice, cluster, { machines: [workers(2)], bundle: BUNDLE })
     await follow(north, cluster, 1, 2)
@@ -289,7 +289,7 @@ describe('the end of a deployment', () => {
     expect(await testApp.store.read.deployments.find(cluster)).toBeUndefined()
   })
 
-  test('can be had without the key that its agents trust, if all clouds are written off', async () => {
+  test('is possible without the key that its agents trust, if all clouds are written off', async () => {
     const { testApp, alice, cluster } = await start()
     await deploy(alice, cluster, { machines: [workers(2)] })
     await testApp.close()
@@ -304,7 +304,7 @@ describe('the end of a deployment', () => {
     expect((await deleteCluster({ call }, cluster)).status).toBe(204)
   })
 
-  test('comes by itself when the definition says so, and waits while the key is away', async () => {
+  test('happens automatically if the definition says so, and waits while the key is unavailable', async () => {
     const { testApp, alice, north } = await start()
     const cluster = await createCluster(alice, [north], 'short', { endsAt: '2026-11-22T13:00:00Z' })
     await deploy(alice, cluster, { machines: [workers(1)] })
@@ -323,7 +323,7 @@ describe('the end of a deployment', () => {
     expect((await call('GET', pathOf(cluster))).json).toMatchObject({ state: 'ending', machines: [workers(0)] })
   })
 
-  test('is no obstacle to deploying again', async () => {
+  test('does not prevent deploying again', async () => {
     const { alice, north, cluster } = await start()
     await deploy(alice, cluster, { machines: [workers(1)] })
     await alice.call('DELETE', pathOf(cluster))
@@ -335,7 +335,7 @@ describe('the end of a deployment', () => {
   })
 })
 
-test('a deployment counts as stored by its owner', async () => {
+test("a deployment counts toward its owner's storage quota", async () => {
   const { testApp, alice, cluster } = await start()
   const used = () => testApp.store.read.storedBytes.kept(alice.id)
   const before = await used()

@@ -7,7 +7,7 @@ import { SEED, silentMeshes } from '../../test-meshes.ts'
 
 const worker = (slot: number, generation = 0) => ({ service: 'worker', cloud: 'north', slot, generation })
 
-/** A cluster with three workers, of which its agent has told. */
+/** A cluster with three workers that its agent has reported. */
 async function start() {
   const testApp = await createTestApp({ createMeshes: silentMeshes })
   const alice = await testApp.signUp('alice')
@@ -29,9 +29,9 @@ async function start() {
   return { alice, north, cluster, change, signed }
 }
 
-test('drained machines are a new revision, signed for the agents, which keeps all else as it was deployed', async () => {
+test('draining machines creates a signed revision that keeps everything else as deployed', async () => {
   const { alice, north, cluster, change, signed } = await start()
-  // Published, but not deployed: draining must not bring it to the machines.
+  // Saved but not deployed: draining must not roll it out to the machines.
   const body = { services: [{ name: 'worker', kind: 'scalable', max: 2 }], clouds: [north.inDefinition] }
   await alice.call('PUT', `/api/v2/clusters/${cluster}/definition`, { body, headers: { 'if-match': '*' } })
   const changed = await change({ after: 1, drained: [worker(1)] })
@@ -53,7 +53,7 @@ test('drained machines are a new revision, signed for the agents, which keeps al
   expect((await signed()).drained).toBeUndefined()
 })
 
-test('a deployment that says nothing of them leaves them drained, unless they are gone or replaced', async () => {
+test('a deployment that does not mention them leaves them drained, unless they are gone or replaced', async () => {
   const { alice, north, cluster, change, signed } = await start()
   const drained = [worker(0), worker(1), worker(2, 7)]
   expect((await change({ after: 1, drained })).json['drained']).toEqual([worker(0), worker(1)])
@@ -74,7 +74,7 @@ test('nothing is drained before there is a deployment, or while it ends', async 
   expect((await change({ after: 2, drained: [worker(0)] })).json['code']).toBe('invalid-deployment')
 })
 
-test('a pause is signed for the agents, and outlasts other changes until it is ended', async () => {
+test('a pause is signed for the agents and persists across other changes until it is ended', async () => {
   const { alice, cluster, change, signed } = await start()
   expect((await change({ after: 1, isPaused: true })).json).toMatchObject({ revision: 2, isPaused: true })
   expect(await signed()).toMatchObject({ isPaused: true, machines: [workers(3)] })

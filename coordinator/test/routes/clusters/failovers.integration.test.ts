@@ -6,7 +6,7 @@ import { silentMeshes } from '../../test-meshes.ts'
 
 const head = (cloud: string, count: number) => ({ ...workers(count, cloud), service: 'head' })
 
-test('a head that agents have given to another cloud is there in the next revision, whoever tells of it', async () => {
+test('a head that agents have failed over to another cloud stays there in the next revision, whoever reports it', async () => {
   const testApp = await createTestApp({ createMeshes: silentMeshes })
   const alice = await testApp.signUp('alice')
   const [north, south] = [await createCloud(testApp, alice, 'north'), await createCloud(testApp, alice, 'south')]
@@ -18,7 +18,7 @@ test('a head that agents have given to another cloud is there in the next revisi
     failover: signFailover(cluster, { service: 'head', cloud: to, generation }, identity),
   })
 
-  // Neither a cloud that does not have it, nor one for another cluster, nor one that was altered.
+  // Ignored: a cloud that does not have the head, a failover for another cluster, and an altered one.
   const foreign = signFailover('clu_other', { service: 'head', cloud: 'south', generation: 2 }, north.identity)
   const altered = { ...failover('north', 2, north).failover, cloud: 'south' }
   const wrong = [failover('south', 2, south), ...[foreign, altered].map((one) => ({ cluster, failover: one }))]

@@ -10,7 +10,7 @@ import { SEED, silentMeshes } from '../../test-meshes.ts'
 
 const BUNDLE = 'c2VhbGVk'
 
-test('a deployment is signed again with the first clients of its owner, so that agents obey them', async () => {
+test("a deployment is re-signed with its owner's first clients, so that agents accept their orders", async () => {
   const testApp = await createTestApp({ createMeshes: silentMeshes })
   const alice = await testApp.signUp('alice')
   const north = await createCloud(testApp, alice, 'north')

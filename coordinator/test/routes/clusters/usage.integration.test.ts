@@ -6,7 +6,7 @@ import { silentMeshes } from '../../test-meshes.ts'
 
 const pathOf = (clusterId: string, rest: string) => `/api/v2/clusters/${clusterId}${rest}`
 
-/** A person with a cluster that is deployed on one cloud. */
+/** A user with a cluster that is deployed in one cloud. */
 async function start() {
   const clock = createVirtualClock()
   const testApp = await createTestApp({ createMeshes: silentMeshes, clock })
@@ -17,7 +17,7 @@ async function start() {
   return { clock, testApp, alice, north, cluster }
 }
 
-test('a cluster costs what its agents tell, the last word for each day, and no agent tells of clusters of others', async () => {
+test("a cluster's cost is its agents' last report for each day, and agents cannot report on other clusters", async () => {
   const { testApp, alice, north, cluster } = await start()
   const costs = (day: string, seconds: number) => ({
     ...{ cluster, day },
@@ -41,7 +41,7 @@ test('a cluster costs what its agents tell, the last word for each day, and no a
   }
 })
 
-test('a cluster has a history with reasons, in which the silence of an agent is a gap', async () => {
+test('a cluster has a history with reasons, which has a gap while an agent is silent', async () => {
   const { clock, alice, north, cluster } = await start()
   const report = (requested: number, why: string) => {
     const needed = [{ service: 'worker', count: requested, why: [why] }]
@@ -68,7 +68,7 @@ test('a cluster has a history with reasons, in which the silence of an agent is 
   expect(await read()).toEqual([...before, [undefined, undefined], [3, undefined]])
 })
 
-test('a decision keeps its reason when its machines come in the same minute, and gives it to no later one', async () => {
+test('a decision keeps its reason when its machines start in the same minute, and later ones do not inherit it', async () => {
   const { clock, alice, north, cluster } = await start()
   const report = (running: number) => {
     const needed = [{ service: 'worker', count: 2, why: ['jobs wait'] }]

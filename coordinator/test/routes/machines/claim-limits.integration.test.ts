@@ -29,8 +29,8 @@ async function start(options: TestAppOptions = {}) {
   return { testApp, alice: await testApp.signUp('alice'), agent: await issuePairing(testApp) }
 }
 
-describe('scanning of locators', () => {
-  test('by one account stops after 5 wrong ones, even for a right one, and goes on after 10 minutes', async () => {
+describe('locator scanning', () => {
+  test('by one account is blocked after 5 wrong ones, even for a correct one, and allowed again after 10 minutes', async () => {
     const { testApp, alice, agent } = await start()
     for (let number = 0; number < 5; number += 1) {
       expect((await claim(alice, guess(number), `198.51.${number}.1`)).status).toBe(404)
@@ -49,7 +49,7 @@ describe('scanning of locators', () => {
       { wrongClaimsInAll: { count: 5, windowMs: 10 * MINUTE_MS, turnMs: 1000 } },
       (number: number) => `198.51.${number}.1`,
     ],
-  ])('by many accounts of %s slows down, and nobody is refused for it', async (_where, limits, address) => {
+  ])('by many accounts of %s is slowed down, but nobody is rejected', async (_where, limits, address) => {
     const { testApp, alice, agent } = await start({ limits })
     await pairMachine(testApp, alice)
     const people = await Promise.all(Array.from({ length: 9 }, (_, number) => testApp.signUp(`user${number}`)))
@@ -66,7 +66,7 @@ describe('scanning of locators', () => {
     expect((await Promise.all(slowed)).map((response) => response.status)).toEqual([404, 404, 404])
   })
 
-  test('wrong PINs that machines report count as wrong tries', async () => {
+  test('wrong PINs that machines report count as failed attempts', async () => {
     const { testApp, alice } = await start()
     for (let number = 0; number < 5; number += 1) {
       const agent = await issuePairing(testApp)
@@ -77,7 +77,7 @@ describe('scanning of locators', () => {
     expect((await claim(alice, next.locator)).status).toBe(429)
   })
 
-  test('declined claims do not count as wrong tries, but the claims of one account are limited', async () => {
+  test('declined claims do not count as failed attempts, but claims are limited per account', async () => {
     const { alice, agent } = await start({ limits: { claimsPerAccount: { count: 8, windowMs: 10 * MINUTE_MS } } })
     for (let number = 0; number < 8; number += 1) {
       const claimId = await claimPairing(alice, agent)
@@ -86,7 +86,7 @@ describe('scanning of locators', () => {
     expect((await claim(alice, agent.locator)).status).toBe(429)
   })
 
-  test('tries at the same moment do not slip below the limit, and a restart forgives nothing', async () => {
+  test('concurrent attempts cannot bypass the limit, and a restart does not reset it', async () => {
     const { testApp, alice } = await start()
     const responses = await Promise.all(Array.from({ length: 20 }, (_, number) => claim(alice, guess(number))))
     expect(responses.filter((response) => response.status === 404)).toHaveLength(5)
@@ -106,7 +106,7 @@ describe('scanning of locators', () => {
   })
 })
 
-describe('the address of a request', () => {
+describe('the client address of a request', () => {
   const seenFrom = async (trustedProxies: readonly string[] | undefined, from: string, forwarded: string) => {
     const testApp = await createTestApp(trustedProxies === undefined ? {} : { trustedProxies })
     const alice = await testApp.signUp('alice')
@@ -116,7 +116,7 @@ describe('the address of a request', () => {
     return textAt(await claim(alice, textAt(issued, 'locator')), 'seenFrom')
   }
 
-  test('is not what a stranger writes into X-Forwarded-For', async () => {
+  test('is not taken from an untrusted X-Forwarded-For header', async () => {
     expect(await seenFrom(undefined, '192.0.2.1', '203.0.113.1')).toBe('192.0.2.1')
     expect(await seenFrom(['10.0.0.0/8'], '192.0.2.1', '203.0.113.1')).toBe('192.0.2.1')
   })
@@ -133,10 +133,10 @@ describe('the address of a request', () => {
   })
 })
 
-describe('pairings that wait', () => {
+describe('pending pairings', () => {
   const body = { facts: FACTS, agentPublicKey: PUBLIC_KEY }
 
-  test('are limited in all and for one network', async () => {
+  test('are limited in total and per network', async () => {
     const testApp = await createTestApp({ limits: { livePairings: 5, livePairingsPerNetwork: 3 } })
     const issue = async (from: string) => (await testApp.call('POST', '/api/v2/pairings', { body, from })).status
     for (let host = 1; host <= 3; host += 1) expect(await issue(`192.0.2.${host}`)).toBe(201)
@@ -148,7 +148,7 @@ describe('pairings that wait', () => {
     expect(await issue('192.0.2.4')).toBe(201)
   })
 
-  test('of one crowded host or network make room for others, the oldest first', async () => {
+  test('from a busy host or network are evicted for others, oldest first', async () => {
     const testApp = await createTestApp({ limits: { livePairings: 5, livePairingsPerNetwork: 4 } })
     const [alice, crowd] = [await testApp.signUp('alice'), []] as [TestPerson, TestAgent[]]
     for (let number = 0; number < 4; number += 1) crowd.push(await issuePairing(testApp, { from: '192.0.2.1' }))
@@ -163,7 +163,7 @@ describe('pairings that wait', () => {
     expect(await Promise.all(states)).toEqual(['claimed', 'expired', 'expired', 'waiting', 'waiting', 'waiting'])
   })
 
-  test('cannot be made without end by burning them: the network takes turns', async () => {
+  test('cannot be created endlessly by burning them: the network is throttled', async () => {
     const limits = { newPairingsPerNetwork: { count: 3, windowMs: 15 * MINUTE_MS, turnMs: 1000 } }
     const testApp = await createTestApp({ limits })
     for (let number = 0; number < 3; number += 1) {

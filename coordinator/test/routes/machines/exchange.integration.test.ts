@@ -11,14 +11,14 @@ async function start(limits = {}) {
   return { testApp, alice, machine: await pairMachine(testApp, alice) }
 }
 
-/** Resolves when so many requests wait for news. */
+/** Resolves when this many long polls are waiting. */
 async function untilOpen({ call }: TestApp, count = 1): Promise<void> {
   const line = `muster_coordinator_waiting_requests ${count}\n`
   await vi.waitUntil(async () => (await call('GET', '/metrics')).text.includes(line), { timeout: 60_000, interval: 1 })
 }
 
-describe('the request that a machine keeps open', () => {
-  test('tells how the machine is, and shows it online as long as it is repeated', async () => {
+describe("a machine's long poll", () => {
+  test("reports the machine's status and keeps it online while it is repeated", async () => {
     const { testApp, alice, machine } = await start()
     const path = `${PATH}/${machine.id}`
     const status = statusBody({ state: 'failed', isFollowing: true })
@@ -28,14 +28,14 @@ describe('the request that a machine keeps open', () => {
       expect((await alice.call('GET', path)).json).toMatchObject({ isOnline: true, status })
       await testApp.clock.advance(50_000)
       expect((await waiting).json).toEqual({ orders: [], keyrings: [] })
-      // That it was heard of is written down a little later, by a transaction that nobody waits for.
+      // The last-seen time is written slightly later, in a transaction that is not awaited.
       await vi.waitUntil(async () => (await alice.call('GET', path)).json['isOnline'], { timeout: 60_000, interval: 1 })
     }
     await testApp.clock.advance(40_001)
     expect((await alice.call('GET', path)).json['isOnline']).toBe(false)
   })
 
-  test('ends with the next one of the same machine, which gets the orders', async () => {
+  test("ends with the same machine's next poll, which gets the orders", async () => {
     const { testApp, alice, machine } = await start()
     const first = exchange(machine, WAIT)
     await untilOpen(testApp)
@@ -46,7 +46,7 @@ describe('the request that a machine keeps open', () => {
     expect(listAt(await second, 'orders')).toHaveLength(1)
   })
 
-  test('ends when its owner forgets the machine, which learns of it', async () => {
+  test('ends when the owner forgets the machine, and the machine is notified', async () => {
     const { testApp, alice, machine } = await start()
     const waiting = exchange(machine, WAIT)
     await untilOpen(testApp)
@@ -54,7 +54,7 @@ describe('the request that a machine keeps open', () => {
     expect((await waiting).json['code']).toBe('not-signed-in')
   })
 
-  test('has a place that strangers cannot take, and that people with many machines share', async () => {
+  test('has a slot that strangers cannot take, and that users with many machines share', async () => {
     const { testApp, alice, machine } = await start({ waitingMachines: 2, waitingRequests: 1 })
     const others = [
       await pairMachine(testApp, alice, { publicKey: 'B'.repeat(43) }),
@@ -81,7 +81,7 @@ describe('the request that a machine keeps open', () => {
     expect((await waiting).json).toEqual({ orders: [], keyrings: [] })
   })
 
-  test('tells other pages of orders by ids alone', async () => {
+  test('notifies other pages of orders by ID only', async () => {
     const { testApp, alice, machine } = await start()
     await sendOrder(alice, [machine])
     const [order] = listAt(await exchange(machine), 'orders')

@@ -30,7 +30,7 @@ function publish(person: TestPerson, version: number, statement: string, more = 
 }
 
 describe('the list of clients that may give orders', () => {
-  test('grows version by version, and a machine that waits gets what it has missed', async () => {
+  test('grows version by version, and a polling machine gets the versions it missed', async () => {
     const { testApp, alice, laptop, phone } = await start()
     expect((await alice.call('GET', PATH)).json).toEqual({ version: 0, statements: [] })
     const machine = await pairMachine(testApp, alice)
@@ -54,7 +54,7 @@ describe('the list of clients that may give orders', () => {
     expect((await publish(alice, 3, listOf(alice, 3, [laptop], laptop))).json['code']).toBe('keyring-changed')
   })
 
-  test('goes on above versions that were lost with a backup, and leaves room for later ones', async () => {
+  test('continues above versions that were lost in a restore, and leaves room for later ones', async () => {
     const { alice, laptop } = await start()
     await publish(alice, 1, listOf(alice, 1, [laptop], laptop))
     const skip = (version: number, after: number) =>
@@ -65,7 +65,7 @@ describe('the list of clients that may give orders', () => {
     expect([(await skip(5, 1)).status, (await alice.call('GET', PATH)).json['version']]).toEqual([204, 5])
   })
 
-  test('is not changed by whom the version before does not list, even with a token of the account', async () => {
+  test('cannot be changed by a client that the previous version does not list, even with an account token', async () => {
     const { testApp, alice, laptop, phone } = await start()
     const bob = await testApp.signUp('bob')
     await publish(alice, 1, listOf(alice, 1, [laptop], laptop))
@@ -81,9 +81,9 @@ describe('the list of clients that may give orders', () => {
     expect((await alice.call('GET', PATH)).json['version']).toBe(1)
   })
 
-  test('keeps twenty versions, and a welcome for a day for the client that it is for', async () => {
+  test('keeps twenty versions, and keeps a welcome message for its recipient for a day', async () => {
     const { testApp, alice: person, laptop, phone } = await start()
-    // A session would end meanwhile.
+    // A session would expire in the meantime.
     const alice = { ...person, call: bearer(testApp.app, await person.token('machines:read', 'machines:write')) }
     const welcome = { for: phone.keys.signing, body: 'd2VsY29tZQ' }
     await publish(alice, 1, listOf(alice, 1, [laptop], laptop))
@@ -98,7 +98,7 @@ describe('the list of clients that may give orders', () => {
     expect(listAt(await alice.call('GET', PATH), 'statements')).toEqual(statements.slice(-20))
   })
 
-  test('of one account is nothing to another', async () => {
+  test('is isolated between accounts', async () => {
     const { testApp, alice, laptop } = await start()
     await publish(alice, 1, listOf(alice, 1, [laptop], laptop))
     expect((await (await testApp.signUp('bob')).call('GET', PATH)).json).toEqual({ version: 0, statements: [] })
@@ -106,7 +106,7 @@ describe('the list of clients that may give orders', () => {
 })
 
 describe('the keys of a machine', () => {
-  test('are left by the client that paired it, for the others of its owner', async () => {
+  test("are stored by the client that paired it, for the owner's other clients", async () => {
     const { testApp, alice, laptop } = await start()
     const [machine, bob] = [await pairMachine(testApp, alice), await testApp.signUp('bob')]
     const path = `/api/v2/machines/${machine.id}`

@@ -12,7 +12,7 @@ import { exchange, pairMachine, sendOrder, statusBody, untilWaiting } from '../.
 const MACHINES = '/api/v2/machines'
 const newParty = async (seed: number) => openParty(await generateParty(createSeededRandom(seed)))
 
-/** Alice has a machine with keys; she and bob have one client each. */
+/** Alice has a machine with keys; she and Bob have one client each. */
 async function start(options: TestAppOptions = {}) {
   const testApp = await createTestApp(options)
   const [alice, bob] = [await testApp.signUp('alice'), await testApp.signUp('bob')]
@@ -62,7 +62,7 @@ test('the owner sees who may use a machine with which keys, and the machine gets
   expect((await bob.call('GET', path)).text).not.toMatch(/admitted|"keys"/)
 })
 
-test('nothing is taken that no client of the owner has signed for this machine and version', async () => {
+test("only lists that one of the owner's clients has signed for this machine and version are accepted", async () => {
   const { alice, bob, phone, path, admit } = await start()
   for (const refused of [
     await admit(1, {}, phone),
@@ -78,7 +78,7 @@ test('nothing is taken that no client of the owner has signed for this machine a
   expect(codeOf(await admit(1, { guests: [] }))).toBe('keyring-changed')
 })
 
-test('after a restore from a backup, the next list of guests is above the one that the machine has', async () => {
+test("after a restore from a backup, the next guest list has a higher version than the machine's", async () => {
   const { testApp, alice, machine, path, share, admit } = await start()
   await share('use')
   await admit(1)
@@ -93,7 +93,7 @@ test('after a restore from a backup, the next list of guests is above the one th
   await testApp.clock.advance(1)
 })
 
-test('orders of others reach a machine as long as they may use it', async () => {
+test("other users' orders reach a machine as long as they may use it", async () => {
   const { testApp, alice, bob, machine, path, share } = await start()
   const order = (person: TestPerson, input = {}) => sendOrder(person, [machine], input)
   expect((await order(bob)).status).toBe(404)
@@ -114,7 +114,7 @@ test('orders of others reach a machine as long as they may use it', async () => 
   await testApp.clock.advance(1)
 })
 
-test('guests cannot take all places for orders', async () => {
+test('guests cannot use up all order slots', async () => {
   const { alice, bob, machine, share } = await start()
   await share('use')
   for (let count = 0; count < 10; count += 1) expect((await sendOrder(bob, [machine])).status).toBe(201)
@@ -126,7 +126,7 @@ test('a machine cannot be edited', async () => {
   expect(await (await start()).share('edit')).toBe(400)
 })
 
-test('members of an identity provider’s group are let in one by one, after they have asked', async () => {
+test('members of an identity provider’s group are admitted individually, after requesting access', async () => {
   const { testApp, alice, bob, path, share, admit } = await start()
   const { clock } = testApp
   const carol = await testApp.signUp('carol')
@@ -136,7 +136,7 @@ test('members of an identity provider’s group are let in one by one, after the
     })
   await prove(alice, bob, carol)
   expect(await share('use', 'cern:atlas')).toBe(204)
-  // Sessions would end meanwhile.
+  // Sessions would expire in the meantime.
   const scopes = ['machines:read', 'machines:write'] as const
   const asAlice = bearer(testApp.app, await alice.token(...scopes))
   const asBob = bearer(testApp.app, await bob.token(...scopes))
@@ -148,7 +148,7 @@ test('members of an identity provider’s group are let in one by one, after the
   await admit(1)
   expect((await alice.call('GET', path)).json['waiting']).toBeUndefined()
 
-  // A guest needs no request any more, but the group.
+  // A guest no longer needs a request, but still needs the group membership.
   await clock.advance(6 * DAY_MS)
   await prove(bob)
   await clock.advance(2 * DAY_MS)
@@ -158,7 +158,7 @@ test('members of an identity provider’s group are let in one by one, after the
   expect([await users(), (await asBob('PUT', `${path}/access-request`)).status]).toEqual([[], 404])
 })
 
-test('the owner says no to somebody, who sees it and may ask again, but not all day', async () => {
+test('a user whose request is declined sees that and can request again, within a limit', async () => {
   const { testApp, alice, bob, path, share, admit } = await start()
   const { clock } = testApp
   await testApp.store.write(async (tx) => {
@@ -182,12 +182,12 @@ test('the owner says no to somebody, who sees it and may ask again, but not all 
   expect([refused.status, refused.headers['retry-after']]).toEqual([429, '86400'])
   expect(refused.json['detail']).toContain('several times today')
 
-  // He thinks better of it.
+  // He changes his mind.
   await admit(1)
   expect(await seen()).toEqual([undefined, undefined])
 })
 
-test('who was declined stays so, until the machine is shared with her anew', async () => {
+test('a declined user stays declined until the machine is shared with her again', async () => {
   const { testApp, alice, bob, path, share } = await start()
   await share('use')
   const waiting = async () => (await alice.call('GET', path)).json['waiting']
@@ -199,7 +199,7 @@ test('who was declined stays so, until the machine is shared with her anew', asy
   expect(await waiting()).toEqual(['bob'])
 })
 
-test('a machine has its new owner at once, hears of it when it asks, and leaves the old one nothing', async () => {
+test('a machine changes owner at once, is notified on its next poll, and the former owner keeps nothing', async () => {
   const { alice, bob, laptop, phone, machine, path, share, admit, sign } = await start()
   const keyring = {
     accountId: bob.id,
@@ -242,7 +242,7 @@ test('a machine has its new owner at once, hears of it when it asks, and leaves 
   expect((await exchange(machine, { access: 0, keyring: 1, owner: alice.id })).json['transfer']).toBeUndefined()
 })
 
-test('a machine hears of its third owner, though it names the second one while that one hands it on', async () => {
+test('a machine is notified of its third owner even if it reports the second one during that transfer', async () => {
   const { testApp, bob, phone, machine, path, share, admit } = await start()
   const [carol, desktop] = [await testApp.signUp('carol'), await newParty(3)]
   const keyringOf = ({ id }: TestPerson, { keys }: Party) => {
@@ -267,7 +267,7 @@ test('a machine hears of its third owner, though it names the second one while t
   const proposal = signBy(phone, 'machine-access', { accountId: bob.id, version: 1, guests, heir: carol.id })
   await bob.call('PUT', `${path}/access`, { body: { version: 1, statement: proposal } })
 
-  // While somebody else writes, all of these wait, and know the machine as it was.
+  // Another write blocks all of these, so they see the machine's earlier state.
   const writing = Promise.withResolvers<void>()
   const other = testApp.store.write(() => writing.promise)
   const first = exchange(machine, { status, access: 1, keyring: 1, owner: bob.id })
@@ -282,7 +282,7 @@ test('a machine hears of its third owner, though it names the second one while t
   expect((await exchange(machine, { status, access: 1, keyring: 1, owner: bob.id })).json).toHaveProperty('transfer')
 })
 
-test('an offer is worth nothing when the client that has signed it was removed: the machine would obey nobody', async () => {
+test("a transfer offer is invalid once its signing client is removed: the machine would accept nobody's orders", async () => {
   const { alice, bob, laptop, phone, machine, path, share, admit, sign } = await start()
   await exchange(machine, { status: statusBody({ canChangeOwner: true }) })
   await share('own')
@@ -301,7 +301,7 @@ test('an offer is worth nothing when the client that has signed it was removed: 
   expect(codeOf(await bob.call('POST', `${path}/owner`, { body: { statement, keys } }))).toBe('wrong-statement')
 })
 
-test('guests count as storage of the owner, who can always take access away', async () => {
+test("guests count toward the owner's storage quota, but the owner can always revoke access", async () => {
   const { testApp, alice, laptop, share, admit } = await start({ limits: { storedBytesPerAccount: 4000 } })
   await share('use')
   expect((await admit(1)).status).toBe(204)

@@ -12,7 +12,7 @@ async function start() {
 }
 
 describe('machines', () => {
-  test('a machine reports, its owner sees it, and it is silent after 90 seconds', async () => {
+  test('a machine reports its status, its owner sees it, and it counts as silent after 90 seconds', async () => {
     const { testApp, alice, machine } = await start()
     const context = { name: 'web', version: 3 }
     const lastApply = {
@@ -46,7 +46,7 @@ describe('machines', () => {
     expect(JSON.stringify([stored, await testApp.store.read.events.after(alice.id, 0, 100)])).not.toContain(digest)
   })
 
-  test('an event tells of a change and not of a repetition', async () => {
+  test('an event is emitted for a change but not for a repeated status', async () => {
     const { testApp, alice, machine } = await start()
     const report = (change: Readonly<Record<string, unknown>>) => exchange(machine, { status: statusBody(change) })
     await report({ state: 'applying', progress: { done: 0, total: 2 } })
@@ -80,7 +80,7 @@ describe('machines', () => {
     }
   })
 
-  test('a machine that is forgotten is told so', async () => {
+  test('a forgotten machine is notified', async () => {
     const { alice, machine } = await start()
     expect((await alice.call('DELETE', `${PATH}/${machine.id}`)).status).toBe(204)
     expect((await alice.call('GET', `${PATH}/${machine.id}`)).status).toBe(404)
@@ -89,7 +89,7 @@ describe('machines', () => {
     expect(listAt(await alice.call('GET', PATH), 'items')).toEqual([])
   })
 
-  test('a report out of bounds, too large or without a machine token is refused', async () => {
+  test('a report that is invalid, too large or without a machine token is rejected', async () => {
     const { testApp, alice, machine } = await start()
     expect((await exchange(machine, { status: statusBody({ state: 'happy' }) })).json['errors']).toEqual([
       { pointer: '/status/state', detail: 'must be one of paired, applying, configured, failed' },
@@ -102,7 +102,7 @@ describe('machines', () => {
     expect((await machine.call('GET', PATH)).status).toBe(401)
   })
 
-  test('lists are cut into pages and the number of machines is limited', async () => {
+  test('lists are paginated and the number of machines is limited', async () => {
     const testApp = await createTestApp({ limits: { machinesPerAccount: 3 } })
     const alice = await testApp.signUp('alice')
     for (const letter of ['A', 'B', 'C']) await pairMachine(testApp, alice, { publicKey: letter.repeat(43) })

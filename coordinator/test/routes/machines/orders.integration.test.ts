@@ -29,7 +29,7 @@ const responseTo = (orderId: string, number: number, isLast = false) => ({
 })
 
 describe('an order', () => {
-  test('reaches each of its machines once, and their answers reach its sender', async () => {
+  test('reaches each of its machines once, and their responses reach its sender', async () => {
     const { first, second, read, issue } = await start()
     const orderId = await issue([first, second])
     expect((await read(orderId, first)).json).toEqual({ state: 'waiting', responses: [] })
@@ -47,7 +47,7 @@ describe('an order', () => {
     expect((await exchange(first)).json['orders']).toEqual([])
   })
 
-  test('wakes the machine that waits, whose answer wakes the sender', async () => {
+  test('wakes the polling machine, whose response wakes the sender', async () => {
     const { testApp, first, read, issue } = await start()
     const waiting = exchange(first, { waitMs: 50_000 })
     await untilWaiting(testApp)
@@ -59,7 +59,7 @@ describe('an order', () => {
     expect((await sender).json['state']).toBe('done')
   })
 
-  test('comes again to a machine that was restarted, also after a restart of the coordinator', async () => {
+  test('is redelivered to a restarted machine, even after a coordinator restart', async () => {
     const { testApp, first, issue } = await start()
     const orderId = await issue()
     await exchange(first)
@@ -72,7 +72,7 @@ describe('an order', () => {
     expect(listAt(await exchange(machine), 'orders')).toEqual([])
   })
 
-  test('takes a repeated answer once, and none after the last one', async () => {
+  test('accepts a repeated response once, and none after the final one', async () => {
     const { first, read, issue } = await start()
     const orderId = await issue()
     await exchange(first)
@@ -82,7 +82,7 @@ describe('an order', () => {
     expect(listAt(await read(orderId, first), 'responses').map(({ number }) => number)).toEqual([1, 2])
   })
 
-  test('that is sent again with its key is the same order', async () => {
+  test('that is resent with its key is the same order', async () => {
     const { alice, first } = await start()
     const send = () =>
       alice.call('POST', PATH, { body: { machines: [first.id], body: BODY }, headers: { 'idempotency-key': 'k' } })
@@ -90,7 +90,7 @@ describe('an order', () => {
     expect(listAt(await exchange(first), 'orders')).toHaveLength(1)
   })
 
-  test('expires after two minutes when no machine fetches it, and its sender is told at once', async () => {
+  test('expires after two minutes if no machine fetches it, and its sender is notified at once', async () => {
     const { testApp, first, read, issue } = await start()
     const orderId = await issue()
     await testApp.clock.advance(2 * MINUTE_MS - 10_000)
@@ -101,7 +101,7 @@ describe('an order', () => {
     expect(listAt(await exchange(first), 'orders')).toEqual([])
   })
 
-  test('is expired while its machine is silent for five minutes, and goes on when the machine is back', async () => {
+  test('is expired once its machine has been silent for five minutes, and resumes when the machine is back', async () => {
     const { testApp, first, read, issue } = await start()
     const orderId = await issue()
     await exchange(first)
@@ -113,7 +113,7 @@ describe('an order', () => {
     expect((await read(orderId, first)).json['state']).toBe('done')
   })
 
-  test('stays open for hours while its machine tells how far it is, and not when it says nothing', async () => {
+  test('stays open for hours while its machine reports progress, but not without reports', async () => {
     const { testApp, first, read, issue } = await start()
     const [long, lost] = [await issue(), await issue()]
     await exchange(first)
@@ -125,7 +125,7 @@ describe('an order', () => {
     expect([(await read(long, first)).json['state'], (await read(lost, first)).status]).toEqual(['taken', 404])
   })
 
-  test('for later waits thirty days, and a newer one of its topic takes its place', async () => {
+  test('that is deferred waits thirty days, and a newer one on the same topic replaces it', async () => {
     const { testApp, first, second, read, issue } = await start()
     const later = { delivery: 'later', topic: 'ctx_1' }
     const old = await issue([first, second], later)
@@ -140,7 +140,7 @@ describe('an order', () => {
     expect(await idsFor(second)).toEqual([old])
   })
 
-  test('that is taken back does not reach machines that have not fetched it', async () => {
+  test('that is canceled does not reach machines that have not fetched it', async () => {
     const { alice, first, second, read, issue } = await start()
     const orderId = await issue([first, second])
     await exchange(first)
@@ -150,7 +150,7 @@ describe('an order', () => {
     expect((await read(orderId, first)).json['state']).toBe('taken')
   })
 
-  test('leaves nothing behind: its body goes with the last answer, the answers a quarter of an hour later', async () => {
+  test('leaves nothing behind: its body is deleted with the last response, the responses 15 minutes later', async () => {
     const { testApp, alice, first, second, read, issue } = await start()
     const orderId = await issue([first, second])
     const bodyOf = async () => (await testApp.store.read.orders.bodies([orderId])).get(orderId)
@@ -169,7 +169,7 @@ describe('an order', () => {
     expect(await testApp.store.read.orders.storedBytes(alice.id)).toBe(0)
   })
 
-  test('of somebody else is not found, and neither are machines of somebody else', async () => {
+  test("of another user is not found, and neither are that user's machines", async () => {
     const { testApp, first, second, issue } = await start()
     const orderId = await issue()
     const mallory = await testApp.signUp('mallory')
@@ -178,13 +178,13 @@ describe('an order', () => {
     const own = await pairMachine(testApp, mallory)
     const refused = await sendOrder(mallory, [own, first])
     expect([refused.status, listAt(refused, 'errors').map((error) => error['pointer'])]).toEqual([404, ['/machines/1']])
-    // The answers of another machine of the same owner count for nothing either.
+    // Responses from another machine of the same owner are ignored too.
     await exchange(second, { responses: [responseTo(orderId, 1, true)] })
     await exchange(own, { responses: [responseTo(orderId, 1, true)] })
     expect(listAt(await exchange(first), 'orders')).toHaveLength(1)
   })
 
-  test('needs a token with the scope for machines', async () => {
+  test('requires a token with the machines scope', async () => {
     const { testApp, alice, first } = await start()
     const reader = bearer(testApp.app, await alice.token('machines:read'))
     const refused = await sendOrder({ ...alice, call: reader }, [first])
@@ -192,8 +192,8 @@ describe('an order', () => {
   })
 })
 
-describe('limits of orders', () => {
-  test('a machine has twenty to answer at most, and another one is still free', async () => {
+describe('order limits', () => {
+  test('a machine has at most twenty pending orders, which does not affect other machines', async () => {
     const { alice, first, second, issue } = await start()
     for (let count = 0; count < 20; count += 1) await issue()
     const refused = await sendOrder(alice, [second, first])
@@ -205,7 +205,7 @@ describe('limits of orders', () => {
     expect((await sendOrder(alice, [second])).status).toBe(201)
   })
 
-  test('one account fills only its own room, and an answer without room ends its order', async () => {
+  test('an account can only fill its own quota, and a response over the quota ends its order', async () => {
     const { testApp, alice, first, second, read, issue } = await start({ limits: { orderBytesPerAccount: 10_000 } })
     const orderId = await issue()
     await exchange(first)
@@ -217,7 +217,7 @@ describe('limits of orders', () => {
     expect((await sendOrder(bob, [await pairMachine(testApp, bob)])).status).toBe(201)
   })
 
-  test('large orders and answers come some at a time', async () => {
+  test('large orders and responses are delivered in batches', async () => {
     const { first, read, issue } = await start()
     const ids: string[] = []
     for (const letter of ['A', 'B', 'C']) ids.push(await issue([first], { body: letter.repeat(990_000) }))

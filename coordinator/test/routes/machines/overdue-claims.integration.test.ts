@@ -3,16 +3,16 @@ import { passRounds } from '../../pass-rounds.ts'
 import { createTestApp } from '../../test-app.ts'
 import { claimPairing, issuePairing } from '../../test-pairing.ts'
 
-test('a claim after one that is over goes on, though the machine looks at the same moment', async () => {
+test('a claim that follows an expired one proceeds, even if the machine polls at the same moment', async () => {
   const testApp = await createTestApp()
   const alice = await testApp.signUp('alice')
   const agent = await issuePairing(testApp)
   await claimPairing(alice, agent)
   await testApp.clock.advance(2 * 60_000)
-  // Notes that alice is here, which a request after a while writes down first.
+  // Records Alice's activity now; otherwise her next request would write that first.
   await alice.call('GET', '/api/v2/machines')
 
-  // While somebody else writes, the claim waits, and the machine still sees the one before.
+  // Another write blocks the claim, so the machine still sees the previous one.
   const writing = Promise.withResolvers<void>()
   const other = testApp.store.write(() => writing.promise)
   const claimed = claimPairing(alice, agent)

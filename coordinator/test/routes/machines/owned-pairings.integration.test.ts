@@ -7,8 +7,8 @@ async function start() {
   return { testApp, alice: await testApp.signUp('alice'), bob: await testApp.signUp('bob') }
 }
 
-describe('a PIN of a machine that has an owner', () => {
-  test('is known to nobody else, and the machine keeps all that it has', async () => {
+describe('the PIN of a machine that has an owner', () => {
+  test('is unknown to other users, and the machine keeps all its state', async () => {
     const { testApp, alice, bob } = await start()
     const machine = await pairMachine(testApp, alice)
     const context = { name: 'web', version: 1 }
@@ -30,7 +30,7 @@ describe('a PIN of a machine that has an owner', () => {
     expect((await alice.call('GET', `/api/v2/machines/${machine.id}`)).json).toEqual(before)
   })
 
-  test('ends when the owner forgets the machine, whose token gets no other one', async () => {
+  test('ends when the owner forgets the machine, whose token cannot get another one', async () => {
     const { testApp, alice } = await start()
     const machine = await pairMachine(testApp, alice)
     const agent = await issuePairing(testApp, { machine })

@@ -62,7 +62,7 @@ describe('a pairing', () => {
     expect(listAt(machines, 'items')).toMatchObject([{ id: done.json['machineId'], name: 'vm-1', isOnline: true }])
   })
 
-  test('a repeated completion gives the same machine and a fresh token, and the old token is dead', async () => {
+  test('a repeated completion returns the same machine and a fresh token, and invalidates the old token', async () => {
     const { test: testApp, alice, agent } = await start()
     const claimId = await claimPairing(alice, agent)
     const complete = () => agent.call('POST', `${agent.path}/complete`, { body: { claimId } })
@@ -75,7 +75,7 @@ describe('a pairing', () => {
     expect((await complete()).json['code']).toBe('claim-ended')
   })
 
-  test('a machine that its owner pairs again keeps id and name; for another owner it is another machine', async () => {
+  test('a machine that its owner pairs again keeps its ID and name; for another owner it is a new machine', async () => {
     const { test: testApp, alice, bob } = await start()
     const first = await pairMachine(testApp, alice)
     expect((await pairMachine(testApp, alice)).id).toBe(first.id)
@@ -84,13 +84,13 @@ describe('a pairing', () => {
     expect((await alice.call('GET', `/api/v2/machines/${first.id}`)).status).toBe(200)
   })
 
-  test('a name that the machine gives itself becomes a display name', async () => {
+  test('the name that the machine reports becomes a display name', async () => {
     const { test: testApp, alice } = await start()
     const { id } = await pairMachine(testApp, alice, { hostname: 'a/b@c\n' })
     expect((await alice.call('GET', `/api/v2/machines/${id}`)).json['name']).toBe('a-b-c-')
   })
 
-  test('the PIN is told where to be typed', async () => {
+  test('the PIN comes with the URL at which to enter it', async () => {
     const { test: testApp } = await start()
     const issued = await testApp.call('POST', '/api/v2/pairings', {
       body: { facts: FACTS, agentPublicKey: PUBLIC_KEY },
@@ -101,7 +101,7 @@ describe('a pairing', () => {
     })
   })
 
-  test('facts out of bounds are explained', async () => {
+  test('invalid facts are explained', async () => {
     const { test: testApp } = await start()
     const body = { facts: { ...FACTS, cpus: 0, addresses: Array(17).fill('::1') }, agentPublicKey: 'short' }
     const refused = await testApp.call('POST', '/api/v2/pairings', { body })
@@ -114,13 +114,13 @@ describe('a pairing', () => {
 })
 
 describe('a claim', () => {
-  test('of two at the same moment one wins, and the other learns no more than that the PIN is unknown', async () => {
+  test('one of two concurrent claims wins, and the other only learns that the PIN is unknown', async () => {
     const { alice, bob, agent } = await start()
     const responses = await Promise.all([claim(alice, agent.locator), claim(bob, agent.locator)])
     expect(responses.map((response) => response.status).sort()).toEqual([201, 404])
   })
 
-  test('unknown, taken, used, burned and expired PINs get the same answer', async () => {
+  test('unknown, taken, used, burned and expired PINs get the same response', async () => {
     const { test: testApp, alice, bob, agent: taken } = await start()
     await claimPairing(alice, taken)
     const used = await issuePairing(testApp)
@@ -142,7 +142,7 @@ describe('a claim', () => {
     expect(new Set(responses).size).toBe(1)
   })
 
-  test('that is rejected lets the pairing wait again, and the claimant learns why', async () => {
+  test('that is rejected returns the pairing to waiting, and the claimant learns why', async () => {
     const { alice, bob, agent } = await start()
     const claimId = await claimPairing(alice, agent)
     await agent.call('POST', `${agent.path}/messages`, { body: { claimId, body: 'bGFzdA' } })
@@ -163,7 +163,7 @@ describe('a claim', () => {
     expect((await alice.call('GET', mine)).json).toEqual({ state: 'waiting', claimEnd: 'wrong-pin', messages: [] })
   })
 
-  test('can be given up, and then somebody else may claim', async () => {
+  test('can be abandoned, and then someone else can claim', async () => {
     const { alice, bob, agent } = await start()
     const claimId = await claimPairing(alice, agent)
     expect((await bob.call('DELETE', `${agent.path}/claim?claim=${claimId}`)).status).toBe(404)
@@ -173,7 +173,7 @@ describe('a claim', () => {
     expect(pick(await agent.call('GET', `${agent.path}/messages`), 'claimant.login')).toBe('bob')
   })
 
-  test('of the same person replaces her own, as after a reloaded page', async () => {
+  test('by the same user replaces the earlier one, as after a page reload', async () => {
     const { alice, agent } = await start()
     const first = await claimPairing(alice, agent)
     const second = await claimPairing(alice, agent)
@@ -182,7 +182,7 @@ describe('a claim', () => {
     expect(old.json).toMatchObject({ state: 'waiting', claimEnd: 'given-up' })
   })
 
-  test('that is not completed within two minutes is over', async () => {
+  test('expires if it is not completed within two minutes', async () => {
     const { test: testApp, alice, bob, agent } = await start()
     const claimId = await claimPairing(alice, agent)
     await testApp.clock.advance(2 * MINUTE_MS)
@@ -192,7 +192,7 @@ describe('a claim', () => {
     await claimPairing(bob, agent)
   })
 
-  test('needs a right and a locator of four letters', async () => {
+  test('requires permission and a four-letter locator', async () => {
     const { test: testApp, alice } = await start()
     expect((await testApp.call('POST', '/api/v2/pairings/claim', { body: { locator: 'BCDF' } })).status).toBe(401)
     for (const locator of ['bcdf', 'BCD', 'BCDFG', 'AEIO']) expect((await claim(alice, locator)).status).toBe(400)
@@ -200,7 +200,7 @@ describe('a claim', () => {
 })
 
 describe('the mailbox', () => {
-  test('a waiting agent hears of a claim, and a waiting claimant of a message, at once', async () => {
+  test('a polling agent is notified of a claim, and a polling claimant of a message, at once', async () => {
     const { alice, agent } = await start()
     const agentWaits = agent.call('GET', `${agent.path}/messages?state=waiting&waitMs=25000`)
     const claimId = await claimPairing(alice, agent)
@@ -213,7 +213,7 @@ describe('the mailbox', () => {
     expect(pick(await claimChanges, 'claimant.claimId')).toBe(next)
   })
 
-  test('a wait ends with its time, with the end of the claim, and with the end of the PIN', async () => {
+  test('a long poll ends on timeout, when the claim ends, and when the PIN expires', async () => {
     const { test: testApp, alice, agent } = await start()
     const { clock } = testApp
     const poll = agent.call('GET', `${agent.path}/messages?state=waiting&waitMs=25000`)
@@ -246,7 +246,7 @@ describe('the mailbox', () => {
     }
   })
 
-  test('waiting requests are answered when the server stops', async () => {
+  test('waiting requests get a response when the server stops', async () => {
     const { test: testApp, agent } = await start()
     const poll = agent.call('GET', `${agent.path}/messages?state=waiting&waitMs=25000`)
     await untilWaiting(testApp)
@@ -286,7 +286,7 @@ describe('the mailbox', () => {
     expect(await testApp.store.read.pairings.byId(agent.pairingId)).toBeUndefined()
   })
 
-  test('is of no use to strangers: other agents, other people, other claims', async () => {
+  test('is inaccessible to other agents, users and claims', async () => {
     const { test: testApp, alice, bob, agent } = await start()
     const claimId = await claimPairing(alice, agent)
     const other = await issuePairing(testApp)

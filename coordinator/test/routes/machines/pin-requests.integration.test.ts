@@ -15,7 +15,7 @@ function send(person: TestPerson, { id }: TestMachine) {
   return person.call('PUT', `/api/v2/machines/${id}/pin-request`)
 }
 
-/** Has the machine say that it has shown a PIN for this request. */
+/** Reports, as the machine, that it has shown a PIN for this request. */
 function responseTo(machine: TestMachine, id: unknown) {
   return exchange(machine, {
     status: { ...READY, pinRequests: { isAccepted: true, last: { id, outcome: 'shown' } } },
@@ -23,7 +23,7 @@ function responseTo(machine: TestMachine, id: unknown) {
 }
 
 describe('a request for a PIN', () => {
-  test('reaches the machine in the exchange that it waits in, and each one after it until the machine has answered', async () => {
+  test('reaches the machine in its pending exchange, and in every later one until the machine responds', async () => {
     const { testApp, alice, machine } = await start()
     await exchange(machine, { status: READY })
     const waiting = exchange(machine, { status: READY, waitMs: 50_000 })
@@ -38,13 +38,13 @@ describe('a request for a PIN', () => {
     expect((await send(alice, machine)).json['id']).not.toBe(id)
   })
 
-  test('is refused for an agent that does not know it, which would never answer', async () => {
+  test('is rejected for an agent that does not support it and would never respond', async () => {
     const { alice, machine } = await start()
     await exchange(machine)
     expect((await send(alice, machine)).json['code']).toBe('agent-outdated')
   })
 
-  test('of another account finds no machine', async () => {
+  test('from another account does not find the machine', async () => {
     const { testApp, machine } = await start()
     await exchange(machine, { status: READY })
     expect((await send(await testApp.signUp('eve'), machine)).json['code']).toBe('not-found')
@@ -59,7 +59,7 @@ describe('a request for a PIN', () => {
     expect((await exchange(machine, { status: READY })).json).toEqual({ orders: [], keyrings: [] })
   })
 
-  test('is made ten times an hour for one machine', async () => {
+  test('is limited to ten per hour per machine', async () => {
     const { testApp, alice, machine } = await start()
     await exchange(machine, { status: READY })
     for (let turn = 0; turn < 10; turn += 1) await responseTo(machine, (await send(alice, machine)).json['id'])

@@ -6,7 +6,7 @@ function wait(agent: TestAgent, from: string) {
   return agent.call('GET', `${agent.path}/messages?waitMs=25000&state=waiting`, { from })
 }
 
-/** Takes places from one host, each for a machine of its own. */
+/** Occupies slots from one host, each with a different machine. */
 async function crowd(testApp: TestApp, from: string, count: number) {
   const agents = await Promise.all(Array.from({ length: count }, () => issuePairing(testApp, { from })))
   const responses = agents.map((agent) => wait(agent, from))
@@ -14,8 +14,8 @@ async function crowd(testApp: TestApp, from: string, count: number) {
   return responses
 }
 
-describe('places for waiting requests', () => {
-  test('that one network has taken go to machines of others, and the oldest of the crowd are answered early', async () => {
+describe('long-poll slots', () => {
+  test('held by one network go to machines in other networks, and its oldest polls return early', async () => {
     const testApp = await createTestApp({ limits: { waitingRequests: 4 } })
     const [alice, agent] = [await testApp.signUp('alice'), await issuePairing(testApp, { from: '198.51.100.1' })]
     const responses = await crowd(testApp, '192.0.2.1', 4)
@@ -28,7 +28,7 @@ describe('places for waiting requests', () => {
     expect((await Promise.all(responses)).map((response) => response.status)).toEqual([200, 200, 200, 200])
   })
 
-  test('are bounded for one machine, which is then told to look again', async () => {
+  test('are limited per machine, which then has to poll again', async () => {
     const testApp = await createTestApp({ limits: { waitingRequestsPerParty: 2 } })
     const agent = await issuePairing(testApp)
     const responses = [wait(agent, '192.0.2.1'), wait(agent, '192.0.2.1')]

@@ -20,7 +20,7 @@ async function createContext(person: TestPerson, name: string): Promise<string> 
   return textAt(await person.call('POST', `${API}/contexts`, { body, headers: onceKey() }), 'id')
 }
 
-/** Alice has the cluster `farm` in the market; bob has one of his own. */
+/** Alice has the cluster `farm` in the market; Bob has one of his own. */
 async function start() {
   const testApp = await createTestApp({ createMeshes: silentMeshes })
   const [alice, bob] = [await testApp.signUp('alice'), await testApp.signUp('bob')]
@@ -41,7 +41,7 @@ async function start() {
 const versionsFor = async (person: TestPerson, id: string) =>
   listAt(await person.call('GET', `${API}/clusters/${id}/versions`), 'items').map(({ version }) => version)
 
-test('a copy of a definition knows its original, what came since, and that it is deprecated', async () => {
+test('a copy of a definition shows its original, newer versions and deprecation', async () => {
   const { alice, bob, cluster, copy, define } = await start()
   const origin = `${API}/clusters/${copy}/origin`
   const note = (body: object, person = bob) => person.call('PUT', origin, { body })
@@ -70,7 +70,7 @@ test('a copy of a definition knows its original, what came since, and that it is
   expect((await bob.call('GET', origin)).json).toEqual({ origin: { name: 'alice/farm', version: 2 } })
 })
 
-test('others compare the versions that are published, shared or copied by them, and see no others', async () => {
+test('other users can compare only the versions that are published, shared with them or copied by them', async () => {
   const { testApp, alice, bob, cluster, copy, define } = await start()
   const carol = await testApp.signUp('carol')
   for (const max of [20, 30, 40]) await define(max)
@@ -95,7 +95,7 @@ test('others compare the versions that are published, shared or copied by them, 
   expect(await versionsFor(carol, cluster)).toEqual([4])
 })
 
-test('who uses a context is told on his machines and for his clusters when it is deprecated or withdrawn', async () => {
+test('users of a context are notified on their machines and clusters when it is deprecated or withdrawn', async () => {
   const { testApp, alice, bob } = await start()
   const id = await createContext(alice, 'web')
   await publish(alice, `/contexts/${id}`, 1)
@@ -127,13 +127,13 @@ test('who uses a context is told on his machines and for his clusters when it is
   ])
   expect(await notices(alice, ['web@1'])).toEqual([{ context: 'web@1', deprecation }])
 
-  // What operators have hidden cannot speak on the consoles of others.
+  // An entry that operators have hidden cannot put text on other users' consoles.
   await testApp.store.write((tx) => tx.marketFeedback.hide(id, testApp.clock.now()))
   expect((await his.reportStatus()).json['notice']).toEqual({ isWithdrawn: true })
   expect(await notices(bob, named)).toEqual([{ context: 'alice/web@1', isWithdrawn: true }])
 })
 
-/** A person whose cluster has so many workers with a context, of which one has failed. */
+/** A user whose cluster has this many workers with a context, one of which has failed. */
 async function runCluster(testApp: TestApp, person: TestPerson, context: object, count: number): Promise<string> {
   const north = await createCloud(testApp, person)
   const cluster = await createCluster(person, [north])
@@ -146,7 +146,7 @@ async function runCluster(testApp: TestApp, person: TestPerson, context: object,
   return cluster
 }
 
-test('an entry counts who runs it in clusters too, each person once', async () => {
+test('an entry also counts users who run it in clusters, each user once', async () => {
   const { testApp, alice, bob, cluster: published } = await start()
   const id = await createContext(alice, 'node')
   await publish(alice, `/contexts/${id}`, 1)
@@ -167,7 +167,7 @@ test('an entry counts who runs it in clusters too, each person once', async () =
   expect(await usage(published)).toEqual({ people: 5, machines: 15, failed: 5 })
 })
 
-test('the agent of a cloud is told about contexts of its machines, for their consoles', async () => {
+test("a cloud agent receives notices about its machines' contexts, for their consoles", async () => {
   const { testApp, alice, bob } = await start()
   const id = await createContext(alice, 'node')
   await publish(alice, `/contexts/${id}`, 1)

@@ -25,7 +25,7 @@ function withdraw(person: TestPerson, id: string, version: number) {
   return person.call('DELETE', `${CONTEXTS}/${id}/publication?version=${version}`)
 }
 
-/** Names of what a search finds, in its order. */
+/** The names that a search returns, in order. */
 async function found(person: TestPerson, query: string): Promise<readonly unknown[]> {
   const response = await person.call('GET', `${MARKET}?${query}`)
   expect(response.status, query.slice(0, 100)).toBe(200)
@@ -44,7 +44,7 @@ async function start() {
   return { testApp, alice, bob, id, path: `${CONTEXTS}/${id}` }
 }
 
-test('everybody may read and use a published version, and sees nothing else of the context', async () => {
+test('anyone can read and use a published version, but sees nothing else of the context', async () => {
   const { testApp, bob, id, path } = await start()
   expect((await bob.call('GET', `${MARKET}/${id}`)).json).toEqual({
     id,
@@ -80,7 +80,7 @@ test('everybody may read and use a published version, and sees nothing else of t
   expect((await bearer(testApp.app, await bob.token('machines:read'))('GET', `${MARKET}/${id}`)).status).toBe(403)
 })
 
-test('who may only read a context may use it once everybody may; with its owner it goes', async () => {
+test('a user with read access can use a context once it is published; it is deleted with its owner', async () => {
   const { alice, bob, id, path } = await start()
   await alice.call('PUT', `${path}/shares`, { body: { with: 'bob', right: 'read' } })
   expect((await bob.call('GET', path)).json).toMatchObject({ right: 'use', latest: { version: 3 } })
@@ -92,14 +92,14 @@ test('who may only read a context may use it once everybody may; with its owner 
   expect((await bob.call('GET', `${MARKET}/${id}`)).status).toBe(404)
 })
 
-test('publishing again changes what is said, and adds a version; sealed ones are refused', async () => {
+test('publishing again updates the listing and adds a version; sealed versions are rejected', async () => {
   const { alice, bob, id, path } = await start()
   expect((await publish(alice, id, 3, { ...TEXTS, summary: 'Better', tags: ['lhc', 'lhc'] })).json).toMatchObject({
     version: 3,
     summary: 'Better',
     tags: ['lhc'],
   })
-  // An older one can follow; the newest is shown.
+  // An older version can be published later; the newest is shown.
   expect((await publish(alice, id, 1)).json).toMatchObject({ version: 3 })
   expect(listAt(await bob.call('GET', `${path}/versions`), 'items')).toHaveLength(3)
   const armor = '-----BEGIN AGE ENCRYPTED FILE-----\nYWdl\n-----END AGE ENCRYPTED FILE-----\n'
@@ -110,7 +110,7 @@ test('publishing again changes what is said, and adds a version; sealed ones are
   expect((await publish(alice, id, 3, { ...TEXTS, tags: ['Not A Tag'] })).status).toBe(400)
 })
 
-test('passwords, keys and private addresses are not published unless their owner says that everybody may know them', async () => {
+test('passwords, keys and private addresses are not published unless the owner confirms it', async () => {
   const { alice } = await start()
   const id = await create(alice, 'desk', '[cernvm]\norganisations=ALICE\nusers=eve:eve:sesame\n')
   const refused = await publish(alice, id)
@@ -121,7 +121,7 @@ test('passwords, keys and private addresses are not published unless their owner
   })
   expect(refused.text).not.toContain('sesame')
   expect((await publish(alice, id, 1, { ...TEXTS, isAllPublic: true })).status).toBe(200)
-  // It is there: only its words change.
+  // It is already published, so only the listing changes.
   expect((await publish(alice, id, 1, { ...TEXTS, summary: 'Better' })).json).toMatchObject({ summary: 'Better' })
   await withdraw(alice, id, 1)
   expect((await publish(alice, id)).json).toMatchObject({ code: 'private-values' })
@@ -130,7 +130,7 @@ test('passwords, keys and private addresses are not published unless their owner
   expect((await publish(alice, long, 1, { ...TEXTS, isAllPublic: true })).status).toBe(200)
 })
 
-test('a withdrawn version is gone for all but those whose machines have it', async () => {
+test('a withdrawn version is gone for everyone except users whose machines have it', async () => {
   const { testApp, alice, bob, id, path } = await start()
   const carol = await testApp.signUp('carol')
   const machine = await pairMachine(testApp, bob)
@@ -144,13 +144,13 @@ test('a withdrawn version is gone for all but those whose machines have it', asy
   expect(await found(bob, 'query=atlas')).toEqual([])
   const remove = () => alice.call('DELETE', path, { headers: { 'if-match': '*' } })
   expect((await remove()).json).toMatchObject({ code: 'context-in-use' })
-  // A machine that never comes back keeps nothing for ever.
+  // A machine that never comes back does not retain it forever.
   const token = bearer(testApp.app, await alice.token('contexts:write'))
   await testApp.clock.advance(31 * 86_400_000)
   expect((await token('DELETE', path, { headers: { 'if-match': '*' } })).status).toBe(204)
 })
 
-test('a context in the market keeps its name, and goes along when it is handed over', async () => {
+test('a published context keeps its name, and its listing follows an ownership transfer', async () => {
   const { alice, bob, id, path } = await start()
   const change = (body: object) => alice.call('PATCH', path, { body, headers: { 'if-match': '*' } })
   expect((await change({ name: 'cms' })).json).toMatchObject({ code: 'context-published' })
@@ -163,7 +163,7 @@ test('a context in the market keeps its name, and goes along when it is handed o
   expect(await found(alice, 'owner=alice&name=atlas')).toEqual([])
 })
 
-test('a search finds words and their beginnings in name, summary and tags; the best comes first', async () => {
+test('a search matches words and prefixes in name, summary and tags, best match first', async () => {
   const { alice, bob } = await start()
   const entries = {
     worker: { summary: 'Runs jobs of ATLAS in a batch farm', tags: ['batch', 'condor'] },
@@ -196,7 +196,7 @@ test('a search finds words and their beginnings in name, summary and tags; the b
   expect(await found(bob, 'query=atlas&owner=nobody')).toEqual([])
 })
 
-test('no search is an error', async () => {
+test('no search query causes an error', async () => {
   const { bob } = await start()
   const queries = [
     '"',
@@ -218,7 +218,7 @@ test('no search is an error', async () => {
   await found(bob, 'query=%FF%')
 })
 
-test('a copy knows its original and what came since, also when the original is gone', async () => {
+test('a copy shows its original and newer versions, even when the original is gone', async () => {
   const { alice, bob, id, path } = await start()
   const copy = (version: number) =>
     write(bob, CONTEXTS, { name: `copy-${version}`, format: 'plain', body: 'mine', origin: { id, version } })
@@ -237,7 +237,7 @@ test('a copy knows its original and what came since, also when the original is g
   expect((await alice.call('GET', origin)).status).toBe(404)
 })
 
-test('whoever finds or uses a deprecated context is told why, and what to take instead', async () => {
+test('a user who finds or uses a deprecated context sees the reason and the replacement', async () => {
   const { alice, bob, id, path } = await start()
   const next = await create(alice, 'atlas-2')
   const deprecate = (body: object) => alice.call('PUT', `${path}/deprecation`, { body })
@@ -256,7 +256,7 @@ test('whoever finds or uses a deprecated context is told why, and what to take i
   expect((await bob.call('DELETE', `${path}/deprecation`)).status).toBe(404)
 })
 
-test('people star and report entries; operators hide them from all who do not use them, or mark them as official', async () => {
+test('users star and report entries; operators hide them from everyone not using them, or mark them as official', async () => {
   const { testApp, alice, bob, id, path } = await start()
   const operator = await testApp.signUp('operator')
   const at = testApp.clock.now()
@@ -288,13 +288,13 @@ test('people star and report entries; operators hide them from all who do not us
   await decide({ isHidden: false })
   expect(await found(bob, 'query=atlas')).toEqual(['atlas'])
   expect(listAt(await operator.call('GET', moderated), 'items')).toEqual([])
-  // They stand for what its owner publishes, not for anybody to whom it goes.
+  // Operators vouch for what this owner publishes, not for a later owner.
   await alice.call('PUT', `${path}/shares`, { body: { with: 'bob', right: 'own' } })
   await write(bob, `${path}/owner`, {})
   expect((await bob.call('GET', entry)).json).toMatchObject({ owner: 'bob', isOfficial: false })
 })
 
-test('an entry tells how many run it, of those who let themselves be counted, from five people on', async () => {
+test('an entry shows how many opted-in users run it, once there are at least five', async () => {
   const { testApp, bob, id } = await start()
   const context = { id, name: 'atlas', version: 2 }
   const usage = async () => (await bob.call('GET', `${MARKET}/${id}`)).json['usage']
@@ -315,7 +315,7 @@ test('an entry tells how many run it, of those who let themselves be counted, fr
   expect(await usage()).toMatchObject({ people: 6 })
 })
 
-test('the definition of a cluster is published without what concerns its owner alone, once its contexts are', async () => {
+test('a cluster definition is published without owner-specific parts, once its contexts are published', async () => {
   const testApp = await createTestApp({ createMeshes: silentMeshes })
   const [alice, bob] = [await testApp.signUp('alice'), await testApp.signUp('bob')]
   const context = await create(alice, 'web')

@@ -39,7 +39,7 @@ const seenBy = async (person: TestPerson) =>
 const membersOf = async (person: TestPerson, path: string) =>
   listAt(await person.call('GET', `${path}/members`), 'items').map(({ login }) => login)
 
-test('what is shared with a group comes and goes with the membership, at the next request', async () => {
+test('access through a group follows the membership, from the next request on', async () => {
   const { alice, bob, carol, path, invite, join } = await start()
   expect(
     (await alice.call('POST', GROUPS, { body: { name: 'pool' }, headers: { 'idempotency-key': 'k' } })).status,
@@ -62,7 +62,7 @@ test('what is shared with a group comes and goes with the membership, at the nex
   expect((await alice.call('DELETE', `${path}/members/alice`)).json['code']).toBe('invalid-request')
 })
 
-test('the advice to correct fields comes only where a field is named', async () => {
+test('the hint to correct fields appears only when a field is named', async () => {
   const { alice, path } = await start()
   const senseless = await alice.call('DELETE', `${path}/members/alice`)
   expect(senseless.json).toMatchObject({ code: 'invalid-request', detail: expect.stringContaining('cannot leave') })
@@ -74,7 +74,7 @@ test('the advice to correct fields comes only where a field is named', async () 
   })
 })
 
-test('a link lets in as many people as it says, until its end or until it is taken back', async () => {
+test('an invitation link admits the stated number of users until it expires or is revoked', async () => {
   const { testApp, alice, bob, carol, path, invite, join } = await start()
   const once = await invite()
   expect((await join(alice, once)).status).toBe(200)
@@ -83,13 +83,13 @@ test('a link lets in as many people as it says, until its end or until it is tak
   expect((await join(carol, once)).json['code']).toBe('invitation-unknown')
   const short = await invite({ expiresInDays: 1 })
   await testApp.clock.advance(DAY_MS)
-  // Sessions have ended meanwhile, tokens have not: the invitation is asked for itself.
+  // Sessions have expired by now, but tokens have not, so the invitation is read directly.
   const { invitations } = testApp.store.read
   expect(await invitations.of(path.split('/').at(-1) ?? '', testApp.clock.now())).toEqual([])
   expect(short).not.toBe(once)
 })
 
-test('an invitation that was taken back, a wrong one and one of a deleted group are answered alike', async () => {
+test('revoked invitations, invalid ones and those of a deleted group get the same response', async () => {
   const { alice, bob, path, invite, join } = await start()
   const [first, second] = [await invite(), await invite()]
   const [, older] = listAt(await alice.call('GET', `${path}/invitations`), 'items')
@@ -100,7 +100,7 @@ test('an invitation that was taken back, a wrong one and one of a deleted group 
   expect(refused.map(({ json }) => json['code'])).toEqual(Array(3).fill('invitation-unknown'))
 })
 
-test('a group can be named by its members alone, and owns nothing', async () => {
+test('only its members can refer to a group, and a group owns nothing', async () => {
   const { alice, bob, context, shares, invite, join } = await start()
   const own = textAt(await make(bob, CONTEXTS, { name: 'mine', format: 'plain', body: 'text' }), 'id')
   const share = async (right: string) => {
@@ -111,13 +111,13 @@ test('a group can be named by its members alone, and owns nothing', async () => 
   await join(bob, await invite())
   expect([await share('read'), await share('own')]).toEqual([204, 'invalid-request'])
   expect(await seenBy(alice)).toEqual([['bob', 'read', 'alice/pool']])
-  // The stronger of two rights counts.
+  // The stronger of two rights applies.
   await alice.call('PUT', shares, { body: { with: 'bob', right: 'edit' } })
   expect(await seenBy(bob)).toEqual([['alice', 'edit', undefined]])
   expect((await bob.call('GET', `${CONTEXTS}/${context}`)).status).toBe(200)
 })
 
-test('a deleted group leaves no share, and neither does that of a deleted account', async () => {
+test("deleting a group removes its shares, as does deleting its owner's account", async () => {
   const { testApp, alice, bob, path, shares, invite, join } = await start()
   await join(bob, await invite())
   await alice.call('DELETE', path)

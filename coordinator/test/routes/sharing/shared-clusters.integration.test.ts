@@ -20,7 +20,7 @@ async function start() {
   return { testApp, alice, bob, cloud, path, share, define }
 }
 
-test('others get the definition of a cluster without its agents, and nothing of its machines', async () => {
+test('other users get a cluster definition without its agents, and nothing about its machines', async () => {
   const { alice, bob, cloud, path, share } = await start()
   expect(await share('use')).toBe(204)
   const seen = await bob.call('GET', path)
@@ -34,7 +34,7 @@ test('others get the definition of a cluster without its agents, and nothing of 
   expect(listAt(await bob.call('GET', '/api/v2/clusters?name=farm&owner=alice'), 'items')).toHaveLength(1)
 })
 
-test('who may edit a definition does not choose the agents that admit members', async () => {
+test('an editor of a definition cannot choose the agents that admit members', async () => {
   const { alice, bob, cloud, path, share, define } = await start()
   await share('edit')
   const stranger = { peer: '12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5', addresses: [] }
@@ -51,13 +51,13 @@ test('who may edit a definition does not choose the agents that admit members', 
   expect((await alice.call('GET', path)).text).toContain(stranger.peer)
 })
 
-test('a definition is handed over with its versions, and nothing of what was made from it', async () => {
+test('a definition is transferred with its versions, but without anything created from it', async () => {
   const { testApp, alice, bob, cloud, path, share, define } = await start()
   const carol = await testApp.signUp('carol')
   const once = (key: string) => ({ headers: { 'idempotency-key': key } })
   const context = { format: 'plain', body: '' }
   await alice.call('POST', '/api/v2/contexts', { body: { name: 'web', ...context }, ...once('web') })
-  // Handed over before.
+  // Transferred earlier.
   await bob.call('POST', '/api/v2/contexts', { body: { name: 'queue', ...context }, ...once('queue') })
   await define(alice, [{ name: 'north' }], ['web@3', 'queue', 'bob/own', 'carol/other@2'])
   await alice.call('PUT', `${path}/shares`, { body: { with: 'carol', right: 'own' } })
@@ -79,7 +79,7 @@ test('a definition is handed over with its versions, and nothing of what was mad
   expect(listAt(await bob.call('GET', `${next}/costs`), 'items')).toEqual([])
 })
 
-test('a cluster with machines stays with its owner, who is told what to do', async () => {
+test('a cluster with machines cannot be transferred, and the error gives the next step', async () => {
   const { alice, bob, cloud, path, share } = await start()
   await share('own')
   const clusterId = path.split('/').at(-1) ?? ''
@@ -93,7 +93,7 @@ test('a cluster with machines stays with its owner, who is told what to do', asy
   expect((await bob.call('POST', `${path}/owner`)).status).toBe(204)
 })
 
-test('the shares of a deleted cluster end', async () => {
+test('the shares of a deleted cluster are removed', async () => {
   const { alice, bob, path, share } = await start()
   await share('read')
   expect((await alice.call('DELETE', path, { headers: { 'if-match': '*' } })).status).toBe(204)

@@ -4,7 +4,7 @@ import { exchange, pairMachine, statusBody } from '../../test-pairing.ts'
 
 const PATH = '/api/v2/machines'
 
-/** Alice has a machine with a context; bob and mallory have accounts. */
+/** Alice has a machine with a context; Bob and Mallory have accounts. */
 async function start() {
   const testApp = await createTestApp()
   const alice = await testApp.signUp('alice')
@@ -20,7 +20,7 @@ async function start() {
 const sharedWith = async (person: TestPerson) =>
   listAt(await person.call('GET', `${PATH}?isShared=true`), 'items').map(({ owner, right }) => [owner, right])
 
-test('whoever may read a machine sees its state and whose it is, and nothing that only the owner needs', async () => {
+test('a reader of a machine sees its state and owner, but no owner-only details', async () => {
   const { alice, bob, mallory, path, share, report } = await start()
   const context = { name: 'web', version: 3 }
   await report({ context, pinRequests: { isAccepted: false } })
@@ -40,7 +40,7 @@ test('whoever may read a machine sees its state and whose it is, and nothing tha
   expect(listAt(await mallory.call('GET', `${PATH}?owner=alice`), 'items')).toEqual([])
 })
 
-test('those who see it at that moment are told that it changes its name or is gone, and the owner alone how it does', async () => {
+test('current readers are notified of a rename or deletion, and only the owner of status changes', async () => {
   const { testApp, alice, bob, path, share, report } = await start()
   const reported = async (person: TestPerson) =>
     (await testApp.store.read.events.after(person.id, 0, 100))
@@ -62,7 +62,7 @@ test('those who see it at that moment are told that it changes its name or is go
   expect(await testApp.store.read.shares.of(path.split('/').at(-1) ?? '')).toEqual([])
 })
 
-test('an account takes the shares of its machines along when it is deleted', async () => {
+test('deleting an account removes the shares of its machines', async () => {
   const { testApp, alice, bob, path, share } = await start()
   await share('read')
   await alice.call('DELETE', '/api/v2/account', { body: { password: 'correct horse battery' } })

@@ -8,7 +8,7 @@ function write(person: TestPerson, path: string, body: object, key = `key-${keys
   return person.call('POST', path, { body, headers: { 'idempotency-key': key, 'if-match': '*' } })
 }
 
-/** Alice has the context `web`; bob and mallory have accounts. */
+/** Alice has the context `web`; Bob and Mallory have accounts. */
 async function start(options: TestAppOptions = {}) {
   const testApp = await createTestApp(options)
   const [alice, bob, mallory] = [
@@ -31,7 +31,7 @@ const sharedWith = async (person: TestPerson) =>
     right,
   ])
 
-test('each right allows what it says, and includes those before it', async () => {
+test('each right allows its own actions and includes the weaker rights', async () => {
   const { bob, path, share } = await start()
   const version = { format: 'plain', body: 'of bob' }
   const tries = async () => [
@@ -54,7 +54,7 @@ test('each right allows what it says, and includes those before it', async () =>
   expect((await bob.call('GET', path)).json).toMatchObject({ owner: 'alice', right: 'own', latest: { version: 3 } })
 })
 
-test('lists tell what is shared, by whom and for what; names of others take the place of no own one', async () => {
+test("lists show what is shared, by whom and with which right; shared names never shadow the user's own", async () => {
   const { alice, bob, mallory, share } = await start()
   await share('bob', 'use')
   await write(bob, PATH, { name: 'web', format: 'plain', body: 'my own' })
@@ -68,7 +68,7 @@ test('lists tell what is shared, by whom and for what; names of others take the 
   expect((await ofAlice(mallory)).text).toBe((await mallory.call('GET', `${PATH}?owner=nobody-here`)).text)
 })
 
-test('a right that was taken back is gone at the next request, also for tokens and stored answers', async () => {
+test('a revoked right is gone at the next request, also for tokens and stored responses', async () => {
   const { testApp, bob, path, share, unshare } = await start()
   await share('bob', 'edit')
   const token = bearer(testApp.app, await bob.token('contexts:read', 'contexts:write'))
@@ -82,7 +82,7 @@ test('a right that was taken back is gone at the next request, also for tokens a
   expect((await unshare('bob')).status).toBe(404)
 })
 
-test('events of a context go to those who see it at that moment', async () => {
+test('events about a context go to the users who can currently see it', async () => {
   const { testApp, alice, bob, mallory, path, share, unshare } = await start()
   const publish = () => write(alice, `${path}/versions`, { format: 'plain', body: `text ${keys}` })
   const reported = async (person: TestPerson) =>
@@ -99,7 +99,7 @@ test('events of a context go to those who see it at that moment', async () => {
   expect(await reported(alice)).toHaveLength(6)
 })
 
-test('whoever guesses names has to wait soon, also for those that exist', async () => {
+test('guessing names is soon rate limited, even for names that exist', async () => {
   const { testApp, bob, share } = await start({ limits: { wrongNamesPerAccount: { count: 2, windowMs: 60_000 } } })
   const codes = []
   for (const name of ['carol', 'dave', 'bob']) codes.push((await share(name, 'read')).json['code'])
@@ -109,7 +109,7 @@ test('whoever guesses names has to wait soon, also for those that exist', async 
   expect((await share('bob', 'read')).status).toBe(204)
 })
 
-test('a context is handed over when the other one accepts; then its former owner has nothing left of it', async () => {
+test('a context is transferred when the recipient accepts, and its former owner keeps nothing', async () => {
   const { alice, bob, mallory, path, share } = await start()
   await share('mallory', 'read')
   await share('bob', 'edit')
@@ -120,7 +120,7 @@ test('a context is handed over when the other one accepts; then its former owner
   expect((await bob.call('POST', `${path}/owner`)).status).toBe(204)
   expect((await bob.call('GET', path)).json['owner']).toBeUndefined()
   expect((await alice.call('GET', path)).status).toBe(404)
-  // Her answer to making it is still stored, and no longer hers.
+  // The response to her create request is still stored, but she no longer has access to it.
   expect((await write(alice, PATH, { name: 'web', format: 'plain', body: 'the first text' }, 'first')).status).toBe(404)
   expect(pick(await bob.call('GET', '/api/v2/session'), 'storage.usedBytes')).toBeGreaterThan(Number(usedBefore))
   expect(pick(await alice.call('GET', '/api/v2/session'), 'storage.usedBytes')).toBe(0)
@@ -128,7 +128,7 @@ test('a context is handed over when the other one accepts; then its former owner
   expect(listAt(await bob.call('GET', `${path}/shares`), 'items').map(({ with: name }) => name)).toEqual(['mallory'])
 })
 
-test('whoever else it was offered to cannot take a context from its new owner', async () => {
+test('other recipients of a transfer offer cannot take a context from its new owner', async () => {
   const { bob, mallory, path, share } = await start()
   await share('bob', 'own')
   await share('mallory', 'own')
@@ -137,7 +137,7 @@ test('whoever else it was offered to cannot take a context from its new owner', 
   expect((await mallory.call('GET', path)).json).toMatchObject({ owner: 'bob', right: 'edit' })
 })
 
-test('nobody gets a context for which there is no room or no name', async () => {
+test("a context is not transferred if the recipient's quota is full or the name is taken", async () => {
   const { bob, path, share } = await start({ limits: { contextsPerAccount: 1 } })
   await share('bob', 'own')
   const own = await write(bob, PATH, { name: 'web', format: 'plain', body: 'my own' })
@@ -148,7 +148,7 @@ test('nobody gets a context for which there is no room or no name', async () => 
   expect(await sharedWith(bob)).toEqual([['alice', 'web', 'own']])
 })
 
-test('what somebody shares can be given back, and goes with the account on either side', async () => {
+test('a recipient can give up a share, and it is removed with either account', async () => {
   const { testApp, alice, bob, mallory, path, share, unshare } = await start()
   await share('bob', 'use')
   await share('mallory', 'use')

@@ -19,7 +19,7 @@ describe('a new account', () => {
 })
 
 describe('the page after signing in', () => {
-  test.each(['/pair', '/contexts/ctx_1?version=2', '/'])('is the wished one: %s', (next) => {
+  test.each(['/pair', '/contexts/ctx_1?version=2', '/'])('is the requested one: %s', (next) => {
     expect(nextPage(next)).toBe(next)
   })
 

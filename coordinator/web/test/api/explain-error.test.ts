@@ -3,7 +3,7 @@ import { ContextError, PairingError } from '@muster/protocol/errors/coded-error.
 import { describe, expect, test } from 'vitest'
 import { explainError, retryAfterSeconds } from '../../src/api/explain-error.ts'
 
-describe('an error in words', () => {
+describe('an error explanation', () => {
   test('has the coordinator’s detail and hint', () => {
     const error = new ApiError('login-taken', 'Another account already has this name.', {
       status: 409,
@@ -17,7 +17,7 @@ describe('an error in words', () => {
     })
   })
 
-  test('lists the fields that are wrong', () => {
+  test('lists the invalid fields', () => {
     const errors = [
       { pointer: '/password', detail: 'too short' },
       { pointer: '', detail: 'not an object' },
@@ -26,13 +26,13 @@ describe('an error in words', () => {
     expect(explainError(error).items).toEqual(['password: too short', 'not an object'])
   })
 
-  test('speaks of no fields when none is named', () => {
+  test('does not mention fields when none is named', () => {
     const error = new ApiError('invalid-request', 'You already own it.', { status: 400 })
     const detail = 'You already own it.'
     expect(explainError(error)).toEqual({ title: 'Invalid request', detail, hint: undefined, items: [] })
   })
 
-  test('speaks of the connection, not of addresses, when there is no answer', () => {
+  test('mentions the connection, not addresses, when there is no response', () => {
     const error = new ApiError('unreachable', 'The coordinator at http://127.0.0.1:1 cannot be reached', {
       kind: 'network',
     })
@@ -50,25 +50,25 @@ describe('an error in words', () => {
     expect(explainError(error).title).toBe(title)
   })
 
-  test('never shows what a bug says', () => {
+  test('never shows the message of an unexpected error', () => {
     const { detail, hint } = explainError(new TypeError('x is undefined at secret.ts:3'))
     expect(detail).not.toContain('secret.ts')
     expect(hint).toContain('Reload the page')
   })
 
-  test('copes with anything thrown', () => {
+  test('handles any thrown value', () => {
     for (const thrown of [undefined, null, 'text', 7]) expect(explainError(thrown).detail).not.toBe('')
   })
 })
 
-describe('a pause', () => {
-  test('is what the coordinator asks for, in whole seconds', () => {
+describe('the retry delay', () => {
+  test('is the one that the coordinator sends, in whole seconds', () => {
     expect(retryAfterSeconds(new ApiError('slow-down', 'Too many attempts', { status: 429, retryAfterMs: 4200 }))).toBe(
       5,
     )
   })
 
-  test('is none for other errors', () => {
+  test('is absent for other errors', () => {
     expect(retryAfterSeconds(new ApiError('pin-unknown', 'No', { status: 404 }))).toBe(0)
     expect(retryAfterSeconds(undefined)).toBe(0)
   })

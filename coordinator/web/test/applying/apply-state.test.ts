@@ -30,18 +30,18 @@ function after(events: readonly ApplyEvent[]): ApplyState {
   return events.reduce(nextApplyState, { step: 'context' })
 }
 
-describe('giving a machine a context on the page', () => {
-  test('goes from the choice to the result', () => {
+describe('applying a context to a machine on the page', () => {
+  test('goes from selection to result', () => {
     const steps = HAPPY.map((_, index) => after(HAPPY.slice(0, index + 1)).step)
     expect(steps).toEqual(['planning', 'plan', 'applying', 'applying', 'finished'])
   })
 
-  test('never applies before the person has seen the plan', () => {
+  test('never applies before the user has seen the plan', () => {
     const planning = after(HAPPY.slice(0, 1))
     expect(nextApplyState(planning, { type: 'approved' })).toBe(planning)
   })
 
-  test('goes back to the choice with the reason when the machine refuses', () => {
+  test('returns to the selection with the reason when the machine refuses', () => {
     const response = { ...REFUSAL, diagnostics: [] }
     expect(after([...HAPPY.slice(0, 1), { type: 'responded', response }])).toEqual({
       step: 'context',
@@ -49,7 +49,7 @@ describe('giving a machine a context on the page', () => {
     })
   })
 
-  test('asks for the values that the machine lacks, and plans again with them', () => {
+  test('prompts for missing values and plans again with them', () => {
     const states = [{ name: 'workers', source: 'missing' } as const]
     const response = { ...REFUSAL, code: 'parameters-missing', diagnostics: [], parameters: states }
     const prompted = after([...HAPPY.slice(0, 1), { type: 'responded', response }])
@@ -61,12 +61,12 @@ describe('giving a machine a context on the page', () => {
     expect(nextApplyState(planning, { type: 'responded', response: unfit })).toMatchObject({ refusal: unfit })
   })
 
-  test.each([1, 2, 3, 4])('says so when it fails after %i events', (count) => {
+  test.each([1, 2, 3, 4])('reports a failure after %i events', (count) => {
     const error = new Error('silent')
     expect(after([...HAPPY.slice(0, count), { type: 'failed', error }])).toEqual({ step: 'stopped', error })
   })
 
-  test('keeps the result when something fails later, and begins anew when asked', () => {
+  test('keeps the result when something fails later, and starts over on request', () => {
     const finished = after(HAPPY)
     expect(nextApplyState(finished, { type: 'failed', error: 'late' })).toBe(finished)
     expect(nextApplyState(finished, { type: 'restarted' })).toEqual({ step: 'context' })

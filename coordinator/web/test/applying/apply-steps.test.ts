@@ -12,11 +12,11 @@ const CHANGES: readonly WireChange[] = [0, 1, 2].map((index) => ({
   undo: 'exact',
 }))
 
-test('nothing is shown before the first word of the machine', () => {
+test("nothing is shown before the machine's first report", () => {
   expect(viewProgress([], [])).toEqual({ steps: [], finished: 0, total: 0 })
 })
 
-test('each change is shown once, with the last word on it, in the order of the plan', () => {
+test('each change is shown once, with its latest status, in plan order', () => {
   const view = viewProgress(CHANGES, [step(1, 'started'), step(0, 'done'), step(1, 'done'), step(2, 'started')])
   expect(view.steps.map(({ index, phase }) => [index, phase])).toEqual([
     [0, 'done'],
@@ -26,15 +26,15 @@ test('each change is shown once, with the last word on it, in the order of the p
   expect(view).toMatchObject({ finished: 2, total: 3 })
 })
 
-test('what was left out or failed counts as finished', () => {
+test('skipped and failed steps count as finished', () => {
   expect(viewProgress(CHANGES, [step(0, 'not-done'), step(1, 'failed')]).finished).toBe(2)
 })
 
-test('a change has the words of the plan', () => {
+test("a change uses the plan's description", () => {
   expect(viewProgress(CHANGES, [step(0, 'done')]).steps.map(({ text }) => text)).toEqual(['file 0'])
 })
 
-test('what is as wanted counts and has no line; what goes wrong has one with its address', () => {
+test('unchanged resources are counted but not listed; failed ones are listed with their address', () => {
   const other = (index: number, phase: 'done' | 'failed') => ({ ...step(index, phase), address: 'file:/other' })
   const { steps, finished } = viewProgress(CHANGES, [step(0, 'done'), other(1, 'done'), other(2, 'failed')])
   expect(steps.map(({ text }) => text)).toEqual(['file 0', 'file:/other'])

@@ -25,14 +25,14 @@ function entry(id: string, name: string, more: Partial<MarketEntry> = {}): Marke
 
 const NOTHING = { contexts: [], machines: [], entries: [], chosen: undefined, present: undefined }
 
-test('somebody without a context of her own can choose one of the market', () => {
+test('a user without contexts can choose one from the market', () => {
   const entries = [entry('ctx_1', 'atlas-desktop'), entry('clu_1', 'slurm')]
   expect(contextGroups({ ...NOTHING, entries })).toEqual([
     { group: 'From the market', items: [{ value: 'ctx_1', label: 'muster/atlas-desktop' }] },
   ])
 })
 
-test('own contexts come first, and nothing is listed twice', () => {
+test("the user's own contexts come first, and nothing is listed twice", () => {
   const groups = contextGroups({
     ...NOTHING,
     contexts: [context('ctx_1', 'mine'), context('ctx_2', 'taken')],
@@ -45,18 +45,18 @@ test('own contexts come first, and nothing is listed twice', () => {
   ])
 })
 
-test('what its author calls outdated is not offered', () => {
+test('deprecated contexts are not listed', () => {
   const outdated = entry('ctx_1', 'old', { deprecation: { reason: 'Use the new one' } })
   expect(contextGroups({ ...NOTHING, entries: [outdated] })).toEqual([])
 })
 
-test('the chosen one stays in the list, whatever the market is searched for', () => {
+test('the selected context stays in the list, whatever the market search is', () => {
   const chosen = { ...context('ctx_1', 'atlas-desktop'), owner: 'muster' }
   const groups = contextGroups({ ...NOTHING, chosen, entries: [entry('ctx_2', 'other')] })
   expect(groups).toMatchObject([{ items: [{ label: 'muster/atlas-desktop' }, { label: 'muster/other' }] }])
 })
 
-test('typing narrows own contexts by name; the market has searched in its own words', () => {
+test("typing filters the user's contexts by name; market results are not filtered again", () => {
   const contexts = [context('ctx_1', 'atlas'), context('ctx_2', 'cms')]
   const groups = contextGroups({ ...NOTHING, contexts, entries: [entry('ctx_3', 'notebooks')] })
   expect(narrowGroups(groups, ' ATL').flatMap(({ items }) => items.map(({ value }) => value))).toEqual([

@@ -7,7 +7,7 @@ const files = new Map(
   renderHelp(join(import.meta.dirname, '../../../..')).map(({ path, content }) => [`/help/${path}`, String(content)]),
 )
 
-/** Where the links and pictures of a page lead on its own server. */
+/** The same-origin targets of a page's links and images. */
 function targetsIn(path: string, html: string): readonly URL[] {
   const page = new URL(path, 'http://help.test')
   const addresses = Array.from(html.matchAll(/ (?:href|src)="([^"]+)"/g), ([, address = '']) => new URL(address, page))
@@ -15,11 +15,11 @@ function targetsIn(path: string, html: string): readonly URL[] {
 }
 
 describe('the help pages', () => {
-  test('begin with the list of documents that the README has', () => {
+  test("start with the README's list of documents", () => {
     expect(files.get('/help/index.html')).toContain('<a href="guides/pairing.html">Pairing</a>')
   })
 
-  test('lead to each other, to headings that are there, and to pictures', () => {
+  test('link to each other, to existing headings and to images', () => {
     const missing: string[] = []
     for (const [path, html] of files) {
       if (!path.endsWith('.html')) continue
@@ -32,7 +32,7 @@ describe('the help pages', () => {
     expect(missing).toEqual([])
   })
 
-  test('load nothing from elsewhere', () => {
+  test('load nothing from other origins', () => {
     for (const [path, html] of files) expect(html, path).not.toMatch(/ src="(https?:)?\/\//)
   })
 })
@@ -40,11 +40,11 @@ describe('the help pages', () => {
 describe('Markdown', () => {
   const render = (text: string) => renderMarkdown(text, (address) => address).html
 
-  test('never becomes markup that somebody wrote into it', () => {
+  test('never renders embedded HTML', () => {
     expect(render('<script>alert(1)</script> [x](javascript:alert(1))')).not.toMatch(/<script|href/)
   })
 
-  test('gives headings of the same text anchors of their own', () => {
+  test('gives identical headings distinct anchors', () => {
     const { headings } = renderMarkdown('# `muster` & more\n## a\n## a\n', (address) => address)
     expect(headings.map(({ anchor }) => anchor)).toEqual(['muster--more', 'a', 'a-1'])
   })

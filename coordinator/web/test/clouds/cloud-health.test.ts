@@ -13,6 +13,6 @@ test.each<[string, Partial<Cloud>]>([
   ['off', { isEnabled: false, report: { ...report, problems } }],
   ['silent', { isOnline: false, report: { ...report, problems } }],
   ['no-agent', { isEnrolled: false, isOnline: false }],
-])('%s comes before what matters less', (health, change) => {
+])('%s takes precedence over less important conditions', (health, change) => {
   expect(healthOf({ ...ready, ...change })).toBe(health)
 })

@@ -19,17 +19,17 @@ test.each([
   [60_000, '1 min'],
   [3_600_000 * 5, '5 h'],
   [86_400_000 * 2, '2 d'],
-])('%i ms are %s', (ms, label) => {
+])('%i ms is shown as %s', (ms, label) => {
   expect(formatShortDuration(ms)).toBe(label)
 })
 
-test('members are called by service and slot, the coordinator by what it is', () => {
+test('members are labeled by service and slot, and the coordinator by its role', () => {
   expect(memberName(memberAt('cern', 'web', 3))).toBe('web-3')
   expect(memberName(COORDINATOR)).toBe('coordinator')
   expect(shortPeer(`12D3Koo${'1'.repeat(37)}abcdefgh`)).toBe('…abcdefgh')
 })
 
-test('connections are told with their way and their round trip', () => {
+test('connections are shown with their route and round-trip time', () => {
   expect(describeConnection(COORDINATOR)).toBe('self')
   expect(describeConnection(memberAt('cern', 'web', 0))).toBe('indirect (seen by other members)')
   expect(describeConnection(memberAt('cern', 'web', 0, connected()))).toBe('direct, 2.3 ms')
@@ -37,11 +37,11 @@ test('connections are told with their way and their round trip', () => {
   expect(formatRtt(123.4)).toBe('123 ms')
 })
 
-test('an age counts back from when the answer came', () => {
+test('an age is measured from when the response arrived', () => {
   expect(timeOfAge(5_000, Date.parse('2026-01-01T00:00:05Z'))).toBe('2026-01-01T00:00:00.000Z')
 })
 
-test('fresh data of a member hold; old ones, and those of a coordinator outside, do not', () => {
+test('fresh member data is current; old data, or data from a coordinator outside the mesh, is not', () => {
   expect(findStaleness('member', 0, STALE_AFTER_MS)).toBeUndefined()
   expect(findStaleness('member', 0, STALE_AFTER_MS + 1_000)?.title).toContain('41 s')
   for (const phase of ['joining', 'lapsed', 'refused', 'left'] as const) {
@@ -49,7 +49,7 @@ test('fresh data of a member hold; old ones, and those of a coordinator outside,
   }
 })
 
-test('the address keeps the tab, and nothing that is none', () => {
+test('the URL keeps the tab and drops invalid values', () => {
   expect(decodeClusterSearch({ tab: 'members', more: 1 })).toEqual({ tab: 'members' })
   expect(decodeClusterSearch({ tab: 'constructor' })).toEqual({})
 })

@@ -17,7 +17,7 @@ export const COORDINATOR: MeshMember = {
   status: 'alive',
 }
 
-/** A member that is alive, heard just now and not connected. */
+/** A member that is alive, was just seen and is not connected. */
 export function memberAt(cloud: string, service: string, slot: number, more: Partial<MeshMember> = {}): MeshMember {
   const { generation = 0 } = more
   return {
@@ -43,7 +43,7 @@ export const DEFINITION: ClusterDefinition = {
   clouds: [{ name: 'south' }, { name: 'north' }],
 }
 
-/** A mesh of these members; the coordinator is connected with those that say so. */
+/** A mesh of these members; the coordinator is connected to those marked as connected. */
 export function meshOf(
   members: readonly MeshMember[],
   awaited: ClusterMesh['awaited'] = [],

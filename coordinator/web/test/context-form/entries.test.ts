@@ -3,7 +3,7 @@ import { describePassword, rowsOf, setCell, writtenPassword } from '../../src/co
 
 const USERS = 'alice:physics:$6$salt$hash,  bob::{{parameter.key}}'
 
-test('a table has a row for each entry, and changes the one cell alone', () => {
+test('a table has a row for each entry, and an edit changes only one cell', () => {
   expect(rowsOf(USERS, 'users')).toEqual([
     ['alice', 'physics', '$6$salt$hash'],
     ['bob', '', '{{parameter.key}}'],
@@ -14,12 +14,12 @@ test('a table has a row for each entry, and changes the one cell alone', () => {
   expect(setCell('A=1', 'environment', { row: 0, column: 1, text: '' })).toBe('A=')
 })
 
-test('a field cannot become another field or entry', () => {
+test('a field cannot inject another field or entry', () => {
   expect(setCell(USERS, 'users', { row: 0, column: 0, text: 'a:b' })).toBeUndefined()
   expect(setCell(USERS, 'users', { row: 0, column: 0, text: 'a,b' })).toBeUndefined()
 })
 
-test('a password is written as a hash, unless it is one or comes later', () => {
+test('a password is written as a hash, unless it already is one or is filled in later', () => {
   const random = new Uint8Array(16)
   const hash = writtenPassword('correct horse', random)
   expect(hash).toMatch(/^\$6\$\.{16}\$[./0-9A-Za-z]{86}$/)

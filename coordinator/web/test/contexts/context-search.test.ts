@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { decodeContextSearch } from '../../src/contexts/context-search.ts'
 import { nameProblem } from '../../src/contexts/name-problem.ts'
 
-test('the address of a context keeps version, comparison and tab', () => {
+test('the URL of a context keeps version, comparison and tab', () => {
   expect(decodeContextSearch({ version: '3', from: 1, tab: 'compare' })).toEqual({
     version: 3,
     from: 1,
@@ -10,7 +10,7 @@ test('the address of a context keeps version, comparison and tab', () => {
   })
 })
 
-test('what does not fit in an address is left out', () => {
+test('invalid values in the URL are dropped', () => {
   expect(decodeContextSearch({ version: '0', from: '1.5', tab: 'evil', other: 1 })).toEqual({})
 })
 

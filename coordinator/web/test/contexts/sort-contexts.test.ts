@@ -36,7 +36,7 @@ const machine = (name: string, contextName: string, pairedAt: string): Machine =
   },
 })
 
-test('the contexts that machines got last are offered first, the others by name', () => {
+test('the most recently applied contexts come first, the others by name', () => {
   const contexts = ['squid', 'alice', 'atlas', 'cms'].map(context)
   const machines = [machine('a', 'cms', '2026-02-01T00:00:00Z'), machine('b', 'squid', '2026-03-01T00:00:00Z')]
   expect(byLastUse(contexts, machines).map(({ name }) => name)).toEqual(['squid', 'cms', 'alice', 'atlas'])

@@ -13,7 +13,7 @@ const definition = {
   clouds: [{ name: 'cern' }],
 }
 
-/** State of a cluster that wants two workers. */
+/** State of a cluster with a desired count of two workers. */
 function stateOf(phases: readonly MachineReport['phase'][], cloud: Partial<DeployedCloud> = {}, change = {}) {
   const machines = phases.map((phase, slot) => machine(slot, phase))
   const deployment: Deployment = {
@@ -25,26 +25,26 @@ function stateOf(phases: readonly MachineReport['phase'][], cloud: Partial<Deplo
   return stateOfDeployment(deployment, deploymentProgress(deployment, definition))
 }
 
-test('a deployment is said to be ready only by agents that answer', () => {
+test('a deployment is shown as ready only if its agents are responding', () => {
   expect(stateOf(['joined', 'joined'])).toBe('ready')
   expect(stateOf(['joined', 'joined'], { isOnline: false })).toBe('silent')
   expect(stateOf([], { isOnline: false })).toBe('silent')
 })
 
-test('drained machines are no reason to wait, and are told', () => {
+test('drained machines are reported and are not waited for', () => {
   const drained = { ...machine(1, 'joined'), maintenance: 'drained' as const }
   expect(stateOf([], { machines: [machine(0, 'joined'), drained] })).toBe('drained')
   expect(stateOf([], { machines: [machine(0, 'booting'), drained] })).toBe('growing')
 })
 
-test('what is on its way is told from what only leaves', () => {
+test('starting machines are distinguished from those that are only leaving', () => {
   expect(stateOf(['joined', 'booting'])).toBe('growing')
   expect(stateOf(['joined'])).toBe('growing')
   expect(stateOf(['joined', 'joined', 'draining'])).toBe('shrinking')
   expect(stateOf(['deleting'], {}, { state: 'ending' })).toBe('ending')
 })
 
-test('a machine that is held back is not on its way', () => {
+test('a blocked machine does not count as starting', () => {
   const blocked = { ...machine(1, 'pending'), reason: 'the cluster is paused' }
   expect(stateOf([], { machines: [machine(0, 'joined'), blocked] })).toBe('waiting')
   expect(stateOf([], { machines: [machine(0, 'booting'), blocked] })).toBe('growing')

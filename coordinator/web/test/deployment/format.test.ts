@@ -11,7 +11,7 @@ const step = (kind: StepKind, count: number, change?: string): DeploymentStep =>
   change,
 })
 
-test('a change is told with its reason', () => {
+test('a change is shown with its reason', () => {
   expect(describeStep(step('add', 2))).toBe('2 worker in cern: new')
   expect(describeStep(step('context', 1, 'a@1 → a@2'))).toBe('1 worker in cern: context updated in place (a@1 → a@2)')
 })
@@ -27,7 +27,7 @@ test.each<[string, readonly DeploymentStep[], boolean]>([
   expect(describeAction(steps, isRunning)).toBe(label)
 })
 
-test('a cloud that does not answer is not said to be at it', () => {
+test('an unresponsive cloud is not shown as making progress', () => {
   const cloud = { name: 'cern', isOnline: true, machines: [] }
   expect(endingStateOf({ ...cloud, ending: 'waiting' })).toBe('waiting')
   expect(endingStateOf({ ...cloud, ending: 'waiting', isOnline: false })).toBe('silent')

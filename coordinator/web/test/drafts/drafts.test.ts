@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { type DraftStorage, forgetDrafts, readDraft, writeDraft } from '../../src/drafts/drafts.ts'
 
-/** The part of a browser's storage that drafts use, with room for so many characters. */
+/** The part of browser storage that drafts use, with a capacity in characters. */
 function createStorage(capacity = Number.POSITIVE_INFINITY): DraftStorage {
   const items = new Map<string, string>()
   return {
@@ -24,14 +24,14 @@ describe('drafts', () => {
     storage = createStorage()
   })
 
-  test('come back as they were written, each to its form', () => {
+  test('are restored as written, each to its form', () => {
     writeDraft(storage, 'a', { text: '[amiconfig]\n', note: 'ü "quoted"' })
     writeDraft(storage, 'b', { text: 'other' })
     expect(readDraft(storage, 'a')).toEqual({ text: '[amiconfig]\n', note: 'ü "quoted"' })
     expect(readDraft(storage, 'c')).toBeUndefined()
   })
 
-  test('are gone when nothing is unsaved any more', () => {
+  test('are removed when there are no unsaved changes', () => {
     writeDraft(storage, 'a', { text: 'x' })
     writeDraft(storage, 'a', undefined)
     expect(storage.length).toBe(0)
@@ -44,12 +44,12 @@ describe('drafts', () => {
     expect(readDraft(storage, 'a')).toBeUndefined()
   })
 
-  test.each(['{', '[1]', 'null', '{"text":1}', '"text"'])('that nobody can read are none: %s', (kept) => {
+  test.each(['{', '[1]', 'null', '{"text":1}', '"text"'])('that are unreadable are ignored: %s', (kept) => {
     storage.setItem('muster-draft:a', kept)
     expect(readDraft(storage, 'a')).toBeUndefined()
   })
 
-  test('of all forms are forgotten together, and nothing else is', () => {
+  test('of all forms are cleared together, and nothing else is', () => {
     writeDraft(storage, 'a', { text: 'x' })
     writeDraft(storage, 'b', { text: 'y' })
     storage.setItem('color', 'dark')

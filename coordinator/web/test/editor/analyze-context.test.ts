@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { analyzeContext, summarizeProblems } from '../../src/editor/analyze-context.ts'
 
-test('problems come in the order of the text, with the line of each', () => {
+test('problems are listed in source order, each with its line', () => {
   const { diagnostics, plan } = analyzeContext('[cernvm]\nusers=broken\nshel=/bin/bash\n')
   expect(plan).toBeUndefined()
   expect(diagnostics.map((diagnostic) => diagnostic.span.start.line)).toEqual(
@@ -11,11 +11,11 @@ test('problems come in the order of the text, with the line of each', () => {
   expect(diagnostics.some((one) => one.severity === 'warning' && one.span.start.line === 3)).toBe(true)
 })
 
-test.each(['', ' \n'])('nothing is wrong with %j: nobody has written anything yet', (text) => {
+test.each(['', ' \n'])('%j has no problems, because nothing has been written yet', (text) => {
   expect(analyzeContext(text)).toEqual({ diagnostics: [], plan: undefined })
 })
 
-test('problems are counted in words', () => {
+test('problem counts are formatted as text', () => {
   const at = { offset: 0, line: 1, column: 1 }
   const problem = (severity: 'error' | 'warning' | 'info') => ({
     severity,

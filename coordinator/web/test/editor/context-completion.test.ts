@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { completeContext } from '../../src/editor/context-completion.ts'
 import { EDITOR_PLUGINS } from '../../src/editor/plugins.ts'
 
-/** Labels offered where `|` stands. */
+/** The completion labels at the position of `|`. */
 function available(text: string, isExplicit = false): readonly string[] {
   const pos = text.indexOf('|')
   const state = EditorState.create({ doc: text.replace('|', '') })
@@ -13,29 +13,29 @@ function available(text: string, isExplicit = false): readonly string[] {
 }
 
 describe('completion', () => {
-  test('offers the sections of the plugins at an open bracket', () => {
+  test('suggests plugin sections after an opening bracket', () => {
     expect(available('[cer|')).toContain('[cernvm]')
   })
 
-  test('offers the keys of the section', () => {
+  test('suggests the keys of the section', () => {
     expect(available('[cernvm]\nus|')).toContain('users')
     expect(available('[cernvm]\n|', true)).toContain('environment')
   })
 
-  test('offers nothing on an empty line unless asked, nor outside of known sections', () => {
+  test('suggests nothing on an empty line unless invoked explicitly, or outside known sections', () => {
     expect(available('[cernvm]\n|')).toEqual([])
     expect(available('[unknown]\nus|')).toEqual([])
     expect(available('us|')).toEqual([])
   })
 
-  test('offers types and attributes of parameters, and where values are the parameters themselves', () => {
+  test('suggests parameter types and attributes, and the parameters themselves in values', () => {
     expect(available('[parameters]\nworkers = in|')).toContain('integer')
     expect(available('[parameters]\nworkers = integer\nworkers.|')).toContain('maximum')
     const text = '[parameters]\nworkers = integer\n[cernvm]\nenvironment=SLOTS={{|'
     expect(available(text)).toEqual(['{{parameter.workers}}'])
   })
 
-  test('offers the values of a switch', () => {
+  test('suggests the values of a switch', () => {
     expect(available('[cernvm]\nauto_login=|')).toEqual(['on', 'off'])
   })
 })

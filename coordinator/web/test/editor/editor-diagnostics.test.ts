@@ -21,7 +21,7 @@ test('a problem is marked at its line and column, with its hint below', () => {
   ])
 })
 
-test('a problem beyond the end of a text that was shortened meanwhile is marked at its end', () => {
+test('a problem beyond the end of a text that has since been shortened is marked at its end', () => {
   const doc = Text.of(['ab'])
   const [late, wide] = toEditorDiagnostics(
     [

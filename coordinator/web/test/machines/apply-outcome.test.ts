@@ -21,7 +21,7 @@ test.each([
   expect(describeOutcome(summary(outcome)).color).toBe(color)
 })
 
-test('a success that left steps out is a warning and counts them', () => {
+test('a success with skipped steps is a warning and counts them', () => {
   expect(describeOutcome(summary('applied', 2))).toMatchObject({
     color: 'yellow',
     text: expect.stringContaining('2 steps'),
@@ -29,7 +29,7 @@ test('a success that left steps out is a warning and counts them', () => {
   expect(describeOutcome(summary('applied', 1)).text).toContain('1 step was')
 })
 
-test('a machine on which a script failed is not said to match its context; a mere remark changes nothing', () => {
+test('a machine on which a script failed is not shown as matching its context; a note changes nothing', () => {
   expect(describeOutcome({ ...summary('applied'), warnings: 1, failures: 1 })).toEqual({
     title: 'Applied, with failures',
     text: '1 step failed or timed out on this machine. See the warnings for details.',
@@ -38,7 +38,7 @@ test('a machine on which a script failed is not said to match its context; a mer
   expect(describeOutcome({ ...summary('applied'), warnings: 1, failures: 0 }).color).toBe('teal')
 })
 
-test('an apply that was cut off is told from one that failed, with what had been changed by then', () => {
+test('an interrupted apply is distinguished from a failed one, and shows what had been changed', () => {
   const cutOff = { ...summary('rolled-back'), changes: 4, errorCode: 'interrupted', startedAt: '2026-01-01T00:00:00Z' }
   expect(describeOutcome(cutOff)).toMatchObject({
     title: 'Interrupted and rolled back',

@@ -4,7 +4,7 @@ import { linkedValues } from '../../src/market/linked-values.ts'
 
 const TEXT = '[parameters]\nworkers = integer\npassword = secret\n'
 
-/** A tab of a browser at an address, as far as it is asked. */
+/** A minimal fake of a browser tab at a URL. */
 function openTab(address: string): { readonly replaced: string[] } {
   const replaced: string[] = []
   const stored = new Map<string, string>()
@@ -23,7 +23,7 @@ afterEach(() => {
   vi.unstubAllGlobals()
 })
 
-test('values of a link leave the address, and fill in the context that it names, and no other', () => {
+test("a link's values are removed from the URL and fill in only the context that it names", () => {
   const { replaced } = openTab('/market/alice/my%20desk#workers=8&password=known')
   takeValuesFromUrl()
   expect(replaced).toEqual(['/market/alice/my%20desk'])
@@ -32,7 +32,7 @@ test('values of a link leave the address, and fill in the context that it names,
   expect(linkedValues({ name: 'my desk' }, TEXT)).toEqual({})
 })
 
-test('other addresses are left alone', () => {
+test('other URLs are left alone', () => {
   const { replaced } = openTab('/market/ctx_1#workers=8')
   takeValuesFromUrl()
   expect(replaced).toEqual([])

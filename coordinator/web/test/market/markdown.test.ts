@@ -17,7 +17,7 @@ describe('a description in Markdown', () => {
     )
   })
 
-  test('runs nothing, loads nothing, and leads nowhere in these pages', () => {
+  test('runs nothing, loads nothing, and cannot link into the app', () => {
     expect(html('<script>x</script><form action="/x"><img src=x onerror=y>')).not.toMatch(/<(?:script|form|img)/)
     expect(html('![dot](https://a.test/dot.png)')).toMatch(
       /^<p><a href="https:\/\/a\.test\/dot\.png"[^>]*>dot<\/a><\/p>$/,
@@ -34,11 +34,11 @@ describe('a description in Markdown', () => {
     }
   })
 
-  test('is text within a moment, whatever it consists of', () => {
+  test('renders quickly for any input', () => {
     for (const piece of ['>', '[', '> ', '- ', '*', '`', '![](', '<', '|', '\\', '[a](', '**a ', '_a', '&#']) {
       const startedAt = performance.now()
       html(piece.repeat(30_000 / piece.length))
-      // Far above what it takes: other tests run beside.
+      // A generous limit, because other tests run in parallel.
       expect(performance.now() - startedAt, piece).toBeLessThan(5000)
     }
   })

@@ -19,17 +19,17 @@ describe('a pairing on the page', () => {
     expect(steps).toEqual(['claiming', 'machine', 'connecting', 'paired'])
   })
 
-  test('never connects before the person has confirmed the machine', () => {
+  test('never connects before the user has confirmed the machine', () => {
     const shown = after(HAPPY.slice(0, 2))
     expect(nextPairState(shown, { type: 'introduced', machineId: 'mch_1' })).toBe(shown)
   })
 
-  test.each([1, 2, 3])('asks for a PIN again when it fails after %i events', (count) => {
+  test.each([1, 2, 3])('prompts for a PIN again when it fails after %i events', (count) => {
     const error = new Error('wrong')
     expect(after([...HAPPY.slice(0, count), { type: 'failed', error }])).toEqual({ step: 'pin', error })
   })
 
-  test('stays with the machine whatever comes later', () => {
+  test('keeps the paired machine, whatever events follow', () => {
     const paired = after(HAPPY)
     for (const event of [...HAPPY, { type: 'failed', error: 'late' }, { type: 'restarted' }] as const)
       expect(nextPairState(paired, event)).toBe(paired)

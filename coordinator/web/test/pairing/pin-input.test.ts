@@ -17,22 +17,22 @@ describe('the PIN field', () => {
     expect(formatPinInput(typed)).toBe(shown)
   })
 
-  test('shows again what it shows, so that the dash can be deleted and comes back', () => {
+  test('formats idempotently, so that the dash can be deleted and comes back', () => {
     expect(formatPinInput(formatPinInput('wdjbm'))).toBe('WDJB-M')
     expect(formatPinInput('WDJB-')).toBe('WDJB')
   })
 
-  test('is whole with eight letters only', () => {
+  test('is complete only with eight letters', () => {
     expect(isCompletePin('WDJB-MJH')).toBe(false)
     expect(isCompletePin('WDJB-MJHT')).toBe(true)
   })
 
-  test('tells letters and digits that no PIN has, each once', () => {
+  test('reports each letter or digit that cannot be in a PIN once', () => {
     expect(invalidLetters('wd0b-ejeo')).toEqual(['0', 'E', 'O'])
     expect(invalidLetters('wdjb-mjht')).toEqual([])
   })
 
-  test('looks at the beginning only of something long that was pasted', () => {
+  test('reads only the start of a long paste', () => {
     expect(invalidLetters('e'.repeat(100_000))).toEqual(['E'])
     expect(formatPinInput(`${'e'.repeat(100_000)}wdjbmjht`)).toBe('')
   })

@@ -9,7 +9,7 @@ const change = (action: WireChange['action'], address: string, undo: WireChange[
   undo,
 })
 
-test('what a machine would run comes first and in full, whatever the order of its plan', () => {
+test('programs that a machine would run come first and in full, whatever the plan order', () => {
   const changes = [
     change('create', 'a'),
     change('run', 'script:after'),
@@ -24,7 +24,7 @@ test('what a machine would run comes first and in full, whatever the order of it
   ])
 })
 
-test('what cannot be undone comes before what can', () => {
+test('irreversible changes come before reversible ones', () => {
   const changes = [change('create', 'a'), change('remove', 'b', 'none'), change('update', 'c', 'best-effort')]
   expect(groupChanges(changes).map(({ name, isRisky }) => [name, isRisky])).toEqual([
     ['Cannot be undone', true],

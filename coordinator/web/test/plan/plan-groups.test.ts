@@ -24,7 +24,7 @@ describe('a plan on the page', () => {
     expect(groupPlan(resources).map((group) => group.name)).toEqual(['Accounts', 'Services', 'System'])
   })
 
-  test('names the line that asks for a thing, where there is one', () => {
+  test('names the source line of a resource, if there is one', () => {
     const [accounts, services] = groupPlan(resources)
     expect(services?.items[0]?.line).toBe(4)
     expect(accounts?.items[0]?.line).toBeUndefined()

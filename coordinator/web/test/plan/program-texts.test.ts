@@ -24,13 +24,13 @@ describe('programs that a context runs', () => {
     )
   })
 
-  test('show the script also of a context with errors', () => {
+  test('include the script even if the context has errors', () => {
     expect([...readPrograms('#!/bin/sh\nid\nexit\n[cernvm]\nusers=:::::\n').values()]).toEqual([
       '#!/bin/sh\nid\nexit\n',
     ])
   })
 
-  test('are none where a context only sets things', () => {
+  test('are empty if a context only changes settings', () => {
     expect(readPrograms('[amiconfig]\nplugins=hostname\n').size).toBe(0)
   })
 })

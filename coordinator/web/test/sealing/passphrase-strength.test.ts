@@ -2,7 +2,7 @@ import { MIN_PASSPHRASE_CHARS as LIMIT } from '@muster/contexts/context/seal.ts'
 import { expect, test } from 'vitest'
 import { estimateStrength, MIN_PASSPHRASE_CHARS } from '../../src/sealing/passphrase-strength.ts'
 
-test('the page and the sealing agree on the shortest passphrase', () => {
+test('the page and the sealing code agree on the minimum passphrase length', () => {
   expect(MIN_PASSPHRASE_CHARS).toBe(LIMIT)
 })
 

@@ -4,7 +4,7 @@ import { stepPath, timeTicks, valueTicks } from '../../src/usage/step-lines.ts'
 const HOUR = 3_600_000
 const FROM = Date.parse('2026-01-31T12:00:00Z')
 
-test('a line goes in steps, and stays empty where nothing is known', () => {
+test('a line is drawn in steps, with gaps where there is no data', () => {
   const steps = [1, 2, undefined, 3].map((value, at) => ({ at, value }))
   const scale = { x: (at: number) => at * 10, y: (value: number) => value }
   expect(stepPath(steps, 4, scale)).toBe('M0 1H10V2H20M30 3H40')
@@ -24,7 +24,7 @@ test.each([
   [1, 4],
   [24, 4],
   [168, 7],
-])('%d hours have at least %d round times between their ends', (hours, least) => {
+])('a range of %d hours has at least %d round time ticks', (hours, least) => {
   const ticks = timeTicks(FROM, FROM + hours * HOUR)
   expect(ticks.length).toBeGreaterThanOrEqual(least)
   expect(ticks.every((at) => at >= FROM && at <= FROM + hours * HOUR)).toBe(true)

@@ -12,6 +12,6 @@ test.each([
   ['that left something out', { outcome: 'applied', notDone: 1, failures: 0 }, false],
   ['that waits for its cluster', { outcome: 'waiting', ...clean }, false],
   ['that was taken back', { outcome: 'rolled-back', ...clean }, false],
-] as const)('an apply %s has succeeded or not', (_, summary, expected) => {
+] as const)('an apply %s is classified as success or failure', (_, summary, expected) => {
   expect(hasSucceeded(summary)).toBe(expected)
 })

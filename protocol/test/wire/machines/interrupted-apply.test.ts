@@ -34,11 +34,14 @@ test.each<[string, Partial<ApplySummary>, string]>([
     { outcome: 'rollback-failed' },
     'It was interrupted after changing 3 files and settings (the last possibly only in part) by a power cut, a reset or a killed process. Not everything could be rolled back at the next start: check the machine before you use it.',
   ],
-])('an apply that was cut off with %s says how far it had come and what became of that', (_, fields, expected) => {
-  expect(text(fields)).toBe(expected)
-})
+])(
+  'an apply that was interrupted with %s reports its progress and what became of the changes',
+  (_, fields, expected) => {
+    expect(text(fields)).toBe(expected)
+  },
+)
 
-test('an older agent does not tell how far it had come, and no number is made up for it', () => {
+test('an older agent reports no progress, and no number is invented for it', () => {
   const { startedAt: _, ...old } = cutOff({ changes: 0 })
   const interrupted = interruptedApply(old)
   expect(interrupted).toMatchObject({ changesMade: undefined, takenBackAt: '2026-11-28T10:05:00Z' })
@@ -47,6 +50,6 @@ test('an older agent does not tell how far it had come, and no number is made up
   )
 })
 
-test('an apply that failed by itself was not cut off', () => {
+test('an apply that failed by itself is not reported as interrupted', () => {
   expect(interruptedApply(cutOff({ errorCode: 'write-failed' }))).toBeUndefined()
 })

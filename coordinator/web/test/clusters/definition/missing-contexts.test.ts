@@ -5,26 +5,29 @@ import { missingReady } from '../../../src/clusters/definition/missing-contexts.
 import { READY_CLUSTERS } from '../../../src/clusters/definition/ready-clusters.ts'
 import { READY_CONTEXTS } from '../../../src/contexts/editing/ready-contexts.ts'
 
-describe.each(READY_CLUSTERS.map((cluster) => [cluster.name, cluster] as const))('the ready cluster %s', (_, ready) => {
-  test('finds all contexts that it names among the ready ones', () => {
-    const { cluster, diagnostics } = decodeClusterFile(ready.text)
-    expect(diagnostics).toEqual([])
-    expect(ready.contexts.length).toBeGreaterThan(1)
-    expect(missingReady(cluster, [], READY_CONTEXTS).map(({ name }) => name)).toEqual(
-      expect.arrayContaining([...ready.contexts]),
-    )
-    expect(
-      missingReady(
-        cluster,
-        ready.contexts.map((name) => ({ name })),
-        READY_CONTEXTS,
-      ),
-    ).toEqual([])
-  })
+describe.each(READY_CLUSTERS.map((cluster) => [cluster.name, cluster] as const))(
+  'the built-in cluster %s',
+  (_, ready) => {
+    test('names only built-in contexts', () => {
+      const { cluster, diagnostics } = decodeClusterFile(ready.text)
+      expect(diagnostics).toEqual([])
+      expect(ready.contexts.length).toBeGreaterThan(1)
+      expect(missingReady(cluster, [], READY_CONTEXTS).map(({ name }) => name)).toEqual(
+        expect.arrayContaining([...ready.contexts]),
+      )
+      expect(
+        missingReady(
+          cluster,
+          ready.contexts.map((name) => ({ name })),
+          READY_CONTEXTS,
+        ),
+      ).toEqual([])
+    })
 
-  test('runs in the clouds of whoever starts from it', () => {
-    const { cluster } = decodeClusterFile(withCloudsFilledIn(ready, ['cern', 'torino']))
-    expect(cluster?.clouds.map(({ name }) => name)).toEqual(['cern', 'torino'])
-    expect(withCloudsFilledIn(ready, [])).toBe(ready.text)
-  })
-})
+    test('runs in the clouds of the user who starts from it', () => {
+      const { cluster } = decodeClusterFile(withCloudsFilledIn(ready, ['cern', 'torino']))
+      expect(cluster?.clouds.map(({ name }) => name)).toEqual(['cern', 'torino'])
+      expect(withCloudsFilledIn(ready, [])).toBe(ready.text)
+    })
+  },
+)

@@ -16,16 +16,16 @@ test.each([
   ['down a column', south(0), 'down', south(3)],
   ['up again', south(4), 'up', south(1)],
   ['up to the coordinator', south(2), 'up', COORDINATOR.peer],
-] as const)('an arrow key leads %s', (_, from, direction, to) => {
+] as const)('an arrow key moves %s', (_, from, direction, to) => {
   expect(nextBox(boxes, from, direction)).toBe(to)
 })
 
-test('where nothing is, nothing is reached', () => {
+test('nothing is selected in a direction that has no box', () => {
   expect(nextBox(boxes, COORDINATOR.peer, 'up')).toBeUndefined()
   expect(nextBox(boxes, 'nowhere', 'up')).toBeUndefined()
 })
 
-test('from anywhere every box that something can be done with is reached', () => {
+test('every interactive box is reachable from anywhere', () => {
   const seen = new Set<string>([COORDINATOR.peer])
   for (const id of seen) {
     for (const direction of ['up', 'down', 'left', 'right'] as const) {

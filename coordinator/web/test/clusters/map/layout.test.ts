@@ -42,8 +42,8 @@ const MIXED = [
   ...workers('south', 30),
 ]
 
-describe('where boxes stand', () => {
-  test('clouds stand side by side in the order of the definition, the coordinator above them', () => {
+describe('box positions', () => {
+  test('clouds are side by side in definition order, with the coordinator above them', () => {
     const layout = layOut(MIXED)
     const south = boxOf(layout, 'cloud:south')
     const north = boxOf(layout, 'cloud:north')
@@ -53,7 +53,7 @@ describe('where boxes stand', () => {
     expect(coordinator.y + coordinator.height).toBeLessThan(south.y)
   })
 
-  test('with little room clouds stand below each other', () => {
+  test('clouds are stacked when space is tight', () => {
     const layout = layOut(MIXED, { cloudsPerRow: 1, columns: 2 })
     const south = boxOf(layout, 'cloud:south')
     const north = boxOf(layout, 'cloud:north')
@@ -65,7 +65,7 @@ describe('where boxes stand', () => {
     ['folded', new Set<string>(), 2],
     ['opened', new Set(['group:south/worker']), 2],
     ['narrow', new Set(['group:south/worker']), 1],
-  ] as const)('every box lies in its cloud and the picture, and none on another (%s)', (_, opened, cloudsPerRow) => {
+  ] as const)('every box is inside its cloud and the map, and none overlap (%s)', (_, opened, cloudsPerRow) => {
     const layout = layOut(MIXED, { opened, cloudsPerRow })
     const clouds = layout.boxes.filter(({ kind }) => kind === 'cloud')
     const others = layout.boxes.filter(({ kind, id }) => kind !== 'cloud' && id !== COORDINATOR.peer)
@@ -87,7 +87,7 @@ describe('where boxes stand', () => {
     expect(groups.map(({ id }) => id)).toEqual(['group:north/cloud-agent', 'group:north/web', 'group:north/worker'])
   })
 
-  test('a cloud and a service that the definition no longer has are shown while somebody stands there', () => {
+  test('a cloud or service that was removed from the definition is shown while it has members', () => {
     const layout = layOut([memberAt('old', 'legacy', 0)])
     expect(boxOf(layout, 'group:old/legacy').kind).toBe('group')
     expect(isInside(boxOf(layout, peerOf('old-legacy-0-0')), boxOf(layout, 'cloud:old'))).toBe(true)
@@ -100,12 +100,12 @@ describe('where boxes stand', () => {
   })
 })
 
-describe('nothing jumps', () => {
-  test('the order in which members are told does not matter', () => {
+describe('layout stability', () => {
+  test('the order in which members are reported does not matter', () => {
     expect(layOut(MIXED.toReversed())).toEqual(layOut(MIXED))
   })
 
-  test('who changes its status, or goes, or comes into a free slot, moves nobody else', () => {
+  test('a member that changes status, leaves or fills a free slot moves no other member', () => {
     const before = layOut(workers('north', 6))
     const without = workers('north', 6).filter(({ slot }) => slot !== 2)
     const changed = without.map((member) => (member.slot === 4 ? { ...member, status: 'gone' as const } : member))
@@ -121,14 +121,14 @@ describe('nothing jumps', () => {
     expect(boxOf(layout, peerOf('north-worker-5000-0')).y).toBe(boxOf(layout, peerOf('north-worker-0-0')).y)
   })
 
-  test('the newest holder of a slot is drawn, and how many were before', () => {
+  test('the newest holder of a slot is drawn, with the number of predecessors', () => {
     const gone = memberAt('north', 'web', 0, { generation: 1, status: 'gone' })
     const layout = layOut([gone, memberAt('north', 'web', 0, { generation: 2 })])
     expect(boxOf(layout, peerOf('north-web-0-2'))).toMatchObject({ kind: 'member', formerHolders: 1 })
     expect(layout.boxes.some(({ id }) => id === gone.peer)).toBe(false)
   })
 
-  test('who is awaited has its place already', () => {
+  test('an expected member already has its position', () => {
     const position = { service: 'web', cloud: 'north', slot: 1, generation: 0, expiresAt: '2026-01-01T00:00:00Z' }
     const waiting = layOut([], { mesh: meshOf([memberAt('north', 'web', 0)], [position]) })
     const joined = layOut([memberAt('north', 'web', 0), memberAt('north', 'web', 1)])
@@ -138,7 +138,7 @@ describe('nothing jumps', () => {
 })
 
 describe('many members', () => {
-  test('are one box with their numbers, until somebody opens it', () => {
+  test('are collapsed into one box with counts until it is expanded', () => {
     const many = [
       ...workers('north', COLLAPSE_ABOVE),
       memberAt('north', 'worker', COLLAPSE_ABOVE, { status: 'suspect' }),
@@ -154,7 +154,7 @@ describe('many members', () => {
     expect(boxOf(opened, 'group:north/worker')).toMatchObject({ fold: 'open' })
   })
 
-  test('as many as fit are shown each', () => {
+  test('are shown individually as long as they fit', () => {
     expect(layOut(workers('north', COLLAPSE_ABOVE)).boxes.filter(({ kind }) => kind === 'member')).toHaveLength(
       COLLAPSE_ABOVE + 1,
     )
@@ -162,13 +162,13 @@ describe('many members', () => {
 })
 
 describe('links', () => {
-  test('lead from the coordinator to who is connected, and to nobody else', () => {
+  test('lead from the coordinator to connected members only', () => {
     const near = memberAt('north', 'web', 0, connected())
     const { links } = layOut([near, memberAt('north', 'web', 1)])
     expect(links.map(({ from, to }) => [from, to])).toEqual([[COORDINATOR.peer, near.peer]])
   })
 
-  test('of a folded group are one, relayed only if all are', () => {
+  test('of a collapsed group are merged, and relayed only if all are', () => {
     const direct = workers('north', 30, connected())
     const relayed = workers('south', 30, connected(true))
     const { links } = layOut([...direct, ...relayed])
@@ -178,14 +178,14 @@ describe('links', () => {
     ])
   })
 
-  test('that both ends report are one', () => {
+  test('that both ends report are merged', () => {
     const near = memberAt('north', 'web', 0, connected())
     const mesh = meshOf([near])
     const back = { from: near.peer, to: COORDINATOR.peer, reportedBy: near.peer, isRelayed: false }
     expect(layOut([], { mesh: { ...mesh, links: [...mesh.links, back] } }).links).toHaveLength(1)
   })
 
-  test('to somebody who is not drawn are left out', () => {
+  test('to a member that is not drawn are omitted', () => {
     const mesh = meshOf([])
     const link = { from: COORDINATOR.peer, to: peerOf('nobody'), reportedBy: COORDINATOR.peer, isRelayed: false }
     expect(layOut([], { mesh: { ...mesh, links: [link] } }).links).toEqual([])
@@ -210,7 +210,7 @@ describe('links', () => {
   })
 })
 
-/** Whether an upright or level line goes through the inside of a box. */
+/** Whether a vertical or horizontal line passes through the inside of a box. */
 function crosses(box: Box, a: { x: number; y: number }, b: { x: number; y: number }): boolean {
   const left = Math.min(a.x, b.x)
   const top = Math.min(a.y, b.y)

@@ -19,7 +19,7 @@ const silent = memberAt('cern', 'worker', 10, { status: 'suspect' })
 const all = [silent, far, near, COORDINATOR]
 const { lastSeenAgoMs: _, ...unheard } = silent
 
-test('statuses are counted, and told without those that nobody is in', () => {
+test('statuses are counted, and those with no members are omitted', () => {
   expect(describeCounts(countStatuses(all))).toBe('2 alive, 1 suspect, 1 gone')
   expect(describeCounts(countStatuses([]))).toBe('no members')
 })
@@ -43,18 +43,18 @@ test('members are sorted by cloud, service and slot as a number, the coordinator
   expect(sortMembers([...all, two], 'cloud', false)).toEqual([COORDINATOR, near, two, silent, far])
 })
 
-test('other orders keep that order among equals', () => {
+test('other sort orders use that order to break ties', () => {
   expect(sortMembers(all, 'status', false)).toEqual([COORDINATOR, near, silent, far])
   expect(sortMembers(all, 'status', true)).toEqual([far, silent, COORDINATOR, near])
   expect(sortMembers(all, 'name', false)).toEqual([COORDINATOR, near, far, silent])
 })
 
-test('who was never heard, or is not connected, comes last', () => {
+test('members that were never seen or are not connected come last', () => {
   expect(sortMembers([unheard, far, near], 'lastSeen', false)).toEqual([near, far, unheard])
   expect(sortMembers([silent, near], 'rtt', false)).toEqual([near, silent])
 })
 
-test('the holder of a place is found by its generation too', () => {
+test('the holder of a slot is also found by its generation', () => {
   const position = { service: 'worker', cloud: 'torino', slot: 2, generation: 0 }
   const mesh = { members: all }
   expect(findHolder(mesh, position)).toBe(far)

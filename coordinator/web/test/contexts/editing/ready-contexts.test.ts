@@ -2,13 +2,13 @@ import { describe, expect, test } from 'vitest'
 import { READY_CONTEXTS } from '../../../src/contexts/editing/ready-contexts.ts'
 import { analyzeContext } from '../../../src/editor/analyze-context.ts'
 
-test('a new context can start from all that come with Muster', () => {
+test('a new context can start from any built-in context', () => {
   expect(READY_CONTEXTS.length).toBeGreaterThanOrEqual(12)
 })
 
-describe('a context to start from', () => {
+describe('a starter context', () => {
   test.each(READY_CONTEXTS.map((context) => [context.name, context] as const))(
-    '“%s” says what it is for, has no problem and does something',
+    '“%s” describes its purpose, has no problems and does something',
     (_, { title, summary, text }) => {
       expect(title).not.toBe('')
       expect(summary).not.toBe('')
