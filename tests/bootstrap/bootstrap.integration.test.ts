@@ -27,7 +27,7 @@ afterAll(async () => {
   world[Symbol.dispose]()
 })
 
-/** A machine of its own, whose release is that of the coordinator. */
+/** Creates a fresh machine with the same release as the coordinator. */
 async function machineWith(...fetchers: readonly string[]): Promise<ShellWorld> {
   const machine = await createShellWorld(fetchers)
   onTestFinished(() => machine[Symbol.dispose]())
@@ -37,7 +37,7 @@ async function machineWith(...fetchers: readonly string[]): Promise<ShellWorld> 
 const installed = (machine: ShellWorld) => join(machine.root, 'usr/lib/muster/muster-agent')
 const workFolder = (machine: ShellWorld) => join(machine.root, 'var/lib/muster-bootstrap')
 
-/** Answers as a test wants; gives what was asked. */
+/** Starts a server with scripted responses and records the requests. */
 async function serve(
   handler: Parameters<typeof createServer>[1],
 ): Promise<{ readonly url: string; readonly server: Server }> {
@@ -53,7 +53,7 @@ async function serve(
 
 describe.each(SHELLS)('the bootstrap under %s', (_name, shell) => {
   test.each(['curl', 'wget', 'python3'])(
-    'installs from a coordinator with %s, and leaves nothing of its own',
+    'installs from a coordinator with %s and leaves no temporary files',
     async (fetcher) => {
       const machine = await machineWith(fetcher)
       const program = machine.program(coordinator.url, 'cloud-config')
@@ -71,7 +71,7 @@ describe.each(SHELLS)('the bootstrap under %s', (_name, shell) => {
     },
   )
 
-  test('refuses a file with another sum, from a mirror, and takes the right one from the coordinator', async () => {
+  test("rejects a mirror's file with a wrong checksum and falls back to the coordinator", async () => {
     const machine = await machineWith('curl')
     const evil = STAND_IN.replace('padding', 'Padding')
     const mirror = await serve((_request, response) => void response.end(evil))
@@ -81,7 +81,7 @@ describe.each(SHELLS)('the bootstrap under %s', (_name, shell) => {
     expect(readFileSync(installed(machine), 'utf8')).toBe(STAND_IN)
   })
 
-  test('never runs a file with another sum, gives up after its tries, and says what to do', async () => {
+  test('never runs a file with a wrong checksum, stops after its retries and prints the next step', async () => {
     const machine = await machineWith('curl')
     machine.stub('sleep', '#!/bin/sh\nexit 0\n')
     const mirror = await serve((_request, response) => void response.end(STAND_IN.replace('padding', 'Padding')))
@@ -92,7 +92,7 @@ describe.each(SHELLS)('the bootstrap under %s', (_name, shell) => {
     expect(readdirSync(workFolder(machine))).toEqual([])
   })
 
-  test('as a script does the same, and ends with what its tries ended with', async () => {
+  test('behaves the same as a script and exits with the status of its attempts', async () => {
     const machine = await machineWith('curl')
     const done = await machine.run(shell, machine.program(coordinator.url, 'script'))
     expect([done.code, machine.calls().length, readdirSync(join(machine.root, 'var/lib'))]).toEqual([0, 1, []])
@@ -104,7 +104,7 @@ describe.each(SHELLS)('the bootstrap under %s', (_name, shell) => {
 })
 
 describe('the bootstrap', () => {
-  test.each(['curl', 'wget', 'python3'])('goes on where a download with %s was interrupted', async (fetcher) => {
+  test.each(['curl', 'wget', 'python3'])('resumes an interrupted download with %s', async (fetcher) => {
     const machine = await machineWith(fetcher)
     machine.stub('sleep', '#!/bin/sh\nexit 0\n')
     const requests: (string | undefined)[] = []
@@ -124,11 +124,11 @@ describe('the bootstrap', () => {
     expect(stdout).toMatch(/\([1-9]\d* of \d+ bytes already downloaded\)/)
   })
 
-  test('waits between its tries for a coordinator that is down, longer each time, until it is up', async () => {
+  test('retries with increasing backoff until the coordinator is up', async () => {
     const machine = await machineWith('curl')
     const down = await startCoordinator({ distFolder: machine.dist, isStarted: false })
     onTestFinished(() => down.stop())
-    // Each pause of the program is a question to the test, which answers when it has done its part.
+    // Each sleep in the script blocks until the test has done its part and releases it.
     const pauses: number[] = []
     const gate = await serve((request, response) => {
       pauses.push(Number(request.url?.slice(1)))
@@ -146,7 +146,7 @@ describe('the bootstrap', () => {
     expect([pauses.length, bounds]).toEqual([3, [true, true, true]])
   })
 
-  test.each(['curl', 'wget', 'python3'])('tells in a line or two why %s cannot fetch', async (fetcher) => {
+  test.each(['curl', 'wget', 'python3'])('explains briefly why %s cannot download', async (fetcher) => {
     const machine = await machineWith(fetcher)
     const url = `http://127.0.0.1:${await freePort()}`
     const { stdout, stderr } = await machine.run(['dash'], machine.program(url, 'cloud-config'), [machine.root, '1'])
@@ -155,7 +155,7 @@ describe('the bootstrap', () => {
     expect(stderr.trim().split('\n').length).toBeLessThanOrEqual(2)
   })
 
-  test('starts from the beginning where a server has nothing more for what is there', async () => {
+  test('restarts a download that the server cannot resume', async () => {
     const machine = await machineWith('curl')
     machine.stub('sleep', '#!/bin/sh\nexit 0\n')
     mkdirSync(workFolder(machine), { recursive: true })
@@ -170,7 +170,7 @@ describe('the bootstrap', () => {
     expect([code, readFileSync(installed(machine), 'utf8')]).toEqual([0, STAND_IN])
   })
 
-  test('is not filled up by a server that sends without end', async () => {
+  test('does not fill the disk when a server sends endless data', async () => {
     const machine = await machineWith('curl')
     machine.stub('sleep', '#!/bin/sh\nexit 0\n')
     const { url } = await serve((_request, response) => {
@@ -186,7 +186,7 @@ describe('the bootstrap', () => {
     expect(readdirSync(workFolder(machine))).toEqual([])
   })
 
-  test('keeps what it fetched to root, and tries an install that failed again', async () => {
+  test('restricts the download to root and retries a failed install', async () => {
     const machine = await machineWith('curl')
     machine.failOnce()
     let mode = ''
@@ -204,7 +204,7 @@ describe('the bootstrap', () => {
     expect(stdout.match(/fetching/g)).toHaveLength(1)
   })
 
-  test('gives an agent that is there, but knows no coordinator, the coordinator; it fetches nothing', async () => {
+  test('sets the coordinator of an installed agent that has none, without downloading', async () => {
     const machine = await machineWith()
     mkdirSync(join(machine.root, 'usr/lib/muster'), { recursive: true })
     writeFileSync(installed(machine), STAND_IN, { mode: 0o755 })
@@ -214,7 +214,7 @@ describe('the bootstrap', () => {
     expect(readFileSync(join(machine.root, 'etc/muster/agent.conf'), 'utf8')).toBe(`coordinator=${coordinator.url}\n`)
   })
 
-  test('takes up an install that was cut off', async () => {
+  test('resumes an interrupted install', async () => {
     const machine = await machineWith('curl')
     mkdirSync(join(machine.root, 'usr/lib/muster'), { recursive: true })
     mkdirSync(join(machine.root, 'etc/muster'), { recursive: true })
@@ -236,7 +236,7 @@ describe('the bootstrap', () => {
     expect([code, machine.calls(), readFileSync(installed(machine), 'utf8')]).toEqual([0, [], 'a newer one'])
   })
 
-  test('says that there is no agent for a machine of another kind, and that none can be fetched without a program', async () => {
+  test('reports an unsupported architecture and a missing download tool', async () => {
     const strange = await machineWith('curl')
     strange.stub('uname', '#!/bin/sh\necho riscv64\n')
     const other = await strange.run(['dash'], strange.program(coordinator.url, 'cloud-config'))
@@ -246,7 +246,7 @@ describe('the bootstrap', () => {
     expect([none.code, none.stdout]).toEqual([75, expect.stringContaining('curl, wget and python3 are all missing')])
   })
 
-  test('is found faultless by shellcheck, as script and inside the cloud-config', async () => {
+  test('passes shellcheck, both as a script and inside the cloud-config', async () => {
     for (const format of USER_DATA_FORMATS) {
       const input = world.program('https://muster.example.org', format, ['https://mirror.example.org'])
       const { stdout, status } = spawnSync('shellcheck', ['--severity=style', '-'], { input, encoding: 'utf8' })
@@ -263,16 +263,16 @@ describe('muster context user-data', () => {
   afterEach(() => cli[Symbol.dispose]())
   const make = (...args: readonly string[]) => cli.run(['context', 'user-data', ...args])
 
-  test('prints what a machine can run at once, and warns of an address that no machine reaches', async () => {
+  test('prints runnable user-data and warns about an address that machines cannot reach', async () => {
     const { code, stdout, stderr } = await make('--format', 'script')
     expect([code, stderr]).toEqual([0, expect.stringContaining('only works on this machine')])
     const machine = await machineWith('curl')
-    // The coordinator of this file serves a release of its own; the sum in the text is that of it.
+    // This file's coordinator serves its own release, so the text contains that release's checksum.
     expect(stdout).toContain(world.release.files[0]?.sha256 ?? 'none')
     expect((await machine.run(['dash'], stdout)).code).toBe(0)
   })
 
-  test('takes a context of a file along, warns that it is readable, and writes a private file', async () => {
+  test('embeds a context file, warns that it is readable and writes a private file', async () => {
     const file = cli.file('mine.context', '[cernvm]\nusers=physicist:physicist:secretword\n')
     const out = join(cli.folder, 'user-data')
     const { code, stdout, stderr } = await make(file, '--coordinator', 'https://muster.example.org', '--out', out)
@@ -285,7 +285,7 @@ describe('muster context user-data', () => {
     expect((await make(file, '--out', out)).code).toBe(65)
   })
 
-  test('says by how much a context is too large, and fits it in with --gzip', async () => {
+  test('reports by how much a context is too large, and makes it fit with --gzip', async () => {
     const file = cli.file('large.context', `#!/bin/sh.after\n${'# a long remark\n'.repeat(1500)}exit 0\n`)
     const refused = await make(file)
     expect([refused.code, refused.stdout]).toEqual([65, ''])
@@ -294,7 +294,7 @@ describe('muster context user-data', () => {
     expect((await make(file, '--gzip', '--out', join(cli.folder, 'user-data.gz'))).code).toBe(0)
   })
 
-  test('believes only a channel that one of its own keys has signed', async () => {
+  test('trusts only a channel signed by one of its own keys', async () => {
     const right = cli.file('right.keys', `# the project\n${world.releaseKey}\n`)
     const wrong = cli.file('wrong.keys', `${(await machineWith()).releaseKey}\n`)
     const proven = await make('--release-key', right, '--json')
@@ -303,7 +303,7 @@ describe('muster context user-data', () => {
     expect([refused.code, refused.stderr]).toEqual([65, expect.stringContaining('error[unknown-key]')])
   })
 
-  test('names the channels that there are when one is asked for that is not', async () => {
+  test('lists the available channels when an unknown one is requested', async () => {
     expect(await make('--channel', 'edge')).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('Available channels: stable.'),

@@ -23,7 +23,7 @@ const INPUT: UserDataInput = {
 }
 const CONTEXT = '#!/bin/sh.after\r\necho "für alle"\r\nexit 0\r\n\r\n[cernvm]\r\nusers=a:b:c\r\n'
 
-/** Says as JSON which parts cloud-init sees in a file, as its handlers get them. */
+/** Prints, as JSON, the parts that cloud-init finds in a file, as its handlers receive them. */
 const READ_PARTS = `
 import json, sys
 from cloudinit import helpers, user_data, util
@@ -32,7 +32,7 @@ parts = [p for p in message.walk() if not p.is_multipart()]
 print(json.dumps([[p.get_content_type(), util.fully_decoded_payload(p)] for p in parts]))
 `
 
-describe.runIf(canBuildTrees())('the cloud-init of Debian', () => {
+describe.runIf(canBuildTrees())("Debian's cloud-init", () => {
   let tree: TreeCopy
   beforeAll(async () => {
     tree = await copyTree(WITH_CLOUD_INIT)
@@ -45,13 +45,13 @@ describe.runIf(canBuildTrees())('the cloud-init of Debian', () => {
     return spawnSync('chroot', [tree.root, ...command], { encoding: 'utf8' })
   }
 
-  test('finds the cloud-config valid', () => {
+  test('accepts the cloud-config as valid', () => {
     const { text } = renderUserData(INPUT)
     const { status, stdout, stderr } = inTree('/tmp/user-data', text, 'cloud-init', 'schema', '-c', '/tmp/user-data')
     expect([status, stdout + stderr]).toEqual([0, expect.stringContaining('Valid cloud-config')])
   })
 
-  test.each(['plain', 'gzip'])('sees the parts of a message as they were put in, %s', async (form) => {
+  test.each(['plain', 'gzip'])('reads the parts of a multipart message unchanged, %s', async (form) => {
     const { text } = renderUserData({ ...INPUT, context: CONTEXT })
     const bytes = form === 'gzip' ? await compressUserData(text) : text
     const { stdout, stderr } = inTree('/tmp/user-data', bytes, 'python3', '-c', READ_PARTS, '/tmp/user-data')
@@ -62,7 +62,7 @@ describe.runIf(canBuildTrees())('the cloud-init of Debian', () => {
     expect(parts[0]?.[1]).toMatch(/^#cloud-config\n(?:.*\n)*runcmd:\n/)
   })
 
-  test('and its systemd take the unit, which every boot wants', () => {
+  test('and systemd accept the unit, which starts on every boot', () => {
     const { write_files: files }: { write_files: { path: string; content: string }[] } = parse(
       renderUserData(INPUT).text,
     )

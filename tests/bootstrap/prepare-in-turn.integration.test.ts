@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
 import { until } from '../until.ts'
 
-/** Counts its runs, and installs once the file `go` is there. It ends with the command that has started it. */
+/** A fake npm that counts its runs and installs once the file `go` exists. It exits with its parent command. */
 const NPM = `#!/bin/sh
 exec setpriv --pdeathsig KILL -- sh -c '
   echo >> installs
@@ -51,7 +51,7 @@ function installs(): number {
   return existsSync(path) ? readFileSync(path, 'utf8').length : 0
 }
 
-test('commands prepare one checkout in turn, also after one was killed, and then run side by side', async () => {
+test('commands prepare a checkout one at a time, even after one is killed, and then run concurrently', async () => {
   const first = startCommand()
   await until('the first to install', () => installs() === 1 || undefined)
   const others = [startCommand(), startCommand()]

@@ -8,7 +8,7 @@ import { channelPath, filePath, type Release } from '@muster/protocol/wire/relea
 import { parse } from 'yaml'
 import { type Ended, startProgram } from '../program.ts'
 
-/** A stand-in for the agent: it writes down how it was called, and installs what the real one leaves. */
+/** A stub agent that records its invocations and installs the same files as the real one. */
 export const STAND_IN = `#!/bin/sh
 set -eu
 root= coordinator= keys=
@@ -31,7 +31,7 @@ exit 0
 # ${'padding '.repeat(40_000)}
 `
 
-/** Programs of the machine that the bootstrap may use beside one that fetches. */
+/** System programs that the bootstrap script may use, besides a download tool. */
 const BASICS = [
   'cat',
   'chmod',
@@ -50,26 +50,26 @@ const BASICS = [
   'wc',
 ]
 
-/** A dist folder with a stand-in, a machine as a folder, and shells with few programs. */
+/** A dist folder with a stub agent, a folder that acts as the machine, and shells with a minimal PATH. */
 export interface ShellWorld extends Disposable {
   readonly dist: string
   readonly root: string
   readonly release: Release
   readonly releaseKey: string
-  /** What is served for this machine; change it to be somebody who serves something else. */
+  /** The file served for this machine. Modify it to simulate a tampered download. */
   readonly agentFile: string
-  /** How the stand-in was called, one line each. */
+  /** The stub's invocations, one per line. */
   calls(): readonly string[]
-  /** Lets the next install of the stand-in fail. */
+  /** Makes the stub's next install fail. */
   failOnce(): void
-  /** The program as it comes out of the user-data. */
+  /** The script as extracted from the user-data. */
   program(coordinatorUrl: string, format: UserDataFormat, mirrors?: readonly string[]): string
-  /** Puts a program of the test in place of one of the machine, for the shells. */
+  /** Replaces a system program with a stub in these shells. */
   stub(name: string, script: string): void
   run(shell: readonly string[], program: string, args?: readonly string[]): Promise<Ended>
 }
 
-/** @param fetchers - which of curl, wget and python3 the machine has, or names of busybox's own */
+/** @param fetchers - which of curl, wget and python3 the machine has, or names of busybox applets */
 export async function createShellWorld(fetchers: readonly string[]): Promise<ShellWorld> {
   const folder = mkdtempSync(join(tmpdir(), 'muster-bootstrap-'))
   const [dist, root, bin] = ['dist', 'root', 'bin'].map((name) => join(folder, name)) as [string, string, string]
@@ -124,14 +124,14 @@ export async function createShellWorld(fetchers: readonly string[]): Promise<She
   }
 }
 
-/** Absolute path of a program of this machine, as Debian has it. */
+/** Returns the absolute path of a system program in Debian's layout. */
 function findProgram(name: string): string {
   for (const folder of ['/usr/bin', '/bin', ...(process.env['PATH'] ?? '').split(delimiter)]) {
     try {
       readFileSync(join(folder, name))
       return join(folder, name)
     } catch {
-      // The next folder.
+      // Try the next folder.
     }
   }
   throw new Error(`there is no ${name} on this machine (looked beside ${dirname('/usr/bin/x')})`)

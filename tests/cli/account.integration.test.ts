@@ -24,7 +24,7 @@ const loginByPassword = () =>
   cli.run(atServer('login', '--login', 'alice', '--password-stdin'), { stdin: `${PASSWORD}\n` })
 
 describe('muster login', () => {
-  test('by password keeps a token in a file that only its owner can read, and never the password', async () => {
+  test('with a password stores a token in an owner-only file and never stores the password', async () => {
     expect(await loginByPassword()).toMatchObject({ code: 0, stdout: expect.stringContaining('as alice until') })
     const stored = cli.credentials()
     expect(stored?.mode).toBe(0o600)
@@ -39,7 +39,7 @@ describe('muster login', () => {
     expect(cli.credentials()).toBeUndefined()
   })
 
-  test('by a token from standard input checks it first', async () => {
+  test('with a token on standard input validates it first', async () => {
     const refused = await cli.run(atServer('login', '--token-stdin'), { stdin: 'mst_nonsense\n' })
     expect(refused).toMatchObject({ code: 77 })
     expect(refused.stderr + refused.stdout).not.toContain('mst_nonsense')
@@ -48,7 +48,7 @@ describe('muster login', () => {
     expect(empty).toMatchObject({ code: 65, stderr: expect.stringContaining('has no token') })
   })
 
-  test('by device shows a code, waits until it is approved in a browser, and signs in', async () => {
+  test('with the device flow shows a code, waits for approval in a browser and signs in', async () => {
     const browser = await signUp(coordinator.url, 'bob')
     const login = cli.start(atServer('login', '--json'))
     const code = await until('a one-time code', () => /"userCode":"([A-Z]{4}-[A-Z]{4})"/.exec(login.stderr())?.[1])
@@ -61,7 +61,7 @@ describe('muster login', () => {
     expect(JSON.parse((await cli.run(['whoami', '--json'])).stdout)).toMatchObject({ login: 'bob' })
   })
 
-  test('that is given up by Ctrl-C stores nothing, and exits 1', async () => {
+  test('interrupted by Ctrl-C stores nothing and exits 1', async () => {
     const login = cli.start(atServer('login'))
     await until('a one-time code', () => (login.stderr().includes('Waiting') ? true : undefined))
     const ended = await login.stop('SIGINT')
@@ -73,11 +73,11 @@ describe('muster login', () => {
     [['login', '--password-stdin']],
     [['login', '--login', 'alice']],
     [['login', '--password-stdin', '--token-stdin', '--login', 'a']],
-  ])('refuses options that make no sense together: %j', async (args) => {
+  ])('rejects conflicting options: %j', async (args) => {
     expect(await cli.run(atServer(...args), { stdin: 'x' })).toMatchObject({ code: 64 })
   })
 
-  test('warns of a coordinator that is not encrypted, and knows that loopback is', async () => {
+  test('warns about an unencrypted coordinator, except on loopback', async () => {
     expect((await loginByPassword()).stderr).not.toContain('warning')
     const plain = await cli.run(['--server', 'http://muster.invalid', 'login', '--token-stdin'], { stdin: 'x' })
     expect(plain).toMatchObject({ code: 69, stderr: expect.stringMatching(/warning: .*not encrypted/) })
@@ -94,7 +94,7 @@ describe('muster logout', () => {
     expect(reused).toMatchObject({ code: 77 })
   })
 
-  test('forgets the token of a coordinator that is gone too, and says so', async () => {
+  test('removes the token even if the coordinator is unreachable, and reports that', async () => {
     const gone = await startCoordinatorHere()
     await signUp(gone.url, 'alice', PASSWORD)
     const login = ['--server', gone.url, 'login', '--login', 'alice', '--password-stdin']
@@ -105,7 +105,7 @@ describe('muster logout', () => {
     expect(cli.credentials()?.text).not.toContain('mst_')
   })
 
-  test('without a sign-in says so', async () => {
+  test('reports when not signed in', async () => {
     expect(await cli.run(atServer('logout'))).toMatchObject({
       code: 0,
       stdout: expect.stringContaining('not signed in'),
@@ -124,12 +124,12 @@ describe('a command that needs a coordinator', () => {
     expect(ended).toMatchObject({ code: 77, stderr: expect.stringContaining('error[not-signed-in]') })
   })
 
-  test('takes the token of MUSTER_TOKEN first', async () => {
+  test('prefers the token in MUSTER_TOKEN', async () => {
     await loginByPassword()
     expect(await cli.run(['whoami'], { env: { MUSTER_TOKEN: 'mst_other' } })).toMatchObject({ code: 77 })
   })
 
-  test('says that nobody listens there, and exits 69', async () => {
+  test('reports that nothing is listening and exits 69', async () => {
     const gone = await startCoordinatorHere()
     await gone.stop()
     const ended = await cli.run(['--server', gone.url, 'machine', 'list', '--json'], { env: { MUSTER_TOKEN: 'x' } })
@@ -151,7 +151,7 @@ describe('a command that needs a coordinator', () => {
     expect(ended).toMatchObject({ code: 78, stderr: expect.stringContaining('chmod 600') })
   })
 
-  test.each(['{', '{"version":2}', '[]'])('refuses a stored sign-in that is damaged: %s', async (content) => {
+  test.each(['{', '{"version":2}', '[]'])('rejects a corrupt stored sign-in: %s', async (content) => {
     await loginByPassword()
     const { writeFileSync } = await import('node:fs')
     writeFileSync(cli.credentialsFile, content)

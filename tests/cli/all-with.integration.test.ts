@@ -29,7 +29,11 @@ beforeAll(async () => {
 })
 afterAll(() => people.stop())
 
-/** Gives all machines with `lab` that context again. @returns how it ended, and each order as it arrived: `NAME TYPE` */
+/**
+ * Applies `lab` again to all machines that have it.
+ *
+ * @returns the result, and each order in arrival order as `NAME TYPE`
+ */
 async function applyToAll(scriptOf: (name: string) => Script, ...options: readonly string[]) {
   const orders: string[] = []
   const stop = new AbortController()
@@ -59,7 +63,7 @@ const STILL_FAILING = endingWith({
 })
 const REFUSING: Script = () => [{ type: 'refused', code: 'context-invalid', message: 'it has errors', diagnostics: [] }]
 
-test('one machine goes first, and the others with that context follow its success', async () => {
+test('one machine is updated first, and the others with that context follow if it succeeds', async () => {
   const { code, stdout, stderr, orders } = await applyToAll(() => OBEDIENT, '--yes')
   expect(code).toBe(0)
   expect(stderr).toContain('Applying to three first; the others follow if it succeeds.')
@@ -73,7 +77,7 @@ test.each([
   ['has a script that fails', SCRIPT_FAILED, 1, 'to three, but 1 step failed'],
   ['still lacks something', STILL_FAILING, 1, 'changed nothing on three: 0 changes, 1 not done'],
   ['refuses the context', REFUSING, 65, 'three rejected the context: it has errors'],
-])('no other machine is asked when the first %s', async (_what, script, exitCode, args) => {
+])('no other machine is contacted when the first %s', async (_what, script, exitCode, args) => {
   const { code, stdout, orders } = await applyToAll(() => script, '--yes')
   expect(code).toBe(exitCode)
   expect(new Set(orders.map((order) => order.split(' ')[0]))).toEqual(new Set(['three']))
@@ -81,7 +85,7 @@ test.each([
   expect(stdout).toContain('Skipped the remaining machines (2).')
 })
 
-test('a later machine that fails stops nobody, and is named in JSON', async () => {
+test('a later failure does not stop the other machines and is reported in JSON', async () => {
   const { code, stdout } = await applyToAll((name) => (name === 'two' ? REFUSING : OBEDIENT), '--yes', '--json')
   expect(code).toBe(1)
   expect(JSON.parse(stdout).machines).toMatchObject([
@@ -95,6 +99,6 @@ test('a later machine that fails stops nobody, and is named in JSON', async () =
   ])
 })
 
-test('nothing is applied where nobody can be asked', async () => {
+test('nothing is applied when confirmation is not possible', async () => {
   expect(await applyToAll(() => OBEDIENT)).toMatchObject({ code: 64, orders: ['three plan'] })
 })

@@ -27,7 +27,7 @@ function claim(machine: ScriptedMachine, more: Partial<ClaimOptions> = {}): Prom
 }
 
 describe('a claimant', () => {
-  test('becomes known to the machine, which then obeys', async () => {
+  test('becomes known to the machine, which then accepts its orders', async () => {
     const machine = await issueMachine(coordinator.url)
     const serving = machine.serve(OBEDIENT)
     const claimed = await claim(machine)
@@ -41,7 +41,7 @@ describe('a claimant', () => {
     await claimed.close()
   })
 
-  test('hears of a machine that does not answer', async () => {
+  test('detects a machine that does not respond', async () => {
     const machine = await issueMachine(coordinator.url)
     const claimed = await claim(machine, { silenceMs: 300 })
     expect(await failureCode(claimed.connect())).toBe('machine-silent')
@@ -49,7 +49,7 @@ describe('a claimant', () => {
     expect((await machine.api.pairings.messages(machine.pairing.pairingId)).state).toBe('waiting')
   })
 
-  test('hears of a machine that falls silent after the handshake', async () => {
+  test('detects a machine that stops responding after the handshake', async () => {
     const machine = await issueMachine(coordinator.url)
     const proving = machine.respondToShare().then(({ finish }) => finish())
     const claimed = await claim(machine, { silenceMs: 2000 })
@@ -58,7 +58,7 @@ describe('a claimant', () => {
     expect(await failureCode(claimed.introduce(await openClientOf(alice.api)))).toBe('machine-silent')
   })
 
-  test('that gives up after the handshake leaves a machine without an owner', async () => {
+  test('that aborts after the handshake leaves the machine unowned', async () => {
     const machine = await issueMachine(coordinator.url)
     const proving = machine.respondToShare().then(({ finish }) => finish())
     const claimed = await claim(machine)
@@ -68,7 +68,7 @@ describe('a claimant', () => {
     expect((await machine.api.pairings.messages(machine.pairing.pairingId)).state).toBe('waiting')
   })
 
-  test('hears that the machine could not remember it, and why', async () => {
+  test('is notified that the machine could not store it, and why', async () => {
     const machine = await issueMachine(coordinator.url)
     const serving = machine.turnAway({ type: 'closed', code: 'not-stored', message: 'its disk is full' })
     const claimed = await claim(machine)
@@ -81,7 +81,7 @@ describe('a claimant', () => {
     await serving
   })
 
-  test('hears that the machine has burned its PIN', async () => {
+  test('is notified that the machine has invalidated its PIN', async () => {
     const machine = await issueMachine(coordinator.url)
     const claimed = await claim(machine)
     const connecting = failureCode(claimed.connect())
@@ -94,7 +94,7 @@ describe('a claimant', () => {
     ['declined', 'declined'],
     ['protocol', 'protocol'],
     ['wrong-pin', 'pin-wrong'],
-  ] as const)('hears why the machine rejected the claim: %s', async (reason, code) => {
+  ] as const)('receives the reason why the machine rejected the claim: %s', async (reason, code) => {
     const machine = await issueMachine(coordinator.url)
     const claimed = await claim(machine)
     const connecting = failureCode(claimed.connect())
@@ -103,7 +103,7 @@ describe('a claimant', () => {
     expect(await connecting).toBe(code)
   })
 
-  test('goes on through lost connections, and a message that arrives twice counts once', async () => {
+  test('survives lost connections, and a duplicate message counts once', async () => {
     const machine = await issueMachine(coordinator.url)
     let calls = 0
     const unsteady = createApiClient({
@@ -113,7 +113,7 @@ describe('a claimant', () => {
         calls += 1
         if (calls % 3 === 1) throw new TypeError('fetch failed')
         const response = await alice.fetch(url, init)
-        // The request was heard, its answer is lost: the client cannot know, and sends the message again.
+        // The request arrived but its response is lost. The client cannot know that, so it resends the message.
         if (calls % 3 === 2 && init.method === 'POST' && url.includes('/messages')) throw new TypeError('fetch failed')
         return response
       },
@@ -128,7 +128,7 @@ describe('a claimant', () => {
     expect((await serving).received.map(({ type }) => type)).toEqual(['plan', 'apply'])
   })
 
-  test('stops at once when it is told to', async () => {
+  test('stops immediately when aborted', async () => {
     const machine = await issueMachine(coordinator.url)
     const enough = new AbortController()
     const claimed = await claim(machine, { signal: enough.signal })
@@ -137,7 +137,7 @@ describe('a claimant', () => {
     await expect(connecting).rejects.toThrow('enough')
   })
 
-  test('cannot post to the machine of somebody else', async () => {
+  test("cannot post to another user's machine", async () => {
     const machine = await issueMachine(coordinator.url)
     const claimed = await claim(machine)
     const bob = await signUp(coordinator.url, 'bob')

@@ -16,8 +16,8 @@ afterAll(() => coordinator.stop())
 
 const PLAIN = { description: '', note: '', format: 'plain', body: '[cernvm]\n' } as const
 
-describe('the client at a real coordinator', () => {
-  test('reads what it is, without a sign-in', async () => {
+describe('the client against a real coordinator', () => {
+  test("reads the coordinator's info without signing in", async () => {
     const stranger = createApiClient({
       baseUrl: coordinator.url,
       random: systemRandom,
@@ -27,7 +27,7 @@ describe('the client at a real coordinator', () => {
     expect(await failureCode(stranger.accounts.session())).toBe('not-signed-in')
   })
 
-  test('lists, makes and revokes tokens', async () => {
+  test('lists, creates and revokes tokens', async () => {
     const { token, info } = await alice.api.accounts.createToken({
       name: 'reader',
       scopes: ['contexts:read'],
@@ -46,7 +46,7 @@ describe('the client at a real coordinator', () => {
     expect(await failureCode(reader.accounts.session())).toBe('not-signed-in')
   })
 
-  test('changes a context with its validator, and is told the current one when it is stale', async () => {
+  test('updates a context with its validator, and receives the current one when it is stale', async () => {
     const { value, etag } = await alice.api.contexts.create({ name: 'tagged', ...PLAIN })
     const changed = await alice.api.contexts.change(value.id, { description: 'new' }, etag)
     expect(changed.etag).not.toBe(etag)

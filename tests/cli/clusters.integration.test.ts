@@ -38,7 +38,7 @@ const options = (stdin = '') => ({ env: { MUSTER_TOKEN: token }, stdin })
 const muster = (...args: readonly string[]) => cli.run(['cluster', ...args], options())
 const named = () => `farm-${count}`
 
-/** Makes the cluster of this test. */
+/** Creates this test's cluster. */
 async function create(change: (text: string) => string = (text) => text): Promise<string> {
   const file = cli.file('farm.yaml', change(DEFINITION.replace('NAME', named())))
   expect(await muster('create', file)).toMatchObject({
@@ -49,7 +49,7 @@ async function create(change: (text: string) => string = (text) => text): Promis
 }
 
 describe('muster cluster', () => {
-  test('create makes a cluster from a file, list and show tell of it, and --update publishes a version', async () => {
+  test('create reads a cluster from a file, list and show display it, and --update saves a version', async () => {
     const file = await create()
     expect(await muster('list')).toMatchObject({ code: 0, stdout: expect.stringContaining(named()) })
     const shown = await muster('show', named())
@@ -61,7 +61,7 @@ describe('muster cluster', () => {
     expect(cluster).toMatchObject({ version: 2, definition: { description: 'for the thesis' } })
   })
 
-  test('validate and create tell every problem of a file with its line, and exit 65', async () => {
+  test('validate and create report every problem in a file with its line, and exit 65', async () => {
     const file = cli.file('wrong.yaml', DEFINITION.replace('NAME', 'farm').replace('[proxy]', '[proxi]'))
     const validated = await muster('validate', file)
     expect(validated).toMatchObject({ code: 65, stderr: expect.stringContaining('wrong.yaml:6:') })
@@ -105,7 +105,7 @@ describe('muster cluster', () => {
     await watching.stop('SIGINT')
   })
 
-  test('revoke and delete ask first', async () => {
+  test('revoke and delete prompt for confirmation', async () => {
     await create()
     expect(await muster('revoke', named(), PEER)).toMatchObject({ code: 64 })
     expect(await muster('revoke', named(), PEER, '--yes')).toMatchObject({ code: 0 })

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { hasProgram } from '../capabilities.ts'
 import { type CommandLine, createCommandLine } from './harness/command-line.ts'
 
-/** Stands for `muster names`: the names of an account, one of which would be a command if a shell expanded it. */
+/** Stub for `muster names`. One of the names would run a command if a shell expanded it. */
 const NAMES = `#!/bin/sh
 case "$1 $2" in
   'names context') printf '%s\\n' alice-desktop atlas-desktop '$(touch expanded)' ;;
@@ -25,7 +25,7 @@ beforeAll(() => {
 })
 afterAll(() => cli[Symbol.dispose]())
 
-/** What a shell offers for the last of the words. */
+/** Returns a shell's completions for the last argument. */
 function complete(shell: Shell, args: readonly string[]): readonly string[] {
   const script = cli.file(`completion.${shell}`, completionScript(createProgram({ run: async () => undefined }), shell))
   const env = { PATH: `${join(cli.folder, 'bin')}:/usr/bin:/bin`, HOME: cli.folder, MUSTER_SERVER: 'usual' }
@@ -38,7 +38,7 @@ function probe(shell: Shell, script: string, args: readonly string[]): readonly 
   if (shell === 'fish') return ['-c', `source '${script}'; complete -C '${args.join(' ')}' | string split -f 1 \\t`]
   const line = args.map((arg) => `'${arg}'`).join(' ')
   const call = `COMP_WORDS=(${line}); COMP_CWORD=${args.length - 1}; _muster; printf '%s\\n' "\${COMPREPLY[@]}"`
-  // The last option is as the bashcompinit of zsh has it when it calls such functions.
+  // The last option matches what zsh's bashcompinit sets when it calls completion functions.
   return shell === 'bash'
     ? ['-c', `source '${script}'; ${call}`]
     : ['-f', '-c', `autoload -U compinit; compinit -u; source '${script}'; setopt ksharrays; ${call}`]
@@ -66,13 +66,16 @@ describe.each(['bash', 'zsh', 'fish'] as const)('in %s', (shell) => {
     [['cluster', 'members', ''], ['demo']],
     [['token', 'revoke', ''], ['nightly']],
     [['token', 'create', 'x', '--scope', 'events'], ['events:read']],
-  ])('%j is completed by %j', (args, expected) => {
+  ])('%j completes to %j', (args, expected) => {
     expect(complete(shell, ['muster', ...args])).toEqual(expected)
   })
 
-  test.runIf(hasProgram(shell))('names come from the coordinator of the line, and no shell expands them', () => {
-    expect(complete(shell, ['muster', '--server', 'there', 'machine', 'show', 'at']).join()).toMatch(/at\\? there/)
-    expect(complete(shell, ['muster', 'context', 'show', '']).join()).toContain('touch')
-    expect(existsSync(join(cli.folder, 'expanded'))).toBe(false)
-  })
+  test.runIf(hasProgram(shell))(
+    'names come from the coordinator given on the command line, and no shell expands them',
+    () => {
+      expect(complete(shell, ['muster', '--server', 'there', 'machine', 'show', 'at']).join()).toMatch(/at\\? there/)
+      expect(complete(shell, ['muster', 'context', 'show', '']).join()).toContain('touch')
+      expect(existsSync(join(cli.folder, 'expanded'))).toBe(false)
+    },
+  )
 })

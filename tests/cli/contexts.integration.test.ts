@@ -31,7 +31,7 @@ const saveContext = (text: string, ...more: readonly string[]) =>
   muster(['context', 'save', '-', '--name', 'atlas', ...more], text)
 
 describe('muster context save', () => {
-  test('makes a context, then versions of it, and no version of an unchanged text', async () => {
+  test('creates a context, then new versions, but none for unchanged text', async () => {
     expect(await saveContext(ONE)).toMatchObject({ code: 0, stdout: expect.stringContaining('Saved atlas@1') })
     expect(await saveContext(TWO, '--note', 'for ATLAS')).toMatchObject({ stdout: expect.stringContaining('atlas@2') })
     expect(await saveContext(TWO)).toMatchObject({ code: 0, stdout: expect.stringContaining('is already up to date') })
@@ -39,7 +39,7 @@ describe('muster context save', () => {
     expect(context?.latest).toMatchObject({ version: 2, note: 'for ATLAS', format: 'plain' })
   })
 
-  test('describes a new context by its own heading, unless it is sealed', async () => {
+  test("uses a new context's heading as its description, unless it is sealed", async () => {
     const text = `# A desk\n#\n# For those who sit.\n\n${ONE}`
     await saveContext(text)
     expect((await muster(['context', 'list'])).stdout).toContain('A desk: For those who sit.')
@@ -57,13 +57,13 @@ describe('muster context save', () => {
     expect((await alice.api.contexts.list()).items[0]?.description).toBe('the second')
   })
 
-  test('refuses a context with errors before it asks the coordinator, and exits 65', async () => {
+  test('rejects an invalid context before contacting the coordinator, and exits 65', async () => {
     const ended = await saveContext('[cernvm]\nusrs=x\n', '--strict')
     expect(ended).toMatchObject({ code: 65, stdout: '', stderr: expect.stringContaining('error[unknown-key]') })
     expect((await alice.api.contexts.list()).items).toEqual([])
   })
 
-  test('seals here: neither text nor passphrase reach the coordinator', async () => {
+  test('seals locally: neither text nor passphrase reaches the coordinator', async () => {
     const file = cli.file('sealed.context', ONE)
     const passphraseFile = cli.file('passphrase', `${PASSPHRASE}\n`)
     const sealing = ['context', 'save', file, '--name', 'atlas', '--seal', '--passphrase-file', passphraseFile]
@@ -102,7 +102,7 @@ describe('muster context save', () => {
     [['--name', 'a', '--passphrase-file', 'x']],
     [['--name', 'a', '--seal', '--passphrase-file', '-']],
     [[]],
-  ])('refuses options that make no sense, and exits 64: %j', async (options) => {
+  ])('rejects invalid options and exits 64: %j', async (options) => {
     expect(await muster(['context', 'save', '-', ...options], ONE)).toMatchObject({ code: 64, stdout: '' })
   })
 })
@@ -168,7 +168,7 @@ describe('muster context list, show, diff and clone', () => {
     })
   })
 
-  test("another person's context is not there", async () => {
+  test("another user's context is not found", async () => {
     await saveContext(ONE)
     const bob = await signUp(coordinator.url, 'bob')
     const other = await bob.api.accounts.createToken({ name: 'x', scopes: ['contexts:read'], expiresInDays: 1 })

@@ -29,9 +29,9 @@ afterAll(async () => {
 
 const muster = (...args: readonly string[]) => cli.run(args, { env: { MUSTER_TOKEN: token } })
 
-test('cost says where no price is known, and how much of the budget is used, whichever days it shows', async () => {
+test('cost reports missing prices and budget usage, regardless of the days shown', async () => {
   await using agent = await startFakeAgent(coordinator.url, (await muster('cloud', 'add', 'north')).stdout.trim())
-  // Tomorrow counts for the budget, also if midnight comes during the test.
+  // Tomorrow counts toward the budget, even if the test runs past midnight.
   const day = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10)
   const seconds = 3 * 3600
   agent.costs = [
@@ -46,7 +46,7 @@ test('cost says where no price is known, and how much of the budget is used, whi
   expect(JSON.parse(later.stdout)).toMatchObject({ days: [], budget: { machineHours: 2, used: 3 } })
 })
 
-test('cost refuses a day that the calendar has not', async () => {
+test('cost rejects an invalid date', async () => {
   const refused = await muster('cluster', 'cost', 'farm', '--since', '2026-02-31')
   expect(refused).toMatchObject({ code: 64, stderr: expect.stringContaining('This is not a valid date.') })
 })

@@ -44,20 +44,20 @@ beforeEach(() => {
 afterEach(() => cli[Symbol.dispose]())
 
 const muster = (...args: readonly string[]) => cli.run(args, { env: { MUSTER_TOKEN: token } })
-/** What a token alone may not do. */
+/** For commands that a token alone does not permit. */
 const withPassword = (...args: readonly string[]) =>
   cli.run([...args, '--password-stdin'], { env: { MUSTER_TOKEN: token }, stdin: 'a long enough password\n' })
 const cloud = () => `cloud-${count}`
 const clusterFile = () => `farm-${count}`
 
-/** Makes the cloud of this test known and plays its agent. */
+/** Registers this test's cloud and starts a fake agent for it. */
 async function addCloud(name = cloud(), catalog = FAKE_CATALOG) {
   const added = await muster('cloud', 'add', name)
   expect(added).toMatchObject({ code: 0, stdout: expect.stringMatching(/^\S+\n$/) })
   return await startFakeAgent(coordinator.url, added.stdout.trim(), catalog)
 }
 
-/** The definition file of this test, changed as it says. */
+/** Writes this test's definition file, with an optional change. */
 function definition(change: (text: string) => string = (text) => text): string {
   return cli.file('farm.yaml', change(DEFINITION.replace('NAME', clusterFile()).replace('CLOUD', cloud())))
 }
@@ -65,7 +65,7 @@ function definition(change: (text: string) => string = (text) => text): string {
 const passphrase = () => ['--passphrase-file', cli.file('passphrase', `${PASSPHRASE}\n`)]
 
 describe('muster cloud', () => {
-  test('add gives a token once, for which only standard output or a private file has a place', async () => {
+  test('add outputs a token once, and only to standard output or a private file', async () => {
     const added = await muster('cloud', 'add', cloud())
     expect(added.stderr).toContain(`muster-cloud-agent enroll --coordinator ${coordinator.url}`)
     expect(added.stderr).not.toContain(added.stdout.trim())
@@ -82,7 +82,7 @@ describe('muster cloud', () => {
     })
   })
 
-  test('a stolen token lets no other agent serve a cloud, nor puts another cloud in its place', async () => {
+  test("a stolen token can neither replace a cloud's agent nor substitute another cloud", async () => {
     await using _agent = await addCloud()
     for (const command of ['token', 'remove']) {
       const args = ['cloud', command, cloud(), '--yes', '--password-stdin']
@@ -92,7 +92,7 @@ describe('muster cloud', () => {
     expect((await muster('cloud', 'list')).stdout).toMatch(new RegExp(`${cloud()} +ready`))
   })
 
-  test('show tells what can be had, and a cloud is switched off, on, and forgotten', async () => {
+  test('show lists the catalog, and a cloud can be disabled, enabled and forgotten', async () => {
     await using _agent = await addCloud()
     const shown = await muster('cloud', 'show', cloud())
     expect(shown.stdout).toMatch(/state +ready/)
@@ -135,7 +135,7 @@ describe('muster cluster', () => {
       /^2026-01-31 12:00:00 {2}cloud-\d+ {2}has 3/,
     )
 
-    // Running, wanted, draining, and why.
+    // Running, desired, draining, and the reason.
     expect((await muster('cluster', 'history', clusterFile())).stdout).toMatch(
       /UTC +3 +3 +0 +cloud-\d+: the owner changed the cluster/,
     )
@@ -145,7 +145,7 @@ describe('muster cluster', () => {
     expect(grown).toMatchObject({ code: 0, stderr: expect.stringContaining('+ 2 worker in cloud-') })
     expect(await muster('cluster', 'scale', clusterFile(), `worker=9@${cloud()}`)).toMatchObject({ code: 65 })
 
-    // The workers that were asked for stay, and the sealed context is known: no passphrase is needed.
+    // The requested workers stay, and the sealed context is already known, so no passphrase is needed.
     const file = definition((text) => text.replace('context: head,', 'context: head, flavor: { cpus: 4 },'))
     const changed = await muster('cluster', 'deploy', file, '--yes')
     expect(changed.code, changed.stderr).toBe(0)
@@ -160,7 +160,7 @@ describe('muster cluster', () => {
     expect(await withPassword('cloud', 'remove', cloud(), '--yes')).toMatchObject({ code: 0 })
   })
 
-  test('plan and deploy show changes that touch no machine, against the definition that runs', async () => {
+  test('plan and deploy show changes that affect no machine, compared with the deployed definition', async () => {
     await using _agent = await addCloud()
     const limited = (text: string) => `${text}budget: { machineHours: 9, per: day }\nendsAt: 2999-01-01T00:00:00Z\n`
     expect(await muster('cluster', 'deploy', definition(limited), '--yes', ...passphrase())).toMatchObject({ code: 0 })
@@ -190,7 +190,7 @@ Definition changes:
       stderr: expect.stringContaining(changes),
     })
 
-    // Published is not deployed.
+    // Saving a version does not deploy it.
     const { id = '' } = (await api.clusters.list({ name: clusterFile() })).items[0] ?? {}
     const { value, etag } = await api.clusters.get(id)
     const { budget: _budget, ...unlimited } = value.definition
@@ -204,7 +204,7 @@ Definition changes:
     expect((await api.clusters.version(id, definitionVersion)).definition.budget).toEqual(value.definition.budget)
   })
 
-  test('goes on when a context is gone, since its agents have it', async () => {
+  test('keeps working when a context is deleted, because its agents have a copy', async () => {
     await using agent = await addCloud()
     const context = { name: 'gone', description: '', note: '', format: 'plain', body: '[cernvm]\n' } as const
     const { value, etag } = await api.contexts.create(context)
@@ -266,7 +266,7 @@ Definition changes:
     expect(await muster('cluster', 'delete', clusterFile(), '--yes')).toMatchObject({ code: 0 })
   })
 
-  test('starts nothing while machines are missing, and says for each cloud why', async () => {
+  test('launches nothing without enough capacity, and gives the reason for each cloud', async () => {
     await using _agent = await addCloud(cloud(), { ...FAKE_CATALOG, quota: { instances: 2 } })
     const refused = await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())
     expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('missing machines: 1 of worker') })
@@ -276,7 +276,7 @@ Definition changes:
     expect(await muster('cluster', 'show', clusterFile())).toMatchObject({ code: 1 })
   })
 
-  test('plan refuses a context that waits for a service which is not there', async () => {
+  test('plan rejects a context that waits for an undefined service', async () => {
     await using _agent = await addCloud()
     const lonely = cli.file('lonely.context', '[cernvm]\nenvironment=PROXY={{service.sqiud.http}}\n')
     expect(await muster('context', 'save', lonely, '--name', 'lonely')).toMatchObject({ code: 0 })
@@ -314,7 +314,7 @@ Definition changes:
     expect(await muster('cluster', 'delete', clusterFile(), '--yes')).toMatchObject({ code: 0 })
   })
 
-  test('another command line cannot open the secrets, and can draw new ones', async () => {
+  test('another CLI client cannot open the secrets, but can generate new ones', async () => {
     await using agent = await addCloud()
     const file = definition()
     expect(await muster('cluster', 'deploy', file, '--yes', ...passphrase())).toMatchObject({ code: 0 })
@@ -325,13 +325,13 @@ Definition changes:
       code: 77,
       stderr: expect.stringMatching(/secrets-sealed.*--new-secrets/s),
     })
-    // Numbers need no secrets.
+    // Changing counts needs no secrets.
     expect(await elsewhere('scale', clusterFile(), 'worker=3', 'head=2')).toMatchObject({ code: 0 })
     expect(await elsewhere('deploy', file, '--new-secrets', ...passphrase())).toMatchObject({ code: 0 })
     expect(new Set(agent.bundles.map(({ seed }) => seed)).size).toBe(2)
   })
 
-  test('delete goes on after Ctrl-C, and forgets a cloud whose agent never comes back', async () => {
+  test('delete continues after Ctrl-C, and can forget a cloud whose agent never returns', async () => {
     const agent = await addCloud()
     expect(await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
     await agent[Symbol.asyncDispose]()

@@ -38,7 +38,7 @@ clouds: [{ agent: CLOUD }]
 `
 
 /**
- * Those that cannot succeed here: nothing is released, nobody has joined, no service has one machine alone, there is one cloud, and no
+ * Commands that cannot succeed here: there is no release, no member, no singleton service, no second cloud and no
  * identity provider.
  */
 const FAILING = new Set([
@@ -47,7 +47,7 @@ const FAILING = new Set([
   ...['account link', 'account unlink'],
 ])
 
-/** Those that the machine itself answers. */
+/** Commands that the machine itself responds to. */
 const OBEYED = new Set([
   'machine pin',
   'machine apply',
@@ -57,13 +57,13 @@ const OBEYED = new Set([
   'machine hardware',
 ])
 
-/** Those that end the sessions of an account, which the others need. */
+/** Commands that end the account's sessions, which the other commands need. */
 const ENDING = new Set(['account password', 'account delete', 'session end'])
 
 let coordinator: CoordinatorHere
 let cli: CommandLine
 let person: Person
-/** Somebody with whom things are shared. */
+/** The user that resources are shared with. */
 let bob: Person
 let token = ''
 let copies = 0
@@ -71,7 +71,7 @@ let copies = 0
 let obeying: ObeyingMachine | undefined
 /** Agents of the clouds that were added. */
 const agents: PlayedAgent[] = []
-/** Of those that `bob` gives away. */
+/** Agents of the clouds that `bob` transfers. */
 const givenAgents: PlayedAgent[] = []
 beforeAll(async () => {
   coordinator = await startCoordinatorHere()
@@ -96,7 +96,7 @@ function commandsOf(command: Command, path: readonly string[]): readonly string[
   return below.length === 0 ? [path.join(' ')] : below.flatMap((child) => commandsOf(child, [...path, child.name()]))
 }
 
-/** Runs the call of a command; a machine shows a PIN for `pair` and does what it is told. */
+/** Runs a command's sample invocation. For `pair`, a machine shows a PIN and executes the orders. */
 async function call(commandName: string, options: Partial<HereOptions>, ...more: readonly string[]) {
   copies += 1
   const phone = commandName === 'client admit' ? await openPhone() : ''
@@ -119,7 +119,7 @@ async function call(commandName: string, options: Partial<HereOptions>, ...more:
   }
   const args = [...commandName.split(' '), ...(CALLS[commandName] ?? []).map((arg) => files[arg] ?? arg), ...more]
   const env = { MUSTER_TOKEN: ENDING.has(commandName) ? await tokenOfSomebody() : token }
-  // Twice: the present password, and the new one.
+  // The current password, then the new one.
   const password = `${person.password}\n${person.password}\n`
   const run = (stdin: string) =>
     cli.run(args, { ...options, env, stdin: args.includes('--password-stdin') ? password : stdin })
@@ -144,7 +144,7 @@ async function call(commandName: string, options: Partial<HereOptions>, ...more:
   return ended
 }
 
-/** Of an account that can go, with the same password. */
+/** Returns the token of a disposable account with the same password. */
 async function tokenOfSomebody(): Promise<string> {
   const { api } = await signUp(coordinator.url, `somebody-${copies}`)
   return (await api.accounts.createToken({ name: 'cli', scopes: ['account:read'], expiresInDays: 1 })).token
@@ -154,7 +154,7 @@ let groups = 0
 let bobsLaptop: OwnerClient | undefined
 let team = ''
 
-/** What `bob` has to do before a command that needs him, and the words that stand for it. */
+/** Performs `bob`'s setup for a command that involves him, and returns the placeholder values. */
 async function sharePlaceholders(commandName: string): Promise<Readonly<Record<string, string>>> {
   if (commandName === 'account approve') {
     return { CODE: (await person.api.accounts.startDevice('program', 'muster on laptop')).userCode }
@@ -209,7 +209,7 @@ async function sharePlaceholders(commandName: string): Promise<Readonly<Record<s
   return { GROUP, TEAM: `bob/${team}` }
 }
 
-/** Another command line of the same person; the link that it shows. */
+/** Opens another CLI client of the same user and returns the link that it shows. */
 async function openPhone(): Promise<string> {
   const { account } = await person.api.accounts.session()
   const self = { api: person.api, accountId: account.id, name: `phone ${copies}`, random: systemRandom }
@@ -222,14 +222,14 @@ const jsonLines = (text: string) =>
     .filter(Boolean)
     .map((line) => JSON.parse(line) as object)
 
-test('each command has a call', () => {
+test('every command has a sample invocation', () => {
   const program = createProgram({ run: async () => undefined })
   expect(Object.keys(CALLS).toSorted()).toEqual(commandsOf(program, []).toSorted())
 })
 
-describe('on a screen of 80 columns', () => {
+describe('on an 80-column screen', () => {
   test.each(Object.keys(CALLS).filter((commandName) => commandName !== 'logout'))(
-    '%s writes no longer table line, and no raw time',
+    '%s prints no overlong table row and no raw timestamp',
     async (commandName) => {
       const ended = await call(commandName, { columns: 80 })
       expect(ended.code === 0, ended.stderr).toBe(!FAILING.has(commandName))
@@ -246,17 +246,14 @@ describe('on a screen of 80 columns', () => {
 })
 
 describe('with --json', () => {
-  test.each(Object.keys(CALLS))(
-    '%s answers with one JSON value, and says everything else in JSON too',
-    async (commandName) => {
-      const ended = await call(commandName, {}, '--json')
-      if (!FAILING.has(commandName)) {
-        expect(ended.code, ended.stderr).toBe(0)
-        expect(JSON.parse(ended.stdout)).toBeTypeOf('object')
-      }
-      expect(jsonLines(ended.stderr).length).toBe(FAILING.has(commandName) ? 1 : 0)
-    },
-  )
+  test.each(Object.keys(CALLS))('%s prints one JSON value, and all other output is JSON too', async (commandName) => {
+    const ended = await call(commandName, {}, '--json')
+    if (!FAILING.has(commandName)) {
+      expect(ended.code, ended.stderr).toBe(0)
+      expect(JSON.parse(ended.stdout)).toBeTypeOf('object')
+    }
+    expect(jsonLines(ended.stderr).length).toBe(FAILING.has(commandName) ? 1 : 0)
+  })
 
   test.each([
     ...Object.keys(CALLS).map((commandName) => `${commandName} --nonsense`),

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { PROJECT_ROOT, startProgram } from '../program.ts'
 
-/** Also where the other tests start built programs. */
+/** Run from source even when other tests use built programs. */
 const FROM_SOURCES = { env: { MUSTER_PROGRAMS: '' } }
 
 let folder = ''
@@ -22,7 +22,7 @@ function program(name: string, script: string): string {
   return path
 }
 
-/** A checkout with the launchers alone. */
+/** Creates a checkout that contains only the launchers. */
 function bareCheckout(): string {
   mkdirSync(join(folder, 'bin'))
   for (const name of ['muster', 'launch.sh']) copyFileSync(join(PROJECT_ROOT, 'bin', name), join(folder, 'bin', name))
@@ -62,14 +62,14 @@ describe('bin/muster', () => {
     })
   })
 
-  test('starts a built program where a folder with those is named', async () => {
+  test('starts a built program when a folder of built programs is set', async () => {
     program('built/muster', '#!/bin/sh\necho "built: $*"\n')
     const env = { MUSTER_PROGRAMS: join(folder, 'built') }
     const { stdout } = await startProgram(join(PROJECT_ROOT, 'bin/muster'), ['context', 'list'], { env }).ended
     expect(stdout).toBe('built: context list\n')
   })
 
-  test('prefers the node that npm brought, and runs from any folder through a link', async () => {
+  test('prefers the node installed by npm, and runs from any folder through a symlink', async () => {
     const link = join(folder, 'muster')
     symlinkSync(join(PROJECT_ROOT, 'bin', 'muster'), link)
     expect(await startProgram(link, ['--version'], { ...FROM_SOURCES, cwd: folder }).ended).toMatchObject({

@@ -65,7 +65,7 @@ test('a context is published without the password in it, found, copied, and with
   const unpublished = await as('alice', ['market', 'show', 'alice/desk@1'])
   expect(unpublished).toMatchObject({ code: 1, stderr: expect.stringContaining('Available versions: 3, 2') })
 
-  // What is not given again stays.
+  // Omitted fields keep their values.
   const again = await as('alice', ['market', 'publish', 'desk', '--description', '-', '--json'], '# Desk')
   expect(JSON.parse(again.stdout)).toMatchObject({ entry: { license: 'MIT', tags: ['alice'], description: '# Desk' } })
   const successor = ['--reason', 'Old.', '--successor', 'alice/desk']
@@ -75,7 +75,7 @@ test('a context is published without the password in it, found, copied, and with
     'alice/desk is deprecated: Old.',
   )
 
-  // Names can be anything; the commands that are shown can be copied.
+  // Names are arbitrary, and the printed commands must still be safe to paste.
   const name = 'my desk; $(panic)'
   for (const text of ['[cernvm]\n', '[cernvm]\norganisations=LHCB\n']) {
     await as('alice', ['context', 'save', '-', '--name', name], text)
@@ -91,7 +91,7 @@ test('a context is published without the password in it, found, copied, and with
   expect(await as('bob', ['context', 'clone', 'alice/desk', 'mine-too'])).toMatchObject({ code: 1 })
 })
 
-test('the definition of a cluster is published, and somebody else makes his own from it', async () => {
+test('a cluster definition is published, and another user creates a cluster from it', async () => {
   await as('alice', ['context', 'save', '-', '--name', 'web'], '[cernvm]\norganisations=ALICE\n')
   await as('alice', ['market', 'publish', 'web', '--summary', 'A web server', '--license', 'MIT'])
   expect(await as('alice', ['cluster', 'create', '-'], CLUSTER_DEFINITION)).toMatchObject({ code: 0 })
@@ -125,7 +125,7 @@ test('the definition of a cluster is published, and somebody else makes his own 
   }
   expect(await as('bob', ['cluster', 'diff', 'mine'])).toMatchObject({ code: 1 })
   expect((await as('bob', ['cluster', 'origin', 'mine', '--known'])).stdout).toBe('Copied from alice/farm@2.\n')
-  // The file still names the first version: what is known stays known.
+  // The file still references the first version, which remains available.
   await as('bob', ['cluster', 'create', file, '--update'])
   await as('alice', ['market', 'withdraw', 'web@1'])
   await as('alice', ['market', 'deprecate', 'farm', '--cluster', '--reason', 'Old.'])
@@ -137,7 +137,7 @@ test('the definition of a cluster is published, and somebody else makes his own 
   expect((await as('bob', ['market', 'search', 'farm'])).stdout).toContain('Nothing found.')
 })
 
-test('a withdrawn version can still be named by those whose machines have it', async () => {
+test('a withdrawn version can still be referenced by users whose machines have it', async () => {
   await as('alice', ['context', 'save', '-', '--name', 'node'], '[cernvm]\norganisations=ALICE\n')
   await as('alice', ['market', 'publish', 'node', '--summary', 'A node', '--license', 'MIT'])
   const machine = await issueMachine(people.url)

@@ -27,7 +27,7 @@ const withPassword = (...args: readonly string[]) => cli.run([...args, '--passwo
 const json = async (...args: readonly string[]) => JSON.parse((await cli.run([...args, '--json'])).stdout)
 
 describe('a token', () => {
-  test('is made with the password, does what was said and no more, and is taken back', async () => {
+  test('is created with the password, is limited to its scopes and can be revoked', async () => {
     const made = await withPassword('token', 'create', 'nightly', '--scope', 'contexts:read', '--days', '7')
     expect(made).toMatchObject({ code: 0, stdout: expect.stringMatching(/^mst_\S+\n$/) })
     const env = { MUSTER_TOKEN: made.stdout.trim() }
@@ -39,7 +39,7 @@ describe('a token', () => {
     expect(await cli.run(['context', 'list'], { env })).toMatchObject({ code: 77 })
   })
 
-  test('of which there are several with one name is named by its id', async () => {
+  test('is identified by its ID when several share a name', async () => {
     for (const _ of [1, 2]) await withPassword('token', 'create', 'twin', '--scope', 'events:read')
     const refused = await withPassword('token', 'revoke', 'twin')
     expect(refused).toMatchObject({ code: 64, stderr: expect.stringContaining('Specify one by ID') })
@@ -47,7 +47,7 @@ describe('a token', () => {
     expect(await withPassword('token', 'revoke', id)).toMatchObject({ code: 0 })
   })
 
-  test('that was stolen makes no other one, and nothing asks for it where nobody can answer', async () => {
+  test('that was stolen cannot create another, and there is no prompt without a terminal', async () => {
     const ended = await cli.run(['token', 'create', 'mine-now', '--scope', 'contexts:read'])
     expect(ended).toMatchObject({ code: 64, stdout: '', stderr: expect.stringContaining('--password-stdin') })
     const guessed = await cli.run(['token', 'create', 'mine-now', '--scope', 'contexts:read', '--password-stdin'], {
@@ -57,13 +57,13 @@ describe('a token', () => {
     expect((await json('token', 'list')).tokens).toHaveLength(1)
   })
 
-  test.each([['contexts:all'], ['']])('is not made for the scope %j', async (scope) => {
+  test.each([['contexts:all'], ['']])('is not created for the scope %j', async (scope) => {
     const refused = await withPassword('token', 'create', 'x', '--scope', scope)
     expect(refused).toMatchObject({ code: 64, stderr: expect.stringContaining('contexts:read') })
   })
 })
 
-test('browsers are listed and signed out; the session of the command itself does not stay', async () => {
+test('browser sessions are listed and signed out, and the command leaves no session of its own', async () => {
   const laptop = await signIn()
   const listed = (await json('session', 'list')).sessions
   expect(listed).toHaveLength(2)
@@ -78,7 +78,7 @@ test('browsers are listed and signed out; the session of the command itself does
   expect(await withPassword('session', 'end')).toMatchObject({ code: 64 })
 })
 
-test('an account is made, gets another password, and is deleted with its sign-in here', async () => {
+test('an account is created, changes its password and is deleted along with the local sign-in', async () => {
   const login = `${alice.login}-new`
   expect(await withPassword('account', 'create', login)).toMatchObject({
     code: 0,
@@ -95,7 +95,7 @@ test('an account is made, gets another password, and is deleted with its sign-in
   expect(cli.credentials()?.text).not.toContain('mst_')
 })
 
-test('another command line is let in by its code', async () => {
+test('another CLI client is approved by its code', async () => {
   const code = await alice.api.accounts.startDevice('program', 'muster on laptop')
   const approved = await withPassword('account', 'approve', code.userCode, '--yes')
   expect(approved).toMatchObject({ code: 0, stderr: expect.stringContaining('muster on laptop') })
@@ -105,7 +105,7 @@ test('another command line is let in by its code', async () => {
 })
 
 describe('confirmed in the browser', () => {
-  /** Approves the code of a command as soon as that begins to wait. */
+  /** Approves a command's code as soon as the command starts waiting. */
   function approvedBy(person: Person): HereOptions {
     let userCode = ''
     return {
@@ -133,7 +133,7 @@ describe('confirmed in the browser', () => {
     expect(made).toMatchObject({ code: 0, stdout: expect.stringMatching(/^mst_/) })
   })
 
-  test('a command changes nothing when somebody else is signed in there', async () => {
+  test('a command changes nothing when a different user is signed in there', async () => {
     const mallory = await signUp(coordinator.url, `mallory-${people}`, PASSWORD)
     const ended = await cli.run(['account', 'delete', '--yes', '--browser'], approvedBy(mallory))
     expect(ended).toMatchObject({ code: 1, stderr: expect.stringContaining(`signed in as ${mallory.login}`) })

@@ -22,7 +22,7 @@ const SERVED: ReleaseList = {
   broken: [],
 }
 
-/** Programs of a computer on which a machine boots at once, and shows a PIN that nobody knows. */
+/** Stub programs for a computer on which a machine boots instantly and shows an unknown PIN. */
 const PROGRAMS = {
   'qemu-img': `[ "$1" = info ] && echo '{ "format": "qcow2", "virtual-size": 1024 }'; exit 0`,
   'ssh-keygen': 'while [ $# -gt 1 ]; do shift; done; echo "ssh-ed25519 AAAA" > "$1.pub"',
@@ -57,7 +57,7 @@ const fetchReleased: typeof fetch = async (url, init) =>
 test('a machine that cannot be paired leaves nothing on this computer', async () => {
   await cli.run(['context', 'save', '-', '--name', 'desk'], { env, stdin: '[cernvm]\norganisations=ALICE\n' })
   const image = cli.file('image.qcow2', 'an image')
-  // Of a command that was killed when it had just begun.
+  // Left behind by a command that was killed right after it started.
   mkdirSync(join(cli.folder, 'state/muster/vms/.desk'), { recursive: true })
   const ended = await cli.run(['vm', 'run', 'desk', '--image', image, '--kernel', 'vmlinuz'], {
     ...{ env, fetch: fetchReleased },
@@ -70,7 +70,7 @@ test('a machine that cannot be paired leaves nothing on this computer', async ()
   expect(started).toContain('hostfwd=tcp:127.0.0.1:')
 })
 
-test('a machine that is being shut down is listed at once', async () => {
+test('a machine that is shutting down is listed without delay', async () => {
   const folder = join(cli.folder, 'state/muster/vms/busy')
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   const record = { version: 1, name: 'busy', context: 'desk', cpus: 1, memoryMiB: 512, isEmulated: true }
@@ -81,7 +81,7 @@ test('a machine that is being shut down is listed at once', async () => {
     ...{ env, fetch: fetchReleased },
   })
   expect(second.stderr).toContain('A VM named "busy" already exists')
-  // QEMU does not greet a second command before it is done with the first.
+  // QEMU's monitor does not accept a second client until the first is done.
   const monitor = createServer().listen(join(folder, 'monitor'))
   await once(monitor, 'listening')
   expect(await listed()).toMatchObject([{ name: 'busy', isOn: true }])

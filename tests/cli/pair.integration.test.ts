@@ -43,7 +43,7 @@ describe('muster pair', () => {
     expect(ended.stdout).toMatch(/^Applied atlas@1 to testbed: 1 change, 0 warnings, 1\.2 s\.\n$/)
     expect(ended.stderr).toMatch(/machine +testbed[\s\S]*addresses +192\.0\.2\.7[\s\S]*gave you the PIN, stop/)
     expect(ended.stderr).toMatch(/\+ user alice\n1 change\.\n\[1\/1\] done user:alice/)
-    // No console shows words to compare, so nobody is asked to.
+    // The console shows no verification phrase, so the user is not prompted to compare one.
     expect(ended.stderr).not.toMatch(/phrase|words/i)
     expect(served.login).toBe('alice')
     expect(served.received.map(({ type }) => type)).toEqual(['plan', 'apply'])
@@ -55,7 +55,7 @@ describe('muster pair', () => {
     expect(await muster(['machine', 'list'])).toMatchObject({ code: 0, stdout: expect.stringContaining('testbed') })
   })
 
-  test('reads the PIN from standard input and answers with JSON', async () => {
+  test('reads the PIN from standard input and prints JSON', async () => {
     const machine = await issueMachine(coordinator.url)
     const [ended, served] = await Promise.all([
       muster(['pair', '-', '--context', 'atlas@1', '--yes', '--json', '--strict'], `${machine.pin}\n`),
@@ -73,7 +73,7 @@ describe('muster pair', () => {
     expect(served.received[0]).toMatchObject({ isStrict: true })
   })
 
-  test('opens a sealed context here and sends it to the machine only', async () => {
+  test('opens a sealed context locally and sends it only to the machine', async () => {
     const machine = await issueMachine(coordinator.url)
     const args = ['pair', machine.pin, '--context', 'sealed', '--yes', '--passphrase-file', '-']
     const [ended, served] = await Promise.all([muster(args, PASSPHRASE), machine.serve(OBEDIENT)])
@@ -89,7 +89,7 @@ describe('muster pair', () => {
     expect((await machine.api.pairings.messages(machine.pairing.pairingId)).state).toBe('waiting')
   })
 
-  test('with a name that no account can have does not claim the machine', async () => {
+  test('with an invalid account name does not claim the machine', async () => {
     const body = '[parameters]\nuser = text\nuser.default = ada\n\n[cernvm]\nusers={{parameter.user}}::\n'
     await alice.api.contexts.create({ name: 'open', description: '', note: '', format: 'plain', body })
     const machine = await issueMachine(coordinator.url)
@@ -98,7 +98,7 @@ describe('muster pair', () => {
     expect((await machine.api.pairings.messages(machine.pairing.pairingId)).state).toBe('waiting')
   })
 
-  test('with a wrong secret half is told so by the machine, and exits 75', async () => {
+  test('with a wrong secret half is rejected by the machine and exits 75', async () => {
     const machine = await issueMachine(coordinator.url)
     const [ended, refusal] = await Promise.all([
       muster(['pair', withWrongSecret(machine.pin), '--context', 'atlas', '--yes']),
@@ -109,7 +109,7 @@ describe('muster pair', () => {
     expect((await machine.api.pairings.messages(machine.pairing.pairingId)).state).toBe('waiting')
   })
 
-  test('with a PIN that nobody shows exits 75, and without 8 letters 64', async () => {
+  test('exits 75 for an unknown PIN and 64 for one that is not 8 letters', async () => {
     const machine = await issueMachine(coordinator.url)
     await machine.api.pairings.burn(machine.pairing.pairingId)
     const burned = await muster(['pair', machine.pin, '--context', 'atlas', '--yes'])
@@ -118,7 +118,7 @@ describe('muster pair', () => {
     expect(short).toMatchObject({ code: 64, stderr: expect.stringContaining('error[pin-format]') })
   })
 
-  test('of a machine that refuses the context shows why, and exits 65', async () => {
+  test('shows why a machine rejects the context, and exits 65', async () => {
     const machine = await issueMachine(coordinator.url)
     const problem = {
       severity: 'error',
@@ -138,7 +138,7 @@ describe('muster pair', () => {
     expect(serving).toBeInstanceOf(Promise)
   })
 
-  test('of a machine that rolls back exits 1', async () => {
+  test('exits 1 when the machine rolls back', async () => {
     const machine = await issueMachine(coordinator.url)
     const script: Script = (request) => (request.type === 'apply' ? [finished('rolled-back')] : OBEDIENT(request))
     const [ended] = await Promise.all([
@@ -149,7 +149,7 @@ describe('muster pair', () => {
     expect(ended.stderr).toContain('muster machine history testbed')
   })
 
-  test('without a terminal and without --yes changes nothing, gives the claim up, and exits 64', async () => {
+  test('without a terminal or --yes changes nothing, releases the claim and exits 64', async () => {
     const machine = await issueMachine(coordinator.url)
     const ended = await muster(['pair', machine.pin, '--context', 'atlas'])
     expect(ended).toMatchObject({ code: 64, stderr: expect.stringContaining('error[not-interactive]') })

@@ -64,7 +64,7 @@ const UNFILLED: Script = (request) => {
 }
 
 describe.runIf(hasPseudoTerminal())('at a terminal', () => {
-  test('pair asks for the values that the context leaves open, again when one is wrong, and secrets without echo', async () => {
+  test('pair prompts for missing parameters, repeats the prompt for invalid values and hides secrets', async () => {
     await alice.api.contexts.create({ name: 'pool', description: '', note: '', format: 'plain', body: POOL })
     const machine = await issueMachine(coordinator.url)
     const [ended, served] = await Promise.all([
@@ -89,7 +89,7 @@ describe.runIf(hasPseudoTerminal())('at a terminal', () => {
     )
   })
 
-  test('pair asks for the passphrase without echo, whether the machine is yours, and whether to apply', async () => {
+  test('pair prompts for the passphrase without echo, then confirms the machine and the apply', async () => {
     const machine = await issueMachine(coordinator.url)
     const [ended, served] = await Promise.all([
       atTerminal(
@@ -108,7 +108,7 @@ describe.runIf(hasPseudoTerminal())('at a terminal', () => {
     expect(served.received.map(({ type }) => type)).toEqual(['plan', 'apply'])
   })
 
-  test('a no to the machine gives the claim up before anything is proved', async () => {
+  test('declining the machine releases the claim before the PIN is proved', async () => {
     const machine = await issueMachine(coordinator.url)
     const args = ['pair', machine.pin, '--context', 'sealed']
     const ended = await atTerminal(args, [passphrase, { ...isMine, typed: 'n' }])
@@ -116,7 +116,7 @@ describe.runIf(hasPseudoTerminal())('at a terminal', () => {
     expect((await machine.api.pairings.messages(machine.pairing.pairingId)).state).toBe('waiting')
   })
 
-  test('a no to the plan changes nothing, and says how to do it later', async () => {
+  test('declining the plan changes nothing and explains how to apply later', async () => {
     const machine = await issueMachine(coordinator.url)
     const stop = new AbortController()
     const serving = machine.serve(OBEDIENT, stop.signal)
@@ -129,7 +129,7 @@ describe.runIf(hasPseudoTerminal())('at a terminal', () => {
     expect((await serving).received.map(({ type }) => type)).toEqual(['plan'])
   })
 
-  test('a plan without changes is applied without a question', async () => {
+  test('a plan without changes is applied without a prompt', async () => {
     const machine = await issueMachine(coordinator.url)
     const unchanged: Script = (request) =>
       request.type === 'plan'
@@ -143,7 +143,7 @@ describe.runIf(hasPseudoTerminal())('at a terminal', () => {
     expect(served.received.map(({ type }) => type)).toEqual(['plan', 'apply'])
   })
 
-  test('Ctrl-C at a question stops and gives the claim up', async () => {
+  test('Ctrl-C at a prompt exits and releases the claim', async () => {
     const machine = await issueMachine(coordinator.url)
     const args = ['pair', machine.pin, '--context', 'sealed']
     const ended = await atTerminal(args, [passphrase, { ...isMine, typed: '^C' }])
@@ -151,14 +151,14 @@ describe.runIf(hasPseudoTerminal())('at a terminal', () => {
     expect((await machine.api.pairings.messages(machine.pairing.pairingId)).state).toBe('waiting')
   })
 
-  test('what a token may not do asks for the password, without echo', async () => {
+  test('an action that a token does not permit prompts for the password, without echo', async () => {
     const prompt = { prompt: 'Password for alice: ', typed: alice.password }
     const ended = await atTerminal(['token', 'create', 'nightly', '--scope', 'events:read'], [prompt])
     expect(ended).toMatchObject({ code: 0, stdout: expect.stringMatching(/mst_\w+/) })
     expect(ended.stdout).not.toContain(alice.password)
   })
 
-  test('publish asks for a new passphrase twice, and refuses two different ones', async () => {
+  test('publish prompts twice for a new passphrase and rejects a mismatch', async () => {
     const file = cli.file('a.context', TEXT)
     const publishing = ['context', 'save', file, '--name', 'asked', '--seal']
     const first = { prompt: 'New passphrase: ', typed: PASSPHRASE }

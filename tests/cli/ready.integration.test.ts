@@ -19,7 +19,7 @@ describe('muster context new', () => {
     expect((await cli.run(['context', 'new'])).stdout).toMatch(/^squid-cache +An HTTP proxy/m)
   })
 
-  test('writes one of them for its owner alone, and says how to go on', async () => {
+  test('writes one to an owner-only file and prints the next step', async () => {
     const file = join(cli.folder, 'mine.context')
     const { stdout } = await cli.run(['context', 'new', '--from', 'squid-cache', '--out', file])
     expect(stdout).toContain(`muster context save ${file} --name squid-cache`)
@@ -30,7 +30,7 @@ describe('muster context new', () => {
     expect(readFileSync(file, 'utf8')).toBe(readLibrary('squid-cache'))
   })
 
-  test('suggests a name that is near', async () => {
+  test('suggests a similar name', async () => {
     const { code, stderr } = await cli.run(['context', 'new', '--from', 'squidcache'])
     expect(code).toBe(1)
     expect(stderr).toContain('Did you mean "squid-cache"?')
@@ -55,14 +55,14 @@ describe('muster cluster new', () => {
     },
   )
 
-  test('makes no folder that looks like a file', async () => {
+  test('does not create a folder whose name looks like a file name', async () => {
     const out = join(cli.folder, 'mine.yaml')
     const ended = await cli.run(['cluster', 'new', '--from', 'slurm', '--out', out])
     expect(ended).toMatchObject({ code: 64, stderr: expect.stringContaining('--out must be a folder') })
     expect(readdirSync(cli.folder)).not.toContain('mine.yaml')
   })
 
-  test('writes nothing where one of the files is there already', async () => {
+  test('writes nothing if one of the files already exists', async () => {
     cli.file('slurm-worker.context', 'mine')
     const { code } = await cli.run(['cluster', 'new', '--from', 'slurm', '--out', cli.folder])
     expect(code).toBe(65)

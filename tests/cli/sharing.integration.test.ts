@@ -25,7 +25,7 @@ afterAll(() => people.stop())
 const as: PeopleHere['as'] = (...call) => people.as(...call)
 const publish = (login: string, name: string, text: string) => as(login, ['context', 'save', '-', '--name', name], text)
 
-test('a context is shared, edited and handed over', async () => {
+test('a context is shared, edited and transferred', async () => {
   await publish('alice', 'web', TEXT)
   expect(await as('bob', ['context', 'show', 'alice/web'])).toMatchObject({ code: 1 })
   expect(await as('alice', ['context', 'share', 'web', 'bob', '--to', 'read'])).toMatchObject({ code: 0 })
@@ -40,7 +40,7 @@ test('a context is shared, edited and handed over', async () => {
   expect((await as('bob', ['context', 'show', 'web'])).stdout).toContain('2')
 })
 
-test('people join a group by its link, and have what is shared with it', async () => {
+test('users join a group through its link and get access to what is shared with it', async () => {
   await as('alice', ['group', 'create', 'pool'])
   const link = (await as('alice', ['group', 'invite', 'pool', '--quiet'])).stdout.trim()
   expect(link).toMatch(new RegExp(`^${people.url}/groups/join#msi_`))
@@ -53,7 +53,7 @@ test('people join a group by its link, and have what is shared with it', async (
   expect(await as('bob', ['context', 'show', 'alice/desk'])).toMatchObject({ code: 1 })
 })
 
-test('the definition of a cluster is copied with the contexts of its owner', async () => {
+test("a cluster definition is copied along with its owner's contexts", async () => {
   expect(await as('alice', ['cluster', 'create', '-'], CLUSTER_DEFINITION)).toMatchObject({ code: 0 })
   await as('alice', ['cluster', 'share', 'farm', 'bob'])
   const file = `${people.cli.folder}/mine.yaml`
@@ -62,7 +62,7 @@ test('the definition of a cluster is copied with the contexts of its owner', asy
   expect(await as('bob', ['cluster', 'validate', file])).toMatchObject({ code: 0 })
 })
 
-test('a cloud is opened to somebody, whose limits change one by one, and is taken back', async () => {
+test('a cloud is shared with a user, the limits are changed one at a time, and access is revoked', async () => {
   const share = async (...args: readonly string[]) => as('alice', ['cloud', 'share', 'north', ...args])
   const { stdout: token } = await as('alice', ['cloud', 'add', 'north'])
   expect((await share('bob', '--machines', '3', '--money', '20 EUR')).stdout).toContain('once an agent is enrolled')
@@ -108,7 +108,7 @@ test('a cloud is opened to somebody, whose limits change one by one, and is take
   expect((await takeBack()).stderr).toContain('north is not shared with bob')
 })
 
-test('the owner of a machine lets command lines of others in, and is told who waits', async () => {
+test("a machine's owner sees pending requests and approves other users' CLI clients", async () => {
   await publish('alice', 'lab', TEXT)
   const machine = await issueMachine(people.url)
   const pairing = as('alice', ['pair', '-', '--context', 'lab', '--yes'], `${machine.pin}\n`)
@@ -143,7 +143,7 @@ test('the owner of a machine lets command lines of others in, and is told who wa
   expect(await as('bob', ['machine', 'show', 'alice/testbed'])).toMatchObject({ code: 1 })
 })
 
-test('after a restore of the coordinator, nobody comes back who was removed, before the owner has signed the list again', async () => {
+test('after a coordinator restore, removed users stay removed until the owner signs the list again', async () => {
   const { store } = people
   const idIn = async (noun: 'cloud' | 'machine', name: string) =>
     JSON.parse((await as('alice', [noun, 'show', name, '--json'])).stdout)[noun].id
@@ -180,7 +180,7 @@ test('after a restore of the coordinator, nobody comes back who was removed, bef
   expect((await admit('--renew')).stdout).toContain('testbed trusts you and bob.')
 })
 
-test('a machine with a context of somebody else is told of new versions, and cannot follow it', async () => {
+test("a machine with another user's context reports new versions but cannot follow it", async () => {
   await publish('alice', 'grid node', TEXT)
   await as('alice', ['context', 'share', 'grid node', 'bob'])
   const machine = await issueMachine(people.url)

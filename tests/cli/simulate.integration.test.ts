@@ -22,7 +22,7 @@ function simulate(max: string, jobs: string, ...more: readonly string[]) {
   return cli.run(['cluster', 'simulate', file, '--jobs', cli.file('jobs.csv', jobs), ...more])
 }
 
-test('jobs of the past say how many workers are useful', async () => {
+test('a job history shows how many workers are useful', async () => {
   const ended = await simulate('10', JOBS)
   expect(ended).toMatchObject({ code: 0, stderr: '' })
   expect(ended.stdout).toMatch(/^jobs +3\n/)
@@ -30,7 +30,7 @@ test('jobs of the past say how many workers are useful', async () => {
   expect(ended.stdout).toMatch(/^machines +█+ +▄* +2$/m)
 })
 
-test('lines that are left out are counted, each with its reason', async () => {
+test('skipped lines are counted by reason', async () => {
   const { stdout, stderr } = await simulate('10', '0,60,1\n0,0,1\n5,0,1\n9000000,60,1\n', '--json')
   expect(stderr).toContain('jobs.csv: skipped 2 lines: no run time')
   expect(stderr).toContain('jobs.csv: skipped 1 line: submitted more than 31 days after the first job')
@@ -42,7 +42,7 @@ test('the bars of a short trace have no gaps', async () => {
   expect(stdout).toMatch(/^machines +█{30,} +1$/m)
 })
 
-test('a budget of machine hours follows the days of the trace, and what is not applied is said', async () => {
+test('a machine-hour budget follows the days of the trace, and ignored settings are reported', async () => {
   const jobs = cli.file('jobs.csv', '2026-01-05T21:00:00,3600\n2026-01-05T23:00:00,60\n')
   const run = (keys: string, ...more: readonly string[]) =>
     cli.run(['cluster', 'simulate', cli.file('farm.yaml', CLUSTER.replace('MAX', '2') + keys), '--jobs', jobs, ...more])
@@ -59,7 +59,7 @@ test('a budget of machine hours follows the days of the trace, and what is not a
   ])
 })
 
-test('longer boots are longer waits', async () => {
+test('longer boot times cause longer waits', async () => {
   const waitOf = async (boot: string) => {
     const { stdout } = await simulate('10', JOBS, '--boot', boot, '--json')
     return (JSON.parse(stdout) as { readonly meanWaitMs: number }).meanWaitMs
@@ -67,7 +67,7 @@ test('longer boots are longer waits', async () => {
   expect(await waitOf('600')).toBeGreaterThan(1.5 * (await waitOf('60')))
 })
 
-test('clouds that are opened for jobs are told, with what their services cost', async () => {
+test('clouds that are opened for jobs are reported with the cost of their services', async () => {
   const definition = `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: farm }

@@ -14,13 +14,13 @@ beforeEach(() => {
 afterEach(() => cli[Symbol.dispose]())
 
 describe('muster context validate', () => {
-  test('says nothing about a good context on standard output, and exits 0', async () => {
+  test('prints nothing to standard output for a valid context, and exits 0', async () => {
     const ended = await cli.run(['context', 'validate', cli.file('good.context', GOOD)])
     expect(ended).toMatchObject({ code: 0, stdout: '' })
     expect(ended.stderr).toContain('no problems')
   })
 
-  test('gives each problem with file, line, column, code and hint', async () => {
+  test('reports each problem with file, line, column, code and hint', async () => {
     const file = cli.file('typo.context', TYPO)
     const ended = await cli.run(['context', 'validate', file])
     expect(ended.code).toBe(0)
@@ -32,7 +32,7 @@ describe('muster context validate', () => {
     expect(ended).toMatchObject({ code: 65, stdout: expect.stringContaining(': error[unknown-key]: ') })
   })
 
-  test('--annotate shows the line and marks the place', async () => {
+  test('--annotate shows the line and marks the position', async () => {
     const ended = await cli.run(['context', 'validate', '--annotate', cli.file('typo.context', TYPO)])
     expect(ended.stdout).toMatch(/\n +3 \| usrs=.*\n +\| \^\^\^\^/)
   })
@@ -42,7 +42,7 @@ describe('muster context validate', () => {
     expect(ended.stdout).toMatch(/^<stdin>:3:1: warning/)
   })
 
-  test('undoes gzip', async () => {
+  test('decompresses gzip', async () => {
     const ended = await cli.run(['context', 'validate', cli.file('packed.context', gzipSync(TYPO))])
     expect(ended).toMatchObject({ code: 0, stdout: expect.stringContaining(':3:1: warning[unknown-key]') })
   })
@@ -53,14 +53,14 @@ describe('muster context validate', () => {
     ['partly of use', '[cernvm]\nusers=mia:mia:,tom\n', 'invalid-value'],
     ['too large', 'x'.repeat(1024 * 1024 + 1), 'too-large'],
     ['a gzip bomb', gzipSync(new Uint8Array(64 * 1024 * 1024)), 'too-large'],
-  ])('refuses what is %s with its place, and exits 65', async (_, content, code) => {
+  ])('rejects input that is %s, gives the location and exits 65', async (_, content, code) => {
     const file = cli.file('bad.context', content)
     const ended = await cli.run(['context', 'validate', file])
     expect(ended.code).toBe(65)
     expect(ended.stdout).toMatch(new RegExp(`^${file}:\\d+:\\d+: error\\[${code}\\]: `))
   })
 
-  test('goes through all files, and exits 65 when one of them is bad', async () => {
+  test('checks all files and exits 65 if any is invalid', async () => {
     const bad = cli.file('bad.context', Uint8Array.of(0x7f, 0x45, 0x4c, 0x46, 0, 0, 1))
     const ended = await cli.run(['context', 'validate', bad, cli.file('typo.context', TYPO)])
     expect(ended.code).toBe(65)
@@ -105,7 +105,7 @@ describe('muster context validate', () => {
     })
   })
 
-  test('does not let a file name or a context steer the terminal', async () => {
+  test('does not let a file name or a context inject terminal control sequences', async () => {
     const file = cli.file('evil\u001b[31m.context', '[cernvm]\n\u001b]0;owned\u0007=1\n')
     const ended = await cli.run(['context', 'validate', '--annotate', file])
     for (const control of ['\u001b', '\u0007']) expect(ended.stdout + ended.stderr).not.toContain(control)
@@ -113,7 +113,7 @@ describe('muster context validate', () => {
 })
 
 describe('muster context plan', () => {
-  test('shows what a context wants, and masks its secrets', async () => {
+  test("shows a context's desired state and masks its secrets", async () => {
     const file = cli.file('a.context', '[cernvm]\nusers=alice:alice:hidden-password\n')
     const ended = await cli.run(['context', 'plan', file])
     expect(ended.code).toBe(0)

@@ -20,7 +20,7 @@ clouds:
 `
 const LONG = { timeoutMs: 180_000 }
 
-test('a head that is lost comes back with its queue, also when its own agent has lost the copies', async () => {
+test('a lost head is restored with its queue, even if its own agent has lost the backups', async () => {
   await using stack = new AsyncDisposableStack()
   const { api, cli, muster, north, south } = await startTwoClouds(stack)
   await api.contexts.create({ name: 'head', description: '', note: '', format: 'plain', body: CONTEXT })
@@ -47,7 +47,7 @@ test('a head that is lost comes back with its queue, also when its own agent has
   await until('no copy to be left', () => [north, south].every((one) => copiesOf(one).length === 0) || undefined, LONG)
 }, 600_000)
 
-test('a head moves to another cloud with its queue; where nobody can be asked, its owner decides', async () => {
+test('a head fails over to another cloud with its queue; if its agent is unreachable, the owner decides', async () => {
   await using stack = new AsyncDisposableStack()
   const { api, cli, muster, north, south } = await startTwoClouds(stack)
   await api.contexts.create({ name: 'head', description: '', note: '', format: 'plain', body: CONTEXT })
@@ -55,7 +55,7 @@ test('a head moves to another cloud with its queue; where nobody can be asked, i
   await muster('cluster', 'deploy', file, '--yes')
   const [first = ''] = north.roots()
 
-  // Nobody waits for a copy: the last one is made when the machine is to go.
+  // No need to wait for a backup: a final one is taken before the machine is deleted.
   submit(first, 'job-1')
   await muster('cluster', 'deploy', file, '--on', 'south', '--yes', '--no-wait')
   const moved = await until(
@@ -84,7 +84,7 @@ test('a head moves to another cloud with its queue; where nobody can be asked, i
   )
   const hasJobs = (root: string) => ['job-1', 'job-2'].every((job) => existsSync(join(root, QUEUE, job)))
   await until('the head with all jobs', () => north.roots().find(hasJobs), LONG)
-  // Its owner was wrong: the old one runs all the same, and ends as soon as its agent is back.
+  // The owner was wrong: the old head is still running, and is deleted as soon as its agent is back.
   expect(await south.processes()).toHaveLength(1)
   south.start()
   await until('the old head to end', () => south.roots().length === 0 || undefined, LONG)
@@ -97,7 +97,7 @@ function submit(root: string, job: string): void {
   writeFileSync(join(root, QUEUE, job), job)
 }
 
-/** What the agent of a cloud keeps. */
+/** The backups that a cloud's agent stores. */
 function copiesOf({ folder }: CloudHere) {
   return copiesIn(join(folder, 'state'))
 }

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Backup } from '@muster/protocol/wire/clusters/backups.ts'
 
-/** The copies of kept folders that an agent has. @param state - its state folder */
+/** Lists an agent's folder backups. @param state - its state folder */
 export function copiesIn(state: string): readonly { readonly folder: string; readonly takenAt: string }[] {
   const names = readdirSync(state, { recursive: true, encoding: 'utf8' })
   return names.flatMap((name) => {

@@ -19,7 +19,7 @@ services:
 clouds: [{ agent: home }]
 `
 
-/** Passes connections to a loopback port of a host on to the coordinator, so that its address is the same everywhere. */
+/** Forwards a host's loopback port to the coordinator, so that its address is the same everywhere. */
 const LET_IN = `
 const net = require('net')
 const [path, port] = process.argv.slice(1)
@@ -30,7 +30,7 @@ net.createServer((near) => {
   far.on('error', () => near.destroy())
 }).listen(Number(port), '127.0.0.1', () => console.log('open'))`
 
-/** Machines of the computer of a cloud agent that run in another network. */
+/** Writes a launcher that runs a cloud agent's machines in another network namespace. */
 function writeFarProgram(folder: string, { namespace }: LabHost): string {
   const path = join(folder, 'far-agent')
   const agent = join(PROJECT_ROOT, 'bin/muster-agent')
@@ -39,7 +39,7 @@ function writeFarProgram(folder: string, { namespace }: LabHost): string {
   return path
 }
 
-/** Those that a failed test has left: they outlive their cloud agent. */
+/** Kills machines left by a failed test, because they outlive their cloud agent. */
 function killMachines(folder: string): void {
   for (const name of readdirSync(folder)) {
     const record = JSON.parse(readFileSync(join(folder, name, 'instance.json'), 'utf8')) as {

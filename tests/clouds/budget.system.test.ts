@@ -10,10 +10,10 @@ clouds: [{ agent: north }, { agent: south }]
 ${more}
 `
 const LONG = { timeoutMs: 180_000 }
-/** Enough to deploy it and to kill the coordinator. */
+/** Long enough to deploy the cluster and kill the coordinator. */
 const LIFE_MS = 45_000
 
-test('a cluster keeps to its budget, is paused by its owner, and ends in time, with the coordinator down', async () => {
+test('a cluster stays within its budget, is paused by its owner and expires on time while the coordinator is down', async () => {
   await using stack = new AsyncDisposableStack()
   const { coordinator, api, cli, muster, ...clouds } = await startTwoClouds(stack)
   const count = () => clouds.north.roots().length + clouds.south.roots().length

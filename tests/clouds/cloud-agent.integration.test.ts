@@ -14,7 +14,7 @@ beforeAll(async () => {
 })
 afterAll(() => coordinator.stop())
 
-test('says what is missing before it serves a cloud, and never takes a token from an argument', async () => {
+test('reports missing setup before serving a cloud, and never accepts a token as an argument', async () => {
   await using cloud = await createCloudHere()
   expect(await cloud.command('run')).toMatchObject({ code: 78, stderr: expect.stringContaining('muster cloud add') })
   expect(await cloud.enroll(coordinator.url, '')).toMatchObject({
@@ -28,7 +28,7 @@ test('says what is missing before it serves a cloud, and never takes a token fro
   expect([code, checks.filter(({ isOk }) => !isOk).map(({ name }) => name)]).toEqual([1, ['enrollment']])
 })
 
-test('an enrolled agent without its key makes no other one, but says how to enroll again', async () => {
+test('an enrolled agent that has lost its key generates no new one and explains how to enroll again', async () => {
   await using cloud = await createCloudHere()
   const { token } = await person.api.clouds.create({ name: 'forgetful' })
   expect(await cloud.enroll(coordinator.url, token)).toMatchObject({ code: 0 })
@@ -44,14 +44,14 @@ test('an enrolled agent without its key makes no other one, but says how to enro
     expect(readdirSync(state)).toEqual(before)
     writeFileSync(join(state, 'mesh.key'), key, { mode: 0o600 })
   }
-  // The key of another agent is as bad as none.
+  // Another agent's key is treated like a missing key.
   await using other = await createCloudHere()
   await other.enroll(coordinator.url, 'wrong')
   for (const file of ['mesh.key', 'sealing.key']) cpSync(join(other.folder, 'state', file), join(state, file))
   expect(await cloud.command('run')).toMatchObject({ code: 78, stderr: expect.stringContaining('error[no-key]') })
 }, 300_000)
 
-test('ends for good when its owner has made a new token, which may be for another agent, and goes on when it is enrolled anew', async () => {
+test('exits permanently when its owner issues a new token, and resumes after enrolling again', async () => {
   await using cloud = await createCloudHere()
   const { clouds } = person.api
   const { cloud: made, token } = await clouds.create({ name: 'here' })

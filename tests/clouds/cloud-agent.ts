@@ -6,28 +6,28 @@ import { identifyProcess } from '@muster/runtime/process/process-identity.ts'
 import { type Ended, PROJECT_ROOT, type RunningProgram, runMuster, startMuster } from '../program.ts'
 import { freePort } from '../running/free-port.ts'
 
-/** A cloud of this computer with its agent: machines are processes of `muster-agent`. */
+/** A local cloud and its agent. Its machines are `muster-agent` processes. */
 export interface CloudHere extends AsyncDisposable {
-  /** Everything of it: state and settings of its agent, and its machines. */
+  /** Contains the agent's state and settings, and the machines. */
   readonly folder: string
-  /** Runs one of its commands to its end. */
+  /** Runs an agent command to completion. */
   command(...args: readonly string[]): Promise<Ended>
   enroll(coordinatorUrl: string, token: string): Promise<Ended>
-  /** Starts the agent, or starts it again after its end. */
+  /** Starts the agent, or restarts it after it has exited. */
   start(): RunningProgram
   /** The agent that was started last. */
   agent(): RunningProgram
   /** Root directories of its machines. */
   roots(): readonly string[]
-  /** Process ids of its machines that run. */
+  /** Process IDs of its running machines. */
   processes(): Promise<readonly number[]>
 }
 
 /**
- * Makes a cloud without machines; its agent is not enrolled yet.
+ * Creates an empty cloud whose agent is not enrolled yet.
  *
- * @param settings - further lines of its configuration, before the section of the driver
- * @param program - plays the machines
+ * @param settings - extra configuration lines, placed before the driver section
+ * @param program - the program that each machine runs
  */
 export async function createCloudHere(
   settings: readonly string[] = [],
@@ -79,7 +79,7 @@ async function runningProcess(record: string): Promise<number | undefined> {
     const now = known === undefined ? undefined : await identifyProcess(known.pid)
     return now?.startTicks === known?.startTicks ? known?.pid : undefined
   } catch {
-    // It is being made or removed.
+    // The machine is being created or deleted.
     return undefined
   }
 }

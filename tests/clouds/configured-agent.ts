@@ -10,12 +10,12 @@ export interface AgentConfiguration {
   readonly section: Readonly<Record<string, string>>
 }
 
-/** A cloud agent that somebody has configured by the guide. */
+/** A cloud agent configured as the guide describes. */
 export interface ConfiguredAgent extends Disposable {
   readonly stateFolder: string
-  /** Writes text into a file that only its owner reads. @returns its path */
+  /** Writes an owner-only file. @returns its path */
   file(name: string, text: string): string
-  /** Runs one of its commands to the end. */
+  /** Runs an agent command to completion. */
   run(command: string, ...args: readonly string[]): Promise<Ended>
   /** Starts `run`. */
   start(): RunningProgram
@@ -23,7 +23,7 @@ export interface ConfiguredAgent extends Disposable {
   change(keys: Readonly<Record<string, string>>): void
 }
 
-/** @param configure - given `file`, for what the section names */
+/** @param configure - receives `file`, to create the files that the section references */
 export function configureAgent(configure: (file: ConfiguredAgent['file']) => AgentConfiguration): ConfiguredAgent {
   const folder = mkdtempSync(join(tmpdir(), 'muster-cloud-agent-'))
   const file = (name: string, text: string) => {

@@ -16,7 +16,7 @@ clouds: [{ agent: here }]
 `
 const contextOf = (name: string) => `[cernvm]\nenvironment=MADE_FOR=${name},POOL={{cluster.secret.pool}}\n`
 
-test('a cluster grows, survives the death of its agent and a coordinator that is away, is drained, shrinks, and leaves nothing', async () => {
+test('a cluster scales up, survives an agent crash and a coordinator outage, drains, scales down and leaves nothing behind', async () => {
   await using stack = new AsyncDisposableStack()
   const coordinator = await startCoordinator()
   stack.defer(() => coordinator.stop())
@@ -68,7 +68,7 @@ test('a cluster grows, survives the death of its agent and a coordinator that is
   expect(await muster('cluster', 'console', 'farm', 'worker-0')).toMatch(/\S/)
   expect(await muster('cluster', 'drain', 'farm', 'worker-0', '--wait')).toBe('worker-0 is drained.\n')
   expect(await cloud.processes()).toEqual(before)
-  // Without the drained one, the highest number would go.
+  // Without the drain, the highest slot would be removed.
   await muster('cluster', 'scale', 'farm', 'worker=1')
   await until('one worker to go', () => cloud.roots().length === 2 || undefined)
   expect(await muster('cluster', 'show', 'farm')).toMatch(/^worker-1 +here +ready/m)
@@ -79,7 +79,7 @@ test('a cluster grows, survives the death of its agent and a coordinator that is
   expect(JSON.parse((await cloud.command('instances', '--json')).stdout)).toEqual({ machines: [] })
 }, 600_000)
 
-/** What the context of a machine has made of it; empty before. */
+/** Returns the environment file that a machine's context wrote, or an empty string if there is none yet. */
 function environmentOf(root: string): string {
   try {
     return readFileSync(join(root, 'etc/cernvm/environment.conf'), 'utf8')

@@ -24,7 +24,7 @@ async function enroll(cloud: CloudHere, name: string) {
 }
 
 test(
-  'a machine is made, joins and is deleted; a running agent keeps its port, and hears that all is well',
+  'a test machine is created, joins and is deleted; a running agent keeps its port and learns of the success',
   async () => {
     await using cloud = await createCloudHere()
     const { id } = await enroll(cloud, 'well')
@@ -49,7 +49,7 @@ test(
 )
 
 test(
-  'a machine that does not come is explained with the last lines of its console, and deleted',
+  'a machine that never joins is reported with its last console lines and deleted',
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'muster-broken-'))
     try {

@@ -12,7 +12,7 @@ clouds: [{ agent: north, weight: 2, max: 1 }, { agent: south }]
 `
 const LONG = { timeoutMs: 300_000 }
 
-test('a head that is lost in a closed cloud comes back in another one, where a worker leaves for it, and its owner sees it there', async () => {
+test('a head lost in a closed cloud fails over to another, where it displaces a worker, and its owner sees it there', async () => {
   await using stack = new AsyncDisposableStack()
   const { api, cli, muster, north, south } = await startTwoClouds(stack, ['max_machines = 1'])
   await muster('cluster', 'deploy', cli.file('farm.yaml', DEFINITION), '--yes')

@@ -16,7 +16,7 @@ elastiq_batch_plugin=htcondor
 ec2_user_data_b64=${base64(contextOf('worker'))}
 ${contextOf('head')}`
 
-test('a cluster of CernVM Online runs on clouds of today, with its head and its workers', async () => {
+test('an imported CernVM Online cluster runs with its head and workers', async () => {
   await using stack = new AsyncDisposableStack()
   const { cli, muster, north, south } = await startTwoClouds(stack)
   const stored = `VM_CONTEXT_UUID=17\nVM_CONTEXT_NAME="Cluster Farm head node"\nEC2_USER_DATA=${base64(HEAD)}\n`

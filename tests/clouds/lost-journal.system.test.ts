@@ -43,7 +43,7 @@ test('an agent that has lost its journal keeps its machines', async () => {
     const { machines } = JSON.parse(stdout) as { machines: { kind: string; phase: string }[] }
     return (machines.length === 3 && machines.every((one) => one.kind === 'own' && one.phase === 'joined')) || undefined
   })
-  // The page said that they were ready before as well; the events tell that the agent has reported since.
+  // The page already showed them as ready, so only the events prove that the agent has reported since.
   await until('their owner to read that they were found again', async () => {
     const found = (await muster('cluster', 'events', 'farm')).match(/adopted back into the cluster/g) ?? []
     return found.length === 3 || undefined

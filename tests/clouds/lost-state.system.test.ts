@@ -14,7 +14,7 @@ clouds: [{ agent: here }]
 `
 const LONG = { timeoutMs: 300_000, everyMs: 500 }
 
-test('an agent that has lost its key too replaces the machines, which cannot know it', async () => {
+test('an agent that has also lost its key replaces the machines, which no longer recognize it', async () => {
   await using stack = new AsyncDisposableStack()
   const coordinator = await startCoordinator()
   stack.defer(() => coordinator.stop())

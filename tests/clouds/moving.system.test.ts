@@ -22,12 +22,12 @@ services:
   - { name: worker, type: scalable, min: 1, max: 1, drainSeconds: 600, dependsOn: [head] }
 clouds: [{ agent: north, weight: 2 }, { agent: south }]
 `
-/** Most looks start a program. */
+/** Most polls start a process. */
 const LONG = { timeoutMs: 180_000, everyMs: 1000 }
 
 const move = (root: string, ...more: readonly string[]) => runMuster('muster-agent', ['move', '--root', root, ...more])
 
-test('a cluster moves to another cloud: the old machines go once the new ones work', async () => {
+test('a cluster moves to another cloud: the old machines are deleted once the new ones work', async () => {
   await using stack = new AsyncDisposableStack()
   const { cli, muster, north, south } = await startTwoClouds(stack)
   const file = cli.file('farm.yaml', DEFINITION)
@@ -40,7 +40,7 @@ test('a cluster moves to another cloud: the old machines go once the new ones wo
   const isDone = () => (north.roots().length === 0 && south.roots().length === 2) || undefined
   await until('all machines to be in the other cloud', isDone, { timeoutMs: 180_000 })
 
-  // Without a queue, a worker that asks to be moved is replaced in its own cloud.
+  // Without a queue, a worker that requests a move is replaced in its own cloud.
   const [requester = ''] = south.roots()
   await until('the worker to ask', async () => (await move(requester)).code === 0 || undefined, LONG)
   const isReplaced = () => (south.roots().length === 2 && !south.roots().includes(requester)) || undefined
@@ -48,7 +48,7 @@ test('a cluster moves to another cloud: the old machines go once the new ones wo
   await muster('cluster', 'delete', 'farm', '--yes')
 }, 600_000)
 
-test('a worker that requested a move goes once another cloud has its replacement, while there is no coordinator', async () => {
+test('a worker that requested a move is deleted once another cloud has its replacement, while the coordinator is down', async () => {
   await using stack = new AsyncDisposableStack()
   const { coordinator, cli, muster, north, south } = await startTwoClouds(stack)
   const queue = join(cli.folder, 'queue.json')
@@ -98,7 +98,7 @@ test('a worker that requested a move goes once another cloud has its replacement
   await muster('cluster', 'delete', 'farm', '--yes')
 }, 600_000)
 
-/** The root directory of the machine that is a member of this service, by its own word. */
+/** Returns the root directory of the machine that reports being a member of this service. */
 async function rootOf(cloud: CloudHere, service: string): Promise<string | undefined> {
   for (const root of cloud.roots()) {
     const { code, stdout } = await runMuster('muster-agent', ['members', '--root', root, '--json'])

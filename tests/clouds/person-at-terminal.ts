@@ -9,13 +9,13 @@ import { signUp } from '../running/account.ts'
 export interface PersonAtTerminal {
   readonly api: ApiClient
   readonly cli: CommandLine
-  /** Runs `muster`, whatever comes of it. */
+  /** Runs `muster` without checking its exit code. */
   attempt(...args: readonly string[]): Promise<EndedHere>
   /** Runs `muster`, which must succeed; `--password-stdin` gets the password. @returns what it printed */
   muster(...args: readonly string[]): Promise<string>
 }
 
-/** Signs somebody up; `stack` removes the files of the command line. */
+/** Signs up a user. `stack` removes the CLI's files. */
 export async function createPersonAtTerminal(
   stack: AsyncDisposableStack,
   url: string,

@@ -19,7 +19,7 @@ clouds:
 `
 const LONG = { timeoutMs: 180_000 }
 
-test('jobs bring workers, first where the head is, then in a cloud that is opened for them and closed again, while there is no coordinator', async () => {
+test("without the coordinator, jobs launch workers in the head's cloud, then in an overflow cloud that closes afterward", async () => {
   await using stack = new AsyncDisposableStack()
   const { coordinator, cli, muster, ...clouds } = await startTwoClouds(stack)
 

@@ -16,7 +16,7 @@ clouds: [{ agent: north, weight: 2 }, { agent: south }]
 `
 const LONG = { timeoutMs: 180_000 }
 
-test('a head that is replaced without the coordinator gets what it needs in a closed cloud, and stays there after further orders', async () => {
+test('a head replaced without the coordinator gets its dependencies in a closed cloud and stays there after later orders', async () => {
   await using stack = new AsyncDisposableStack()
   const { coordinator, api, cli, muster, north, south } = await startTwoClouds(stack)
   const queue = join(cli.folder, 'queue.json')

@@ -14,7 +14,7 @@ clouds: [${cloud}]
 const SETTINGS = ['prices = process 3600', 'currency = EUR']
 const LIMITS = ['--machines', '2', '--money', '20000 EUR']
 
-test('somebody else uses a cloud, as much as its owner allows, and neither touches the machines of the other', async () => {
+test("another user uses a cloud within the owner's limits, and neither can touch the other's machines", async () => {
   await using stack = new AsyncDisposableStack()
   const coordinator = await startCoordinator()
   stack.defer(() => coordinator.stop())
@@ -30,7 +30,7 @@ test('somebody else uses a cloud, as much as its owner allows, and neither touch
   await cloud.agent().stop()
   await bob.muster('cloud', 'take', 'carol/here')
   expect((await carol.api.clouds.list()).items).toEqual([])
-  // It hears of both later.
+  // It receives both changes later.
   await bob.muster('cloud', 'share', 'here', 'alice', ...LIMITS)
   cloud.start()
   await until('the cloud to be open', async () => {

@@ -3,7 +3,7 @@ import { until } from '../until.ts'
 import { type CloudHere, createCloudHere } from './cloud-agent.ts'
 import { createPersonAtTerminal, type PersonAtTerminal } from './person-at-terminal.ts'
 
-/** A coordinator, and two clouds of this computer with their agents. */
+/** A coordinator and two local clouds with their agents. */
 export interface TwoClouds extends PersonAtTerminal {
   readonly coordinator: Coordinator
   readonly north: CloudHere
@@ -11,10 +11,10 @@ export interface TwoClouds extends PersonAtTerminal {
 }
 
 /**
- * Starts all of it; `stack` ends it.
+ * Starts everything; `stack` stops it.
  *
- * @param southern - further settings of the agent of `south`
- * @param program - plays the machines
+ * @param southern - extra settings for the agent of `south`
+ * @param program - the program that each machine runs
  */
 export async function startTwoClouds(
   stack: AsyncDisposableStack,

@@ -4,7 +4,7 @@ import { until } from '../until.ts'
 import { createCloudHere } from './cloud-agent.ts'
 import { createPersonAtTerminal } from './person-at-terminal.ts'
 
-/** Long enough for a machine to be ended before, however busy this computer is. */
+/** Long enough for a machine to be stopped within it, even on a busy host. */
 const FIZZLE_SECONDS = 60
 const DEFINITION = `apiVersion: muster/v1
 kind: Cluster
@@ -16,7 +16,7 @@ clouds:
 `
 const LONG = { timeoutMs: 240_000 }
 
-test('without a queue and a coordinator, a cloud stops starting machines that find no work, and fills itself when there is some', async () => {
+test('without a queue or coordinator, a cloud stops launching machines that find no work, and fills up when work arrives', async () => {
   await using stack = new AsyncDisposableStack()
   const coordinator = await startCoordinator()
   stack.defer(() => coordinator.stop())

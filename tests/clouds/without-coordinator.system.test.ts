@@ -11,7 +11,7 @@ clouds: [{ agent: north }, { agent: south }]
 `
 const LONG = { timeoutMs: 120_000 }
 
-test('a cluster obeys its owner while the coordinator is down, which agrees when it is back', async () => {
+test("a cluster accepts its owner's orders while the coordinator is down, and the coordinator catches up afterward", async () => {
   await using stack = new AsyncDisposableStack()
   const { coordinator, api, cli, muster, attempt, ...clouds } = await startTwoClouds(stack)
   const bob = await createPersonAtTerminal(stack, coordinator.url, 'bob')
@@ -19,7 +19,7 @@ test('a cluster obeys its owner while the coordinator is down, which agrees when
   await muster('cluster', 'scale', 'farm', 'worker=2')
   const machines = () => [clouds.north.roots().length, clouds.south.roots().length]
   expect(machines()).toEqual([1, 1])
-  // It gets keys of its own, with which it may give orders to its own machines.
+  // Bob's client gets its own keys, which can sign orders to his own machines.
   expect((await bob.attempt('client', 'list')).code).toBe(0)
   const [address = ''] = /\/ip4\/\S+\/p2p\/12D3Koo\w+/.exec(await muster('cloud', 'show', 'south')) ?? []
 

@@ -10,24 +10,24 @@ import { type JobLog, type JobRun, startJobLog } from './job-runs.ts'
 import { type ClusterMachine, instancesOf, lxc, setQuota } from './machines.ts'
 
 /*
- * A cluster that nobody looks after. Its coordinator is killed before the first job comes; workers are killed and
- * frozen, a cloud is full, then closed, and the head is lost. What the clouds themselves list decides whether something
- * is left over.
+ * An unattended cluster. Its coordinator is killed before the first job arrives. Workers are killed and frozen, a cloud
+ * fills up and is then closed, and the head is lost. The clouds' own instance lists decide whether anything is left
+ * over.
  */
 
 const JOBS = 40
 const JOB_STATE = `${STATE_FOLDER}/job_state`
-/** Those that end while there is no head. */
+/** Number of jobs that finish while there is no head. */
 const ENDED_ALONE = 6
 /** The head, its cache and four workers: with more, the first cloud is full. */
 const QUOTA_IN_A = 6
 /** All workers but one, the cache, and the head. */
 const QUOTA_IN_B = 9
-/** Slurm writes down what has changed in its queue within 5 seconds: a copy may lack as much. */
+/** Slurm saves queue changes within 5 seconds, so a backup can lag by that much. */
 const WRITTEN_AFTER_MS = 6000
-/** What both clouds have for other tests. */
+/** The quota of both clouds in other tests. */
 const USUAL_QUOTA = 8
-/** Of the events, those with the great decisions. */
+/** The events that record the major decisions. */
 const REPORTED = [
   /Scaling worker 0 → \d+: pending jobs need \d+ slots/,
   /opened cloud-b: no capacity for \d+ machines in cloud-a/,
@@ -36,7 +36,7 @@ const REPORTED = [
   /workers move out of cloud-a/,
   /closed cloud-a: the workers were moved out of this cloud/,
 ]
-/** Far more than a quiet machine needs: a slow one is no failure. */
+/** Far more than an idle host needs, so that a slow one does not fail. */
 const LONG = { timeoutMs: 900_000, everyMs: 2000 }
 
 let batch: BatchCluster
@@ -77,7 +77,7 @@ test('without jobs there is a head, and no worker', async () => {
   await batch.coordinator.kill()
 })
 
-test('jobs bring workers, and more of them in a second cloud once the first one is full', async () => {
+test('jobs launch workers, which overflow to a second cloud once the first is full', async () => {
   await batch.onHead(`sbatch --array=1-${JOBS} --output=/dev/null <<'JOB'\n${jobs.script}JOB`)
   const workers = await until(
     'workers in both clouds',
@@ -100,14 +100,14 @@ test('workers that are killed or frozen are replaced', async () => {
   await until('others in their place', async () => (await joinedWorkers()).filter(isNew).length >= 3 || undefined, LONG)
 })
 
-/** Slurm may write down many seconds late which jobs it has started; while workers are missing, later still. */
+/** Slurm may save job starts many seconds late, and even later while workers are missing. */
 async function isCopied(): Promise<boolean> {
   const begunAt = Math.max(...jobs.runs().map((run) => run.begunAt))
   const writtenAt = 1000 * Number(await batch.onHead(`stat --format=%.3Y ${JOB_STATE}`))
   return begunAt < writtenAt && writtenAt < batch.lastCopyAt()
 }
 
-test('a head that is lost while its cloud is closed comes back in the other one, with its queue', async () => {
+test('a head lost while its cloud is closed fails over to the other cloud with its queue', async () => {
   const [head] = await batch.machines('head')
   const busy = (await batch.onHead('squeue --noheader --states=RUNNING --format=%N')).split('\n')
   const worker = (await joinedWorkers()).find(
@@ -123,7 +123,7 @@ test('a head that is lost while its cloud is closed comes back in the other one,
   expect((await batch.machines('head')).map(slotOf)).toEqual(['head in cloud-b'])
 })
 
-test('its queue waits for no worker that was lost before it came', async () => {
+test('its queue does not wait for workers that were lost before the failover', async () => {
   const hasLostNodes = async () => (await batch.onHead('sinfo --noheader --Node --format=%N')).split('\n').some(isLost)
   await until('the queue to forget lost workers', async () => !(await hasLostNodes()) || undefined, LONG)
 })
@@ -138,7 +138,7 @@ test('workers leave a cloud once their jobs have ended', async () => {
   await until('the last of them to go', async () => (await inA()).length === 0 || undefined, LONG)
 })
 
-test('every job runs to its end, and once, but for those on lost machines and those of which the head has not heard', async () => {
+test('every job completes exactly once, except those on lost machines and those that the head has no record of', async () => {
   await until('the last job', async () => ((await batch.onHead('squeue --noheader')) === '' ? true : undefined), LONG)
   const runs = Map.groupBy(jobs.runs(), ({ job }) => job)
   const ended = [...runs].filter(([, all]) => all.some(({ endedAt }) => endedAt !== undefined)).map(([job]) => job)
@@ -152,7 +152,7 @@ test('every job runs to its end, and once, but for those on lost machines and th
   expect(twice).toEqual([])
 })
 
-test('then the workers go, and with them what the first cloud had for them', async () => {
+test('the workers are then removed, along with their supporting services in the first cloud', async () => {
   const left = await until(
     'the clouds to list the head and its cache alone',
     async () => {
@@ -166,9 +166,9 @@ test('then the workers go, and with them what the first cloud had for them', asy
   expect(machines.map(slotOf).toSorted()).toEqual(['cache in cloud-b', 'head in cloud-b'])
 })
 
-test('the coordinator tells all of it when it is back', async () => {
+test('the coordinator reports all of these events once it is back', async () => {
   await batch.coordinator.start()
-  // Each agent tells what has happened in its cloud.
+  // Each agent reports the events of its own cloud.
   const missing = async () => {
     const log = await batch.musterJson('cluster', 'events', 'batch')
     return REPORTED.filter((pattern) => !pattern.test(log))
@@ -202,7 +202,7 @@ function isLeaving({ phase }: ClusterMachine): boolean {
   return phase === 'draining' || phase === 'deleting'
 }
 
-/** Does something to a machine of which neither it nor its agent is told. */
+/** Stops, pauses or deletes a machine without notifying it or its agent. */
 async function strike(deed: 'stop' | 'pause' | 'delete', machine: ClusterMachine | undefined): Promise<void> {
   if (machine?.instance === undefined) throw new Error('there is no such machine')
   lost.add(machine.instance)

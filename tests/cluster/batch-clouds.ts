@@ -13,12 +13,12 @@ export interface BatchClouds extends LxdClouds {
 /** Name of the image. */
 const IMAGE = 'batch'
 
-/** Why these clouds cannot be had here; undefined when they can. */
+/** Returns why these clouds are unavailable on this host, or undefined if they are available. */
 export function batchCloudsMissing(): string | undefined {
   return lxdMissing() ?? imageMissing()
 }
 
-/** Starts them; the first call on a machine builds the image. All of it ends with this process. */
+/** Starts the clouds, building the image on first use. Everything exits with this process. */
 export async function startBatchClouds(): Promise<BatchClouds> {
   const { archive = '' } = await testImage('baked', { hasBatch: true, hasArchive: true })
   const started = await startLxdClouds()

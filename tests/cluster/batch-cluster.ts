@@ -7,13 +7,13 @@ import { type ClusterMachine, machinesOf, runIn } from './machines.ts'
 export interface BatchCluster
   extends Pick<ClusterWorld, 'muster' | 'musterJson' | 'file' | 'coordinator' | 'close' | 'lastCopyAt'>,
     AsyncDisposable {
-  /** Publishes the contexts of all its services. @param campaign - see `contextsOf` */
+  /** Saves the contexts of all its services. @param campaign - see `contextsOf` */
   publish(campaign: string): Promise<void>
   /** Writes the definition of `definitionOf`. @returns its path */
   define(workers: number): string
-  /** As its agents tell them; also while there is no coordinator. */
+  /** Machines as reported by the agents. Works without a coordinator. */
   machines(service?: string): Promise<readonly ClusterMachine[]>
-  /** Runs a command where people log in. @returns what it printed */
+  /** Runs a command on the head. @returns its output */
   onHead(command: string): Promise<string>
   readonly shell: string
 }

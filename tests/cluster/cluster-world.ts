@@ -14,13 +14,13 @@ import type { Bed } from './bed.ts'
 export interface ClusterWorld extends AsyncDisposable {
   readonly api: ApiClient
   readonly coordinator: Pick<Coordinator, 'kill' | 'start'>
-  /** Runs `muster` to its end, and says what it says meanwhile. @returns its results @throws when it fails */
+  /** Runs `muster` to completion and forwards its progress output. @returns its results @throws if it fails */
   muster(...args: readonly string[]): Promise<string>
-  /** The same without a word and inside this process, for those who ask again and again. */
+  /** The same, but silent and in this process, for polling. */
   musterJson(...args: readonly string[]): Promise<string>
-  /** The owner of a cloud lets nobody start machines there any more; its agent starts again for that. */
+  /** Closes a cloud to new machines, as its owner would. This restarts its agent. */
   close(cloud: string): Promise<void>
-  /** When the newest copy of kept folders was taken that an agent has; epoch milliseconds, 0 before the first. */
+  /** Time of the newest backup on any agent, in epoch milliseconds. 0 before the first. */
   lastCopyAt(): number
   /** Writes a file for it. @returns its path */
   file(name: string, text: string): string
@@ -28,7 +28,7 @@ export interface ClusterWorld extends AsyncDisposable {
   readonly shell: string
 }
 
-/** Sizes of machines; Slurm gets one worker on each processor of these. */
+/** Machine flavors. Slurm gets one worker per CPU. */
 const FLAVORS = 'small 1 512MiB'
 const FIRST_PORT = 4002
 /** Machines that were killed are replaced sooner than usual. */
@@ -54,7 +54,7 @@ export async function startClusterWorld(bed: Bed, report: (line: string) => void
     program.child.stderr?.on('data', (text: string) => report(text.trimEnd()))
     return resultsOf(args, await program.ended)
   }
-  // A program that starts every two seconds would take half a processor from the machines.
+  // Starting a process every two seconds would take half a CPU away from the machines.
   const musterJson = async (...args: readonly string[]) => resultsOf(args, await cli.run(args, { env }))
 
   const closing = new Map<string, () => Promise<void>>()

@@ -23,14 +23,14 @@ afterAll(async () => {
   await batch?.[Symbol.asyncDispose]()
 })
 
-test('a cluster comes up in two clouds, and all of its workers answer', async () => {
+test('a cluster comes up in two clouds, and all of its workers respond', async () => {
   await batch.muster('cluster', 'deploy', batch.define(4), '--yes')
   const names = (await batch.machines('worker')).map(({ instance }) => instance)
   expect((await batch.onHead('srun --nodes=4 hostname')).split('\n').toSorted()).toEqual(names.toSorted())
   expect(new Set((await batch.machines('worker')).map(({ cloud }) => cloud)).size).toBe(2)
 })
 
-test('workers fetch through the cache beside them', async () => {
+test('workers fetch through their local cache', async () => {
   await batch.onHead(`srun --nodes=4 sh -c '${FETCH} ${origin.url}/data'`)
   const isKnown = ({ addresses }: ClusterMachine) => addresses.length > 0
   const workers = await until(
@@ -51,7 +51,7 @@ test('workers fetch through the cache beside them', async () => {
 
 test('no job is lost while the cluster grows, gets new contexts, and shrinks', async () => {
   const report = `${FETCH} ${RETRIES} --output /dev/null ${origin.url}`
-  // The second number tells how often Slurm had to start it again.
+  // The second number is how often Slurm restarted the job.
   const name = `$SLURM_ARRAY_TASK_ID-\${SLURM_RESTART_COUNT:-0}`
   const job = `${report}/begun/${name} && sleep 10 && ${report}/done/${name}`
   await batch.onHead(`sbatch --array=1-1000 --output=/dev/null --wrap '${job}'`)
@@ -76,12 +76,12 @@ test('no job is lost while the cluster grows, gets new contexts, and shrinks', a
   expect(begun.filter((one) => !one.endsWith('-0'))).toEqual([])
 })
 
-test('deleted, it leaves nothing', async () => {
+test('deleting the cluster leaves nothing behind', async () => {
   await batch.muster('cluster', 'delete', 'batch', '--yes')
   expect(await instancesOf(readBed())).toEqual([])
 })
 
-/** Jobs that have told this, each once: what is fetched again through a cache that was started again may come twice. */
+/** Returns the distinct jobs that reported this. A fetch retried through a restarted cache may arrive twice. */
 function jobsOf(kind: 'begun' | 'done'): readonly string[] {
   return [...new Set(origin.requests().flatMap((path) => path.split(`/${kind}/`)[1] ?? []))].toSorted()
 }

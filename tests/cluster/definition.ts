@@ -1,6 +1,6 @@
 import { readLibrary } from '../library.ts'
 
-/** A Slurm cluster with a cache in each cloud. @param workers - least number; it begins with them */
+/** A Slurm cluster with a cache in each cloud. @param workers - minimum and initial count */
 export function definitionOf(workers: number): string {
   return `apiVersion: muster/v1
 kind: Cluster
@@ -20,7 +20,7 @@ clouds: [{ agent: cloud-a }, { agent: cloud-b }]
 `
 }
 
-/** The same cluster with workers that follow the queue, quickly; it keeps its queue. */
+/** The same cluster with fast queue-driven scaling and a backup of its queue. */
 export function queueDefinition(): string {
   return withQueue('max: 8, idleSeconds: 20', [
     'agent: cloud-a, weight: 3, closeAfterSeconds: 20',
@@ -57,10 +57,10 @@ ${clouds.map((cloud) => `  - { ${cloud} }`).join('\n')}
 }
 
 /**
- * Contexts of these services by name, those of Slurm as they come with Muster.
+ * Returns the services' contexts by name. The Slurm contexts are the built-in ones.
  *
- * @param origin - the one host that can be reached through the caches
- * @param campaign - a word that all machines know, and for which jobs can ask
+ * @param origin - the only host reachable through the caches
+ * @param campaign - a label that all machines have and jobs can require
  */
 export function contextsOf(origin: string, campaign: string): ReadonlyMap<string, string> {
   const common = `\n[cernvm]\nenvironment=CAMPAIGN=${campaign}\n`

@@ -1,28 +1,28 @@
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { startOrigin } from './origin.ts'
 
-/** One time that a job was started. */
+/** One execution of a job. */
 export interface JobRun {
   readonly job: number
   /** Host name. */
   readonly machine: string
   /** Epoch milliseconds. */
   readonly begunAt: number
-  /** Undefined when it was broken off. */
+  /** Undefined if it was interrupted. */
   readonly endedAt: number | undefined
 }
 
-/** What jobs tell of themselves, and when they may end. */
+/** Collects job reports and controls when jobs may finish. */
 export interface JobLog extends AsyncDisposable {
   /** Text of a script for `sbatch --array`. */
   readonly script: string
-  /** All runs of which jobs have told. */
+  /** All reported runs. */
   runs(): readonly JobRun[]
   /** Jobs up to this number may end. */
   letEnd(job: number): void
 }
 
-/** Listens to jobs. @param address - that they can reach */
+/** Listens for job reports. @param address - an address that jobs can reach */
 export async function startJobLog(address: string): Promise<JobLog> {
   const times = new Map<string, number>()
   let lastToEnd = 0
@@ -42,7 +42,10 @@ export async function startJobLog(address: string): Promise<JobLog> {
   }
 }
 
-/** A job that tells a web server of its begin, waits until it may end, and tells of that too; through the cache of its cloud. */
+/**
+ * Returns a job that reports its start to a web server, waits until it may finish, and reports that too, all through
+ * its cloud's cache.
+ */
 function jobScript(origin: string): string {
   return `#!/bin/sh
 run=$SLURM_ARRAY_TASK_ID-$(hostname)-$(date +%s)
@@ -56,7 +59,7 @@ until fetch "done/$run"; do sleep 1; done
 `
 }
 
-/** @param times - at which paths were asked for first */
+/** @param times - when each path was first requested */
 function runsIn(times: ReadonlyMap<string, number>): readonly JobRun[] {
   return [...times].flatMap(([path, begunAt]) => {
     const [, run = '', job, machine] = /^\/begun\/((\d+)-(.+)-\d+)$/.exec(path) ?? []

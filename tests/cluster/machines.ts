@@ -3,12 +3,12 @@ import { startProgram } from '../program.ts'
 import type { Bed } from './bed.ts'
 import type { ClusterWorld } from './cluster-world.ts'
 
-/** A machine of the cluster, as its agent tells it. */
+/** A machine of the cluster, as reported by its agent. */
 export interface ClusterMachine extends MachineReport {
   readonly cloud: string
 }
 
-/** Machines of a deployed cluster, as its agents tell them. @param name - of the cluster */
+/** Returns a deployed cluster's machines, as reported by its agents. @param name - the cluster's name */
 export async function machinesOf(
   { musterJson }: Pick<ClusterWorld, 'musterJson'>,
   name: string,
@@ -26,7 +26,7 @@ export async function runIn(bed: Bed, { cloud, instance = '' }: ClusterMachine, 
   return stdout
 }
 
-/** Everything that the clouds have: instances of all projects. */
+/** Lists the instances of all projects. */
 export async function instancesOf(bed: Bed): Promise<readonly string[]> {
   const { stdout } = await lxc(bed, ['list', '--all-projects', '--format', 'csv', '--columns', 'n'])
   return stdout.split('\n').filter((line) => line !== '')

@@ -4,15 +4,15 @@ import { createServer } from 'node:http'
 /** A web server outside of both clouds, from which jobs fetch and to which they report. */
 export interface Origin extends AsyncDisposable {
   readonly url: string
-  /** Paths that were asked for so far. */
+  /** Paths requested so far. */
   requests(): readonly string[]
 }
 
 /**
  * Serves every path.
  *
- * @param address - where it listens, on a free port
- * @param onRequest - gets the path of each request when it comes; with `false` it says that there is nothing there
+ * @param address - listen address; a free port is chosen
+ * @param onRequest - receives each request's path; returning `false` means not found
  */
 export async function startOrigin(address: string, onRequest?: (path: string) => unknown): Promise<Origin> {
   const requests: string[] = []

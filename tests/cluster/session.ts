@@ -20,7 +20,7 @@ async function main(mode: string | undefined, tests: readonly string[]): Promise
   return typeof code === 'number' ? code : 1
 }
 
-/** For people who want to look at it, or to try something. */
+/** Keeps the cluster running for manual inspection. */
 async function stayOpen(): Promise<void> {
   const ended = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
   const { folder } = readBed()

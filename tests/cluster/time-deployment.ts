@@ -1,6 +1,9 @@
 import { startBatchCluster } from './batch-cluster.ts'
 
-/** `time-deployment.ts`, in the control network of two clouds: prints the seconds until all workers of a new cluster answer. */
+/**
+ * `time-deployment.ts`, in the control network of two clouds: prints the seconds until all workers of a new cluster
+ * respond.
+ */
 await using batch = await startBatchCluster((line) => process.stderr.write(`${line}\n`))
 await batch.publish('spring')
 const definition = batch.define(4)

@@ -1,6 +1,9 @@
 import { defineConfig } from 'vitest/config'
 
-/** Of tests that need the clouds of `main.ts`: the usual run does not see them. Each step needs those before it. */
+/**
+ * Configuration for tests that need the clouds of `main.ts`. The default run excludes them. Each step depends on the
+ * previous ones.
+ */
 export default defineConfig({
   test: {
     include: ['*.test.ts'],

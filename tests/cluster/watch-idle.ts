@@ -10,20 +10,20 @@ import { type ClusterMachine, runIn, setQuota } from './machines.ts'
  * `IdleMachine` for each of its machines, all as one line of JSON.
  */
 
-/** What a machine has needed while nothing happened. */
+/** A machine's resource usage while idle. */
 export interface IdleMachine {
   readonly service: string
   readonly cloud: string
-  /** At its network card, with all headers, whoever it was for. */
+  /** All traffic at its network interface, including headers. */
   readonly receivedBytesPerSecond: number
-  /** Of a core: its agent, and the programs that the agent has run. */
+  /** Percent of one core used by the agent and its child processes. */
   readonly cpuPercent: number
 }
 
 const WORKERS = { 'cloud-a': 20, 'cloud-b': 4 }
 /** A head and a cache. */
 const FIXED = 2
-/** Members compare their records often at first: after three minutes as seldom as they will. */
+/** Members sync their records often at first, and reach the steady rate after three minutes. */
 const SETTLE_MS = 3 * 60_000
 const COUNTERS = `cat /sys/class/net/eth0/statistics/rx_bytes
 cut -d' ' -f1,14-17 /proc/$(systemctl show --value --property=MainPID muster-agent)/stat`
@@ -51,7 +51,7 @@ async function hasAllWorkers(): Promise<true | undefined> {
   return Number(idle) === Object.values(WORKERS).reduce((sum, count) => sum + count) || undefined
 }
 
-/** @returns ends the watch */
+/** @returns a function that stops measuring */
 async function watch(machine: ClusterMachine): Promise<() => Promise<IdleMachine>> {
   const before = await readCounters(machine)
   return async () => {

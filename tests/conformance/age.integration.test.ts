@@ -37,7 +37,7 @@ describe.runIf(hasProgram('age') && hasProgram('script'))('the age program', () 
   })
 })
 
-/** Runs age below `script`, which gives it the terminal on which alone it asks for passphrases. */
+/** Runs age under `script`, because it prompts for passphrases only on a terminal. */
 async function age(args: readonly string[], replies: readonly string[]): Promise<void> {
   const command = ['age', ...args].map((arg) => `'${arg}'`).join(' ')
   const program = startProgram('script', ['--quiet', '--return', '--command', command, '/dev/null'], {

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { openAccount } from '../../demo/seed.ts'
 import { startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
 
-test('the account of npm start, opened again, replaces the agent of a cloud, which its token may not', async () => {
+test("the reopened npm start account can replace a cloud's agent, which its token alone cannot", async () => {
   const coordinator = await startCoordinatorHere()
   onTestFinished(() => coordinator.stop())
   const folder = mkdtempSync(join(tmpdir(), 'muster-demo-'))

@@ -32,7 +32,7 @@ async function openTestQueue() {
 
 const waiting = (jobs: number) => [{ slots: 1, jobs }]
 
-test('a worker that drains finishes its job, and takes the next one only when it is resumed', async () => {
+test('a draining worker finishes its job and takes the next one only after it is resumed', async () => {
   const { queue, report, startWorker } = await openTestQueue()
   const worker = await startWorker('worker-0@meadow')
   await until('a job to begin', async () => (await queue.startedJobs()).length === 1 || undefined)
@@ -45,7 +45,7 @@ test('a worker that drains finishes its job, and takes the next one only when it
   await until('the next job', async () => (await queue.startedJobs()).length === 2 || undefined)
 })
 
-test('a job of a lost worker waits again, and runs on another one', async () => {
+test("a lost worker's job is requeued and runs on another worker", async () => {
   const { queue, report, startWorker } = await openTestQueue()
   expect(await report()).toEqual({ waiting: waiting(2), machines: [] })
   const first = await startWorker('worker-0@meadow')

@@ -11,7 +11,7 @@ import { PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
 import { ownByPin } from '../running/own.ts'
 import { until } from '../until.ts'
 
-/** The entry of `npm start`, which ends its parts when it is asked to end. */
+/** The entry point of `npm start`, which stops its children when it is signaled. */
 const startWorld = (args: readonly string[], env: Readonly<Record<string, string>> = {}, isStdinOpen = false) =>
   startProgram(process.execPath, [join(PROJECT_ROOT, 'demo/start.ts'), ...args], {
     ...{ env, isStdinOpen, orphanSignal: 'SIGTERM' },
@@ -45,7 +45,7 @@ test('the tour pairs a machine, deploys a cluster that follows its queue while t
   expect(code).toBe(0)
 }, 600_000)
 
-test('jobs run by the commands that are printed, also without the coordinator, which comes back when Enter is pressed', async () => {
+test('the printed commands run jobs, even without the coordinator, which restarts when Enter is pressed', async () => {
   const world = startWorld([], {}, true)
   onTestFinished(async () => void (await world.stop()))
   const printed = (what: string, pattern: RegExp) => until(what, () => pattern.exec(world.stdout())?.[1], LONG)
@@ -78,7 +78,7 @@ test('jobs run by the commands that are printed, also without the coordinator, w
   expect(await world.stop()).toMatchObject({ code: 0 })
 }, 900_000)
 
-test('the command that is printed for pairing again gives the machine a new PIN', async () => {
+test('the printed command for pairing again gives the machine a new PIN', async () => {
   const world = startWorld([])
   onTestFinished(async () => void (await world.stop()))
   const command = await until('the command', () => /^ +(bin\/muster-agent pair .*)$/m.exec(world.stdout())?.[1], LONG)
@@ -96,7 +96,7 @@ test('the command that is printed for pairing again gives the machine a new PIN'
   await until('a new PIN', () => shownPin() !== first || undefined, LONG)
 }, 600_000)
 
-test('a stop signal ends everything, also while the machine is still being made', async () => {
+test('a stop signal stops everything, even while the machine is still being created', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'muster-test-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   const world = startWorld([], { TMPDIR: folder })
@@ -106,7 +106,7 @@ test('a stop signal ends everything, also while the machine is still being made'
   expect(await readdir(folder)).toEqual([])
 })
 
-/** Processes whose command line names the folder: everything of a world that lives in it. */
+/** Lists processes whose command line contains the folder, which are all processes of the demo in it. */
 function processesIn(folder: string): readonly { readonly pid: number; readonly line: string }[] {
   return readdirSync('/proc').flatMap((name) => {
     const pid = Number(name)
@@ -129,7 +129,7 @@ async function temporaryFolder(): Promise<string> {
   return folder
 }
 
-test('two at once do not meet, one with --data goes on where it was, and says so when its coordinator ends', async () => {
+test('two instances do not conflict; one with --data resumes its state and reports when its coordinator exits', async () => {
   const folder = await temporaryFolder()
   const worlds = [startWorld(['--data', folder]), startWorld([])] as const
   const [kept, other] = await Promise.all(worlds.map(accountOf))
@@ -148,7 +148,7 @@ test('two at once do not meet, one with --data goes on where it was, and says so
   const api = createApiClient({ baseUrl: url, random: systemRandom, fetch: fetchHere })
   await api.accounts.signIn({ login, password })
   expect((await api.contexts.list({ name: 'alice-desktop' })).items[0]?.description).toMatch(/^ALICE desktop: A graph/)
-  // Its own one, in which clouds get their agents back, ends with that.
+  // The demo's own session, used to re-enroll cloud agents, ends at that point.
   await expect.poll(async () => (await api.accounts.listSessions()).items).toHaveLength(1)
 
   const coordinator = processesIn(folder).find(({ line }) => line.includes('serve --listen'))
@@ -158,7 +158,7 @@ test('two at once do not meet, one with --data goes on where it was, and says so
 }, 900_000)
 
 test.each(['SIGTERM', 'SIGKILL'] as const)(
-  '%s to npm ends all of it',
+  '%s to npm stops everything',
   async (signal) => {
     const folder = await temporaryFolder()
     const world = startProgram('npm', ['start', '--', '--data', folder], { orphanSignal: 'SIGTERM' })
@@ -175,13 +175,13 @@ test('an unknown option is a usage error with the next step', async () => {
   expect(code).toBe(64)
 })
 
-test('a folder with something else is refused', async () => {
+test('a folder with unrelated content is rejected', async () => {
   const { stderr, code } = await runWorld('--data', PROJECT_ROOT)
   expect(stderr).toContain('is not empty')
   expect(code).toBe(64)
 })
 
-test('options are read', () => {
+test('options are parsed', () => {
   expect(parseDemoOptions(['--tour', '--data', 'x', '--dist', 'dist/release'])).toEqual({
     isTour: true,
     isHelp: false,

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { LIBRARY, readLibrary } from '../library.ts'
 import { anyEdit, strayChanges } from './any-edit.ts'
 
-test('random edits by the form change only the lines that they concern', () => {
+test('random form edits change only the affected lines', () => {
   fc.assert(
     fc.property(fc.constantFrom(...LIBRARY.map(readLibrary)), anyEdit, (text, edit) => {
       const edited = edit.apply(text)

@@ -20,7 +20,7 @@ import { compareManifests, readManifest } from '../trees/manifest.ts'
 import { until } from '../until.ts'
 import { makeSmallTree } from './small-tree.ts'
 
-/** Programs start one after the other, on machines that may be busy. */
+/** Programs start sequentially, and the test host may be busy. */
 vi.setConfig({ testTimeout: 180_000 })
 
 let folder: string
@@ -37,7 +37,7 @@ function write(name: string, content: string | Uint8Array): string {
 
 const GOOD = '[amiconfig]\nplugins=cernvm\n[cernvm]\nusers=ann:ann:secret-word\nrepositories=sft\n'
 
-describe('a context that is no context', () => {
+describe('an invalid context', () => {
   const MIB = 1024 * 1024
   test.each<[string, string | Uint8Array, RegExp]>([
     ['is above the limit', `# ${'x'.repeat(70)}\n`.repeat(20_000), /large|limit|above/i],
@@ -59,7 +59,7 @@ describe('a context that is no context', () => {
     expect(compareManifests(before, readManifest(tree.root))).toEqual([])
   })
 
-  test('that is in another charset is applied, and the odd line named', async () => {
+  test('in another charset is applied, and the affected line is reported', async () => {
     using tree = makeSmallTree()
     const file = write('a.context', Buffer.from('[cernvm]\nedition=Gr\xfcn\n', 'latin1'))
     const { code, stderr } = await runMuster('muster-agent', ['apply', file, '--root', tree.root])
@@ -67,7 +67,7 @@ describe('a context that is no context', () => {
     expect(readFileSync(join(tree.root, 'etc/cernvm/site.conf'), 'utf8')).toContain('CERNVM_EDITION="Grün"')
   })
 
-  test('a file that is not there is said so', async () => {
+  test('a missing file is reported', async () => {
     using tree = makeSmallTree()
     const ended = await runMuster('muster-agent', ['apply', join(folder, 'nothing.context'), '--root', tree.root])
     expect(ended.code).not.toBe(0)
@@ -100,8 +100,8 @@ describe('a context that would write outside the root', () => {
   })
 })
 
-describe.runIf(hasRoot())('a disk that is full', () => {
-  test('ends the apply with a clear word, and the machine is as before', async () => {
+describe.runIf(hasRoot())('a full disk', () => {
+  test('fails the apply with a clear message and leaves the machine unchanged', async () => {
     const disk = join(folder, 'disk')
     mkdirSync(disk)
     const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=512k', 'tmpfs', disk], { encoding: 'utf8' })
@@ -121,8 +121,8 @@ describe.runIf(hasRoot())('a disk that is full', () => {
   })
 })
 
-describe.runIf(canBuildTrees())('two applies at once', () => {
-  test('the second says who holds the lock, or waits, and the first is not disturbed', async () => {
+describe.runIf(canBuildTrees())('two concurrent applies', () => {
+  test('the second reports who holds the lock or waits, and the first is unaffected', async () => {
     using tree = await copyTree()
     const lock = join(tree.root, 'var/lib/muster/apply.lock')
     const slow = write('slow.context', `#!/bin/sh\nsleep 2\nexit 0\n\n${GOOD}`)
@@ -131,7 +131,7 @@ describe.runIf(canBuildTrees())('two applies at once', () => {
       await until('the first to hold the lock', () =>
         existsSync(lock) && readFileSync(lock, 'utf8').includes(String(first.pid)) ? true : undefined,
       )
-      // Frozen, so that it cannot end before the second has tried, however slow this machine is.
+      // Frozen so that it cannot finish before the second has tried, even on a slow host.
       first.child.kill('SIGSTOP')
       const second = await runMuster('muster-agent', ['apply', write('b.context', GOOD), '--root', tree.root])
       expect(second.code, second.stderr).toBe(75)

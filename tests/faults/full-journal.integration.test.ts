@@ -20,7 +20,7 @@ function stateOf(count: number): AgentState {
 }
 
 test.skipIf(!hasRoot())(
-  'the journal of a cloud agent says when its disk is full, loses nothing, and goes on when there is room',
+  "a cloud agent's journal reports a full disk, loses nothing and resumes when space is available",
   () => {
     const disk = mkdtempSync(join(tmpdir(), 'muster-full-'))
     const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=1m', 'tmpfs', disk], { encoding: 'utf8' })

@@ -12,7 +12,7 @@ const CONTEXT = '[amiconfig]\nplugins=hostname\n[hostname]\nhostname=paired\n'
 /** Several programs start at once, on machines that may be busy. */
 vi.setConfig({ testTimeout: 180_000 })
 
-/** Stops what a test has started, also when it failed. */
+/** Stops what a test started, even if the test failed. */
 type Finished = Pick<TestContext, 'onTestFinished'>
 
 async function coordinatorOf({ onTestFinished }: Finished, options = {}): Promise<Coordinator> {
@@ -37,7 +37,7 @@ async function applyTo(machine: OwnedMachine): Promise<void> {
   expect(['applied', 'unchanged']).toContain(summary.outcome)
 }
 
-/** The machine tells its state by itself, soon after each change. */
+/** The machine reports its state shortly after each change. */
 async function reportsItsContext(person: Person): Promise<void> {
   await until('the machine to report its context', async () => {
     const [listed] = (await person.api.machines.list()).items
@@ -45,9 +45,9 @@ async function reportsItsContext(person: Person): Promise<void> {
   })
 }
 
-// Most of the time they wait for a pause to end: they do so together.
+// These tests mostly wait for delays to expire, so they run concurrently.
 describe.concurrent('a PIN', () => {
-  test('with a wrong secret half burns after three tries, and the next one works', async (context) => {
+  test('with a wrong secret half is invalidated after three attempts, and the next PIN works', async (context) => {
     const coordinator = await coordinatorOf(context)
     const person = await signUp(coordinator.url)
     const machine = machineOf(context, coordinator.url)
@@ -63,7 +63,7 @@ describe.concurrent('a PIN', () => {
     await pairAndApply(person, next)
   })
 
-  test('that was used is dead, and answers like one that never was', async (context) => {
+  test('that was already used is indistinguishable from one that never existed', async (context) => {
     const coordinator = await coordinatorOf(context)
     const person = await signUp(coordinator.url)
     const other = await signUp(coordinator.url, 'bob')
@@ -78,7 +78,7 @@ describe.concurrent('a PIN', () => {
 })
 
 describe.concurrent('a coordinator', () => {
-  test('that is away when the agent starts: the console says so and why, and shows a PIN once it is there', async (context) => {
+  test('that is down when the agent starts: the console shows why, then shows a PIN once it is up', async (context) => {
     const coordinator = await coordinatorOf(context, { isStarted: false })
     const machine = machineOf(context, coordinator.url)
     await machine.shows(/cannot get a PIN[\s\S]*(refused|nothing listens|not reach)/i)
@@ -87,7 +87,7 @@ describe.concurrent('a coordinator', () => {
     await pairAndApply(person, await machine.pin())
   })
 
-  test('that is killed and started again in the middle of a pairing leaves a machine that can be paired', async (context) => {
+  test('that is killed and restarted during pairing leaves a machine that can be paired', async (context) => {
     const coordinator = await coordinatorOf(context)
     const person = await signUp(coordinator.url)
     const machine = machineOf(context, coordinator.url)
@@ -97,7 +97,7 @@ describe.concurrent('a coordinator', () => {
     await machine.shows(/coordinator is currently unreachable|cannot get a PIN/i)
     await coordinator.start()
     await machine.shows(/coordinator is reachable again|PIN +[A-Z]{4}-[A-Z]{4}[\s\S]*PIN +[A-Z]{4}-[A-Z]{4}/)
-    // The claim was stored: the person goes on where she was, unless the machine has asked for a new PIN meanwhile.
+    // The claim was stored, so the user continues, unless the machine has requested a new PIN in the meantime.
     const current = await machine.pin()
     if (current === pin) {
       await interrupted.connect()
@@ -106,7 +106,7 @@ describe.concurrent('a coordinator', () => {
     await reportsItsContext(person)
   })
 
-  test('that is killed and started again after a pairing still knows the machine, which reports again', async (context) => {
+  test('that is killed and restarted after pairing still knows the machine, which reports again', async (context) => {
     const coordinator = await coordinatorOf(context)
     const person = await signUp(coordinator.url)
     const machine = machineOf(context, coordinator.url)

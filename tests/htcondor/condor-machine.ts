@@ -7,7 +7,7 @@ import { giveTo, layContext } from '../rig/lay-context.ts'
 import { labMissing } from '../rig/namespaces.ts'
 import type { RigHost } from '../rig/rig-host.ts'
 
-/** Somebody without rights, with the same number in all Debians. */
+/** An unprivileged user with the same UID in every Debian release. */
 const PERSON = 'games'
 /** The queue, in the tree of the head. */
 export const QUEUE_FOLDER = 'var/spool/condor'
@@ -15,8 +15,8 @@ export const QUEUE_FOLDER = 'var/spool/condor'
 const FOLDERS = ['etc/condor', 'var/lib/condor', 'var/log/condor', QUEUE_FOLDER]
 
 /**
- * Runs HTCondor as systemd starts it. The shell stays, as the first of their processes: none outlives it. HTCondor wants its
- * root to be a mount point.
+ * Runs HTCondor as systemd would. The shell stays as PID 1, so no process outlives it. HTCondor requires its root to be
+ * a mount point.
  */
 const START = `tree="$1" own="$2" name="$3"
 mount --bind "$tree" "$tree"
@@ -35,7 +35,7 @@ install -d -o condor /run/condor /run/lock/condor /var/lib/condor/execute /var/s
 condor_master -f &
 wait`
 
-/** Makes a pool as quick as a test wants it. */
+/** Shortens the pool's intervals for tests. */
 const QUICK = `NEGOTIATOR_INTERVAL = 2
 NEGOTIATOR_CYCLE_DELAY = 1
 NEGOTIATOR_MIN_INTERVAL = 1
@@ -49,10 +49,10 @@ export function condorMissing(): string | undefined {
   return canBuildTrees() ? labMissing() : 'HTCondor is taken from a Debian tree, which needs root and mmdebstrap'
 }
 
-/** What a context of the library is planned with. */
+/** Inputs for planning a ready context. */
 export interface CondorMachineParts {
   readonly context: 'condor-head' | 'condor-worker' | 'condor-lhc-worker'
-  /** Of the cluster, for the placeholders. */
+  /** Cluster values for the placeholders. */
   readonly values: Readonly<Record<string, string>>
   /** Names and addresses of all machines. */
   readonly hosts: string
@@ -65,9 +65,9 @@ export interface CondorMachine {
   output(argv: readonly string[], input?: string): Promise<string | undefined>
   /** Applies the context again, with other values, and has HTCondor read its configuration, as systemd does. */
   apply(values: Readonly<Record<string, string>>): Promise<void>
-  /** Submits a job as somebody without rights. @param text - lines of its description */
+  /** Submits a job as an unprivileged user. @param text - lines of the submit description */
   submit(text: string): Promise<void>
-  /** Submits jobs that depend on each other. @param files - by name; `graph.dag` says the order */
+  /** Submits dependent jobs. @param files - contents by name; `graph.dag` defines the dependencies */
   submitGraph(files: Readonly<Record<string, string>>): Promise<void>
 }
 
@@ -112,7 +112,7 @@ export function startCondorMachine(
     },
     submit: (text) => submit('cd /tmp && condor_submit', text),
     async submitGraph(files) {
-      // HTCondor runs no graph of a folder that may be emptied at any time, as /tmp.
+      // HTCondor refuses to run a DAG from a temporary folder such as /tmp.
       const inTree = join('/srv', name)
       mkdirSync(join(tree, inTree))
       giveTo(join(tree, inTree), { user: PERSON }, 0o755)

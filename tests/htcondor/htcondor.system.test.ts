@@ -39,12 +39,12 @@ const HOSTS = {
 const SMALL = 'transfer_executable = false\nrequest_memory = 10\nrequest_disk = 1\n'
 /** A job that runs until it is removed, and needs no account. */
 const JOB = `executable = /bin/sleep\narguments = 3600\n${SMALL}`
-/** One that ends well when it is released. */
+/** A job that succeeds once it is released. */
 const jobUntil = (name: string) =>
   `executable = /bin/sh\narguments = "-c 'while [ ! -e /srv/${name} ]; do sleep 0.1; done'"\n${SMALL}`
 
 /** The real HTCondor, with what the ready contexts write for it. */
-describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready contexts, in two clouds', () => {
+describe.skipIf(condorMissing() !== undefined)('an HTCondor pool built from the ready contexts, in two clouds', () => {
   let lab: Lab
   let tree: TreeCopy
   let folder: string
@@ -99,7 +99,7 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
   }
   /** Ended jobs, the latest first, with exit codes. The last number grows with each start, and when a new head takes a job over. */
   const history = () => head.output(['condor_history', '-autoformat', 'ClusterId', 'ExitCode', 'NumShadowStarts'])
-  /** @returns undefined while the queue does not answer */
+  /** @returns undefined while the queue does not respond */
   const read = async (): Promise<QueueReport | undefined> => {
     const texts = { jobs: await head.output(CONDOR_JOBS), machines: await head.output(CONDOR_MACHINES) }
     if (texts.machines === undefined || texts.jobs === undefined) return undefined
@@ -132,7 +132,7 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
     rmSync(folder, { recursive: true, force: true })
   })
 
-  test('an empty pool sees its first job, and the worker that comes for it runs it', async () => {
+  test('an empty pool reports its first job, and the new worker runs it', async () => {
     expect(await read()).toEqual({ waiting: [], machines: [], unfit: 0 })
     await head.submit(`${jobUntil('first')}queue 1`)
     expect(await read()).toEqual({ waiting: [{ slots: 1, jobs: 1, memoryMiB: 10 }], machines: [], unfit: 0 })
@@ -144,7 +144,7 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
     expect(memoryMiB).toBeGreaterThan(usedMemoryMiB)
   })
 
-  test('a worker that drains finishes its job, gets no other one, and is taken back', async () => {
+  test('a draining worker finishes its job, gets no new one and can be resumed', async () => {
     let isDraining = false
     const changed = createNotifier()
     const shared = { clock: systemClock, log: silentLog }
@@ -193,7 +193,7 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
     await untilReport('a job in the other cloud', (next) => usedOf(next, 'far') === 1)
   })
 
-  test('jobs that fail at once are told with their machine', async () => {
+  test('jobs that fail immediately are reported with their machine', async () => {
     await head.submit(`executable = /bin/false\n${SMALL}queue 1`)
     const poll = async () => {
       const jobs = [...decodeCondorEnded((await head.output(condorEnded(systemClock.now()))) ?? '').values()]
@@ -205,7 +205,7 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
     await removeJobs()
   })
 
-  test('jobs that depend on others are counted when their turn has come', async () => {
+  test('dependent jobs are counted once they become eligible', async () => {
     const graph = 'JOB one one.sub\nJOB two two.sub\nPARENT one CHILD two\n'
     const [one, two] = [`${jobUntil('one')}queue 1`, `${JOB}request_cpus = 64\nqueue 2`]
     await head.submitGraph({ 'graph.dag': graph, 'one.sub': one, 'two.sub': two })
@@ -217,7 +217,7 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
     await removeJobs()
   })
 
-  test('the job of a worker whose machine is gone runs on another one, and the queue forgets the worker', async () => {
+  test("a lost worker's job runs on another worker, and the lost one is removed from the pool", async () => {
     const lost = start('south', 'lost', 'condor-worker')
     await head.submit(`${jobUntil('never')}requirements = Machine == "lost"\nqueue 1`)
     await untilRunning('never')
@@ -242,7 +242,7 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
     await removeJobs()
   })
 
-  test('jobs end well when their head moves to another address, also those that end while there is none', async () => {
+  test('jobs complete when the head changes address, including those that finish while there is no head', async () => {
     for (const name of ['early', 'late']) await head.submit(`${jobUntil(name)}queue 1`)
     await head.submit(`${JOB}hold = true\nqueue 3`)
     await untilRunning('early', 'late')
@@ -268,7 +268,7 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
     await removeJobs()
   })
 
-  test('a job for two machines at once runs on both', async () => {
+  test('a two-machine parallel job runs on both', async () => {
     await head.submit(`universe = parallel\nmachine_count = 2\n${JOB}queue 1`)
     expect((await read())?.waiting).toEqual([{ slots: 1, jobs: 2, memoryMiB: 10 }])
     const report = await untilReport('the job', ({ waiting }) => waiting.length === 0)
@@ -279,7 +279,7 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool of the ready co
     await removeJobs()
   })
 
-  test('a machine with another secret does not get in', async () => {
+  test('a machine with a different secret cannot join', async () => {
     const stranger = start('south', 'stranger', 'condor-worker', 'f0'.repeat(32))
     const log = '/var/log/condor/StartLog'
     await until(

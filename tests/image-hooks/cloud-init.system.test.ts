@@ -7,14 +7,14 @@ import { runMuster } from '../program.ts'
 import { copyTree } from '../trees/debian-tree.ts'
 import { WITH_CLOUD_INIT } from '../trees/recipe.ts'
 
-/** Far more than it takes on a quiet machine. */
+/** Far more than an idle host needs. */
 const SLOW_MS = 300_000
 
-/** All bytes that a part may have: letters of other alphabets, carriage returns, and bytes that are no text at all. */
+/** Unusual bytes that a part may contain: non-ASCII letters, carriage returns and binary data. */
 const STRANGE = Buffer.concat([Buffer.from('[cernvm]\r\n# Zürich \\ "x"\n'), Buffer.from([0xff, 0x00, 0xc3, 0x28])])
 const CONTEXT = '[cernvm]\norganisations=ALICE\n'
 
-/** Both calls of a boot that read user-data; then what is in /run is put where it can be looked at. */
+/** Runs both boot stages that read user-data, then copies the result out of /run for inspection. */
 const BOOT = 'cloud-init init --local && cloud-init init; code=$?; cp -a /run/muster /kept 2>/dev/null; exit $code'
 
 /** Boots cloud-init, as far as user-data goes, in a tree with the agent. @returns the folder of parts */
@@ -51,10 +51,10 @@ function mixed(parts: readonly (readonly [headers: string, body: string])[]): st
 }
 
 describe.skipIf(!canBuildTrees() || !hasProgram('unshare'))(
-  'the part handler in the cloud-init of Debian',
+  "the part handler in Debian's cloud-init",
   { timeout: SLOW_MS },
   () => {
-    test('hands over the contexts of the user-data byte for byte, in order, for root alone', async () => {
+    test('stores the user-data contexts byte for byte, in order, readable only by root', async () => {
       using tree = await treeWithAgent()
       const userData = mixed([
         ['Content-Type: text/cloud-config', '#cloud-config\nfinal_message: hello\n'],
@@ -73,7 +73,7 @@ describe.skipIf(!canBuildTrees() || !hasProgram('unshare'))(
       expect(readdirSync(await boot(tree.root, userData)).sort()).toEqual(['complete', 'part-001', 'part-002'])
     })
 
-    test('is quiet without such a part, and takes one of the vendor only when the owner has none', async () => {
+    test('does nothing without such a part, and uses vendor data only when the user-data has none', async () => {
       using tree = await treeWithAgent()
       expect(existsSync(await boot(tree.root, '#cloud-config\n{}\n'))).toBe(false)
       // cloud-init keeps the user-data of an instance that it knows.
@@ -86,7 +86,7 @@ describe.skipIf(!canBuildTrees() || !hasProgram('unshare'))(
       expect(readdirSync(parts).sort()).toEqual(['complete', 'part-001'])
     })
 
-    test('comes back at the next start when cloud-init clean has removed it', async () => {
+    test('is restored on the next boot after cloud-init clean removes it', async () => {
       using tree = await treeWithAgent()
       rmSync(join(tree.root, 'var/lib/cloud/handlers'), { recursive: true })
       const { status, stderr } = spawnSync('systemd-tmpfiles', ['--create', `--root=${tree.root}`], {

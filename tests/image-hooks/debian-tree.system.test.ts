@@ -9,12 +9,12 @@ import { copyTree, type TreeCopy } from '../trees/debian-tree.ts'
 import { compareManifests, readManifest } from '../trees/manifest.ts'
 import { WITH_CLOUD_INIT } from '../trees/recipe.ts'
 
-/** Far more than it takes on a quiet machine. */
+/** Far more than an idle host needs. */
 const SLOW_MS = 300_000
 
 /**
- * Highest exposure that `systemd-analyze security` may find, times ten. The agent does what the root of a machine does,
- * on behalf of contexts: a unit without any protection has 96. The others write a few lines.
+ * Maximum exposure score from `systemd-analyze security`, times ten. The agent acts as root on behalf of contexts, and
+ * an unprotected unit scores 96. The other units only write a few lines.
  */
 const MAX_EXPOSURE = {
   'muster-agent.service': 88,
@@ -65,7 +65,7 @@ describe.skipIf(!canBuildTrees() || !hasProgram('systemd-analyze'))(
       expect(await run('verify')).toMatchObject({ code: 65, stderr: expect.stringContaining('muster-agent install') })
     })
 
-    test('the units are understood by its systemd, wait for each other in no circle, and are as closed as can be', async () => {
+    test('the units are valid for systemd, have no ordering cycle and are hardened as far as possible', async () => {
       await run('install', '--agent', agent(), '--console', 'full-screen')
       const units = Object.keys(MAX_EXPOSURE)
       expect(analyze('verify', `--root=${tree.root}`, ...units)).toEqual({ status: 0, output: '' })
@@ -79,7 +79,7 @@ describe.skipIf(!canBuildTrees() || !hasProgram('systemd-analyze'))(
       await run('uninstall')
     })
 
-    test('a unit that waits in a circle would be found', async () => {
+    test('an ordering cycle would be detected', async () => {
       await run('install', '--agent', agent())
       const unit = join(tree.root, 'usr/lib/systemd/system/muster-agent.service.d')
       spawnSync('mkdir', ['-p', unit])

@@ -19,7 +19,7 @@ import { hasProgram, hasRoot } from '../capabilities.ts'
 import { runMuster, startProgram } from '../program.ts'
 import { until } from '../until.ts'
 
-/** Far more than it takes on a quiet machine. */
+/** Far more than an idle host needs. */
 const SLOW_MS = 300_000
 
 /** Any user who is not root. */
@@ -45,7 +45,7 @@ describe.skipIf(!hasProgram('strip') || !hasProgram('flock'))('the single execut
     writeFileSync(join(root(), 'usr/lib/os-release'), 'PRETTY_NAME="Small Linux"\n')
   })
 
-  test('installs itself with all files that it carries, and what it installed runs', async () => {
+  test('installs itself with all embedded files, and the installed agent runs', async () => {
     const ended = await run('install', '--coordinator', 'https://muster.example.org')
     expect(ended, ended.stderr).toMatchObject({ code: 0, stdout: expect.stringContaining('Small Linux') })
     const installed = join(root(), 'usr/lib/muster/muster-agent')
@@ -54,19 +54,19 @@ describe.skipIf(!hasProgram('strip') || !hasProgram('flock'))('the single execut
     expect(JSON.parse(verified.stdout)).toMatchObject({ differences: [], changedConfig: [], identity: [] })
   })
 
-  test('killed in the middle it leaves what the next install makes whole', async () => {
+  test('recovers on the next install after being killed midway', async () => {
     const manifest = join(root(), 'usr/lib/muster/manifest.json')
     const program = startProgram(agent, ['install', '--root', root()])
     await until('the list of what is about to be done', () => existsSync(manifest) || undefined)
     await program.stop('SIGKILL')
-    // On a busy machine it may have come to its end first; each step is stopped in the tests of the installer.
+    // On a busy host, the install may finish first. The installer's own tests interrupt every step.
     const isWhole = JSON.parse(readFileSync(manifest, 'utf8')).isComplete === true
     expect(await run('verify')).toMatchObject({ code: isWhole ? 0 : 2 })
     expect(await run('install')).toMatchObject({ code: 0 })
     expect(await run('verify')).toMatchObject({ code: 0 })
   })
 
-  test.skipIf(!hasRoot())('works for a plain user on a tree of his own, and says whose the files are', () => {
+  test.skipIf(!hasRoot())('works for an unprivileged user on their own tree, and reports who owns the files', () => {
     for (const path of ['', 'usr', 'usr/lib', 'usr/lib/os-release']) chownSync(join(root(), path), NOBODY, NOBODY)
     const options = { uid: NOBODY, gid: NOBODY, encoding: 'utf8', cwd: folder } as const
     const own = spawnSync(agent, ['install', '--root', root()], options)
@@ -92,8 +92,8 @@ describe('the command line', () => {
     [['--root', '/usr', '--agent', '/nonexistent'], 65, '--agent FILE'],
     [['--root', '/usr', '--agent', '/etc/passwd'], 65, '/etc/os-release is missing'],
     [['--root', '/usr', '--agent', '/etc/passwd', '--release-key', '/etc/passwd'], 64, 'Ed25519'],
-  ])('install %j ends with %i and the next step', async (args, code, expected) => {
-    // A built agent would have an agent to install: itself.
+  ])('install %j exits %i and prints the next step', async (args, code, expected) => {
+    // A built agent could install itself, so run from source.
     const env = { MUSTER_PROGRAMS: '' }
     expect(await runMuster('muster-agent', ['install', ...args], { env })).toMatchObject({
       code,
@@ -102,7 +102,7 @@ describe('the command line', () => {
     })
   })
 
-  test('errors are JSON when JSON is asked for', async () => {
+  test('errors are JSON when JSON is requested', async () => {
     const { stderr, code } = await runMuster('muster-agent', ['verify', '--root', '/usr', '--json'])
     expect(code).toBe(65)
     expect(JSON.parse(stderr)).toMatchObject({ error: { code: 'not-installed', hint: expect.any(String) } })

@@ -36,13 +36,13 @@ describe('the recipes for image builders', () => {
       `#!/bin/sh\ncase $1 in install) exec '${agent}' "$@" --agent '${folder}/executable' ;; *) exec '${agent}' "$@" ;; esac\n`,
     )
     chmodSync(join(folder, 'bin/muster-agent'), 0o755)
-    // Says what it would have been asked to do.
+    // The stub prints its arguments.
     write('bin/virt-customize', '#!/bin/sh\nprintf "%s\\n" "$@"\n')
     chmodSync(join(folder, 'bin/virt-customize'), 0o755)
   })
   afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-  test.skipIf(!hasProgram('shellcheck'))('are clean for shellcheck, and can be executed', () => {
+  test.skipIf(!hasProgram('shellcheck'))('pass shellcheck and are executable', () => {
     const { status, stdout } = spawnSync('shellcheck', SCRIPTS, { cwd: RECIPES, encoding: 'utf8' })
     expect(status, stdout).toBe(0)
     for (const script of SCRIPTS) expect(statSync(join(RECIPES, script)).mode & 0o111, script).toBe(0o111)
@@ -65,7 +65,7 @@ describe('the recipes for image builders', () => {
     expect(readFileSync(join(tree(), 'etc/muster/agent.conf'), 'utf8')).toContain('\ncoordinator = https://muster')
   })
 
-  test('a tree that does not verify ends the build', () => {
+  test('a tree that fails verification fails the build', () => {
     mkdirSync(join(tree(), 'etc/muster'), { recursive: true })
     writeFileSync(join(tree(), 'etc/muster/join.conf'), '[muster]\n')
     expect(run('install-into-tree.sh', [tree()])).toMatchObject({ status: 2, stdout: expect.stringContaining('token') })
@@ -77,7 +77,7 @@ describe('the recipes for image builders', () => {
       })
   })
 
-  test('virt-customize is asked to install, to leave no identity, and to check', () => {
+  test('virt-customize is called to install, remove the machine identity and verify', () => {
     const requests = run('virt-customize/customize.sh', ['executable', 'executable', 'https://muster.example.org'])
     expect(requests.stdout).toContain('install --coordinator https://muster.example.org --reset')
     expect(requests.stdout).toContain('muster-agent verify --image')

@@ -5,9 +5,9 @@ import type { KillWorld } from './kill-world.ts'
 import { queryMachine } from './snapshot.ts'
 
 /**
- * Writes down what programs, ledgers and machines say after a run that went wrong, before all of it is removed.
+ * Saves program output, agent state and machine state after a failed run, before cleanup.
  *
- * @returns the folder, seen from the root of the checkout
+ * @returns the folder, relative to the checkout root
  */
 export async function keepEvidence({ api, coordinator, clouds }: KillWorld, run: string): Promise<string> {
   const folder = join('bench-results', 'kills', run)

@@ -5,26 +5,26 @@ import type { MemberLine } from '@muster/vm-agent/control/messages.ts'
 import type { KillWorld } from './kill-world.ts'
 import { formatSlot, machineProcesses, queryMachine, recordedMachines } from './snapshot.ts'
 
-/** What a cluster shall be. */
+/** A cluster's desired state. */
 export interface DesiredMachines {
   readonly cluster: string
-  /** Beside one head. */
+  /** In addition to one head. */
   readonly workers: number
-  /** Of their context. */
+  /** Version of the workers' context. */
   readonly version: number
 }
 
-/** All members that ever held a place, by the place in one generation. */
+/** All members that ever occupied a slot, by slot and generation. */
 export type Joins = Map<string, Set<string>>
 
 type RecordedMachine = ReturnType<typeof recordedMachines>[number]
 
 /**
- * What is not as wanted yet, in words: nothing once ledgers, mesh and processes agree that exactly the wanted machines are
- * there, each with its context.
+ * Describes the differences from the desired state. Empty once agent state, mesh and processes agree that exactly the
+ * desired machines exist, each with its context.
  *
- * @param joins - what was seen before; what is seen now is added
- * @throws {Error} when a place has had two members, or a machine two processes: no later moment makes that good
+ * @param joins - members seen so far; updated in place
+ * @throws {Error} if a slot has had two members or a machine has two processes, which can never be corrected later
  */
 export async function whatIsMissing(
   { api, clouds }: KillWorld,
@@ -114,7 +114,7 @@ function noteJoin(joins: Joins, holder: Holder): void {
   if (peers.size > 1) throw new Error(`${slotKey} has had ${peers.size} members`)
 }
 
-/** What is left of a cluster that shall end: processes, folders, and the cluster itself. */
+/** Lists what remains of a cluster being deleted: processes, folders and the cluster itself. */
 export async function whatIsLeft({ api, clouds }: KillWorld, cluster: string): Promise<readonly string[]> {
   const deployment = await api.clusters.deployment(cluster).catch(() => undefined)
   return [

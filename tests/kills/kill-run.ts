@@ -15,27 +15,28 @@ import { machineProcesses } from './snapshot.ts'
 export interface KilledStep {
   readonly step: 'deploy' | 'change' | 'delete'
   readonly victim: string
-  /** From the begin of the step to the kill. */
+  /** Time from the start of the step to the kill. */
   readonly killedAfterMs: number
-  /** From the kill until all was as wanted. */
+  /** Time from the kill until the desired state was reached. */
   readonly healedAfterMs: number
 }
 
-/** About what the steps take when nothing is killed. */
+/** Approximate step durations when nothing is killed. */
 const STEP_MS = { deploy: 8_000, change: 5_000, delete: 3_000 } as const
 const POLL_INTERVAL_MS = 500
 /**
- * What has not changed for so long never will: no wait of the programs is longer here, and even beside many other tests
- * each machine has taken its next step by then.
+ * A run that makes no progress for this long is stuck. No timeout in the programs is longer, and each machine advances
+ * within this time even under load.
  */
 const STUCK_MS = 180_000
 const options = { signal: new AbortController().signal }
 
 /**
- * Deploys a cluster, changes it and deletes it. In each step something is killed at a moment that the seed chooses: the
- * coordinator, the agent of a cloud, or a machine.
+ * Deploys, changes and deletes a cluster. During each step, the coordinator, a cloud agent or a machine is killed at a
+ * time chosen by the seed.
  *
- * @throws {Error} when all stands still and is not as wanted, or a place was ever held by two members; it names the logs
+ * @throws {Error} if the run stalls before the desired state, or a slot ever had two members; the message points to the
+ * logs
  */
 export async function runWithKills(world: KillWorld, seed: number): Promise<readonly KilledStep[]> {
   try {
@@ -113,7 +114,7 @@ function definitionOf(version: number): ClusterDefinition {
   }
 }
 
-/** Waits until nothing is open, however slow this computer is. @throws {Error} when that stays as it is */
+/** Waits until nothing is pending, however slow the host is. @throws {Error} if there is no progress */
 async function settled(what: string, whatIsOpen: () => Promise<readonly string[]>): Promise<void> {
   let last = ''
   let since = systemClock.monotonic()
@@ -127,7 +128,7 @@ async function settled(what: string, whatIsOpen: () => Promise<readonly string[]
   }
 }
 
-/** As people do: what the coordinator could not take, because it was killed, is asked for again. */
+/** Retries a request that failed because the coordinator was killed, as a user would. */
 function persist<T>(act: () => Promise<T>): Promise<T> {
   return until('the coordinator to take it', async () => {
     try {
@@ -139,7 +140,7 @@ function persist<T>(act: () => Promise<T>): Promise<T> {
   })
 }
 
-/** @returns what it was, in words; all but machines run again */
+/** @returns a description of the victim; everything except machines is restarted */
 async function killSomething({ coordinator, clouds }: KillWorld, random: Random): Promise<string> {
   const chosen = random.integer(4)
   const cloud = clouds[chosen]

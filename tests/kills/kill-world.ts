@@ -18,24 +18,24 @@ export interface KillWorld extends AsyncDisposable {
 export interface KillCloud {
   readonly name: string
   readonly here: CloudHere
-  /** Below it, each machine has a folder. */
+  /** Contains one folder per machine. */
   readonly machines: string
-  /** Of the agent that runs now. */
+  /** The current agent process. */
   program(): RunningProgram
-  /** What all its agents have said until now. */
+  /** Combined output of all its agent processes so far. */
   output(): string
   /** `kill -9` for the agent, which is started again at once. */
   restart(): Promise<void>
 }
 
 const CLOUDS = ['north', 'south'] as const
-/** So that a machine which nobody can miss, as it has never joined, is missed soon. */
+/** Lists instances often, so that the loss of a machine that never joined is detected quickly. */
 const SETTINGS = ['list_every_seconds = 2']
 
 /** The machine may be busy with other tests. */
 const START_LIMIT = { timeoutMs: 120_000 }
 
-/** Starts everything; what did start is ended again when something does not. */
+/** Starts everything. If one part fails to start, the others are stopped. */
 export async function startKillWorld(): Promise<KillWorld> {
   await using stack = new AsyncDisposableStack()
   const coordinator = await startCoordinator()

@@ -22,16 +22,16 @@ function started(): KillWorld & { readonly north: KillCloud; readonly south: Kil
 }
 
 test.each([1, 2, 3, 4, 5])(
-  'whatever is killed, a cluster becomes what was wanted, and ends (seed %i)',
+  'whatever is killed, a cluster reaches its desired state and can be deleted (seed %i)',
   async (seed) => {
     const steps = await runWithKills(started(), seed)
     expect(steps.map(({ step }) => step)).toEqual(['deploy', 'change', 'delete'])
   },
-  // It notices itself when nothing goes on any more.
+  // The run detects stalls itself.
   1_800_000,
 )
 
-test('then no place is left in the journal; once that is damaged, the agent refuses to start and says what to do', async () => {
+test('no instance record remains in the journal; if the journal is corrupt, the agent refuses to start and prints the next step', async () => {
   const { here, program } = started().south
   await program().stop()
   const path = join(here.folder, 'state', cloudIdOf(here.folder), 'journal.db')
@@ -46,7 +46,7 @@ test('then no place is left in the journal; once that is damaged, the agent refu
   expect(ended.stderr).toContain('Restore it from a backup')
 })
 
-test('two agents with one key notice each other, and both say so', async () => {
+test('two agents with the same key detect each other, and both report it', async () => {
   const { api, north } = started()
   const folder = mkdtempSync(join(tmpdir(), 'muster-copy-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))

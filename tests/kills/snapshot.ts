@@ -5,26 +5,26 @@ import { requestAgent } from '@muster/vm-agent/control/control-client.ts'
 import type { ControlRequest, MemberLine, ResponseTo } from '@muster/vm-agent/control/messages.ts'
 import type { KillCloud } from './kill-world.ts'
 
-/** A busy one is asked again. */
+/** Requests to a busy agent are retried after this timeout. */
 const REQUEST_TIMEOUT_MS = 5_000
 
-/** A numbered place of a service. */
+/** A slot of a service. */
 type SlotRef = Pick<MemberLine, 'cloud' | 'service' | 'slot' | 'generation'>
 
-/** A place in one generation, in words. */
+/** Formats a slot and its generation. */
 export function formatSlot({ cloud, service, slot, generation }: SlotRef): string {
   return `${service}-${slot} of ${cloud}, generation ${generation}`
 }
 
 /**
- * Process groups of the machines of a cloud, by the name of the machine: each start of a machine makes one. They are found by
- * their command lines, not by what the cloud has written down: one that it has lost is found as well.
+ * Returns the process groups of a cloud's machines by machine name. Each start of a machine creates one group. They are
+ * found by command line, not from the cloud's records, so leaked machines are found too.
  */
 export function machineProcesses({ machines }: Pick<KillCloud, 'machines'>): ReadonlyMap<string, ReadonlySet<number>> {
   const found = new Map<string, Set<number>>()
   for (const pid of readdirSync('/proc').filter((name) => /^\d+$/.test(name))) {
     const [, rest] = readProcess(pid, 'cmdline').split(`--root\0${machines}/`)
-    // Behind the name, which may hold anything: state, parent, group.
+    // The fields after the name, which may contain anything, are state, parent and group.
     const group = Number(readProcess(pid, 'stat').split(') ').at(-1)?.split(' ')[2])
     if (rest === undefined || !(group > 0)) continue
     const name = rest.split('/', 1)[0] ?? ''
@@ -42,7 +42,7 @@ function readProcess(pid: string, file: 'cmdline' | 'stat'): string {
   }
 }
 
-/** What the agent of a machine answers; undefined while it does not. */
+/** Returns the response of a machine's agent, or undefined if it does not respond. */
 export async function queryMachine<Q extends ControlRequest>(
   machines: string,
   name: string,
@@ -53,12 +53,12 @@ export async function queryMachine<Q extends ControlRequest>(
     for await (const response of requestAgent({ stateDirectory }, request, AbortSignal.timeout(REQUEST_TIMEOUT_MS)))
       return response
   } catch {
-    // It starts, or ends.
+    // The agent is starting or stopping.
   }
   return undefined
 }
 
-/** All machines in the ledgers of the cloud agents, as they have told the coordinator. */
+/** Returns all machines in the cloud agents' state, as reported to the coordinator. */
 export function recordedMachines({ clouds }: Pick<Deployment, 'clouds'>) {
   return clouds.flatMap(({ name, machines }) => machines.map((machine) => ({ ...machine, cloud: name })))
 }

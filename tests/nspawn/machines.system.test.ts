@@ -6,7 +6,7 @@ import { createSite, type Site } from '../machines/site.ts'
 import { labMissing } from '../rig/namespaces.ts'
 
 const missing = imageMissing() ?? nspawnMaker.missing() ?? labMissing()
-/** The first run on a machine makes a Debian tree and the agent's executable. */
+/** The first run on a host builds a Debian tree and the agent's executable. */
 const IMAGE_LIMIT_MS = 900_000
 /** Several boots each, on machines that may be busy. */
 const CASE_LIMIT_MS = 600_000

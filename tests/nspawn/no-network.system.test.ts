@@ -6,17 +6,17 @@ import { startProgram } from '../program.ts'
 import { labMissing } from '../rig/namespaces.ts'
 
 const missing = imageMissing() ?? nspawnMaker.missing() ?? labMissing()
-/** The first run on a machine makes a Debian tree and the agent's executable. */
+/** The first run on a host builds a Debian tree and the agent's executable. */
 const IMAGE_LIMIT_MS = 900_000
 const CASE_LIMIT_MS = 600_000
 
-/** Configures the network of a place. */
+/** Configures the network in a namespace. */
 async function ip(namespace: string, ...args: readonly string[]): Promise<void> {
   const { code, stderr } = await startProgram('ip', ['-netns', namespace, ...args]).ended
   if (code !== 0) throw new Error(`ip ${args.join(' ')}: ${stderr}`)
 }
 
-describe.skipIf(missing !== undefined)('a machine that is switched on before its network', () => {
+describe.skipIf(missing !== undefined)('a machine that boots before its network is up', () => {
   let site: Site
   let namespace = ''
   let gateway = ''
@@ -35,11 +35,11 @@ describe.skipIf(missing !== undefined)('a machine that is switched on before its
 
   afterAll(() => site?.remove())
 
-  test('says while cloud-init waits what is missing, and shows its PIN when the network comes', {
+  test('shows what is missing while cloud-init waits, and shows its PIN once the network is up', {
     timeout: CASE_LIMIT_MS,
   }, async () => {
     const files = { '/etc/muster/agent.conf': `coordinator = ${site.coordinator.url}\n` }
-    // With data for it, cloud-init is not switched off: it waits for the network, and nearly all else waits for it.
+    // With a data source, cloud-init stays enabled. It waits for the network, and almost everything else waits for it.
     const machine = await site.machine({ name: 'late', variant: 'baked', seed: { instanceId: 'i-late' }, files })
     await ip(namespace, 'address', 'flush', 'dev', 'eth0')
     await machine.start()
@@ -50,7 +50,7 @@ describe.skipIf(missing !== undefined)('a machine that is switched on before its
     expect(console.text()).not.toMatch(/login: |PIN {2}/)
     await ip(namespace, 'address', 'add', `${machine.address}/24`, 'dev', 'eth0')
     await ip(namespace, 'route', 'add', 'default', 'via', gateway)
-    // A quick machine has its agent before the early words could tell of the address.
+    // On a fast machine, the agent starts before the early boot messages can show the address.
     await console.pin()
   })
 })

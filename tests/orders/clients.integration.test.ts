@@ -24,7 +24,7 @@ function namesIn(client: OwnerClient): readonly string[] {
 }
 
 describe('the clients of an account', () => {
-  test('the first one is known at once, and still after it was opened again', async () => {
+  test('the first client is trusted immediately, and still is after reopening', async () => {
     const alice = await signUp(coordinator.url, 'alice')
     const store = createMemoryStore()
     expect(await (await openFor(alice, 'laptop', store)).synchronize()).toBe(true)
@@ -33,7 +33,7 @@ describe('the clients of an account', () => {
     expect(namesIn(again)).toEqual(['laptop'])
   })
 
-  test('a second one is known after a known one has opened its link', async () => {
+  test('a second client is trusted after a trusted one opens its link', async () => {
     const person = await signUp(coordinator.url, 'bob')
     const laptop = await openFor(person, 'laptop')
     await laptop.synchronize()
@@ -45,7 +45,7 @@ describe('the clients of an account', () => {
     for (const client of [laptop, desktop]) expect(namesIn(client)).toEqual(['laptop', 'desk'])
   })
 
-  test('nobody is let in by one that is not known itself', async () => {
+  test('an untrusted client cannot approve another', async () => {
     const person = await signUp(coordinator.url, 'carol')
     const [laptop, desktop, phone] = await Promise.all(['laptop', 'desk', 'phone'].map((name) => openFor(person, name)))
     await laptop?.synchronize()
@@ -55,7 +55,7 @@ describe('the clients of an account', () => {
     expect(await phone?.synchronize()).toBe(false)
   })
 
-  test('an answer to another link than its own is not believed: the coordinator could have made it', async () => {
+  test('a response to a different link is rejected, because the coordinator could have forged it', async () => {
     const person = await signUp(coordinator.url, 'dave')
     const laptop = await openFor(person, 'laptop')
     await laptop.synchronize()
@@ -66,7 +66,7 @@ describe('the clients of an account', () => {
     expect(namesIn(desktop)).toEqual(['desk'])
   })
 
-  test('one that was removed knows it, can let nobody in any more, and can be let in again', async () => {
+  test('a removed client detects its removal, cannot approve others and can be approved again', async () => {
     const person = await signUp(coordinator.url, 'erin')
     const laptop = await openFor(person, 'laptop')
     await laptop.synchronize()

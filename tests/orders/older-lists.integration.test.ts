@@ -19,7 +19,7 @@ import { createMemoryStore } from './memory-store.ts'
 let coordinator: CoordinatorHere
 let alice: Person
 let bob: Person
-/** What the first client of each person keeps. */
+/** The store of each user's first client. */
 let memories: ReadonlyMap<Person, ClientStore>
 beforeAll(async () => {
   coordinator = await startCoordinatorHere()
@@ -31,7 +31,7 @@ beforeAll(async () => {
 })
 afterAll(() => coordinator.stop())
 
-/** Opens the laptop of a person, as after its restart. */
+/** Opens a user's laptop client, as after a restart. */
 async function open(person: Person): Promise<OwnerClient> {
   const client = await openClientOf(person.api, 'laptop', memories.get(person))
   await client.synchronize()
@@ -41,7 +41,7 @@ async function open(person: Person): Promise<OwnerClient> {
 const noLimits = () => ({})
 const accountsOf = (users: readonly { readonly account: string }[]) => users.map(({ account }) => account)
 
-test('who was taken from a cloud does not come back with an older list, unless its owner says so', async () => {
+test('an older list does not restore a user removed from a cloud, unless the owner confirms', async () => {
   const { store } = coordinator
   const client = await open(alice)
   const { cloud } = await alice.api.clouds.create({ name: 'north' })
@@ -69,13 +69,13 @@ test('who was taken from a cloud does not come back with an older list, unless i
 
   await renewCloudUsers(again, cloud.id, ({ account }) => account !== 'bob')
   const renewed = await readCloudUsers(again, cloud.id)
-  // Above the third, which its agent may have.
+  // Higher than version 3, which the agent may already have.
   expect([renewed.staleReason, renewed.version, accountsOf(renewed.users)]).toEqual([undefined, 4, ['carol']])
   await shareCloud(again, cloud.id, 'bob', noLimits)
   expect(await readCloudUsers(client, cloud.id)).toMatchObject({ staleReason: undefined, version: 5 })
 })
 
-test('a guest whose key was taken from a machine does not come back with an older list', async () => {
+test('an older list does not restore a guest whose key was removed from a machine', async () => {
   const { store } = coordinator
   const client = await open(alice)
   await addUnpairedMachine({ url: coordinator.url, person: alice, client, to: 'bob' }, 'lab')
@@ -86,7 +86,7 @@ test('a guest whose key was taken from a machine does not come back with an olde
   await alice.api.machines.shares.end(id, 'bob')
   await admitGuests(client, id, () => false)
 
-  // With the right that he had, too.
+  // Restore his previous permission too.
   await alice.api.machines.shares.set(id, { with: 'bob', right: 'use' })
   if (backup !== undefined) await store.write((tx) => tx.machineAccess.set(backup))
   const shown = await readGuests(client, id)
@@ -108,7 +108,7 @@ test('a guest whose key was taken from a machine does not come back with an olde
   expect((await store.read.machineAccess.of(id))?.list.version).toBe(4)
 })
 
-test('what somebody has back from another owner begins with a new list, which no client of hers doubts', async () => {
+test("a resource that is transferred back starts with a new list, which all of the owner's clients accept", async () => {
   const [laptop, his] = [await open(alice), await open(bob)]
   const phone = await openClientOf(alice.api, 'phone')
   await laptop.admit(decodeLink(phone.link()))
@@ -126,7 +126,7 @@ test('what somebody has back from another owner begins with a new list, which no
 
   await addUnpairedMachine({ url: coordinator.url, person: bob, client: his, to: 'alice' }, 'back')
   const { id = '' } = (await bob.api.machines.list()).items.find(({ name }) => name === 'back') ?? {}
-  // From the time when it was hers.
+  // Stored while she was the owner.
   for (const client of [laptop, phone]) await client.rememberList(id, { version: 5, digest: 'of then' })
   await takeMachineOver(laptop, id)
   for (const client of [laptop, phone]) {
@@ -134,7 +134,7 @@ test('what somebody has back from another owner begins with a new list, which no
   }
 })
 
-test('a client that the others have not let in yet shows the lists as they are, and remembers and signs none', async () => {
+test('an unapproved client shows the lists as they are, but neither stores nor signs them', async () => {
   const client = await open(alice)
   const { cloud } = await alice.api.clouds.create({ name: 'south' })
   await shareCloud(client, cloud.id, 'bob', noLimits)

@@ -17,8 +17,8 @@ const WITHOUT_DATABASE = ['muster-agent', 'muster-cloud-agent', 'muster'] as con
 const PROGRAMS = [...WITHOUT_DATABASE, 'muster-coordinator'] as const
 const canBuild = hasProgram('strip') && hasProgram('objdump') && hasProgram('flock')
 
-describe.skipIf(!canBuild)('the executable of the sources as they are', { timeout: 300_000 }, () => {
-  test('is built once, however many ask at the same time, and runs', async () => {
+describe.skipIf(!canBuild)('the executable built from the current sources', { timeout: 300_000 }, () => {
+  test('is built once for concurrent callers, and runs', async () => {
     const [one, other] = await Promise.all([cachedBuild(), cachedBuild()])
     expect(other).toEqual(one)
     const { status, stdout, stderr } = spawnSync(one.file, ['--version'], { encoding: 'utf8' })
@@ -26,20 +26,20 @@ describe.skipIf(!canBuild)('the executable of the sources as they are', { timeou
     expect(stdout).toMatch(/^\d+\.\d+\.\d+\n$/)
   })
 
-  test('tells another version when one is wanted', async () => {
+  test('reports a different version when built with one', async () => {
     const [built, usual] = [await cachedBuild({ version: NEWER_VERSION }), await cachedBuild()]
     expect(spawnSync(built.file, ['--version'], { encoding: 'utf8' }).stdout).toBe(`${NEWER_VERSION}\n`)
     expect(built.digest).not.toBe(usual.digest)
   })
 
-  test.each(PROGRAMS)('%s does what it is for', async (name) => {
+  test.each(PROGRAMS)('%s performs its basic function', async (name) => {
     const { file, sbom } = await cachedBuild({ name })
     const version = spawnSync(file, ['--version'], { encoding: 'utf8' }).stdout.trim()
     const addon = name === 'muster-coordinator' ? [ADDON] : []
     expect(await checkProgram({ program: shippedProgram(name), version, file, sbom }, addon)).toEqual([])
   })
 
-  test('a coordinator removes the files that a killed one has left, and no others', async () => {
+  test('a coordinator removes only the files left behind by a killed coordinator', async () => {
     const { file } = await cachedBuild({ name: 'muster-coordinator' })
     const folder = mkdtempSync(join(tmpdir(), 'muster-left-over-'))
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
@@ -59,13 +59,13 @@ describe.skipIf(!canBuild)('the executable of the sources as they are', { timeou
     expect(unpacked()).toEqual([])
   })
 
-  test.each(WITHOUT_DATABASE)('%s needs no newer glibc than was promised', async (name) => {
+  test.each(WITHOUT_DATABASE)('%s needs no newer glibc than documented', async (name) => {
     const needed = neededGlibc((await cachedBuild({ name })).file)
     expect(needed).toBeDefined()
     expect(compareVersions(needed ?? '', shippedProgram(name).glibc)).toBeLessThanOrEqual(0)
   })
 
-  test('a newer glibc is noticed: the database addon needs one that the agent may not need', () => {
+  test("a newer glibc requirement is detected: the database addon exceeds the agent's limit", () => {
     expect(compareVersions(neededGlibc(ADDON) ?? '', shippedProgram('muster-agent').glibc)).toBeGreaterThan(0)
   })
 })

@@ -14,7 +14,7 @@ beforeAll(async () => {
   if (canBuild) program = (await cachedBuild({ name: 'muster-cloud-agent' })).file
 }, 300_000)
 
-/** Runs `doctor` of the shipped agent, and gives what it says of the credentials. */
+/** Runs the shipped agent's `doctor` and returns its result for the credentials. */
 async function credentialsOf(driver: string, section: readonly string[], secrets: string) {
   const folder = mkdtempSync(join(tmpdir(), 'muster-driver-'))
   try {
@@ -42,7 +42,7 @@ test.skipIf(!canBuild).each([
   ['opennebula', [`endpoint = ${NOWHERE}`], 'user:password'],
   ['cloudstack', [`endpoint = ${NOWHERE}`], 'apikey = a\nsecretkey = b\n'],
 ] as const)(
-  'the shipped agent asks %s',
+  'the shipped agent calls %s',
   async (driver, section, secrets) => {
     expect(await credentialsOf(driver, section, secrets)).toMatchObject({
       isOk: false,
@@ -53,7 +53,7 @@ test.skipIf(!canBuild).each([
 )
 
 test.skipIf(!canBuild)(
-  'the shipped agent asks EC2, whose library is a part of its own',
+  'the shipped agent calls EC2, whose library is bundled separately',
   async () => {
     const server = await startEc2Server()
     try {

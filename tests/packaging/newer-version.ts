@@ -1,5 +1,5 @@
 /**
- * Version of the second agent where a test needs two. All take this one, since each version is another executable to
- * build; it is above any that the project will have while this is so.
+ * Version of the second agent in tests that need two. All tests share it, because each version is another executable to
+ * build. It is higher than any real version.
  */
 export const NEWER_VERSION = '99.0.0'

@@ -21,7 +21,7 @@ const ENABLED = 'etc/systemd/system/multi-user.target.wants/muster-agent.service
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 describe.skipIf(!canBuild)('packages of the agent', { timeout: 600_000 }, () => {
-  test('the Debian package is installed, upgraded, removed and purged, and keeps what an administrator wrote', async () => {
+  test("the Debian package installs, upgrades, removes and purges, and preserves an administrator's changes", async () => {
     const usual = await agent()
     const [first, second] = [debian(usual), debian(await agent(NEWER_VERSION))]
     using tree = await copyTree()
@@ -37,7 +37,7 @@ describe.skipIf(!canBuild)('packages of the agent', { timeout: 600_000 }, () => 
     dpkg(tree.root, '--install', second)
     expect(run('chroot', tree.root, '/usr/bin/muster-agent', '--version')).toBe(`${NEWER_VERSION}\n`)
     expect(readFileSync(at(CONF), 'utf8')).toContain('log_level=debug')
-    // Whoever has disabled it is not overruled by an upgrade.
+    // An upgrade does not re-enable a disabled service.
     expect(existsSync(at(ENABLED))).toBe(false)
     dpkg(tree.root, '--remove', 'muster-agent')
     expect([existsSync(at('usr/lib/muster/muster-agent')), existsSync(at(CONF))]).toEqual([false, true])
@@ -47,7 +47,7 @@ describe.skipIf(!canBuild)('packages of the agent', { timeout: 600_000 }, () => 
     expect(left.filter((path) => existsSync(at(path)))).toEqual([])
   })
 
-  test('the RPM package names its settings, is installed below a root, and runs', async () => {
+  test('the RPM package declares its config files, installs under a root directory and runs', async () => {
     const built = await agent()
     const file = makeRpmPackage({ out: folder, epoch: 1, compression: 'fast' }, built)
     expect(run('rpm', '-qp', '--configfiles', file).split('\n')).toContain(`/${CONF}`)
@@ -63,7 +63,7 @@ describe.skipIf(!canBuild)('packages of the agent', { timeout: 600_000 }, () => 
   test.each([
     ['Debian', makeDebianPackage],
     ['RPM', makeRpmPackage],
-  ] as const)('two %s packages of the same agent are the same bytes', async (_, make) => {
+  ] as const)('two %s packages of the same agent are byte-identical', async (_, make) => {
     const built = await agent()
     const [one, other] = ['one', 'other'].map((name) => {
       const out = join(folder, `${make.name}-${name}`)

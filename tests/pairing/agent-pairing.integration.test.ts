@@ -44,7 +44,7 @@ function wrong(pin: string): string {
   return pin.slice(0, -1) + (pin.endsWith('B') ? 'C' : 'B')
 }
 
-/** Each PIN stands once in the serial console, and no PIN or secret half in the log. */
+/** Asserts that each PIN appears once on the serial console, and that the log contains no PIN or secret half. */
 function expectDiscretion(agent: WorldAgent): void {
   expect(new Set(agent.pins()).size).toBe(agent.pins().length)
   for (const pin of agent.pins()) {
@@ -99,7 +99,7 @@ test('a context may be applied again, and one with a wrong digest or with errors
   }
 })
 
-test('three wrong PINs burn the PIN; the next one comes after a pause and works', async () => {
+test('three wrong attempts invalidate the PIN; the next one appears after a delay and works', async () => {
   const agent = await world.startAgent()
   const alice = await world.signUp('alice')
   const pin = await nextPin(agent)
@@ -116,7 +116,7 @@ test('three wrong PINs burn the PIN; the next one comes after a pause and works'
   expectDiscretion(agent)
 })
 
-test('a message that is no handshake ends the claim and leaves the PIN', async () => {
+test('a non-handshake message ends the claim and keeps the PIN', async () => {
   const agent = await world.startAgent()
   const alice = await world.signUp('alice')
   const pin = await nextPin(agent)
@@ -131,7 +131,7 @@ test('a message that is no handshake ends the claim and leaves the PIN', async (
   expect(agent.pins()).toEqual([pin])
 })
 
-test('a claimant hears at once that somebody at the machine has asked for a new PIN', async () => {
+test('a claimant is notified immediately when a new PIN is requested at the machine', async () => {
   const agent = await world.startAgent()
   const alice = await world.signUp('alice')
   const claimed = await claim(alice, await nextPin(agent))
@@ -160,7 +160,7 @@ test('garbage after the handshake ends the claim, and the PIN stays', async () =
   expect(agent.pins()).toHaveLength(1)
 })
 
-test('a claim that is given up brings the PIN back', async () => {
+test('an abandoned claim restores the PIN', async () => {
   const agent = await world.startAgent()
   const alice = await world.signUp('alice')
   const pin = await nextPin(agent)
@@ -169,7 +169,7 @@ test('a claim that is given up brings the PIN back', async () => {
   expect(agent.pins()).toEqual([pin])
 })
 
-test('an expired PIN is replaced by itself, and the old one is dead', async () => {
+test('an expired PIN is replaced automatically, and the old one is invalid', async () => {
   const agent = await world.startAgent()
   const alice = await world.signUp('alice')
   const pin = await nextPin(agent)
@@ -181,7 +181,7 @@ test('an expired PIN is replaced by itself, and the old one is dead', async () =
   expectDiscretion(agent)
 })
 
-test('a coordinator that is down at the start: the console says so and why, and the PIN comes when it is back', async () => {
+test('if the coordinator is down at startup, the console shows why, and the PIN appears when it is back', async () => {
   await world.takeDown()
   const agent = await world.startAgent()
   await world.until('the reason', () => (agent.serial().includes('refused the connection') ? true : undefined))
@@ -192,7 +192,7 @@ test('a coordinator that is down at the start: the console says so and why, and 
   await nextPin(agent)
 })
 
-test('a coordinator that is restarted with its data keeps the PIN, one without gets a new one', async () => {
+test('the PIN survives a coordinator restart with its data, and is replaced after one without', async () => {
   const agent = await world.startAgent()
   const pin = await nextPin(agent)
   await world.takeDown()
@@ -236,7 +236,7 @@ test('an agent that is restarted after pairing is still paired, and reports', as
   expect(second.pins()).toEqual([])
 })
 
-test('the owner hears of an apply that was cut off, once the next start has taken it back', async () => {
+test('the owner is notified of an interrupted apply once the next start has rolled it back', async () => {
   const agent = await world.startAgent()
   const alice = await world.signUp('alice')
   const machine = await pairWith(alice, agent)
@@ -255,7 +255,7 @@ test('the owner hears of an apply that was cut off, once the next start has take
   expect(status.context, 'it still has the one before').toMatchObject({ name: 'small', version: 2 })
 })
 
-test('an agent that stops burns its PIN', async () => {
+test('an agent invalidates its PIN when it stops', async () => {
   const agent = await world.startAgent()
   const alice = await world.signUp('alice')
   const pin = await nextPin(agent)
@@ -264,7 +264,7 @@ test('an agent that stops burns its PIN', async () => {
   expect(agent.serial()).toContain('The agent has stopped')
 })
 
-test('a machine that its owner removes says so, and is paired again when somebody at the machine asks', async () => {
+test('a machine removed by its owner reports that, and can be paired again on local request', async () => {
   const agent = await world.startAgent()
   const alice = await world.signUp('alice')
   await pairWith(alice, agent)
@@ -279,7 +279,7 @@ test('a machine that its owner removes says so, and is paired again when somebod
   await world.until('the owner', () => (agent.serial().includes('belongs to bob') ? true : undefined))
 })
 
-test('the screen has no PIN any more once the machine is paired', async () => {
+test('the screen no longer shows a PIN once the machine is paired', async () => {
   const agent = await world.startAgent()
   const alice = await world.signUp('alice')
   const pin = await nextPin(agent)

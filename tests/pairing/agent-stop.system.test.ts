@@ -12,7 +12,7 @@ import { ownByPin, planAndApply } from '../running/own.ts'
 import { copyTree } from '../trees/debian-tree.ts'
 import { until } from '../until.ts'
 
-/** Several programs start one after the other, on machines that may be busy. */
+/** Programs start sequentially, and the test host may be busy. */
 vi.setConfig({ testTimeout: 90_000 })
 
 const stops: (() => Promise<void> | void)[] = []
@@ -20,7 +20,7 @@ afterEach(async () => {
   for (let stop = stops.pop(); stop !== undefined; stop = stops.pop()) await stop()
 })
 
-/** A script that sleeps far longer than any test, as the last of two changes; the mark tells its processes. */
+/** A context whose second change is a script that outlasts any test. A marker identifies its processes. */
 function contextWith(scriptStart: string) {
   const marker = `muster-${randomUUID()}`
   const script = `#!/bin/bash\n${scriptStart}\n(exec -a ${marker} sleep 100000)\nexit 0\n`
@@ -59,7 +59,7 @@ async function pairedScene(): Promise<Scene> {
   return { person, machine, owned, url: coordinator.url, hostname }
 }
 
-/** Has the context applied as far as its script, which then runs. */
+/** Starts applying the context and waits until its script is running. */
 async function applyUntilScriptRuns(
   { owned, hostname }: Scene,
   { fingerprint: marker, text }: ReturnType<typeof contextWith>,
@@ -72,7 +72,7 @@ async function applyUntilScriptRuns(
 }
 
 describe.runIf(canBuildTrees())('SIGTERM during an apply', () => {
-  test('stops the script, takes all back, tells everybody, and ends with 0', async () => {
+  test('stops the script, rolls back, reports the result and exits 0', async () => {
     const scene = await pairedScene()
     const { machine, person, hostname } = scene
     const before = hostname()
@@ -92,11 +92,11 @@ describe.runIf(canBuildTrees())('SIGTERM during an apply', () => {
     expect(listed?.status).toMatchObject({ state: 'failed', lastApply: { outcome: 'rolled-back' } })
   })
 
-  test('twice ends at once, leaves no process, and the next start takes the apply back', async () => {
+  test('sent twice exits immediately and leaves no process, and the next start rolls back the apply', async () => {
     const scene = await pairedScene()
     const { machine, url, hostname } = scene
     const before = hostname()
-    // Only a machine that does not wait for it can end now.
+    // The script ignores SIGTERM, so the agent can exit only if it does not wait for it.
     const context = contextWith("trap '' TERM")
     await applyUntilScriptRuns(scene, context)
     machine.program.child.kill('SIGTERM')

@@ -22,7 +22,7 @@ function hostnameContext(name: string) {
   return { context: { name, digest: createHash('sha256').update(text).digest('hex') }, text, isStrict: false }
 }
 
-/** A client of a new account, known to itself. */
+/** Opens the first client of a new account. */
 async function openNew(login: string): Promise<OwnerClient> {
   const client = await openClientOf(await world.signUp(login), `laptop of ${login}`)
   await world.during('the keyring', client.synchronize())
@@ -49,7 +49,7 @@ async function start() {
 
 const isBob = ({ login }: { readonly login: string }) => login === 'bob'
 
-test('a guest applies a context to the machine of somebody else, until she loses the right or her key', async () => {
+test("a guest can apply a context to another user's machine until her permission or key is revoked", async () => {
   const { alice, bob, machineId, speak, shares } = await start()
   await shares.set(machineId, { with: 'bob', right: 'read' })
   await expect(speak(bob)).rejects.toMatchObject({ code: 'unknown-machine' })
@@ -76,7 +76,7 @@ test('a guest applies a context to the machine of somebody else, until she loses
   })
 })
 
-test('a machine that was handed over says whose it is, also when its agent was killed before it had written that down', async () => {
+test('a transferred machine reports its owner, even if its agent was killed before saving that', async () => {
   const { agent, alice, bob, owned, machineId, speak, shares } = await start()
   await shares.set(machineId, { with: 'bob', right: 'own' })
   await admitGuests(alice, machineId, isBob)

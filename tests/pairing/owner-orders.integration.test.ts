@@ -29,7 +29,7 @@ function hostnameContext(name: string, version: number) {
   return proposalOf('small', version, text)
 }
 
-/** Asks for the values of these parameters, and writes them down for the programs of the machine. */
+/** A context that requires these parameters and writes their values where programs on the machine can read them. */
 function poolContext(version: number, names: readonly string[]) {
   const declared = names.map((name) => `${name} = text\n`).join('')
   const variables = names.map((name) => `${name.toUpperCase()}={{parameter.${name}}}`).join(',')
@@ -63,7 +63,7 @@ function environment(): Promise<string> {
 
 const quiet = () => undefined
 
-test('a paired machine plans, applies, follows, takes new versions and goes back, by the orders of its owner', async () => {
+test("a paired machine plans, applies, follows, updates and rolls back on its owner's orders", async () => {
   const agent = await world.startAgent()
   const alice = await openClientOf(await world.signUp('alice'), 'laptop')
   await world.during('the keyring', alice.synchronize())
@@ -103,7 +103,7 @@ test('a paired machine plans, applies, follows, takes new versions and goes back
     expect((await stat(join(agent.stateDir, name))).mode & 0o777).toBe(0o600)
 })
 
-test('a new version that asks for one value more waits for it, and page, command line and machine say so', async () => {
+test('a new version with an additional parameter waits for its value, and the page, CLI and machine all show that', async () => {
   const agent = await world.startAgent()
   const alice = await openClientOf(await world.signUp('alice'), 'laptop')
   await world.during('the keyring', alice.synchronize())
@@ -146,7 +146,7 @@ test('a new version that asks for one value more waits for it, and page, command
   await world.until('the third version', async () => ((await environment()) === 'SITE=north\n' ? true : undefined))
 })
 
-test('a PIN for another client makes it known to the machine, which keeps owner, name and context', async () => {
+test('a PIN for an additional client adds it to the machine, which keeps its owner, name and context', async () => {
   const agent = await world.startAgent()
   const api = await world.signUp('alice')
   const laptop = await openClientOf(api, 'laptop')
@@ -162,7 +162,7 @@ test('a PIN for another client makes it known to the machine, which keeps owner,
     code: 'pin-unknown',
   })
 
-  // As after the loss of the laptop: nobody is left who could let this one in.
+  // Simulates a lost laptop: no client is left to approve this one.
   const after = await pairWith(await openClientOf(api, 'new laptop'), agent, seen)
   expect(after.machineId).toBe(before.machineId)
   expect(await world.during('the view', after.inspect())).toMatchObject({ context: { name: 'small', version: 1 } })

@@ -32,34 +32,34 @@ export interface WorldAgent {
   readonly stateDir: string
   /** As `muster-agent pair --yes` does, or `pair --add`. */
   requestPin(purpose: 'owner' | 'client'): Promise<void>
-  /** PINs in the order in which the serial console said them. */
+  /** PINs in the order shown on the serial console. */
   pins(): readonly string[]
   stop(): Promise<void>
 }
 
-/** A coordinator, a machine and the time between them, in one process. */
+/** A coordinator, a machine and a shared clock, in one process. */
 export interface PairingWorld {
   readonly clock: VirtualClock
   readonly root: string
-  /** Lets time pass until something is so; real time for files and programs passes as well. */
+  /** Advances the clock until a condition holds. Real time also passes, for file and process I/O. */
   until<T>(what: string, find: () => T | undefined | Promise<T | undefined>): Promise<T>
-  /** Lets time pass while a promise is waited for. */
+  /** Advances the clock while awaiting a promise. */
   during<T>(what: string, promise: Promise<T>): Promise<T>
   startAgent(): Promise<WorldAgent>
-  /** A signed-in person with an API token for all she needs here. */
+  /** Signs up a user with an API token that has all the scopes needed here. */
   signUp(login: string): Promise<ApiClient>
   /** Runs `muster` with the token of a person who has signed up. */
   runMuster(login: string, args: readonly string[]): Promise<EndedHere>
-  /** Nothing answers at the coordinator's address any more. */
+  /** Makes the coordinator unreachable. */
   takeDown(): Promise<void>
-  /** It answers (again), with its data or with none. */
+  /** Makes the coordinator reachable, with or without its data. */
   bringUp(options?: { readonly isEmpty?: boolean }): Promise<void>
   close(): Promise<void>
 }
 
 /**
- * Waits while time goes on, ten times as fast as outside: a pause of the product takes a moment, and files are still written
- * long before anybody gives up on them.
+ * Waits while the clock runs at ten times real speed. Product delays pass quickly, while file writes still finish well
+ * before any timeout.
  */
 function untilAdvanced<T>(
   clock: VirtualClock,
@@ -179,7 +179,7 @@ function fetchFrom(server: () => App | undefined): typeof fetch {
       ...(init.body === undefined ? {} : { payload: String(init.body) }),
       ...(signal === undefined ? {} : { signal }),
     })
-    // `inject` notices the end of a request only when it is answered.
+    // `inject` does not notice an aborted request until it has a response.
     const reply = await Promise.race([settled, ...(signal === undefined ? [] : [aborted(signal)])])
     const body = reply.statusCode === 204 || reply.body === '' ? null : reply.body
     return new Response(body, { status: reply.statusCode, headers: reply.headers as Record<string, string> })
@@ -234,7 +234,7 @@ async function startAgent(clock: VirtualClock, root: string, fetch: typeof globa
   }
   const history = await readAgentHistory(applyDeps, stop.signal)
   const ended = runAgent(deps, { settings, history, signal: stop.signal })
-  // A failure is seen by who stops the agent; until then it must not end the tests.
+  // The failure surfaces when the agent is stopped. Until then, it must not abort the test run.
   ended.catch(() => undefined)
   return {
     serial: () => printed.serial,

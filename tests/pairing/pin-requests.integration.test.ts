@@ -57,7 +57,7 @@ function smallContext() {
   return { context: { name: 'small', digest: createHash('sha256').update(text).digest('hex') }, text, isStrict: false }
 }
 
-test('a machine without a context shows its owner a PIN when a new browser asks, and obeys that browser', async () => {
+test("a machine without a context shows a PIN when its owner's new browser requests one, and accepts that browser's orders", async () => {
   const before = agent.pins()
   await send()
   const pin = await newPin(before)
@@ -70,7 +70,7 @@ test('a machine without a context shows its owner a PIN when a new browser asks,
   expect((await api.machines.list()).items).toHaveLength(1)
 })
 
-test('a machine that had a context shows none, also after that was undone', async () => {
+test('a machine that has had a context shows no PIN, even after a rollback', async () => {
   await world.during('the apply', planAndApply(machine, smallContext()))
   const { ticket } = await world.during('the view', machine.inspect())
   await world.during(
@@ -84,7 +84,7 @@ test('a machine that had a context shows none, also after that was undone', asyn
   expect(status.pinRequests?.isAccepted).toBe(false)
 })
 
-test('a PIN that a page has asked for is worth nothing once a context was applied', async () => {
+test('a PIN requested from a page is invalid once a context is applied', async () => {
   const before = agent.pins()
   await send()
   const pin = await newPin(before)
@@ -94,7 +94,7 @@ test('a PIN that a page has asked for is worth nothing once a context was applie
   expect(await world.during('the view', machine.inspect())).toMatchObject({ context: { name: 'small' } })
 })
 
-test('three PINs an hour are shown, and one that was guessed at is not replaced', async () => {
+test('at most three PINs are shown per hour, and one invalidated by wrong guesses is not replaced', async () => {
   for (let turn = 0; turn < 3; turn += 1) {
     const before = agent.pins()
     await send()
@@ -112,7 +112,7 @@ test('three PINs an hour are shown, and one that was guessed at is not replaced'
   await newPin(before)
 })
 
-/** Three wrong tries, after which the console shows no PIN. */
+/** Makes three wrong attempts, after which the console shows no PIN. */
 async function guessAway(pin: string): Promise<void> {
   const wrong = `${pin.slice(0, 5)}${pin.endsWith('BBBB') ? 'CCCC' : 'BBBB'}`
   for (let turn = 0; turn < 3; turn += 1) {

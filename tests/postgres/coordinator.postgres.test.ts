@@ -30,7 +30,7 @@ afterAll(async () => {
   await Promise.all([one?.stop(), other?.stop()])
 })
 
-test('two coordinators serve one person, one context and one pairing, and either may be killed', async () => {
+test('two coordinators share a user, a context and a pairing, and either can be killed', async () => {
   const scopes = ['contexts:read', 'pairings:claim', 'machines:read', 'machines:write', 'events:read'] as const
   const { token } = await alice.api.accounts.createToken({ name: 'cli', scopes: [...scopes], expiresInDays: 1 })
   await alice.api.contexts.create({ name: 'atlas', description: '', note: '', format: 'plain', body: TEXT })
@@ -51,7 +51,7 @@ test('two coordinators serve one person, one context and one pairing, and either
   expect((await alice.api.contexts.list({})).items.map(({ name }) => name)).toEqual(['atlas'])
 })
 
-test('the log and the errors say nothing of the address of the server', () => {
+test("logs and errors do not reveal the database server's address", () => {
   for (const { stdout, stderr } of [one.program(), other.program()])
     expect(stdout() + stderr()).not.toContain('postgres:')
 })

@@ -14,7 +14,7 @@ export interface PostgresServer {
   stop(): Promise<void>
 }
 
-/** Durability is not what these tests look at: without it a test's database is made in 20 ms. */
+/** These tests do not need durability. Without it, a test database is created in 20 ms. */
 const SETTINGS = [
   'listen_addresses=',
   'fsync=off',
@@ -32,7 +32,8 @@ export function findPostgresPrograms(): string | undefined {
 }
 
 /**
- * Starts a server in a temporary folder and waits until it answers. As root it runs as nobody, since it refuses root.
+ * Starts a server in a temporary folder and waits until it responds. PostgreSQL refuses to run as root, so root runs it
+ * as `nobody`.
  *
  * @param programs - see `findPostgresPrograms`
  */
@@ -55,7 +56,7 @@ export async function startPostgres(programs: string): Promise<PostgresServer> {
     execFileSync(join(programs, 'initdb'), init, { ...run, stdio: ['ignore', 'ignore', 'pipe'] })
     const settings = SETTINGS.flatMap((setting) => ['-c', setting])
     const postgres = [join(programs, 'postgres'), '-D', data, '-k', folder, ...settings]
-    // A run that is interrupted stops nothing itself.
+    // An interrupted run does no cleanup, so the server exits with its parent.
     const server = spawn('setpriv', ['--pdeathsig', 'INT', '--', ...postgres], {
       ...run,
       stdio: ['ignore', 'ignore', 'pipe'],
@@ -95,7 +96,7 @@ async function waitUntilReady(server: ChildProcess, isReady: string, folder: str
   })
 }
 
-/** Who runs the server when this process is root. */
+/** The user that runs the server when this process is root. */
 function unprivilegedUser(): { readonly uid: number; readonly gid: number } | undefined {
   if (process.getuid?.() !== 0) return undefined
   const idOf = (flag: string) => Number(execFileSync('id', [flag, 'nobody'], { encoding: 'utf8' }))

@@ -6,7 +6,7 @@ import type { PublicContext } from './public-context.ts'
  */
 export interface Expectation {
   readonly context: PublicContext
-  /** The only person of the machine; undefined: nobody was created. */
+  /** The machine's only user. Undefined if none is created. */
   readonly user: ExpectedUser | undefined
   /** All variables of `/etc/cernvm/site.conf`, as a shell that sources it sees them. */
   readonly cernvm: Readonly<Record<string, string>>
@@ -16,7 +16,7 @@ export interface Expectation {
   readonly environment: Readonly<Record<string, string>> | undefined
   /** Services that start at boot now. */
   readonly enabled: readonly string[]
-  /** Whether a desktop with this user signed in is what the machine boots into. */
+  /** The user who is signed in to the desktop at boot, if any. */
   readonly desktopOf: string | undefined
   readonly directories?: readonly { readonly path: string; readonly owner: string }[]
   readonly files: readonly ExpectedFile[]

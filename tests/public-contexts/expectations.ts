@@ -2,8 +2,8 @@ import { desktop, type Expectation, type ExpectedFile } from './expectation.ts'
 import { hasPublicContexts, type PublicContext, readPublicContext } from './public-context.ts'
 
 /**
- * The first user that is created on a machine may become root and use containers: `wheel` as on
- * CernVM, and `sudo`, which is what Debian's sudo asks for.
+ * The first user created on a machine can become root and use containers: `wheel` as on CernVM, and `sudo` as Debian
+ * requires.
  */
 const FIRST_USER = ['docker', 'sudo', 'wheel'] as const
 
@@ -13,7 +13,7 @@ const XROOTD: ExpectedFile = {
   content: /^export XrdSecPROTOCOL=unix$/m,
 }
 
-/** An icon stands in the skeleton of new accounts and, through it, on the user's desktop. */
+/** An icon is placed in the account skeleton, and from there on the user's desktop. */
 function icon(user: string, name: string, content: RegExp): readonly ExpectedFile[] {
   return [
     { path: `/etc/skel/Desktop/${name}.desktop`, mode: 0o755, content },
@@ -42,7 +42,7 @@ export const EXPECTATIONS: readonly Expectation[] = [
     environment: undefined,
     enabled: ['eosd'],
     desktopOf: 'ganis',
-    // The script runs before the account exists and cannot give the folder away; the plugin does.
+    // The script runs before the account exists and cannot change the folder's owner. The plugin does that.
     directories: [{ path: '/eos', owner: 'ganis' }],
     files: [
       { path: '/usr/bin/mount-eos', mode: 0o755, content: /^#!\/bin\/sh\n[\s\S]* \/eos\n+$/ },
@@ -227,7 +227,7 @@ export const EXPECTATIONS: readonly Expectation[] = [
         content: squidLines([
           'cvmfs-stratum-one.cern.ch',
           'cernvmfs.gridpp.rl.ac.uk',
-          // Two host names run together in the published file; nobody can tell them apart, so it stays as it is.
+          // The published file has two host names run together. They cannot be split reliably, so the value is kept.
           'cvmfs.racf.bnl.govcvmfs.fnal.gov',
           'cernvm-webfs.cern.ch',
           'hepvm.cern.ch',

@@ -28,13 +28,13 @@ const OF_THE_SHELL = new Set(['_', 'PWD', 'OLDPWD', 'SHLVL'])
 
 /** Whether a password belongs to a stored hash, by the C library's `crypt`, whatever the method. */
 export function verifiesPassword(password: string, hash: string): boolean {
-  // Both on standard input: what stands in arguments is visible to all.
+  // Pass both on standard input, because arguments are visible to all users.
   const script = 'chomp(my ($p, $h) = <STDIN>); print crypt($p, $h)'
   const { stdout } = spawnSync('perl', ['-e', script], { encoding: 'utf8', input: `${password}\n${hash}\n` })
   return stdout !== '' && stdout === hash
 }
 
-/** What the tree's own systemd says about a unit: `enabled`, `disabled`, … */
+/** Returns a unit's state according to the tree's own systemd: `enabled`, `disabled`, … */
 export function enabledState(root: string, unit: string): string {
   return spawnSync('chroot', [root, 'systemctl', 'is-enabled', unit], { encoding: 'utf8' }).stdout.trim()
 }

@@ -11,10 +11,10 @@ import { EXPECTATIONS } from './expectations.ts'
 import { defaultTarget, enabledState, sourceSettings, verifiesPassword } from './inspect-tree.ts'
 import { hasPublicContexts, PUBLIC_CONTEXTS, publicContextPath, readPublicContext } from './public-context.ts'
 
-/** Programs start one after the other, on machines that may be busy. */
+/** Programs start sequentially, and the test host may be busy. */
 vi.setConfig({ testTimeout: 180_000 })
 
-/** A tree through its life: as Debian made it, with the context, applied again; rolled back by the last test. */
+/** A tree at each stage: pristine, applied, and applied again. The last test rolls it back. */
 interface Life {
   readonly tree: TreeCopy
   readonly untouched: Manifest
@@ -50,7 +50,7 @@ describe.runIf(canBuildTrees() && hasPublicContexts()).each(EXPECTATIONS)(
       expect(life.first, life.first.stderr + life.first.stdout).toMatchObject({ code: 0 })
     })
 
-    test('makes the account with its groups, shell, home and password, and no other', () => {
+    test('creates only the expected account, with its groups, shell, home and password', () => {
       const { root } = life.tree
       expect(peopleIn(root)).toEqual(expected.user === undefined ? [] : [expected.user.name])
       if (expected.user === undefined) return
@@ -78,7 +78,7 @@ describe.runIf(canBuildTrees() && hasPublicContexts()).each(EXPECTATIONS)(
       expect(sourceSettings(root, '/etc/cernvm/environment.conf')).toEqual(expected.environment)
     })
 
-    test('enables the services and chooses what the machine boots into', () => {
+    test('enables the services and sets the default boot target', () => {
       const { root } = life.tree
       for (const unit of expected.enabled) expect(enabledState(root, unit), unit).toBe('enabled')
       for (const unit of ['eosd', 'squid', 'docker'].filter((name) => !expected.enabled.includes(name))) {
@@ -90,7 +90,7 @@ describe.runIf(canBuildTrees() && hasPublicContexts()).each(EXPECTATIONS)(
       if (expected.desktopOf !== undefined) expect(defaultTarget(root)).toBe('graphical.target')
     })
 
-    test('leaves the files, folders and links of the context and its script', () => {
+    test('creates the files, folders and links of the context and its script', () => {
       const { root } = life.tree
       for (const { path, owner } of expected.directories ?? []) {
         const stats = lstatSync(join(root, path))
@@ -116,7 +116,7 @@ describe.runIf(canBuildTrees() && hasPublicContexts()).each(EXPECTATIONS)(
       expect(compareManifests(life.applied, life.appliedTwice)).toEqual([])
     })
 
-    test('is taken back by a rollback, byte for byte', async () => {
+    test('is rolled back byte for byte', async () => {
       const { root } = life.tree
       const rolledBack = await runMuster('muster-agent', ['rollback', '--root', root])
       expect(rolledBack, rolledBack.stderr).toMatchObject({ code: 0 })

@@ -9,18 +9,18 @@ import { describe, expect, test } from 'vitest'
 import { FACTS } from '../browser/contexts/contexts-entry.ts'
 import { hasPublicContexts, PUBLIC_CONTEXTS, publicContextPath, readPublicContext } from './public-context.ts'
 
-test.runIf(hasPublicContexts())('the public contexts are those that are known here', () => {
+test.runIf(hasPublicContexts())('the public contexts match the known list', () => {
   const files = readdirSync(dirname(publicContextPath('alice')))
   expect(files.toSorted()).toEqual(PUBLIC_CONTEXTS.map((name) => `${name}.context`))
 })
 
 describe.runIf(hasPublicContexts()).each(PUBLIC_CONTEXTS)('the public context %s', (name) => {
-  test('is given back byte for byte', () => {
+  test('round-trips byte for byte', () => {
     const text = readPublicContext(name)
     expect(printDocument(decodeContext(text))).toBe(text)
   })
 
-  test('has a plan, and no warning but for the old name of a boot key', () => {
+  test('has a plan, and no warning except for a deprecated boot key name', () => {
     const { plan, diagnostics } = planContext(decodeContext(readPublicContext(name)), FACTS)
     expect(plan?.resources).not.toEqual([])
     const problems = diagnostics.filter(({ severity, code }) => severity !== 'info' && code !== 'boot-key-alias')
@@ -37,7 +37,7 @@ describe.runIf(hasPublicContexts()).each(PUBLIC_CONTEXTS)('the public context %s
     expect(() => execFileSync('bash', ['-n'], { input: script.text })).not.toThrow()
   })
 
-  test('is found as user-data', () => {
+  test('is recognized as user-data', () => {
     const text = readPublicContext(name)
     const found = findContext({ kind: 'found', isRaw: true, texts: [text], diagnostics: [] })
     expect(found?.text.trimEnd()).toBe(text.trimEnd())

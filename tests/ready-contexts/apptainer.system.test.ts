@@ -11,7 +11,9 @@ import { WITH_APPTAINER } from '../trees/recipe.ts'
 
 const PERSON = 'physicist'
 const IMAGE = '/srv/image'
-/** Runs a command in the tree as on a machine: the kernel refuses containers to people whose root was changed by `chroot`. */
+/**
+ * Runs a command in the tree as on a real machine. The kernel does not allow unprivileged containers inside a `chroot`.
+ */
 const AS_ON_A_MACHINE = `mount --bind "$1" "$1"
 cd "$1"
 mount --rbind /dev dev
@@ -26,7 +28,7 @@ exec setpriv --reuid "$user" --regid "$user" --init-groups env HOME="/home/$user
 
 describe.runIf(canBuildTrees() && canUseConda())('Apptainer, as contexts configure it', () => {
   let tree: TreeCopy
-  /** Each takes the place of the one before. */
+  /** Each context replaces the previous one. */
   const apply = async (stdin: string) => {
     const { code, stdout, stderr } = await runMuster('muster-agent', ['apply', '-', '--root', tree.root, '--json'], {
       stdin,
@@ -57,7 +59,7 @@ describe.runIf(canBuildTrees() && canUseConda())('Apptainer, as contexts configu
     expect(await inContainer('ls /cvmfs')).toBe('sft.cern.ch\n')
   })
 
-  test('containers see the folders that are named, and no others', async () => {
+  test('containers see only the listed folders', async () => {
     const settings = 'bind=/cvmfs,/data:/mnt/data\nmount_home=off\nuser_binds=off\n'
     await apply(`[amiconfig]\nplugins=apptainer\n[apptainer]\n${settings}`)
     const poll = 'ls /cvmfs /mnt/data; [ -e /mnt/srv ] || [ -e "$HOME" ] || echo nothing else'

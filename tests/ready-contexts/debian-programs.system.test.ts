@@ -11,7 +11,7 @@ import { WITH_SERVICES } from '../trees/recipe.ts'
 
 const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ/W0Px191R2Em7g9Axe3SZ5FOIuoLLuKT+fdOXp0mNQ'
 
-/** Starts a service of the tree in a network of its own, as its unit does, and asks it until it answers. */
+/** Starts a service from the tree in its own network, as its unit would, and polls until it responds. */
 const SERVE_AND_FETCH = `ip link set lo up
 chroot --userspec="$2" "$1" env HOME="/home/$2" sh -c "cd; exec $3" &
 for count in $(seq 300); do
@@ -20,9 +20,9 @@ for count in $(seq 300); do
 done
 exit 1`
 
-describe.runIf(canBuildTrees())('ready contexts, as the programs of Debian see them', () => {
+describe.runIf(canBuildTrees())("ready contexts with Debian's own programs", () => {
   let tree: TreeCopy
-  /** Each takes the place of the one before. */
+  /** Each context replaces the previous one. */
   const apply = async (name: string, values: Readonly<Record<string, string>> = {}) => {
     const parameters = join(tree.root, 'tmp/parameters')
     const lines = Object.entries(values).map(([key, value]) => `${key} = ${value}\n`)
@@ -42,7 +42,7 @@ describe.runIf(canBuildTrees())('ready contexts, as the programs of Debian see t
   })
   afterAll(() => tree?.remove())
 
-  test('squid takes the configuration of the cache', async () => {
+  test('squid accepts the cache configuration', async () => {
     await apply('squid-cache')
     const { status, output } = inTree('squid', '-k', 'parse')
     expect(status, output).toBe(0)
@@ -50,7 +50,7 @@ describe.runIf(canBuildTrees())('ready contexts, as the programs of Debian see t
     expect(output).not.toMatch(/WARNING|ERROR|FATAL/)
   })
 
-  test('sshd lets the members of a team in by key alone, and sudo lets the first of them administrate', async () => {
+  test('sshd admits team members by key only, and sudo makes the first one an administrator', async () => {
     await apply('team-server', { members: 'ada:team:,emmy:team:', keys: `ada:${KEY},emmy:${KEY}` })
     expect(inTree('sh', '-c', 'mkdir -p /run/sshd && sshd -T').output).toMatch(/^passwordauthentication no$/m)
     expect(inTree('ssh-keygen', '-l', '-f', '/home/emmy/.ssh/authorized_keys')).toMatchObject({ status: 0 })
@@ -59,7 +59,7 @@ describe.runIf(canBuildTrees())('ready contexts, as the programs of Debian see t
     expect(inTree('sudo', '-l', '-U', 'emmy').output).toContain('not allowed')
   })
 
-  test('Jupyter answers as its context says', async () => {
+  test('Jupyter responds as its context specifies', async () => {
     await apply('jupyter', { key: KEY })
     const unit = readFileSync(join(tree.root, 'etc/systemd/system/jupyter.service'), 'utf8')
     const command = /^ExecStart=(.+)$/m.exec(unit)?.[1] ?? ''

@@ -15,7 +15,7 @@ import { MINIMAL, WITH_HTCONDOR } from '../trees/recipe.ts'
 
 vi.setConfig({ testTimeout: 180_000 })
 
-/** What a cluster tells its machines; outside of one, the options that need it are left out. */
+/** Values that a cluster passes to its machines. Outside a cluster, options that need them are omitted. */
 const CLUSTER_VALUES: Readonly<Record<string, string>> = {
   '{{cluster.secret.munge}}': '0f'.repeat(32),
   '{{cluster.secret.condor}}': '0f'.repeat(32),
@@ -33,7 +33,7 @@ const DESKTOP = {
 }
 const TEAM = { users: 'ada:team:,emmy:team:', keys: `ada:${KEY},emmy:${KEY}` }
 const JOBS = { repositories: 'atlas,grid', cache: '5000' }
-/** What people fill in: each parameter of each context has another value than by default. */
+/** User-supplied values. Every parameter of every context differs from its default. */
 const PARAMETERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'alice-desktop': DESKTOP,
   'atlas-desktop': DESKTOP,
@@ -55,7 +55,7 @@ const PARAMETERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'condor-worker': { attributes: 'Storage=fast' },
   'condor-lhc-worker': { attributes: 'Storage=fast', ...JOBS },
 }
-/** Places where these values have to be, in files that everybody may read. */
+/** The world-readable files in which these values must appear. */
 const FOUND: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   tutorial: { 'etc/cernvm/environment.conf': 'LCG_RELEASE=LCG_106' },
   jupyter: { 'etc/systemd/system/jupyter.service': 'User=eve' },
@@ -80,7 +80,7 @@ describe.runIf(canBuildTrees()).each(LIBRARY)('%s.context in a small Debian', (n
   }
   beforeAll(async () => {
     tree = await copyTree(/^condor-/.test(name) ? WITH_HTCONDOR : MINIMAL)
-    // Programs of HTCondor wait for minutes for a host name that nobody knows.
+    // HTCondor's programs hang for minutes on a host name that does not resolve.
     writeFileSync(join(tree.root, 'etc/hosts'), `127.0.0.1 localhost ${hostname()}\n`)
     applied = await apply()
   })
@@ -112,7 +112,7 @@ describe.runIf(canBuildTrees()).each(LIBRARY)('%s.context in a small Debian', (n
     }
   })
 
-  test('leaves a login environment that sh and bash read without a complaint', () => {
+  test('leaves a login environment that sh and bash read without errors', () => {
     const read = 'for file in /etc/profile.d/*.sh; do [ ! -e "$file" ] || . "$file" || exit 1; done; echo read'
     for (const shell of ['sh', 'bash']) {
       const { stdout, stderr } = spawnSync('chroot', [tree.root, shell, '-c', read], { encoding: 'utf8' })
@@ -132,7 +132,7 @@ describe.runIf(canBuildTrees()).each(LIBRARY)('%s.context in a small Debian', (n
   }
 
   if (name === 'cms-desktop') {
-    test('gives CernVM-FS the name of its site, whatever is in it', () => {
+    test('passes the site name to CernVM-FS, whatever characters it contains', () => {
       const settings = sourceSettings(tree.root, 'etc/cvmfs/config.d/cms.cern.ch.local')
       expect(settings).toMatchObject({ CMS_LOCAL_SITE: 'T2_DE_DESY $(panic)' })
     })
@@ -148,7 +148,7 @@ describe.runIf(canBuildTrees()).each(LIBRARY)('%s.context in a small Debian', (n
   }
 
   if (name !== 'tutorial') return
-  test('puts an exercise that Python can read into the home of the student', () => {
+  test("puts a valid Python exercise in the student's home directory", () => {
     const folder = join(tree.root, 'home/eve/tutorial')
     expect(readdirSync(folder)).toEqual(['muons.py'])
     expect(lstatSync(join(folder, 'muons.py')).uid).toBe(readAccount(tree.root, 'eve')?.uid)

@@ -8,16 +8,16 @@ import { cardAddress } from './gateway-address.ts'
 import { type LinkRule, netemOptions } from './link-rule.ts'
 import { inNamespace, ip } from './namespaces.ts'
 
-/** What joins the gateways of clouds: a segment on which each has the card `wan`. */
+/** The network segment that connects the clouds' gateways through their `wan` interfaces. */
 export interface Backbone {
   readonly namespace: string
-  /** Each frame between clouds is treated by the rule from now on; undefined: passed on at once. */
+  /** Applies a rule to every frame between clouds. Undefined forwards frames immediately. */
   setRule(rule: LinkRule | undefined): Promise<void>
   /** Stops what was started. */
   stop(): Promise<void>
 }
 
-/** The same frames are lost, of the same ones sent. */
+/** Fixed seed, so that the same traffic loses the same frames. */
 const SEED = 1
 
 /** Address of a gateway on the backbone. @param gateway - number of its cloud, from 1 */
@@ -39,7 +39,7 @@ export function createBackbone(namespace: string, gateways: readonly string[]): 
   return { namespace, ...link }
 }
 
-/** Neighbors are told, so that nothing but traffic of hosts crosses the link. */
+/** Neighbor entries are static, so that only host traffic crosses the link. */
 function wanCommands(gateway: number, all: readonly number[]): readonly string[] {
   const others = all.filter((other) => other !== gateway)
   return [
@@ -53,7 +53,7 @@ function wanCommands(gateway: number, all: readonly number[]): readonly string[]
   ]
 }
 
-/** The kernel's own emulation, of what each gateway sends. */
+/** Uses the kernel's netem on each gateway's outgoing traffic. */
 function createNetemLink(gateways: readonly string[]): Omit<Backbone, 'namespace'> {
   return {
     async setRule(rule) {
@@ -133,7 +133,7 @@ function probeNetem(): boolean {
   }
 }
 
-/** Why links cannot be slow here, where labs can be made; undefined when they can. */
+/** Returns why slow links are unavailable on a host that supports labs, or undefined if they are available. */
 export function slowLinkMissing(): string | undefined {
   if (hasNetem()) return undefined
   if (!existsSync('/dev/net/tun')) return 'slow links need netem of the kernel, or its TAP devices'

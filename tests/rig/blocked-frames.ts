@@ -1,14 +1,17 @@
-/** Frames on their way, each with the time when it arrives. */
+/** Frames in transit, each with its arrival time. */
 export interface BlockedFrames<T> {
-  /** @param at - when it is due, in milliseconds of some clock @returns false when there is no room: the frame is lost */
+  /**
+   * @param at - when it is due, in milliseconds on any clock
+   * @returns false if the buffer is full and the frame is dropped
+   */
   block(frame: T, at: number): boolean
-  /** Takes out what is due by then: the earliest first, and of those due at once the one held first. */
+  /** Removes and returns the frames that are due, earliest first, with ties in insertion order. */
   takeDue(now: number): readonly T[]
-  /** When the next one is due; undefined when none is held. */
+  /** When the next frame is due. Undefined if none is pending. */
   nextAt(): number | undefined
 }
 
-/** @param options.capacity - frames held at most, 1 or more */
+/** @param options.capacity - maximum number of pending frames, at least 1 */
 export function createBlockedFrames<T>(options: { readonly capacity: number }): BlockedFrames<T> {
   const blocked: { readonly frame: T; readonly at: number }[] = []
   /** How many are due by then. */

@@ -3,9 +3,9 @@ import { once } from 'node:events'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 
 /**
- * `datagram-stream.ts receive`: prints a line for each datagram, `NUMBER MS` with the time that it was on its way.
- * `datagram-stream.ts send ADDRESS`: sends numbered ones there until it is ended. Both must be on one machine: they
- * compare times of its one clock.
+ * `datagram-stream.ts receive` prints `NUMBER MS` for each datagram, with its transit time. `datagram-stream.ts send
+ * ADDRESS` sends numbered datagrams until it is stopped. Both must run on the same machine, because they share its
+ * clock.
  */
 const PORT = 9_000
 const SEND_EVERY_MS = 4

@@ -2,7 +2,7 @@
 const PREFIX = '02:4d:75:73:74'
 const PREFIX_BYTES = Buffer.from(PREFIX.replaceAll(':', ''), 'hex')
 
-/** Address of a gateway's card towards the others. @param gateway - number of its cloud, 1 to 255 */
+/** Returns the MAC address of a gateway's backbone interface. @param gateway - number of its cloud, 1 to 255 */
 export function cardAddress(gateway: number): string {
   return `${PREFIX}:${gateway.toString(16).padStart(2, '0')}`
 }

@@ -1,4 +1,4 @@
-/** What is wrong with the network of a lab. */
+/** The active network faults of a lab. */
 export interface LabFaults {
   /** Share of packets that do not arrive at a host, 0 to 1. */
   loss: number
@@ -6,16 +6,16 @@ export interface LabFaults {
   isSplit: boolean
   /** Names of hosts. */
   readonly unplugged: Set<string>
-  /** Addresses that are not heard, by name of the host. */
+  /** Blocked source addresses, by host name. */
   readonly deaf: Map<string, Set<string>>
 }
 
-/** None. */
+/** Returns an empty set of faults. */
 export function createLabFaults(): LabFaults {
   return { loss: 0, isSplit: false, unplugged: new Set(), deaf: new Map() }
 }
 
-/** Ends all of them. */
+/** Clears all faults. */
 export function endFaults(faults: LabFaults): void {
   faults.loss = 0
   faults.isSplit = false

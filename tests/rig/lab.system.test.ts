@@ -16,20 +16,20 @@ afterEach(async () => {
   lab = undefined
 })
 
-/** A server on a host that says how each of its connections looks from there. */
+/** Starts a server on a host that replies with each connection's source address. */
 async function serve(host: LabHost): Promise<void> {
   const script = `require('http').createServer((q,s)=>s.end(q.socket.remoteAddress)).listen(8080,()=>console.log('up'))`
   const program = host.start(process.execPath, ['-e', script])
   await until('a server in the lab', () => (program.stdout().includes('up') ? true : undefined))
 }
 
-/** What the server at an address answers, or `nothing` within a second. */
+/** Returns the server's response, or `nothing` after one second. */
 async function request(from: LabHost, address: string): Promise<string> {
   const script = `fetch('http://${address}:8080',{signal:AbortSignal.timeout(1000)}).then(r=>r.text()).then(t=>t,()=>'nothing').then(t=>{console.log(t);process.exit()})`
   return (await from.start(process.execPath, ['-e', script]).ended).stdout.trim()
 }
 
-/** What it answers where nothing is in the way; a busy machine may need more than a second for that. */
+/** Returns the response over an unblocked path, which may take more than a second on a busy host. */
 async function respondTo(from: LabHost, address: string): Promise<string> {
   return await until('an answer in the lab', async () => {
     const response = await request(from, address)
@@ -40,11 +40,11 @@ async function respondTo(from: LabHost, address: string): Promise<string> {
 /** A datagram that arrived. */
 interface Arrival {
   readonly number: number
-  /** On its way, in milliseconds. */
+  /** Transit time in milliseconds. */
   readonly tookMs: number
 }
 
-/** Numbered datagrams from one host to the other, without end. @returns those that have arrived, in that order */
+/** Streams numbered datagrams from one host to another. @returns those received so far, in arrival order */
 async function stream(from: LabHost, to: LabHost): Promise<() => readonly Arrival[]> {
   const program = join(PROJECT_ROOT, 'tests/rig/datagram-stream.ts')
   const receiver = to.start(process.execPath, [program, 'receive'])
@@ -60,7 +60,7 @@ async function stream(from: LabHost, to: LabHost): Promise<() => readonly Arriva
   }
 }
 
-/** Whether anything arrives that is as wanted. */
+/** Whether a matching datagram arrives. */
 async function arrives(
   arrivals: () => readonly Arrival[],
   what: string,
@@ -109,7 +109,7 @@ describe.skipIf(missing !== undefined)('a lab of network namespaces', () => {
     expect(one.receivedBytes()).toBeGreaterThan(0)
   })
 
-  test('lets hosts behind NAT out, and nobody in', async () => {
+  test('allows outbound but not inbound connections for hosts behind NAT', async () => {
     lab = createLab([{ name: 'a' }, { name: 'home', isBehindNat: true }])
     const outside = lab.addHost('a', 'outside')
     const inside = lab.addHost('home', 'inside')
@@ -131,7 +131,7 @@ describe.skipIf(missing !== undefined)('a lab of network namespaces', () => {
 })
 
 const NO_FAULT: LinkRule = { delayMs: 0, jitterMs: 0, lossShare: 0, duplicateShare: 0, reorderShare: 0 }
-/** So many arrivals show that a delay is kept. */
+/** Number of arrivals needed to confirm a delay. */
 const MANY = 100
 
 describe.skipIf(missing !== undefined || slowLinkMissing() !== undefined)(
@@ -140,7 +140,7 @@ describe.skipIf(missing !== undefined || slowLinkMissing() !== undefined)(
     const longest = (all: readonly Arrival[]) => Math.max(...all.map(({ tookMs }) => tookMs))
     const shortest = (all: readonly Arrival[]) => Math.min(...all.map(({ tookMs }) => tookMs))
 
-    test('holds what passes, in both directions, until it is to be fast again; inside of a cloud nothing is held', async () => {
+    test('delays traffic in both directions until the rule is removed, but never within a cloud', async () => {
       lab = createLab([{ name: 'a' }, { name: 'b' }])
       const [one, near, two, far] = [
         lab.addHost('a', 'one'),
@@ -164,7 +164,7 @@ describe.skipIf(missing !== undefined || slowLinkMissing() !== undefined)(
       await arrives(there, 'a fast datagram between clouds', ({ tookMs }) => tookMs < 200)
     })
 
-    test('loses some, doubles some, and lets some overtake others', async () => {
+    test('drops, duplicates and reorders some frames', async () => {
       lab = createLab([{ name: 'a' }, { name: 'b' }])
       const [one, two] = [lab.addHost('a', 'one'), lab.addHost('b', 'two')]
       await lab.setLink({ ...NO_FAULT, delayMs: 20, duplicateShare: 0.1, lossShare: 0.1 })
@@ -183,7 +183,7 @@ describe.skipIf(missing !== undefined || slowLinkMissing() !== undefined)(
       await lab.setLink({ ...NO_FAULT, lossShare: 1 })
       const isSilent = async () => {
         const count = arrivals().length
-        // It waits a second for an answer.
+        // This waits one second for a response.
         const response = await request(two, one.address)
         return response === 'nothing' && arrivals().length === count ? true : undefined
       }

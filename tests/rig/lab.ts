@@ -15,24 +15,24 @@ export interface LabCloud {
 /** A machine of the lab: a network namespace with one address. */
 export interface LabHost extends RigHost {
   readonly namespace: string
-  /** Bytes that arrived at its network card since it was made, everything included. */
+  /** Total bytes received on its network interface. */
   receivedBytes(): number
 }
 
 /** Machines in clouds with faults between them. */
 export interface Lab {
   addHost(cloud: string, name: string): LabHost
-  /** Share of packets lost at each host's card, 0 to 1. */
+  /** Sets the fraction of packets dropped at each host, 0 to 1. */
   setLoss(share: number): void
   /** Nothing arrives at `to` from `from`. */
   cutOneWay(from: LabHost, to: LabHost): void
   /** The host is there, but nothing goes in or out. */
   unplug(host: LabHost): void
-  /** The clouds do not reach each other any more; inside each all is well. */
+  /** Partitions the clouds from each other. Traffic within each cloud is unaffected. */
   splitClouds(): void
   /**
-   * What the link between the clouds does to each frame, in each direction; undefined: nothing, as at the start. Other
-   * faults come on top. See `slowLinkMissing`.
+   * Sets the rule for frames between clouds, in both directions. Undefined, the default, means no rule. Other faults
+   * apply in addition. See `slowLinkMissing`.
    */
   setLink(rule: LinkRule | undefined): Promise<void>
   /** Ends all faults; the link stays as it is. */
@@ -120,7 +120,7 @@ export function createLab(clouds: readonly LabCloud[]): Lab {
   }
 }
 
-/** A frozen program would not hear that it is to stop. */
+/** A frozen process would not handle the stop signal. */
 async function stopProgram(program: RunningProgram): Promise<void> {
   program.child.kill('SIGCONT')
   await program.stop()

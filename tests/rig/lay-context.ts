@@ -12,10 +12,10 @@ import { readLibrary } from '../library.ts'
 /** A ready context for one machine of a cluster. */
 export interface LaidContext {
   readonly name: string
-  /** The plugin whose files are wanted; those of others have no place in a lab. */
+  /** The plugin whose files are written. Other plugins' files are not needed in a lab. */
   readonly plugin: string
   readonly facts: Omit<InstanceFacts, 'fqdn' | 'architecture' | 'os' | 'metadata'>
-  /** Of the cluster, for the placeholders. */
+  /** Cluster values for the placeholders. */
   readonly values: Readonly<Record<string, string>>
 }
 
@@ -50,7 +50,7 @@ function contentOf(resource: Extract<Resource, { readonly kind: 'file' | 'edit' 
   return content
 }
 
-/** Makes a file or folder that of an account of this computer. */
+/** Assigns a file or folder to a local account and sets its mode. */
 export function giveTo(path: string, { user = 'root' }: Ownership, mode: number): void {
   const id = (option: string) => Number(spawnSync('id', [option, user], { encoding: 'utf8' }).stdout)
   chownSync(path, id('-u'), id('-g'))

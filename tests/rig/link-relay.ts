@@ -13,7 +13,7 @@ import { delaysOf, type LinkRule } from './link-rule.ts'
  * is the last line of its standard input. Prints the number of rules so far when one is in force; ends with its input.
  */
 
-/** Frames under way: more than senders have out before they wait for answers. */
+/** Maximum frames in transit. This is more than senders emit before they wait for responses. */
 const CAPACITY = 4_096
 const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024
 const FRAME_PORT = 7_000
@@ -31,7 +31,7 @@ interface Departure {
   readonly frame: Uint8Array
 }
 
-/** Node cannot make TAP devices its own; socat can, and passes their frames on as datagrams. */
+/** Node.js cannot open TAP devices. socat can, and forwards their frames as datagrams. */
 async function openTap(device: string, number: number): Promise<Tap> {
   const socket: Socket = createSocket({ type: 'udp4', recvBufferSize: RECEIVE_BUFFER_BYTES })
   socket.bind(FRAME_PORT + number, '127.0.0.1')
@@ -39,7 +39,7 @@ async function openTap(device: string, number: number): Promise<Tap> {
   const own = `UDP4-DATAGRAM:127.0.0.1:${FRAME_PORT + number},bind=127.0.0.1:${TAP_PORT + number}`
   const tap = `TUN,tun-type=tap,iff-no-pi,tun-name=${device}`
   const socat: ChildProcess = spawn('socat', [tap, own], { stdio: ['ignore', 'ignore', 'inherit'] })
-  // Without one of its ends the link is not what a test believes it to be.
+  // If one end is lost, the link no longer behaves as the test assumes.
   socat.on('exit', () => process.exit(1)).on('error', () => process.exit(1))
   return {
     send: (frame) => socket.send(frame, TAP_PORT + number, '127.0.0.1'),
@@ -52,7 +52,7 @@ async function openTap(device: string, number: number): Promise<Tap> {
   }
 }
 
-/** Holds frames and lets them go when they are due, never earlier. */
+/** Delays frames and releases them when they are due, never earlier. */
 function createDepartures(clock: Clock) {
   const blocked = createBlockedFrames<Departure>({ capacity: CAPACITY })
   let wake = new AbortController()
@@ -85,7 +85,7 @@ async function main([seed = '', ...devices]: readonly string[]): Promise<void> {
   for (const [index, device] of devices.entries()) {
     const tap = await openTap(device, index + 1)
     taps.push(tap)
-    // Each direction draws for itself, so that what happens to a frame does not depend on those of the others.
+    // Each direction has its own random source, so that directions do not affect each other.
     const random = createSeededRandom(Number(seed) + index)
     tap.onFrame((frame) => {
       const to = taps[gatewayOf(frame) - 1]

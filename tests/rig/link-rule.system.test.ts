@@ -26,7 +26,7 @@ function manyDelays(rule: LinkRule, seed = 1): readonly (readonly number[])[] {
 
 const shareOf = <T>(all: readonly T[], is: (one: T) => boolean) => all.filter(is).length / all.length
 
-describe('the rule of a link', () => {
+describe('a link rule', () => {
   test('delays each copy within the jitter or not at all, and makes two copies at most', () => {
     fc.assert(
       fc.property(rules, fc.integer(), (rule, seed) => {
@@ -40,31 +40,31 @@ describe('the rule of a link', () => {
     )
   })
 
-  test('does the same for the same seed', () => {
+  test('is deterministic for a given seed', () => {
     const rule = { delayMs: 150, jitterMs: 50, lossShare: 0.1, duplicateShare: 0.1, reorderShare: 0.1 }
     expect(manyDelays(rule, 7)).toEqual(manyDelays(rule, 7))
     expect(manyDelays(rule, 7)).not.toEqual(manyDelays(rule, 8))
   })
 
-  test('loses, doubles and hurries the shares that it names', () => {
+  test('drops, duplicates and reorders the configured fractions', () => {
     expect(shareOf(manyDelays({ ...STEADY, lossShare: 0.03 }), (copies) => copies.length === 0)).toBeCloseTo(0.03, 2)
     expect(shareOf(manyDelays({ ...STEADY, duplicateShare: 0.2 }), (copies) => copies.length === 2)).toBeCloseTo(0.2, 1)
     expect(shareOf(manyDelays({ ...STEADY, reorderShare: 0.3 }), ([delay]) => delay === 0)).toBeCloseTo(0.3, 1)
   })
 
-  test('does nothing that it does not name', () => {
+  test('applies no faults that are not configured', () => {
     expect(manyDelays(STEADY).every((copies) => copies.length === 1 && copies[0] === 100)).toBe(true)
   })
 
-  test('has words for netem', () => {
+  test('is formatted as netem options', () => {
     const rule = { delayMs: 150, jitterMs: 50, lossShare: 0.03, duplicateShare: 0.02, reorderShare: 0.05 }
     expect(netemOptions(rule)).toBe('delay 150ms 50ms loss 3% duplicate 2% reorder 5%')
     expect(netemOptions(STEADY)).toBe('delay 100ms 0ms')
   })
 })
 
-describe('frames that are held', () => {
-  test('come out when they are due, in the order of their times, equal ones in the order of their coming', () => {
+describe('delayed frames', () => {
+  test('are released when due, in time order, with ties in arrival order', () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 50 })), fc.integer({ min: 0, max: 50 }), (times, now) => {
         const blocked = createBlockedFrames<number>({ capacity: times.length + 1 })
@@ -78,7 +78,7 @@ describe('frames that are held', () => {
     )
   })
 
-  test('are no more than there is room for', () => {
+  test('never exceed the capacity', () => {
     const blocked = createBlockedFrames<string>({ capacity: 2 })
     expect([blocked.block('one', 5), blocked.block('two', 1), blocked.block('three', 0)]).toEqual([true, true, false])
     expect(blocked.takeDue(10)).toEqual(['two', 'one'])

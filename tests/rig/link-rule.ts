@@ -1,6 +1,6 @@
 import type { Random } from '@muster/runtime/time/random.ts'
 
-/** What a link does to each frame that it carries; both directions do the same. Meant as netem of Linux means it. */
+/** What a link does to each frame, in both directions. The semantics match Linux netem. */
 export interface LinkRule {
   /** One way, in milliseconds. */
   readonly delayMs: number

@@ -1,7 +1,7 @@
 import { type ProgramOptions, type RunningProgram, startProgram } from '../program.ts'
 import type { RigHost } from './rig-host.ts'
 
-/** Hosts where no namespaces can be made: each has an address of the loopback network, and nothing parts them. */
+/** Hosts for systems without namespaces. Each has a loopback address, and they are not isolated. */
 export interface LoopbackHosts {
   addHost(cloud: string, name: string): RigHost
   /** Stops what was started. */

@@ -10,7 +10,7 @@ import { DNS_ADDRESS, type RigMachine } from './rig-machine.ts'
 const missing = labMissing()
 /** One test may wait for several things, each with `PATIENCE`. */
 const TEST_LIMIT_MS = 1_800_000
-/** A fault that must not be noticed lasts so long. */
+/** Duration of a fault that must go unnoticed. */
 const FAULT_MS = 20_000
 
 const NEAR = ['proxy-a0', 'proxy-a1', 'head', 'proxy-b0', 'proxy-b1'] as const
@@ -24,19 +24,19 @@ const machinesOf = (names: readonly string[]) => names.map((name) => world.machi
 const startsWith = (machine: RigMachine) => (addresses: readonly string[]) => addresses[0] === machine.host.address
 const has = (machine: RigMachine) => (addresses: readonly string[]) => addresses.includes(machine.host.address)
 
-/** Whether it reaches directly all whom it is connected with. */
+/** Whether all of its connections are direct. */
 async function isWithoutRelay(machine: RigMachine): Promise<true | undefined> {
   const members = (await machine.members())?.members
   return members?.every(({ connection }) => connection?.isRelayed !== true) ? true : undefined
 }
 
-/** What the resolver of a host's own network says; `nothing` for an error. */
+/** Resolves a name in a host's own network. Returns `nothing` on error. */
 async function dnsOf({ host }: RigMachine, name: string): Promise<string> {
   const script = `const r=new (require('dns').promises.Resolver)();r.setServers(['${DNS_ADDRESS}']);r.resolve4('${name}').then(a=>console.log(a.join(' ')),()=>console.log('nothing'))`
   return (await host.start(process.execPath, ['-e', script]).ended).stdout.trim()
 }
 
-describe.skipIf(missing !== undefined)('a cluster of real agents in clouds of their own', () => {
+describe.skipIf(missing !== undefined)('a cluster of real agents in separate clouds', () => {
   beforeAll(async () => {
     world = await createMeshWorld([
       { name: 'a' },
@@ -66,7 +66,7 @@ describe.skipIf(missing !== undefined)('a cluster of real agents in clouds of th
   }, 60_000)
 
   test(
-    'joins by tokens, sees who works for all, and finds services of its own cloud first',
+    'joins with tokens, sees the shared service providers and prefers services in the local cloud',
     async () => {
       const fixed = machinesOf([...NEAR, ...HOME.slice(0, 1), ...ISLAND])
       await allSee(fixed)
@@ -102,7 +102,7 @@ describe.skipIf(missing !== undefined)('a cluster of real agents in clouds of th
   )
 
   test(
-    'mourns nobody while a tenth of all packets is lost',
+    'marks no member as gone at 10 percent packet loss',
     async () => {
       const all = machinesOf([...NEAR, ...WORKERS, ...HOME, ...ISLAND])
       const since = systemClock.now()
@@ -116,7 +116,7 @@ describe.skipIf(missing !== undefined)('a cluster of real agents in clouds of th
   )
 
   test(
-    'notices an agent that stands still, and takes it back when it goes on',
+    'detects a frozen agent and readmits it when it resumes',
     async () => {
       const frozen = world.machine('proxy-b1')
       const witnesses = machinesOf(['proxy-a0', 'proxy-b0', 'worker-b0'])
@@ -130,7 +130,7 @@ describe.skipIf(missing !== undefined)('a cluster of real agents in clouds of th
   )
 
   test(
-    'notices a machine that is unplugged, and takes it back',
+    'detects an unplugged machine and readmits it',
     async () => {
       const silent = world.machine('proxy-a1')
       const witnesses = machinesOf(['proxy-a0', 'head', 'proxy-b0', 'worker-a0'])
@@ -145,7 +145,7 @@ describe.skipIf(missing !== undefined)('a cluster of real agents in clouds of th
   )
 
   test(
-    'follows a service whose machine dies to the one that takes its place',
+    'resolves a service to the replacement when its machine dies',
     async () => {
       const [dead, worker] = [world.machine('head'), world.machine('worker-b0')]
       await dead.kill()
@@ -165,7 +165,7 @@ describe.skipIf(missing !== undefined)('a cluster of real agents in clouds of th
   )
 
   test(
-    'stays as it is while its coordinator is away, and meets it again',
+    'stays stable while its coordinator is down, and reconnects to it',
     async () => {
       const { coordinator } = world.rig
       const since = systemClock.now()
@@ -192,7 +192,7 @@ describe.skipIf(missing !== undefined)('a cluster of real agents in clouds of th
   )
 
   test(
-    'finds each other in one network segment by multicast alone',
+    'discovers members in one network segment by multicast alone',
     async () => {
       const island = machinesOf(ISLAND)
       world.lab.splitClouds()
@@ -212,7 +212,7 @@ describe.skipIf(missing !== undefined)('a cluster of real agents in clouds of th
   )
 
   test(
-    'goes on in halves without a coordinator, and is one again when the clouds meet',
+    'keeps running when partitioned without a coordinator, and merges when the partition heals',
     async () => {
       const sides = [machinesOf(['proxy-a0', 'proxy-a1', 'head-2']), machinesOf(['proxy-b0', 'proxy-b1'])] as const
       await world.rig.coordinator.kill()
@@ -236,7 +236,7 @@ describe.skipIf(missing !== undefined)('a cluster of real agents in clouds of th
 
 describe.skipIf(missing !== undefined)('real agents behind two NATs', () => {
   test(
-    'reach each other through their coordinator, find what the other provides, and notice when it dies',
+    "reach each other through the coordinator, find each other's services and detect a failure",
     async () => {
       const hidden = await createMeshWorld([
         { name: 'a' },
@@ -269,7 +269,7 @@ describe.skipIf(missing !== undefined)('real agents behind two NATs', () => {
 
 describe('a cluster of real agents on loopback', () => {
   test(
-    'joins by tokens, finds its services, and notices who dies',
+    'joins with tokens, finds its services and detects failures',
     async () => {
       const hosts = createLoopbackHosts()
       const rig = await createMeshRig({ host: hosts.addHost('a', 'coordinator'), definition: DEFINITION })

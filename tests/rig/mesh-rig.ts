@@ -12,7 +12,7 @@ export interface MeshRig {
   readonly cluster: string
   readonly coordinator: RigCoordinator
   readonly machines: readonly RigMachine[]
-  /** Authorizes a machine, and starts its agent on a host. @param slot - taken anew when it is held */
+  /** Authorizes a machine and starts its agent on a host. @param slot - taken over if it is occupied */
   addMachine(host: RigHost, service: string, slot?: number): Promise<RigMachine>
   /** Resolves when the machine is a member. */
   joined(machine: RigMachine): Promise<void>
@@ -20,7 +20,7 @@ export interface MeshRig {
   remove(): Promise<void>
 }
 
-/** What a rig is made from. */
+/** Options for creating a rig. */
 export interface MeshRigParts {
   /** For the coordinator. */
   readonly host: RigHost
@@ -30,8 +30,8 @@ export interface MeshRigParts {
 }
 
 /**
- * Generous: everything shares a few processors with other tests. A look asks an agent, and many are waited for at once:
- * at a closer interval the looks would keep all processors busy, and what is waited for would come later.
+ * The timeout is generous because other tests share the CPUs. Each poll queries an agent and many polls run at once, so
+ * a shorter interval would saturate the CPUs and delay the result.
  */
 export const PATIENCE = { timeoutMs: 400_000, everyMs: 250 } as const
 
@@ -73,12 +73,12 @@ export async function createMeshRig(parts: MeshRigParts): Promise<MeshRig> {
   }
 }
 
-/** Name of a machine's place, as the tests compare it. */
+/** Returns the key by which tests compare a machine's slot. */
 export function slotKey({ service, cloud, slot, generation }: RigSlot): string {
   return `${service}/${cloud}/${slot}/${generation}`
 }
 
-/** Places of all members by how a machine sees them, itself left out. */
+/** Returns the slots and statuses of all other members, as a machine sees them. */
 export async function viewOf(machine: RigMachine): Promise<ReadonlyMap<string, string>> {
   const reported = await machine.members()
   const others = (reported?.members ?? []).filter(({ isSelf }) => !isSelf)

@@ -17,7 +17,7 @@ export const DEFINITION: ClusterDefinition = {
   clouds: [{ name: 'a' }, { name: 'b' }, { name: 'home' }, { name: 'island' }],
 }
 
-/** Agents that start at once: more would wait for each other's processors. */
+/** Number of agents started at once. More would compete for CPU. */
 const STARTED_TOGETHER = 4
 
 /** A lab with a cluster over all its clouds. */
@@ -94,10 +94,10 @@ export async function sees(
   )
 }
 
-/** Lines of a trace that tell how it came to what is seen. */
+/** Number of trace lines shown to explain a failure. */
 const REPORTED_LINES = 60
 
-/** What a machine says of its connections and of what happened last. */
+/** Describes a machine's connections and recent events. */
 async function accountOf(machine: RigMachine): Promise<string> {
   const members = (await machine.members())?.members ?? []
   const trace = await machine.trace()
@@ -112,7 +112,11 @@ export async function allSee(machines: readonly RigMachine[]): Promise<void> {
   await Promise.all(machines.map((machine) => sees(machine, machines, 'alive')))
 }
 
-/** Whom any of the machines has held for gone since then, with the time and its words. @param since - epoch milliseconds */
+/**
+ * Lists the members that any machine has marked as gone since then, with time and message.
+ *
+ * @param since - epoch milliseconds
+ */
 export async function mournedSince(machines: readonly RigMachine[], since: number): Promise<readonly string[]> {
   const traces = await Promise.all(machines.map((machine) => machine.trace()))
   const recent = traces.flat().filter(({ at, event }) => event === 'gone' && Date.parse(at) >= since)

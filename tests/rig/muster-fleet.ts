@@ -10,7 +10,7 @@ import type { LabHost } from './lab.ts'
 import { createMeshRig, PATIENCE } from './mesh-rig.ts'
 import type { RigMachine } from './rig-machine.ts'
 
-/** What a fleet of agents is made from. */
+/** Options for creating a fleet of agents. */
 export interface MusterFleetParts {
   /** For the coordinator, which admits the agents and is none of them. */
   readonly coordinator: LabHost
@@ -18,16 +18,16 @@ export interface MusterFleetParts {
   readonly agent?: readonly string[]
 }
 
-/** The service that speaks up; all others have one without a probe. */
+/** The service that broadcasts. The other agents run a service without a probe. */
 const SPEAKER = 'bell'
-/** Passes in a row that make a service pass. */
+/** Consecutive probe passes needed for a service to be healthy. */
 const PASSES = DEFAULT_PROBE_OPTIONS.passes
 
 let fleets = 0
 
 /**
- * Agents of Muster that are all members with a fixed service, so that each follows all others, as nodes of serf do. What
- * one says to all is that its service works now: the agent that started first has a service with a probe.
+ * Creates Muster agents that all have a fixed service, so that each tracks all others, as serf nodes do. The broadcast
+ * is a service becoming healthy: the first agent has a service with a probe.
  */
 export async function createMusterFleet({ coordinator, agent }: MusterFleetParts): Promise<Fleet> {
   fleets += 1
@@ -56,7 +56,7 @@ export async function createMusterFleet({ coordinator, agent }: MusterFleetParts
       if (speaker !== host.name) throw new Error(`${host.name} has nothing to say`)
       writeFileSync(marker, '')
       const passedAt = await until('the probe to pass', () => passes(marker)[PASSES - 1], PATIENCE)
-      // At its second pass the agent says so; its own view of the service follows later.
+      // The agent broadcasts on the second pass. Its own view of the service updates later.
       board.notify({ type: 'event', observer: host.name, about: SPEAKER, at: passedAt - performance.timeOrigin })
       return SPEAKER
     },
@@ -69,7 +69,7 @@ export async function createMusterFleet({ coordinator, agent }: MusterFleetParts
   }
 }
 
-/** The probe fails until the marker is there, and writes down when it passes. */
+/** The probe fails until the marker exists, and records the time of each pass. */
 function definitionWith(marker: string, cloud: string): ClusterDefinition {
   const command = ['/bin/sh', '-c', `test -e ${marker} && date +%s%3N >> ${marker}`]
   const probe: ServiceProbe = { type: 'command', command }
@@ -93,12 +93,12 @@ async function peerOf(machine: RigMachine): Promise<string> {
   return await until(`${machine.name} to be a member`, poll, PATIENCE)
 }
 
-/** Entries of traces as notices. Those about an agent whose name is not known yet wait for it. */
+/** Converts trace entries to notices. Entries about an agent whose name is not known yet are buffered. */
 function createBoard() {
   const listeners = new Set<(notice: FleetNotice) => void>()
   const names = new Map<string, string>()
   const waiting = new Map<string, FleetNotice[]>()
-  /** The first that has a name; its own view of its service comes after it has spoken. */
+  /** The first named agent. Its own view of its service updates after its broadcast. */
   let speaker: string | undefined
   const notify = (notice: FleetNotice) => {
     for (const listener of listeners) listener(notice)

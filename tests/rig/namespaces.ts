@@ -2,14 +2,14 @@ import { spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'
 
 const FOLDER = '/run/netns'
-/** Namespaces of this project's tests: the process id of who made them, then the lab, then the host. */
+/** Name pattern of test namespaces: the creator's process ID, then the lab, then the host. */
 const NAME = /^muster-(\d+)-\d+-/
 
 /**
- * Runs commands of iproute2, all in one process.
+ * Runs iproute2 commands in one process.
  *
- * @param namespace - where; outside of all when left out
- * @throws when one of them fails; what it said is in the message
+ * @param namespace - where to run them; the host namespace if omitted
+ * @throws if one fails; the message includes its output
  */
 export function ip(commands: readonly string[], namespace?: string): void {
   const where = namespace === undefined ? [] : ['-n', namespace]

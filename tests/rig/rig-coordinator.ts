@@ -8,7 +8,7 @@ import { openWindow } from './window.ts'
 
 /** Where the coordinator of a lab listens for the API. */
 const API_PORT = 8080
-/** Of the mesh; a coordinator that starts again is found where it was. */
+/** The mesh port. It is fixed so that a restarted coordinator keeps its address. */
 const MESH_PORT = 4001
 const START_LIMIT_MS = 120_000
 
@@ -19,7 +19,7 @@ export interface RigCoordinator {
   program(): RunningProgram
   /** `kill -9`. */
   kill(): Promise<void>
-  /** Starts it again with the same data and ports; resolves when it answers. */
+  /** Restarts it with the same data and ports, and resolves when it responds. */
   start(): Promise<void>
   close(): Promise<void>
 }

@@ -5,7 +5,7 @@ export interface RigHost {
   readonly name: string
   readonly cloud: string
   readonly address: string
-  /** Its network is not that of this process. */
+  /** Whether it is in a different network namespace than this process. */
   readonly isApart: boolean
   /** Starts a program on it; its process id is that of the program itself. */
   start(program: string, args: readonly string[], options?: ProgramOptions): RunningProgram

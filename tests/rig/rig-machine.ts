@@ -6,10 +6,10 @@ import type { MembersMessage, ServicesMessage, TraceLine } from '@muster/vm-agen
 import { PROJECT_ROOT, type RunningProgram } from '../program.ts'
 import type { RigHost } from './rig-host.ts'
 
-/** Names below `service.muster` are answered here, in the host's own network. */
+/** The resolver for names under `service.muster`, in the host's own network. */
 export const DNS_ADDRESS = '127.0.0.53'
 
-/** Where a machine stands in its cluster. */
+/** A machine's slot in its cluster. */
 export interface RigSlot {
   readonly service: string
   readonly cloud: string
@@ -27,19 +27,19 @@ export interface RigMachine {
   start(): void
   /** `kill -9`. */
   kill(): Promise<void>
-  /** Asks it to stop and waits for its end. */
+  /** Stops it gracefully and waits for it to exit. */
   stop(): Promise<void>
-  /** As its control socket tells; undefined while that does not answer. */
+  /** Members as reported by its control socket. Undefined while the socket does not respond. */
   members(): Promise<MembersMessage | undefined>
   services(): Promise<ServicesMessage | undefined>
   trace(): Promise<readonly TraceLine[]>
-  /** Told of each entry of its trace from now on, until the signal aborts or the agent ends. */
+  /** Calls the listener for each new trace entry until the signal aborts or the agent exits. */
   followTrace(listener: (entry: TraceLine) => void, signal: AbortSignal): Promise<void>
-  /** Drops what it remembers of others; it must not run. */
+  /** Deletes its stored peers. The agent must be stopped. */
   forgetPeers(): void
 }
 
-/** What a machine is made from. */
+/** Options for creating a machine. */
 export interface RigMachineParts {
   readonly host: RigHost
   readonly slot: RigSlot
@@ -66,7 +66,7 @@ export function createRigMachine(parts: RigMachineParts): RigMachine {
   const args = [...leading, 'run', '--root', root, '--console', 'none', ...dns]
   let running = host.start(program, args)
 
-  /** The first answer; undefined while the agent starts or stands still. */
+  /** Returns the first response, or undefined while the agent is starting or frozen. */
   const first = async <T>(request: (signal: AbortSignal) => AsyncGenerator<T>): Promise<T | undefined> => {
     try {
       for await (const response of request(AbortSignal.timeout(REQUEST_TIMEOUT_MS))) return response
@@ -108,7 +108,7 @@ export function createRigMachine(parts: RigMachineParts): RigMachine {
   }
 }
 
-/** On loopback each host has an address, and no user finds it by the network's cards. */
+/** On loopback, a host's address cannot be discovered from the network interfaces. */
 function sectionFor({ isApart, address }: RigHost, section: string): string {
   if (isApart) return section
   return `${section}listen = /ip4/${address}/tcp/0\nmdns = off\naddress = ${address}\n`

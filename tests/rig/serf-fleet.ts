@@ -12,7 +12,7 @@ export function serfMissing(): string | undefined {
 const MEMBER = /EventMember(Join|Failed): (\S+)/
 const USER_EVENT = /agent: Received event: user-event: (\S+)/
 
-/** Agents of serf with its settings for local networks, as it comes. What they log is what they tell. */
+/** Creates serf agents with the default LAN settings. Their events are read from their logs. */
 export function createSerfFleet(): Fleet {
   const programs = new Map<string, RunningProgram>()
   const listeners = new Set<(notice: FleetNotice) => void>()

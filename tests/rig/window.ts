@@ -3,7 +3,7 @@ import { connect, createServer } from 'node:net'
 import { until } from '../until.ts'
 import type { RigHost } from './rig-host.ts'
 
-/** A way from this process to a loopback port of a host. */
+/** A tunnel from this process to a host's loopback port. */
 export interface Window {
   /** Loopback port of this process that leads there. */
   readonly port: number
@@ -21,11 +21,7 @@ net.createServer((near) => {
   far.on('error', () => near.destroy())
 }).listen(path, () => console.log('open'))`
 
-/**
- * Opens a way into a host whose network this process does not reach.
- *
- * @param path - of a socket that is made
- */
+/** Opens a tunnel to a host whose network this process cannot reach. @param path - where to create the socket */
 export async function openWindow(host: RigHost, port: number, path: string): Promise<Window> {
   const program = host.start(process.execPath, ['-e', PASS_ON, path, `${port}`])
   await until('a window into a host', () => (program.stdout().includes('open') ? true : undefined))

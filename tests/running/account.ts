@@ -9,7 +9,7 @@ export interface Person {
   readonly password: string
   /** Value for a `cookie` header. */
   readonly cookie: string
-  /** Asks with this session, as a page of the coordinator would. */
+  /** Sends requests with this session, as the web app would. */
   readonly fetch: Fetch
   readonly api: ApiClient
 }

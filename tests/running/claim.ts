@@ -6,10 +6,10 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import type { Person } from './account.ts'
 
-/** Longest time that anything between a claimant and a machine may take in a test. */
+/** Timeout for any exchange between a claimant and a machine. */
 const CLAIM_LIMIT_MS = 120_000
 
-/** Claims the machine that shows a PIN, with the very code of the pages and the command line. */
+/** Claims the machine that shows a PIN, using the same code as the web app and the CLI. */
 export function claimByPin({ api }: Pick<Person, 'api'>, pin: string): Promise<ClaimedMachine> {
   const signal = AbortSignal.timeout(CLAIM_LIMIT_MS)
   return claimMachine({ api, pin: parsePin(pin), random: systemRandom, clock: systemClock, signal })
@@ -26,7 +26,7 @@ export function withWrongSecret(pin: string): string {
   return pin.slice(0, -1) + (pin.endsWith('B') ? 'C' : 'B')
 }
 
-/** The code of what a promise fails with; undefined when it does not fail or has none. */
+/** Returns the error code that a promise rejects with. Undefined if it resolves or the error has no code. */
 export async function failureCode(promise: Promise<unknown>): Promise<string | undefined> {
   return await promise.then(
     () => undefined,

@@ -10,23 +10,23 @@ export interface Coordinator {
   /** Where it listens on this machine. */
   readonly url: string
   readonly dataFolder: string
-  /** Of a store on a server. */
+  /** Set when the store is on a database server. */
   readonly databaseUrl: string | undefined
-  /** The process of now; another one after a restart. */
+  /** The current process, which changes on restart. */
   program(): RunningProgram
   /** Ends it at once (`kill -9`), without any chance to tidy up. */
   kill(): Promise<void>
-  /** Starts it again on the same port and data; resolves when it answers. */
+  /** Restarts it with the same port and data, and resolves when it responds. */
   start(): Promise<void>
   /** Stops it and removes its data. */
   stop(): Promise<void>
 }
 
-/** How a coordinator differs from the usual one. */
+/** Overrides for a test coordinator. */
 export interface CoordinatorOptions {
-  /** Address on which it listens, for pages and for meshes. @default that of the loopback */
+  /** Listen address for the web app and the mesh. @default the loopback address */
   readonly address?: string
-  /** Address that it tells to others, when something stands in front of it. */
+  /** The URL that it advertises when it is behind a proxy. */
   readonly publicUrl?: string
   /** Folder of releases to serve. @default none */
   readonly distFolder?: string
@@ -80,7 +80,7 @@ export async function startCoordinator(options: CoordinatorOptions = {}): Promis
       await program?.stop('SIGKILL')
     },
     async start() {
-      // A test that ran out of time goes on in the background and must not leave anything behind.
+      // A timed-out test keeps running in the background and must not leave anything behind.
       if (isOver) throw new Error('the coordinator was stopped for good')
       program = startMuster('muster-coordinator', args, { env })
       await waitUntilReady(url, program)
@@ -96,7 +96,7 @@ export async function startCoordinator(options: CoordinatorOptions = {}): Promis
     await coordinator.start()
     return coordinator
   } catch (error) {
-    // Else it would keep the process that wanted it from ending.
+    // Otherwise it would keep the calling process alive.
     await coordinator.stop()
     throw error
   }

@@ -10,8 +10,8 @@ interface Stopped {
 }
 
 /**
- * Saves a test the minutes after which a stopped agent counts as offline. The coordinator is restarted for it: a running one
- * writes down seconds later whom it has heard.
+ * Marks stopped agents as offline without waiting minutes. This restarts the coordinator, because a running one flushes
+ * last-seen times a few seconds late.
  */
 export async function fallSilent(coordinator: Coordinator, { machines = [], clouds = [] }: Stopped): Promise<void> {
   await coordinator.kill()

@@ -2,17 +2,17 @@ import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
 
-/** Browsers refuse port 10080, and Linux gives those who ask for any port one from 32768 on. */
+/** Browsers block port 10080, and Linux assigns ephemeral ports from 32768 up. */
 const FIRST = 11_000
 const LAST = 32_767
 const MAX_TRIES = 1000
 
-/** Counting from anywhere, two test files that run at once do not choose the same ones. */
+/** A random starting point keeps concurrent test files from choosing the same ports. */
 let next = randomInt(FIRST, LAST)
 
 /**
- * A loopback port that nobody uses now, for a program that is about to start. It stays free until then, and between two
- * starts: the kernel gives it to nobody by itself.
+ * Returns an unused loopback port. It is outside the ephemeral range, so it stays free until the program starts, and
+ * across restarts.
  */
 export async function freePort(): Promise<number> {
   for (let tries = 0; tries < MAX_TRIES; tries++) {

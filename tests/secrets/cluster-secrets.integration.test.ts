@@ -75,13 +75,14 @@ test('tokens, keys, contexts and secrets of a deployed cluster are only where th
   for (const [location, bytes] of Object.entries(locations))
     expect(hunt(bytes, [...hidden, ...tokens]), location).toEqual([])
 
-  // Tokens are for the coordinator, so they are there once: in the header for them, and in the answer that gives one.
+  // Tokens are meant for the coordinator, so they appear only in the authorization header and in the response that
+  // issues them.
   const output = recorder.transcript().toString('latin1')
   expect(output).toContain(enrolled.agent.token)
   const rest = output.replaceAll(/"authorization":"Bearer [^"]+"/g, '').replace(`"token":"${enrolled.agent.token}"`, '')
   expect(hunt(Buffer.from(rest, 'latin1'), [...hidden, ...tokens]), 'between agent and coordinator').toEqual([])
 
-  // The file that the context itself asks for is for all programs of the machine.
+  // The context itself specifies this file, which all programs on the machine may read.
   const files = filesBelow(cloud.folder).filter(({ path }) => !path.endsWith('/etc/cernvm/environment.conf'))
   const holding = files.filter(({ bytes }) => hunt(bytes, [...hidden, ...tokens]).length > 0)
   expect(holding.length).toBeGreaterThan(0)
@@ -103,7 +104,7 @@ function readIfThere(path: string): string {
   }
 }
 
-/** All files of running programs, without those that are replaced or removed just now. */
+/** Lists the files of running programs, skipping those that are being replaced or removed. */
 function filesBelow(folder: string) {
   return readdirSync(folder, { recursive: true, encoding: 'utf8' }).flatMap((name) => {
     const path = join(folder, name)
@@ -116,7 +117,7 @@ function filesBelow(folder: string) {
   })
 }
 
-/** What every user may read of the processes of this machine, or their own user may. */
+/** Returns the process information that is readable by any user or by each process's owner. */
 function processTexts(): Buffer {
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name))
   return Buffer.from(

@@ -1,13 +1,13 @@
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 
-/** A place between the coordinator and everybody who talks to it, where all that is said is written down. */
+/** A proxy in front of the coordinator that records all traffic. */
 export interface Recorder {
   /** `http://127.0.0.1:PORT`, to be used in place of the coordinator's address. */
   readonly url: string
-  /** Names the coordinator, once it listens. */
+  /** Sets the coordinator's URL once it is listening. */
   forwardTo(url: string): void
-  /** All requests and answers so far, except the answers that are files of the pages, which are the same for all. */
+  /** All requests and responses so far, except the web app's static files. */
   transcript(): Buffer
   /** Number of exchanges so far. */
   readonly exchanges: number
@@ -15,14 +15,13 @@ export interface Recorder {
 }
 
 /**
- * Starts a recording reverse proxy on a free loopback port.
- *
- * It asks for answers without compression and refuses compressed ones, since a search in compressed bytes would find
- * nothing and look like success. Event streams pass through piece by piece.
+ * Starts a recording reverse proxy on a free loopback port. It requests uncompressed responses and rejects compressed
+ * ones, because a search in compressed bytes would pass without finding anything. Event streams pass through chunk by
+ * chunk.
  */
 export async function startRecorder(): Promise<Recorder> {
   const state = { target: undefined as URL | undefined }
-  // One list for each exchange: pieces of two that run at once must not stand between each other.
+  // One list per exchange, so that chunks of concurrent exchanges do not interleave.
   const exchanges: Buffer[][] = []
   const server = createServer((incoming, outgoing) => {
     const chunks: Buffer[] = []
@@ -64,7 +63,7 @@ function relay(target: URL, incoming: IncomingMessage, outgoing: ServerResponse,
   incoming.on('data', (chunk: Buffer) => chunks.push(chunk))
   incoming.pipe(forwarded)
   outgoing.on('close', () => forwarded.destroy())
-  // The coordinator is away (a test stops it on purpose): the caller sees a closed connection, as it would without us.
+  // A test has stopped the coordinator. The caller sees a closed connection, as it would without the proxy.
   forwarded.on('error', () => outgoing.destroy())
 }
 

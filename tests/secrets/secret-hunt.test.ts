@@ -5,7 +5,7 @@ import { hunt, huntPin } from './secret-hunt.ts'
 
 const SECRET = 'correct Horse+battery/staple'
 
-describe('the hunt for a secret', () => {
+describe('the secret scanner', () => {
   test.each([
     ['plain', `x${SECRET}y`],
     ['in another case', SECRET.toUpperCase()],
@@ -33,12 +33,12 @@ describe('the hunt for a secret', () => {
     )
   })
 
-  test('finds nothing where it is not', () => {
+  test('finds nothing when the secret is absent', () => {
     expect(hunt(Buffer.from('correct horse, other battery'), [{ name: 'it', text: SECRET }])).toEqual([])
   })
 })
 
-describe('the hunt for a PIN', () => {
+describe('the PIN scanner', () => {
   test.each([
     '"BCDFGHJK"',
     'pin=bcdf-ghjk',
@@ -51,7 +51,7 @@ describe('the hunt for a PIN', () => {
     expect(huntPin(Buffer.from(text), 'BCDF-GHJK')).not.toEqual([])
   })
 
-  test.each(['{"locator":"BCDF"}', 'c2VjcGHJKb3VzZQ', 'aGVsbG8_GHJK-Zm9v'])('does not take %s for it', (text) => {
+  test.each(['{"locator":"BCDF"}', 'c2VjcGHJKb3VzZQ', 'aGVsbG8_GHJK-Zm9v'])('does not mistake %s for it', (text) => {
     expect(huntPin(Buffer.from(text), 'BCDF-GHJK')).toEqual([])
   })
 })

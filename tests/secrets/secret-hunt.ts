@@ -1,15 +1,14 @@
-/** A text that must not be found, and the name under which a find is reported (never the text itself). */
+/** A text that must not be found, and the name under which a match is reported (never the text itself). */
 export interface Hunted {
   readonly name: string
   readonly text: string
 }
 
 /**
- * Looks for secrets in bytes that somebody else holds, in every notation in which a program might carry them: plain,
- * percent-encoded, escaped in JSON, hex, base64 and base64url at all three alignments, UTF-16; case does not matter
- * where the notation keeps letters.
+ * Scans bytes for secrets in every likely encoding: plain, percent-encoded, JSON-escaped, hex, base64 and base64url at
+ * all three alignments, and UTF-16. Matching ignores case where the encoding preserves letters.
  *
- * @returns names and notations that were found; empty is what a test hopes for
+ * @returns the names and encodings found; tests expect none
  */
 export function hunt(bytes: Buffer, hunted: readonly Hunted[]): readonly string[] {
   const text = bytes.toString('latin1')
@@ -25,11 +24,10 @@ export function hunt(bytes: Buffer, hunted: readonly Hunted[]): readonly string[
 }
 
 /**
- * Looks for the secret half of a PIN.
- *
- * Four letters are so few that base64 text, of which a sealed channel consists, contains any given four about once in
- * 16 million places: a plain search would fail by chance. So the four are looked for as a word, which every value of
- * JSON, a form, a header, a query or a log line is, and the eight together in all spellings at any place.
+ * Scans for the secret half of a PIN. Any four letters occur in the base64 of a sealed channel about once in 16 million
+ * positions, so a plain search would fail by chance. The four letters are therefore matched only as a whole word, as
+ * they would appear in JSON, a form, a header, a query or a log line. All eight letters are matched anywhere, in every
+ * spelling.
  */
 export function huntPin(bytes: Buffer, pin: string): readonly string[] {
   const letters = pin.replace(/[^A-Z]/gi, '').toUpperCase()
@@ -63,7 +61,10 @@ function notations(secret: string): readonly (readonly [string, string, boolean]
   ]
 }
 
-/** The characters that a text has in base64 when it begins `shift` bytes into a group, without those its neighbors share. */
+/**
+ * Returns the base64 characters of a text that starts `shift` bytes into a group, without those shared with adjacent
+ * bytes.
+ */
 function inBase64(bytes: Buffer, shift: number): string {
   const padded = Buffer.concat([Buffer.alloc(shift), bytes])
     .toString('base64')

@@ -11,7 +11,7 @@ import { slurmMissing, startSlurmMachine } from './slurm-machine.ts'
 
 const SIZE = { cpus: 2, memoryMiB: 2000 }
 
-test.skipIf(slurmMissing() !== undefined)('a job that begins while Slurm is read is counted once', async () => {
+test.skipIf(slurmMissing() !== undefined)('a job that starts while Slurm is being polled is counted once', async () => {
   await using stack = new AsyncDisposableStack()
   const folder = mkdtempSync(join(tmpdir(), 'muster-slurm-'))
   stack.defer(() => rmSync(folder, { recursive: true, force: true }))

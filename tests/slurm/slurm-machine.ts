@@ -7,21 +7,21 @@ import { giveTo, layContext } from '../rig/lay-context.ts'
 import { labMissing } from '../rig/namespaces.ts'
 import type { RigHost } from '../rig/rig-host.ts'
 
-/** What a context of the library is planned with. */
+/** Inputs for planning a ready context. */
 export interface SlurmMachineParts {
   readonly context: 'slurm-head' | 'slurm-worker'
   readonly cpus: number
   readonly memoryMiB: number
-  /** Of the cluster, for the placeholders. */
+  /** Cluster values for the placeholders. */
   readonly values: Readonly<Record<string, string>>
 }
 
-/** Folders in which the services find what belongs to this machine; all else is that of the computer. */
+/** Per-machine folders. Everything else is shared with the host. */
 const FOLDERS = ['etc/default', 'etc/munge', 'etc/slurm', 'var/lib/munge', 'var/lib/slurm', 'var/log/munge']
 
 /**
- * Starts the services as systemd does it, which also takes the options of slurmd apart. The shell stays, as the first of
- * their processes: none outlives it.
+ * Starts the services as systemd would, including splitting slurmd's options. The shell stays as PID 1, so no process
+ * outlives it.
  */
 const START = `root="$1" name="$2" service="$3"
 for path in ${FOLDERS.join(' ')} etc/hosts; do mount --bind "$root/$path" "/$path"; done
@@ -43,7 +43,7 @@ export function slurmMissing(): string | undefined {
 /** A machine of the lab on which a context was applied. */
 export interface SlurmMachine {
   readonly program: RunningProgram
-  /** Runs one of the commands for people there. @returns what it printed, and its complaints */
+  /** Runs a Slurm user command on the machine. @returns its standard output and standard error */
   run(command: string): Promise<string>
   /** Applies the context again, with other values; its services go on. */
   apply(values: Readonly<Record<string, string>>): void
@@ -51,7 +51,7 @@ export interface SlurmMachine {
   output(argv: readonly string[]): Promise<string | undefined>
 }
 
-/** Writes what the context plans into a folder of its own, and starts the services that it wants. */
+/** Writes the context's planned files into a separate folder and starts the services that it enables. */
 export function startSlurmMachine(
   { name, address, namespace }: Pick<RigHost, 'name' | 'address'> & { readonly namespace: string },
   folder: string,

@@ -24,7 +24,7 @@ const LARGE = { cpus: 8, memoryMiB: 32_000 }
 const SECRET = '0f'.repeat(32)
 
 /** The real services, with what the ready contexts write for them. */
-describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready contexts, in two clouds', () => {
+describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster built from the ready contexts, in two clouds', () => {
   let lab: Lab
   let folder: string
   let head: SlurmMachine
@@ -99,7 +99,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     await head.run('scancel --user=root')
   })
 
-  test('takes in workers that nobody has listed, with what they have, and runs a job on both', async () => {
+  test('registers unlisted workers with their resources and runs a job on both', async () => {
     near = start('north', 'near', { context: 'slurm-worker', cpus: 2, memoryMiB: 4000 })
     far = start('south', 'far', { context: 'slurm-worker', cpus: 1, memoryMiB: 2000 })
     await until(
@@ -112,7 +112,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     expect(await head.run('srun --constraint=south hostname')).toBe('far\n')
   })
 
-  test('says which jobs have failed at once, and where', async () => {
+  test('reports which jobs failed immediately, and where', async () => {
     await head.run('srun --nodelist=far false')
     expect(decodeSlurmEnded((await head.output(SLURM_ENDED)) ?? '').get('far')).toMatchObject({ failed: 1 })
   })
@@ -156,7 +156,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     await ended
   })
 
-  test('drains a worker also when it came back smaller, which makes it invalid', async () => {
+  test('drains a worker even if it came back smaller, which makes it invalid', async () => {
     const host = lab.addHost('south', 'resized')
     const begin = (cpus: number) => {
       const values = valuesIn('south')
@@ -182,7 +182,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     await head.run('scontrol update NodeName=resized State=DOWN Reason=gone; scontrol delete NodeName=resized')
   })
 
-  test('tells its queue: jobs that more workers would help, and the workers by their addresses', async () => {
+  test('reports its queue: jobs that more workers would help, and workers by address', async () => {
     expect(await read()).toMatchObject({ waiting: [], machines: [{ name: 'far' }, { name: 'near' }] })
     await submit('--hold')
     await submit('--begin=now+1hour')
@@ -191,10 +191,10 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     await until('the first job to run, and reasons for the others', async () => {
       const report = await read()
       const isRunning = report.machines.every(({ usedSlots }) => usedSlots > 0)
-      // A new job waits for no reason until the head has looked at it.
+      // A new job has no pending reason until the head has evaluated it.
       return (isRunning && report.waiting.length === 1) || undefined
     })
-    // Uneven shares are known at the second look.
+    // Uneven shares are known after the second poll.
     const { waiting, machines } = await read()
     expect(waiting).toEqual([{ slots: 2, jobs: 7, memoryMiB: 200 }])
     expect(machines.toSorted((one, other) => one.slots - other.slots)).toMatchObject([
@@ -220,7 +220,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     await head.run('scancel --user=root')
   })
 
-  test('lets jobs wait for workers that may come, without holding up others, and refuses the rest', async () => {
+  test('queues jobs for workers that can be launched without blocking other jobs, and rejects the rest', async () => {
     for (const options of ['--mem=20G', '--constraint=west']) {
       expect(await submit(options), options).toContain('Submitted')
     }
@@ -237,7 +237,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     await head.run('scancel --user=root')
   })
 
-  test('follows a changed flavor: a job that fits no more is told, and runs when its worker has come', async () => {
+  test('follows a flavor change: a job that no longer fits is reported, and runs once its worker arrives', async () => {
     const job = '--constraint=fast --mem=1500'
     await submit(job)
     await reconcilePlaceholders({ cpus: 8, memoryMiB: 1000 })
@@ -258,7 +258,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     await head.run('scontrol update NodeName=big State=DOWN Reason=gone; scontrol delete NodeName=big')
   })
 
-  test('queues the job of a worker whose machine is gone again at once, and forgets the worker', async () => {
+  test("requeues a lost worker's job immediately and removes the worker", async () => {
     const lost = start('south', 'lost', { context: 'slurm-worker', cpus: 2, memoryMiB: 2000 })
     await until('the worker', async () => (await nodes()).some((line) => line.startsWith('lost idle')) || undefined)
     await head.run(`sbatch --nodelist=lost -D / -o /dev/null --wrap 'sleep 600'`)
@@ -272,16 +272,16 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     await head.run('scancel --user=root')
   })
 
-  test('jobs end well when their head moves to another address, also those that end while there is none', async () => {
+  test('jobs complete when the head changes address, including those that finish while there is no head', async () => {
     const names = ['early', 'late']
     for (const name of names) {
       const wait = `touch ${join(folder, name)}.begun; while [ ! -e ${join(folder, name)} ]; do sleep 0.1; done`
       await head.run(`sbatch -D / -o /dev/null --job-name=${name} --wrap '${wait}'`)
     }
     const running = async () => (await head.run('squeue --noheader --states=RUNNING --format=%j')).trim().split('\n')
-    // The head says RUNNING before the worker has confirmed it; a job whose head goes in between starts once more.
+    // The head reports RUNNING before the worker confirms it. If the head stops in between, the job starts again.
     await until('both jobs', () => names.every((name) => existsSync(`${join(folder, name)}.begun`)) || undefined)
-    // The workers get the next job, and can say so only when that head is gone.
+    // The workers receive the next job, but can confirm it only after that head is gone.
     const signalWorkers = (signal: 'STOP' | 'CONT') =>
       Promise.all([near, far].map((worker) => worker.run(`kill -${signal} $(pgrep --exact slurmd)`)))
     await signalWorkers('STOP')
@@ -300,9 +300,9 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     machines.push(head)
     for (const worker of [near, far]) worker.apply(values)
     await signalWorkers('CONT')
-    // Slurm tries to tell of the end of a job every 15 seconds.
+    // Slurm retries reporting a job's completion every 15 seconds.
     await until('the end of the first job', async () => (await running()).join() === 'late' || undefined)
-    // It is queued again, and not held until somebody releases it.
+    // The job is requeued, not held until someone releases it.
     const pending = await head.run(`squeue --noheader --states=PENDING --format='%j %r'`)
     expect(pending).toMatch(/^unconfirmed (None|BeginTime)\n$/)
     await head.run('scancel --name=unconfirmed')
@@ -316,7 +316,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster of the ready cont
     expect(await placeholders()).toBe(3 * (20 + 3))
   })
 
-  test('lets no machine in that has another secret', async () => {
+  test('rejects a machine with a different secret', async () => {
     start('south', 'stranger', { context: 'slurm-worker', cpus: 1, memoryMiB: 2000 }, 'f0'.repeat(32))
     await until('its refusal', () => /invalid credential/i.test(head.program.stderr()) || undefined)
     expect((await nodes()).join()).not.toContain('stranger')

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { inject } from 'vitest'
 import { findPostgresPrograms } from '../postgres/postgres-server.ts'
 
-/** A database of its own on the server of this run, which removes it at the end; undefined when the run is about embedded ones. */
+/** Creates a database on this run's server, which is removed at the end. Undefined if the run uses embedded stores. */
 export function createDatabase(): string | undefined {
   const [socket, programs] = [inject('postgresSocket'), findPostgresPrograms()]
   if (inject('store') !== 'postgres' || socket === undefined || programs === undefined) return undefined

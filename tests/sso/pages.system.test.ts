@@ -36,7 +36,7 @@ describe.runIf(hasChromium())('in the browser, with a provider on another site,'
     await page.getByRole('region', { name: 'Identity providers' }).waitFor()
   }
 
-  test('a provider that is down is named, and works again when it is back', async () => {
+  test('an unavailable provider is reported, and works again once it is back', async () => {
     const page = await open()
     await world.campus.stop()
     await page.goto('/signin')
@@ -46,7 +46,7 @@ describe.runIf(hasChromium())('in the browser, with a provider on another site,'
     await signIn(page, 'Campus', 'bob')
   })
 
-  test('a person signs in, and her groups are those of her last sign-in', async () => {
+  test('a user signs in, and her groups come from her latest sign-in', async () => {
     const page = await open()
     await page.goto('/signin')
     await page.getByRole('button', { name: 'Sign in with Laboratory' }).waitFor()
@@ -83,7 +83,7 @@ describe.runIf(hasChromium())('in the browser, with a provider on another site,'
     await other.getByText('Signed in as carol').waitFor()
   })
 
-  test('the last operator is told that the provider no longer names her one', async () => {
+  test('the last operator is warned that the provider no longer lists her as one', async () => {
     const erin = { login: 'erin', name: 'Erin' }
     world.people = [...world.people, { ...erin, groups: ['admins'] }]
     await createVisitor(world.coordinator.url).signIn('lab', 'erin')
@@ -94,7 +94,7 @@ describe.runIf(hasChromium())('in the browser, with a provider on another site,'
     await page.getByText('You are the last operator').waitFor()
   })
 
-  test('a command line is let in, and makes a token and the account ends after a new sign-in', async () => {
+  test('a CLI client is approved, then creates a token and deletes the account after reauthentication', async () => {
     world.people = [...world.people, { login: 'dave', name: 'Dave' }]
     const page = await open()
     using cli = createCommandLine(world.coordinator.url)

@@ -22,7 +22,7 @@ afterAll(() => world?.stop())
 
 const visitor = () => createVisitor(world.coordinator.url)
 
-describe('a person of an identity provider', () => {
+describe('a user from an identity provider', () => {
   test('gets an account at the first sign-in, and the same one at the next', async () => {
     const browser = visitor()
     const first = await browser.signIn('lab', 'alice')
@@ -35,7 +35,7 @@ describe('a person of an identity provider', () => {
     expect((await visitor().signIn('lab', 'alice')).session.account).toEqual(first.session.account)
   })
 
-  test('gets another account when her name belongs to somebody, whose account nobody touches', async () => {
+  test('gets a separate account when her name is taken, and the existing account is untouched', async () => {
     const dave = await signUp(world.coordinator.url, 'dave')
     world.people = [...world.people, { login: 'dave', name: 'Another Dave' }]
     const accepted = await visitor().signIn('lab', 'dave')
@@ -43,7 +43,7 @@ describe('a person of an identity provider', () => {
     expect((await dave.api.providers.identities()).items).toEqual([])
   })
 
-  test('gets one only when she is in one of the groups that the operator has named', async () => {
+  test('gets an account only if she is in one of the allowed groups', async () => {
     expect((await visitor().signIn('campus', 'alice')).session.account.login).toBe('alice-2')
     for (const login of ['bob', 'carol']) {
       const refused = visitor().signIn('campus', login)
@@ -73,7 +73,7 @@ describe('a reply is refused, and nobody is signed in,', () => {
     expect(await refusal((query) => query.set('iss', world.campus.issuer))).toBe('foreign-reply')
   })
 
-  test('when the ID token was made for another request', async () => {
+  test('when the ID token was issued for another request', async () => {
     const browser = visitor()
     const query = await browser.visit('lab', 'ivan', 'sign-in', (url) => url.searchParams.set('nonce', 'another'))
     expect(await failureCode(browser.api.providers.accept('lab', query))).toBe('foreign-reply')
@@ -93,7 +93,7 @@ describe('a reply is refused, and nobody is signed in,', () => {
     expect(await failureCode(browser.api.providers.accept('lab', query))).toBe('used-reply')
   })
 
-  test('when the sign-in was begun in another browser', async () => {
+  test('when the sign-in was started in another browser', async () => {
     const query = await visitor().visit('lab', 'ivan')
     const other = visitor()
     expect(await failureCode(other.api.providers.accept('lab', query))).toBe('foreign-reply')
@@ -102,7 +102,7 @@ describe('a reply is refused, and nobody is signed in,', () => {
     expect(await failureCode(other.api.accounts.session())).toBe('not-signed-in')
   })
 
-  test('when the person has not agreed', async () => {
+  test('when the user has not consented', async () => {
     const denied = (query: URLSearchParams) => {
       query.delete('code')
       query.set('error', 'access_denied')
@@ -110,12 +110,12 @@ describe('a reply is refused, and nobody is signed in,', () => {
     expect(await refusal(denied)).toBe('provider-denied')
   })
 
-  test('and no account was made meanwhile: the name is still free', async () => {
+  test('and no account was created: the name is still available', async () => {
     expect((await signUp(world.coordinator.url, 'ivan')).login).toBe('ivan')
   })
 })
 
-test('groups stay while the provider is silent about them, end when it names none, and may be many or strange', async () => {
+test('groups are kept when the provider omits them, cleared when it lists none, and may be numerous or oddly named', async () => {
   const signIn = async (groups: unknown) => {
     const others = world.people.filter(({ login }) => login !== 'heidi')
     world.people = [...others, { login: 'heidi', name: 'Heidi', ...(groups === undefined ? {} : { groups }) }]
@@ -132,7 +132,7 @@ test('groups stay while the provider is silent about them, end when it names non
   expect(log.match(/ignoring groups from an identity provider/g)).toHaveLength(1)
 })
 
-test('a group makes operators, as long as the provider names it; the last one stays, and is told', async () => {
+test('a group grants the operator role while the provider lists it; the last operator keeps the role and is warned', async () => {
   const signIn = async (login: string, groups: readonly string[]) => {
     world.people = [...world.people.filter((person) => person.login !== login), { login, name: login, groups }]
     const browser = visitor()
@@ -154,7 +154,7 @@ test('a group makes operators, as long as the provider names it; the last one st
   expect(reported.stderr).toContain('grace keeps the operator role only because there is no other operator')
 })
 
-test('a provider is linked by the owner of an account alone, and to one account', async () => {
+test("a provider can be linked only by the account's owner, and only to one account", async () => {
   const erin = await signUp(world.coordinator.url, 'erin')
   world.people = [...world.people, { login: 'erin-at-work', name: 'Erin' }]
   const browser = visitor()

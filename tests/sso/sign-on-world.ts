@@ -5,26 +5,27 @@ import { type IdentityProvider, type ProviderPerson, startIdentityProvider } fro
 import { type Coordinator, startCoordinator } from '../running/coordinator.ts'
 
 /**
- * A coordinator on 127.0.0.1 with two identity providers on `localhost`: two sites, so that browsers treat cookies as in life.
+ * A coordinator on 127.0.0.1 and two identity providers on `localhost`. They are different sites, so browsers treat
+ * cookies as in production.
  */
 export interface SignOnWorld {
   readonly coordinator: Coordinator
-  /** Tells groups at its userinfo address; open to all. */
+  /** Returns groups from its userinfo endpoint. Open to everyone. */
   readonly lab: IdentityProvider
-  /** Tells groups in the ID token; only members of `atlas` get accounts. */
+  /** Returns groups in the ID token. Only members of `atlas` get accounts. */
   readonly campus: IdentityProvider
-  /** Who can sign in at both; changes count from the next sign-in on. */
+  /** Users who can sign in at both providers. Changes apply from the next sign-in. */
   people: readonly ProviderPerson[]
-  /** Of the coordinator. */
+  /** The coordinator's configuration file. */
   readonly configFile: string
   stop(): Promise<void>
 }
 
-/** How such a world differs from the usual one. */
+/** Overrides for the default setup. */
 export interface SignOnOptions {
   /** Store on a server. @default an embedded one */
   readonly databaseUrl?: string | undefined
-  /** Address of what stands in front of the coordinator; people come by it. */
+  /** URL of the proxy through which users reach the coordinator. */
   readonly publicUrl?: string
 }
 

@@ -3,18 +3,18 @@ import { createCookieFetch } from '@muster/protocol/api/cookie-fetch.ts'
 import type { AcceptedReply, ProviderPurpose } from '@muster/protocol/wire/accounts/providers.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 
-/** A browser without pages: it keeps cookies, follows where it is sent, and fills in the forms of a provider. */
+/** A minimal browser that keeps cookies, follows redirects and fills in a provider's forms. */
 export interface Visitor {
-  /** Asks the coordinator, as its pages do. */
+  /** Calls the coordinator as the web app does. */
   readonly api: ApiClient
   /**
-   * Goes to a provider as somebody and comes back.
+   * Signs in at a provider and follows the redirect back.
    *
-   * @param change - alters the address to which the coordinator has sent it
-   * @returns the query of the address to which the provider has sent it back
+   * @param change - modifies the URL to which the coordinator redirected
+   * @returns the query string of the provider's callback URL
    */
   visit(provider: string, login: string, purpose?: ProviderPurpose, change?: (url: URL) => void): Promise<string>
-  /** The same, and hands the reply in. */
+  /** The same, then submits the reply to the coordinator. */
   signIn(provider: string, login: string, purpose?: ProviderPurpose): Promise<AcceptedReply>
 }
 

@@ -27,13 +27,13 @@ vi.setConfig({ testTimeout: TIMEOUT_MS })
 /** A machine of Debian with cloud-init, of which the agent and cloud-init run what they would at a boot. */
 interface CloudTree {
   readonly root: string
-  /** The part of cloud-init that reads user-data; what it hands over is kept for the agent. */
+  /** Runs the cloud-init stage that reads user-data and stores the agent's parts. */
   beginBoot(): void
   /** The part of cloud-init that runs scripts, after the machine is up. */
   endBoot(): void
-  /** Starts the agent, waits until its log says this, and stops it. */
+  /** Starts the agent, waits until its log matches, and stops it. */
   runAgent(until: RegExp): Promise<void>
-  /** Who has run something, in order. */
+  /** Which program ran each script, in order. */
   runs(): string
   [Symbol.dispose](): void
 }
@@ -97,58 +97,55 @@ function inside(root: string, command: string): void {
 const APPLIED = /"msg":"apply finished"/
 const APPLIED_BEFORE = /was already applied/
 
-describe.skipIf(!canBuildTrees() || !hasProgram('unshare'))(
-  'a script in user-data, with the cloud-init of Debian',
-  () => {
-    const contextOf = (first: string, guard = '') => `${first}\n${guard}echo run >> /root/runs\nexit 0\n${HOSTNAME}`
+describe.skipIf(!canBuildTrees() || !hasProgram('unshare'))("a script in user-data, with Debian's cloud-init", () => {
+  const contextOf = (first: string, guard = '') => `${first}\n${guard}echo run >> /root/runs\nexit 0\n${HOSTNAME}`
 
-    test('is run by the agent alone when that comes first, and by nobody at the next boot', async () => {
-      using machine = await cloudTree(contextOf('#!/bin/sh.before'))
-      machine.beginBoot()
-      await machine.runAgent(APPLIED)
-      expect(machine.runs()).toBe('run\n')
-      // The power fails before cloud-init has come to its scripts; at the next boot it would have its turn.
-      machine.beginBoot()
-      await machine.runAgent(APPLIED_BEFORE)
-      machine.endBoot()
-      expect(machine.runs()).toBe('run\n')
-      expect(readFileSync(join(machine.root, 'etc/hostname'), 'utf8')).toBe('from-user-data\n')
-    })
+  test('is run only by the agent if the agent starts first, and not again on the next boot', async () => {
+    using machine = await cloudTree(contextOf('#!/bin/sh.before'))
+    machine.beginBoot()
+    await machine.runAgent(APPLIED)
+    expect(machine.runs()).toBe('run\n')
+    // Power fails before cloud-init reaches its scripts, so it would run them on the next boot.
+    machine.beginBoot()
+    await machine.runAgent(APPLIED_BEFORE)
+    machine.endBoot()
+    expect(machine.runs()).toBe('run\n')
+    expect(readFileSync(join(machine.root, 'etc/hostname'), 'utf8')).toBe('from-user-data\n')
+  })
 
-    test('is run by cloud-init alone when that comes first, and the agent does the rest', async () => {
-      using machine = await cloudTree(contextOf('#!/bin/sh.before'))
-      machine.beginBoot()
-      machine.endBoot()
-      expect(machine.runs()).toBe('run\n')
-      await machine.runAgent(APPLIED)
-      expect(machine.runs()).toBe('run\n')
-      expect(readFileSync(join(machine.root, 'etc/hostname'), 'utf8')).toBe('from-user-data\n')
-    })
+  test('is run only by cloud-init if cloud-init starts first, and the agent does the rest', async () => {
+    using machine = await cloudTree(contextOf('#!/bin/sh.before'))
+    machine.beginBoot()
+    machine.endBoot()
+    expect(machine.runs()).toBe('run\n')
+    await machine.runAgent(APPLIED)
+    expect(machine.runs()).toBe('run\n')
+    expect(readFileSync(join(machine.root, 'etc/hostname'), 'utf8')).toBe('from-user-data\n')
+  })
 
-    test('that looks who runs it is run once, whoever comes first', async () => {
-      using machine = await cloudTree(contextOf('#!/bin/sh', GUARD))
-      machine.beginBoot()
-      machine.endBoot()
-      await machine.runAgent(APPLIED)
-      expect(machine.runs()).toBe('run\n')
-    })
+  test('that checks its caller runs once, whichever starts first', async () => {
+    using machine = await cloudTree(contextOf('#!/bin/sh', GUARD))
+    machine.beginBoot()
+    machine.endBoot()
+    await machine.runAgent(APPLIED)
+    expect(machine.runs()).toBe('run\n')
+  })
 
-    test('of a message is run by whom its part is for, and by nobody again when the agent has become a part of the image', async () => {
-      const part = (type: string, body: string) => `--b\nContent-Type: ${type}\n\n${body}\n`
-      const context = part('text/amiconfig-user-data', contextOf('#!/bin/sh').replace('echo run', 'echo agent'))
-      const script = part('text/x-shellscript', '#!/bin/sh\necho cloud-init >> /root/runs\n')
-      const message = `Content-Type: multipart/mixed; boundary="b"\nMIME-Version: 1.0\n\n${script}${context}--b--\n`
-      using machine = await cloudTree(message, { isStock: true })
-      machine.beginBoot()
-      await machine.runAgent(APPLIED)
-      machine.endBoot()
-      expect(machine.runs()).toBe('agent\ncloud-init\n')
-      // From now on the part handler is there, and the context comes another way.
-      machine.beginBoot()
-      expect(readFileSync(join(machine.root, 'run/muster/user-data/part-001'), 'utf8')).toContain('[hostname]')
-      await machine.runAgent(APPLIED_BEFORE)
-      machine.endBoot()
-      expect(machine.runs()).toBe('agent\ncloud-init\n')
-    })
-  },
-)
+  test("in a multipart message is run by its part's handler, and not again once the agent is part of the image", async () => {
+    const part = (type: string, body: string) => `--b\nContent-Type: ${type}\n\n${body}\n`
+    const context = part('text/amiconfig-user-data', contextOf('#!/bin/sh').replace('echo run', 'echo agent'))
+    const script = part('text/x-shellscript', '#!/bin/sh\necho cloud-init >> /root/runs\n')
+    const message = `Content-Type: multipart/mixed; boundary="b"\nMIME-Version: 1.0\n\n${script}${context}--b--\n`
+    using machine = await cloudTree(message, { isStock: true })
+    machine.beginBoot()
+    await machine.runAgent(APPLIED)
+    machine.endBoot()
+    expect(machine.runs()).toBe('agent\ncloud-init\n')
+    // From now on the part handler is there, and the context comes another way.
+    machine.beginBoot()
+    expect(readFileSync(join(machine.root, 'run/muster/user-data/part-001'), 'utf8')).toContain('[hostname]')
+    await machine.runAgent(APPLIED_BEFORE)
+    machine.endBoot()
+    expect(machine.runs()).toBe('agent\ncloud-init\n')
+  })
+})

@@ -3,14 +3,14 @@ import { createCommandLine } from '../cli/harness/command-line.ts'
 import { makeSmallTree } from '../faults/small-tree.ts'
 import { runMuster } from '../program.ts'
 
-/** Has problems of its bytes, of its text and of single entries, and asks for what a small tree does not have. */
+/** Has encoding, syntax and entry-level problems, and requires things that a small tree lacks. */
 const USER_DATA = Buffer.concat([
   Buffer.from('\ufeff[amiconfig]\nplugins=cernvm squid\n'),
   Buffer.from('# caf\xe9\n', 'latin1'),
   Buffer.from('[cernvm]\nusers=ada:physics:,not a name::\nkeybord=us\n[squid]\nbackends=stratum.example.org\n'),
 ])
 
-/** What `--json` says, as far as it is compared. */
+/** The compared fields of the `--json` output. */
 interface Seen {
   readonly files?: readonly Seen[]
   readonly diagnostics?: readonly Readonly<Record<string, string | number>>[]
@@ -32,7 +32,7 @@ function shortfalls({ notDone = [], warnings = [] }: Seen): readonly string[] {
   return [...notDone.map(({ reason }) => reason), ...warnings.map(({ message }) => message)]
 }
 
-test('validate, plan, dry run and apply tell the same problems, as text and as JSON', async () => {
+test('validate, plan, dry run and apply report the same problems, as text and as JSON', async () => {
   using cli = createCommandLine()
   const file = cli.file('user-data', USER_DATA)
   const agent = async (args: readonly string[]) => {
@@ -61,7 +61,7 @@ test('validate, plan, dry run and apply tell the same problems, as text and as J
     expect(problemsInJson(json), `${command} --json`).toEqual(problems)
   }
 
-  // What a machine lacks is known only to those that look at one.
+  // Only commands that inspect a machine know what it lacks.
   const lacking = shortfalls(reported.apply.json)
   expect(lacking).toContainEqual(expect.stringContaining('squid.conf does not exist'))
   expect(shortfalls(reported['dry run'].json)).toEqual(lacking)

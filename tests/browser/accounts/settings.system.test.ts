@@ -29,7 +29,7 @@ describe.runIf(hasChromium())('the settings page', () => {
     return page
   }
 
-  test('signs another browser out, which learns it at once, and lists no more than are signed in', async () => {
+  test('signs out another browser immediately and lists only active sessions', async () => {
     const [here, there] = [await signIn(person.password), await signIn(person.password)]
     const sessions = here.getByRole('list', { name: 'Sessions' }).getByRole('listitem')
     const newest = sessions.first().getByRole('button', { name: 'End session' })
@@ -53,11 +53,11 @@ describe.runIf(hasChromium())('the settings page', () => {
     await here.getByRole('button', { name: 'Approve' }).click()
     await here.getByText('The other browser is signed in').waitFor()
     await there.getByRole('heading', { name: 'Dashboard' }).or(there.getByText(person.login)).first().waitFor()
-    // Until the code is approved, whoever asks is answered with 400.
+    // Polling returns 400 until the code is approved.
     expect(consoleErrors.filter((complaint) => !complaint.includes('status of 400'))).toEqual([])
   })
 
-  test('changes the password: a wrong one is explained, the right one ends the other sessions', async () => {
+  test('changes the password: a wrong one shows an error, the right one ends the other sessions', async () => {
     const [here, there] = [await signIn(person.password), await signIn(person.password)]
     const form = here.getByRole('region', { name: 'Password', exact: true })
     await form.getByLabel('Current password').fill('not the password')
@@ -73,7 +73,7 @@ describe.runIf(hasChromium())('the settings page', () => {
     expect(await sessions.count()).toBe(1)
   })
 
-  test('deletes the account, after its name and its password were typed', async () => {
+  test('deletes the account after its name and password are entered', async () => {
     const page = await signIn(NEW_PASSWORD)
     await page.getByRole('button', { name: 'Delete my account' }).click()
     const dialog = page.getByRole('dialog', { name: 'Delete your account?' })

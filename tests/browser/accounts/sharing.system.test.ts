@@ -20,7 +20,7 @@ describe.runIf(hasChromium())('sharing', () => {
   let alice: Person
   let bob: Person
   let contextId: string
-  /** What the coordinator knows: a test puts it back, as a restore from a backup does. */
+  /** The coordinator's store. A test rolls it back to simulate a restore from backup. */
   let store: Store
   beforeAll(async () => {
     coordinator = await startCoordinator()
@@ -43,7 +43,7 @@ describe.runIf(hasChromium())('sharing', () => {
     return page
   }
 
-  test('by keyboard alone, a context appears with the other person, who takes it over', async () => {
+  test('using only the keyboard, a context is shared with another user, who takes ownership', async () => {
     const [there, here] = [await open(bob, '/contexts'), await open(alice, `/contexts/${contextId}?tab=sharing`)]
     await there.getByText('No contexts yet').waitFor()
     await typeInto(here, here.getByRole('combobox', { name: 'Username or group' }), 'bob')
@@ -58,7 +58,7 @@ describe.runIf(hasChromium())('sharing', () => {
     expect((await bob.api.contexts.list({ name: 'atlas' })).items).toHaveLength(1)
   })
 
-  test('an open page shows a context no longer than it is shared', async () => {
+  test('an open page stops showing a context once it is no longer shared', async () => {
     const version = { format: 'plain', body: '[cernvm]\norganisations=CMS\n', note: '' } as const
     const { id } = (await alice.api.contexts.create({ name: 'cms', description: '', ...version })).value
     await alice.api.contexts.shares.set(id, { with: 'bob', right: 'use' })
@@ -69,7 +69,7 @@ describe.runIf(hasChromium())('sharing', () => {
     expect(await there.getByRole('main').textContent()).not.toContain('cms')
   })
 
-  test('whoever waits to be let in to a machine is declined, sees that at once, and asks again', async () => {
+  test('a user whose machine access request is declined sees that immediately and can request again', async () => {
     const client = await openClientOf(alice.api)
     await addUnpairedMachine({ url: coordinator.url, person: alice, client, to: 'bob' }, 'lab-7')
     const [machine] = (await alice.api.machines.list()).items
@@ -86,7 +86,7 @@ describe.runIf(hasChromium())('sharing', () => {
     await here.getByText('bob is waiting for approval').waitFor()
   })
 
-  test('a list of who may use a cloud that is older than the last one is signed again, without whom its owner leaves out', async () => {
+  test('an outdated cloud access list is signed again without the users that its owner excludes', async () => {
     const carol = await signUp(coordinator.url, 'carol')
     const { cloud, token } = await carol.api.clouds.create({ name: 'north' })
     await using _agent = await startFakeAgent(coordinator.url, token)
@@ -113,7 +113,7 @@ describe.runIf(hasChromium())('sharing', () => {
     expect(await here.getByRole('main').textContent()).not.toMatch(/bob|newer list/)
   })
 
-  test('so is a list of who may apply contexts to a machine', async () => {
+  test('an outdated machine access list is signed again in the same way', async () => {
     const dave = await signUp(coordinator.url, 'dave')
     const memory = createMemoryStore()
     const client = await openClientOf(dave.api, 'laptop', memory)
@@ -135,7 +135,7 @@ describe.runIf(hasChromium())('sharing', () => {
     await here.getByText('The machine trusts bob').waitFor()
   })
 
-  test('a cloud of somebody else is given back once no cluster has machines there, and its owner sees that', async () => {
+  test('a shared cloud can be left once no cluster has machines there, and its owner sees that', async () => {
     const erin = await signUp(coordinator.url, 'erin')
     const { cloud, token } = await erin.api.clouds.create({ name: 'south' })
     await using _agent = await startFakeAgent(coordinator.url, token)
@@ -180,7 +180,7 @@ describe.runIf(hasChromium())('sharing', () => {
     await there.getByRole('link', { name: 'erin/south' }).waitFor()
   })
 
-  test('an invitation leads through the sign-in to the group, and gets into no address', async () => {
+  test('an invitation leads through sign-in to the group and never appears in a URL', async () => {
     const here = await open(alice, '/groups')
     await pressOn(here, here.getByRole('button', { name: 'New group' }))
     await typeInto(here, here.getByLabel('Name', { exact: true }), 'pool')

@@ -21,7 +21,7 @@ describe.runIf(hasChromium())('in both color schemes', () => {
     const version = { format: 'plain', body: readFilledIn('atlas-desktop'), note: 'first' } as const
     const created = await person.api.contexts.create({ name: 'atlas', description: '', ...version })
     contextId = created.value.id
-    // With two versions, their list has all its links.
+    // With two versions, the version list shows all of its links.
     await person.api.contexts.saveVersion(
       contextId,
       { ...version, body: `${version.body}\n`, note: 'second' },
@@ -35,7 +35,7 @@ describe.runIf(hasChromium())('in both color schemes', () => {
     await coordinator?.stop()
   })
 
-  /** Opens a page, waits until it has what it loads, and lists what keeps people out (WCAG 2.2 A and AA). */
+  /** Opens a page, waits for it to load, and lists its WCAG 2.2 A and AA violations. */
   async function audit(path: string, shows: string): Promise<Readonly<Record<string, readonly string[]>>> {
     const { page } = opened
     await page.goto(path)
@@ -44,25 +44,25 @@ describe.runIf(hasChromium())('in both color schemes', () => {
     return await findViolationsInEachLayout(page)
   }
 
-  test('the pages for visitors keep nobody out', async () => {
+  test('the public pages are accessible', async () => {
     expect(await audit('/signup', 'Create account')).toEqual({})
     expect(await audit('/signin', 'Sign in')).toEqual({})
   })
 
-  test('nor does the description of the API', async () => {
+  test('the API reference is accessible', async () => {
     const { page } = opened
     await page.emulateMedia({ colorScheme: 'light' })
-    // It reads all routes before it shows one, which takes a busy machine long.
+    // The page parses all routes before it shows any, which is slow on a busy machine.
     await page.goto('/docs', { timeout: 120_000 })
     await page.getByText('Create an account and sign in').waitFor({ timeout: 120_000 })
     expect(await findViolations(page)).toEqual([])
-    // What it does by itself when it is loaded in the dark.
+    // The page does this itself when it is loaded in dark mode.
     await page.evaluate('document.documentElement.classList.add("dark-mode")')
     await page.evaluate(SETTLED)
     expect(await findViolations(page, 'colors')).toEqual([])
   })
 
-  test('the pages of a signed-in person keep nobody out', async () => {
+  test('the pages for signed-in users are accessible', async () => {
     const { page } = opened
     await page.goto('/signin')
     await page.getByLabel('Username', { exact: true }).fill(person.login)
@@ -85,7 +85,7 @@ describe.runIf(hasChromium())('in both color schemes', () => {
     await expectOpen(pages)
   })
 
-  test('neither do those of groups and of operators', async () => {
+  test('the group and operator pages are accessible', async () => {
     const host = await signUp(coordinator.url, 'host')
     const [own, other] = [
       await person.api.groups.create({ name: 'pool' }),
@@ -108,7 +108,7 @@ describe.runIf(hasChromium())('in both color schemes', () => {
   }
 })
 
-/** On the page of operators: finds somebody, gives him the role and takes it back, and looks for failed machines. */
+/** On the operators page, finds a user, grants and revokes the role, and searches for failed machines. */
 async function appointByKeyboard(page: Page, login: string): Promise<void> {
   await typeInto(page, page.getByRole('textbox', { name: 'Filter by username' }), login)
   await pressOn(page, page.getByRole('button', { name: `Make operator: ${login}` }))

@@ -26,14 +26,14 @@ describe.runIf(hasChromium())('a page that shows a list', () => {
     await person.api.contexts.create({ name, description: '', ...version })
   }
 
-  test('gets what changes while it is shown', async () => {
+  test('updates live', async () => {
     await opened.page.goto('/contexts')
     await opened.page.getByRole('heading', { level: 1 }).waitFor()
     await create('while-shown')
     await opened.page.getByText('while-shown').waitFor()
   })
 
-  test('gets what changed between its reading the list and the opening of the event stream', async () => {
+  test('picks up changes made between loading the list and opening the event stream', async () => {
     const gate = Promise.withResolvers<void>()
     await opened.page.route('**/api/v2/events*', async (route) => {
       await gate.promise

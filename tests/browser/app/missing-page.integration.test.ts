@@ -17,7 +17,7 @@ describe.runIf(hasChromium())('without the coordinator', () => {
     await coordinator?.stop()
   })
 
-  test('a page that was never visited opens all the same: it was fetched when nothing else happened', async () => {
+  test('an unvisited page still opens, because it was prefetched while idle', async () => {
     const { page, context } = await openPage(browser, coordinator.url)
     const fetched = page.waitForResponse((response) => response.url().includes('/assets/settings-page'))
     await signUpInPage(page, 'ann', 'unrelated words here')
@@ -28,7 +28,7 @@ describe.runIf(hasChromium())('without the coordinator', () => {
     await context.close()
   })
 
-  test('a page that could not be fetched is waited for inside the application, and comes when it can', async () => {
+  test('a page that failed to load shows a waiting state in the app and appears once it is available', async () => {
     const { page, context } = await openPage(browser, coordinator.url)
     await context.route('**/assets/settings-page*', (route) => route.abort())
     await signUpInPage(page, 'bob', 'unrelated words here')

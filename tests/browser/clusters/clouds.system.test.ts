@@ -14,7 +14,7 @@ import { findViolations, findViolationsInEachLayout, unlabeledControls } from '.
 import { launchChromium, type MonitoredPage, openPage, openPageOf } from '../chromium.ts'
 import { signUpInPage } from '../page-actions.ts'
 
-/** Machines are programs that start one after the other, on computers that may be busy. */
+/** Machines are processes that start sequentially, and the test host may be busy. */
 const LONG_TIMEOUT = { timeout: 240_000 }
 vi.setConfig({ testTimeout: 300_000 })
 
@@ -33,7 +33,7 @@ clouds:
   - agent: here
 `
 
-/** Its workers follow a queue, and it has a cloud to go to. */
+/** A cluster with queue-driven workers and a second cloud to move to. */
 const ON_TWO_CLOUDS = `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: batch }
@@ -43,7 +43,7 @@ services:
 clouds: [{ agent: north, weight: 2 }, { agent: south }]
 `
 
-/** How high each line of a chart ends: 0 at the lowest line of its grid, 1 at the highest. */
+/** Returns the final height of each chart line: 0 at the lowest grid line, 1 at the highest. */
 async function lastHeights(chart: Locator): Promise<readonly number[]> {
   const all = async (tag: string, name: string) =>
     Promise.all((await chart.locator(tag).all()).map((one) => one.getAttribute(name)))
@@ -67,7 +67,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     browser = await launchChromium()
     opened = await openPage(browser, coordinator.url)
     page = opened.page
-    // What fades in is looked at when it is there.
+    // Disable animations so that elements are not inspected while they fade in.
     await page.emulateMedia({ reducedMotion: 'reduce' })
     await signUpInPage(page, 'ann', 'a long enough password')
   })
@@ -104,7 +104,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await page.getByRole('row').filter({ hasText: 'here' }).getByText('Ready').waitFor()
   })
 
-  test('a cloud that is switched off is told as the reason why nothing can start', async () => {
+  test('a disabled cloud is shown as the reason why nothing can launch', async () => {
     const { request } = page.context()
     const body = await sealText('[cernvm]\nenvironment=MADE_FOR=worker\n', new Secret(PASSPHRASE), { workFactor: 4 })
     const made = await request.post('/api/v2/contexts', {
@@ -132,7 +132,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await page.getByRole('table', { name: 'Flavors' }).waitFor()
   })
 
-  test('a cluster is deployed after its plan was seen and its sealed context opened', async () => {
+  test('a cluster is deployed after its plan is reviewed and its sealed context is opened', async () => {
     await page.goto(`${path}?tab=machines`)
     await page.getByRole('button', { name: 'Plan deployment' }).click()
     const start = page.getByRole('button', { name: 'Launch 1 machine' })
@@ -146,7 +146,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     expect(await unlabeledControls(page)).toEqual([])
   })
 
-  test('it grows by a number, once the person has seen what that means', async () => {
+  test('the cluster scales up after the user has reviewed the effect', async () => {
     await page.getByLabel('Machines of worker').fill('2')
     await page.getByRole('button', { name: 'Scale…' }).click()
     await page.getByText('1 worker in here: new').waitFor()
@@ -155,13 +155,13 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await page.getByRole('list', { name: 'Events' }).getByText('worker-1').first().waitFor()
   })
 
-  test('the console of a machine stays open when the window gets another width', async () => {
+  test("a machine's console stays open when the window is resized", async () => {
     await page.getByRole('button', { name: 'Console of worker-0' }).click()
     const dialog = page.getByRole('dialog', { name: 'Console of worker-0 in here' })
     await dialog.getByRole('button', { name: 'Refresh' }).waitFor(LONG_TIMEOUT)
     for (const width of [900, 600, 1280]) {
       await page.setViewportSize({ width, height: 900 })
-      // The page has taken the new width when the table looks like it.
+      // The table's layout shows when the page has adapted to the new width.
       await page
         .locator(width < 992 ? 'table[data-cards]' : 'table:not([data-cards])')
         .first()
@@ -172,7 +172,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await dialog.waitFor({ state: 'detached' })
   })
 
-  test('in both color schemes, wide and narrow, no part of the pages keeps anybody out', async () => {
+  test('the pages are accessible in both color schemes, wide and narrow', async () => {
     const views = [
       ['/clouds', 'here'],
       [`${path}?tab=machines`, 'All machines are ready'],
@@ -186,7 +186,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await page.setViewportSize({ width: 1280, height: 900 })
   })
 
-  test('somebody else is let in with limits, which change, and loses the cloud again', async () => {
+  test('another user is granted access with limits, the limits change, and access is revoked', async () => {
     const { api } = await signUp(coordinator.url, 'bob')
     await page.goto('/clouds')
     await page.getByRole('link', { name: 'here' }).click()
@@ -214,7 +214,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     expect((await api.clouds.list()).items).toEqual([])
   })
 
-  test('it is deleted when the cloud has confirmed that nothing is left; then the cloud can go', async () => {
+  test('the cluster is deleted once the cloud confirms that nothing is left, and then the cloud can be removed', async () => {
     await page.goto(`${path}?tab=definition`)
     await page.getByRole('button', { name: 'Delete this cluster' }).click()
     const dialog = page.getByRole('dialog')
@@ -229,11 +229,11 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await dialog.getByRole('textbox').fill('here')
     await dialog.getByRole('button', { name: 'Remove this cloud' }).click()
     await page.getByText('No clouds yet').waitFor()
-    // That a cluster was never deployed is an answer with status 404, which the browser notes by itself.
+    // A cluster that was never deployed returns 404, which the browser logs automatically.
     expect(opened.consoleErrors.filter((complaint) => !complaint.includes('status of 404'))).toEqual([])
   })
 
-  test('the graph of a cluster has a line each for demand, running, wanted, draining and cost, and marks a decision', async () => {
+  test('the cluster chart plots demand, running, desired, draining and cost, and marks a decision', async () => {
     await using stack = new AsyncDisposableStack()
     const { api, cli, muster } = await createPersonAtTerminal(stack, coordinator.url, 'dora')
     const playCloud = async (name: string) =>
@@ -262,7 +262,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await graph.getByRole('status').getByText(why).waitFor()
   })
 
-  test('a cluster is paused, its workers are sent out of a cloud, and its head is replaced where nobody answers', async () => {
+  test('a cluster is paused, its workers are moved out of a cloud, and its unreachable head is replaced', async () => {
     await using stack = new AsyncDisposableStack()
     const { api, cli, muster } = await createPersonAtTerminal(stack, coordinator.url, 'carol')
     const playCloud = async (name: string) =>

@@ -11,7 +11,7 @@ import { findViolations, findViolationsInEachLayout, unlabeledControls } from '.
 import { launchChromium, type MonitoredPage, openPage } from '../chromium.ts'
 import { signUpInPage } from '../page-actions.ts'
 
-/** Programs start one after the other, on machines that may be busy. */
+/** Programs start sequentially, and the test host may be busy. */
 vi.setConfig({ testTimeout: 180_000 })
 
 const DEFINITION = `apiVersion: muster/v1
@@ -43,7 +43,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     browser = await launchChromium()
     opened = await openPage(browser, coordinator.url)
     page = opened.page
-    // What fades in is looked at when it is there.
+    // Disable animations so that elements are not inspected while they fade in.
     await page.emulateMedia({ reducedMotion: 'reduce' })
     await signUpInPage(page, 'ann', 'a long enough password')
   })
@@ -54,17 +54,17 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     rmSync(root, { recursive: true, force: true })
   })
 
-  /** The box of a member in the picture. */
+  /** A member's box on the map. */
   const box = (text: RegExp) =>
     page.getByRole('region', { name: 'Cluster map' }).getByRole('button').filter({ hasText: text })
 
-  test('without clusters the page tells how to get one', async () => {
+  test('the empty page explains how to create a cluster', async () => {
     await page.getByRole('link', { name: 'Clusters' }).click()
     await page.getByText('muster cluster create FILE').waitFor()
     expect(await findViolations(page)).toEqual([])
   })
 
-  test('a mistake in a definition is told with its line, and nothing is created from it', async () => {
+  test('an error in a definition is shown with its line, and nothing is created', async () => {
     await page.getByRole('link', { name: 'New cluster' }).first().click()
     const text = page.getByRole('textbox', { name: 'Definition' })
     await text.fill(DEFINITION.replace('type: scalable', 'type: scalabel'))
@@ -75,7 +75,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     expect(await findViolations(page)).toEqual([])
   })
 
-  test('a cluster of CernVM Online becomes a definition', async () => {
+  test('a CernVM Online cluster is imported as a definition', async () => {
     const text = page.getByRole('textbox', { name: 'Definition' })
     await text.fill('[amiconfig]\nplugins=cernvm elastiq-setup\n[elastiq-setup]\nquota_max_vms=7\nec2_key_name=mine\n')
     await page.getByRole('button', { name: 'Convert to a definition' }).click()
@@ -95,7 +95,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     expect(await findViolations(page)).toEqual([])
   })
 
-  test('a machine is authorized; its section is shown this once', async () => {
+  test('a machine is authorized, and its section is shown only once', async () => {
     await page.getByRole('button', { name: 'Add a machine' }).click()
     const dialog = page.getByRole('dialog')
     await dialog.getByLabel('Cloud').selectOption('torino')
@@ -107,7 +107,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     expect(await findViolations(page)).toEqual([])
   })
 
-  test('the dialog and the picture show the machine as soon as it has joined', async () => {
+  test('the dialog and the map show the machine as soon as it joins', async () => {
     mkdirSync(join(root, 'etc/muster'), { recursive: true })
     writeFileSync(join(root, 'etc/muster/join.conf'), section, { mode: 0o600 })
     agent = startMuster('muster-agent', ['run', '--root', root, '--console', 'none'])
@@ -120,7 +120,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     expect(await page.getByText('Connections between other members are not shown').count()).toBe(1)
   })
 
-  test('the map fits its frame again when the window gets another width', async () => {
+  test('the map refits its frame when the window is resized', async () => {
     const frame = page.getByRole('region', { name: 'Cluster map' })
     const isInside = async () => {
       const [outer, inner] = [await frame.boundingBox(), await box(/^squid-0/).boundingBox()]
@@ -132,7 +132,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     }
   })
 
-  test('the machine is among all others, with the way to its cluster', async () => {
+  test('the machine appears in the machine list with a link to its cluster', async () => {
     await page.goto('/machines')
     const section = page.getByRole('region', { name: 'Machines of lab' })
     await section.getByRole('row').filter({ hasText: 'squid-0' }).getByText('joined').waitFor()
@@ -145,7 +145,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await box(/^squid-0Alive/).waitFor()
   })
 
-  test('the keyboard leads to its box and opens its facts', async () => {
+  test('its box can be reached by keyboard and opens its details', async () => {
     await page.locator('[data-box][tabindex="0"]').focus()
     await page.keyboard.press('ArrowDown')
     expect(await page.evaluate('document.activeElement.textContent')).toMatch(/^squid-0/)
@@ -158,11 +158,11 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await panel.waitFor({ state: 'detached' })
   })
 
-  test('the table has the same members, to search and to sort', async () => {
+  test('the table lists the same members and can be searched and sorted', async () => {
     await page.getByRole('tab', { name: 'Members' }).click()
     const row = page.getByRole('table', { name: 'Members' }).getByRole('row')
     await row.filter({ hasText: 'squid-0' }).waitFor()
-    // The head of the page and the filter count the same members.
+    // The page header and the filter count the same members.
     await page.getByText('2 alive', { exact: true }).waitFor()
     await page.getByText('alive (2)').waitFor()
     await page.getByRole('button', { name: 'Status' }).click()
@@ -171,7 +171,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     expect(await row.count()).toBe(2)
   })
 
-  test('in both color schemes, wide and narrow, no part of the page keeps anybody out', async () => {
+  test('the page is accessible in both color schemes, wide and narrow', async () => {
     const views = [
       [`${path}?tab=picture`, 'Lines show the coordinator'],
       [`${path}?tab=members`, 'squid'],
@@ -195,7 +195,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await box(/^squid-0(Left|Gone|Suspect)/).waitFor({ timeout: 120_000 })
   })
 
-  test('what is shown is grayed out when the coordinator is silent', async () => {
+  test('the view is grayed out when the coordinator is unreachable', async () => {
     await page.goto(path)
     await box(/^coordinator/).waitFor()
     await page.clock.install()
@@ -207,7 +207,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await page.clock.resume()
   })
 
-  test('a member is cut off after its name is typed', async () => {
+  test('a member is revoked after its name is typed', async () => {
     await box(/^squid-0/).click()
     await page.getByRole('button', { name: 'Remove from cluster' }).click()
     const dialog = page.getByRole('dialog').filter({ hasText: 'permanently' })

@@ -6,7 +6,7 @@ import { findViolations } from '../accessibility.ts'
 import { launchChromium, openPage } from '../chromium.ts'
 import { pasteContext, signUpInPage } from '../page-actions.ts'
 
-test.runIf(hasChromium())('a context is changed by its form, and a password becomes a hash at once', async () => {
+test.runIf(hasChromium())('a context is edited in the form, and a password is hashed immediately', async () => {
   await using started = new AsyncDisposableStack()
   const coordinator = await startCoordinator({})
   started.defer(() => coordinator.stop())

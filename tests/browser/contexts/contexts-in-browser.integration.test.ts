@@ -12,7 +12,7 @@ const entry = fileURLToPath(new URL('./contexts-entry.ts', import.meta.url))
 const BROKEN =
   '#!/bin/sh.after\necho no exit\n\n[amiconfig]\nplugins=cernvm sqiud\n[cernvm]\nusers=a:b\nedition\nshel=/bin/zsh\n'
 
-test('bundles for the browser without anything of Node', async () => {
+test('bundles for the browser without Node.js dependencies', async () => {
   const { errors, warnings, metafile } = await bundle()
   expect([...errors, ...warnings]).toEqual([])
   expect(
@@ -28,7 +28,7 @@ describe.runIf(hasChromium())('contexts in Chromium', () => {
     close = () => browser.close()
     opened = await openPage(browser)
     const { outputFiles } = await bundle()
-    // An address of its own, since an empty page is no secure context and lacks the browser's cryptography.
+    // Use a real origin: a blank page is not a secure context and has no Web Crypto API.
     await opened.page.route('http://localhost/**', (route) =>
       route.fulfill({ contentType: 'text/html', body: '<!doctype html>' }),
     )
@@ -55,12 +55,12 @@ describe.runIf(hasChromium())('contexts in Chromium', () => {
     expect(inBrowser).toBe(pair('bcdf ghjk', seed))
   })
 
-  test('complain about nothing', () => {
+  test('log no console errors', () => {
     expect(opened.consoleErrors).toEqual([])
   })
 })
 
-/** What the bundle puts into the page. */
+/** The global that the bundle defines in the page. */
 declare const muster: { readonly analyze: typeof analyze; readonly pair: typeof pair }
 
 async function bundle() {

@@ -7,7 +7,7 @@ import { findViolations } from '../accessibility.ts'
 import { launchChromium, openPage } from '../chromium.ts'
 import { signUpInPage } from '../page-actions.ts'
 
-describe.runIf(hasChromium())('somebody who begins with nothing', () => {
+describe.runIf(hasChromium())('a new user with an empty account', () => {
   let coordinator: Coordinator
   let browser: Browser
   let page: Page
@@ -41,21 +41,21 @@ describe.runIf(hasChromium())('somebody who begins with nothing', () => {
     expect(await stored()).toEqual(new Map([['squid-cache', readLibrary('squid-cache')]]))
   })
 
-  test('finds no dead tab without an agent to install, but one line that says how to get one', async () => {
+  test('sees a hint instead of an empty tab when there is no agent release to install', async () => {
     const context = page.url()
     await page.getByRole('link', { name: 'Machines', exact: true }).click()
     await page.getByRole('button', { name: /Boot a stock image/ }).click()
     const line = page.getByText('This coordinator has no agent to install yet')
     expect(await line.textContent()).toContain('npm run release')
     await expectHelp(line.getByRole('link'), '/help/guides/bootstrap.html')
-    // Within the app, which knows by now that there is no release.
+    // Navigate within the app, which already knows that there is no release.
     await page.goBack()
     await page.waitForURL(context)
     await page.getByRole('tab', { name: 'Text' }).waitFor()
     expect(await page.getByRole('tab', { name: 'Boot a machine' }).count()).toBe(0)
   })
 
-  test('finds help for PINs, contexts and clusters, and in the menu of the account', async () => {
+  test('finds help for PINs, contexts and clusters, and in the account menu', async () => {
     const links = [
       ['/pair', 'pairing', '/help/guides/pairing.html'],
       ['/contexts', 'contexts', '/help/reference/contexts.html'],
@@ -69,7 +69,7 @@ describe.runIf(hasChromium())('somebody who begins with nothing', () => {
     expect(await expectHelp(page.getByRole('menuitem', { name: 'Help' }), '/help/')).toContain('href="/docs"')
   })
 
-  test('is led to the field that keeps a context from being saved', async () => {
+  test('is taken to the field that prevents a context from being saved', async () => {
     await page.goto('/contexts/new')
     const name = page.getByLabel('Name', { exact: true })
     const save = page.getByRole('button', { name: 'Save version 1' })
@@ -87,7 +87,7 @@ describe.runIf(hasChromium())('somebody who begins with nothing', () => {
     await name.clear()
   })
 
-  test('makes a context with parameters of an abstract one of CernVM Online', async () => {
+  test('creates a context with parameters from an abstract CernVM Online context', async () => {
     await page.goto('/contexts/new')
     const html = 'Experiment <select name="values[general][organisation]"><option value="ALICE"></select>'
     const old = JSON.stringify({ values: { name: 'school' }, abstract: { html_body: html } })
@@ -114,11 +114,11 @@ async function expectFocusOn(element: Locator): Promise<void> {
   await element.and(element.page().locator(':focus')).waitFor()
 }
 
-/** Fails unless a link leads to this page of the help, and the coordinator has it. @returns its HTML */
+/** Asserts that a link points to this help page and that the coordinator serves it. @returns its HTML */
 async function expectHelp(link: Locator, path: string): Promise<string> {
   expect(await link.getAttribute('href')).toBe(path)
   const html = await (await link.page().request.get(path)).text()
-  // An unknown address may be answered with the app itself.
+  // An unknown path may return the app itself.
   expect(html, path).toContain('<nav aria-label="Documents">')
   return html
 }

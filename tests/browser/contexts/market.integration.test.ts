@@ -37,7 +37,7 @@ describe.runIf(hasChromium())('the market', () => {
     return watched
   }
 
-  test('by keyboard alone, a password becomes a parameter before a context is published; somebody else finds and copies it', async () => {
+  test('using only the keyboard, a password becomes a parameter before publishing, and another user finds and copies the context', async () => {
     const { page: here } = await open(alice, `/contexts/${contextId}?tab=market`)
     await here.getByText('Line 3: a secret (eve-password)').waitFor()
     await pressOn(here, here.getByRole('button', { name: 'Replace with parameters' }))
@@ -56,7 +56,7 @@ describe.runIf(hasChromium())('the market', () => {
     await pressOn(there, there.getByRole('link', { name: 'alice/atlas' }))
     await there.getByRole('heading', { name: 'Use it' }).waitFor()
     await there.getByRole('cell', { name: 'eve-password' }).waitFor()
-    // Nothing of it runs or is loaded.
+    // None of it is executed or loaded.
     expect(await there.getByRole('link', { name: 'dot' }).getAttribute('href')).toBe('https://elsewhere.test/dot.png')
     expect(await there.locator('main img, main script, main a[href^="javascript"]').count()).toBe(0)
     expect(await there.content()).not.toContain('sesame')
@@ -71,17 +71,17 @@ describe.runIf(hasChromium())('the market', () => {
     await pressOn(there, there.getByRole('button', { name: 'Copy', exact: true }))
     await there.getByRole('heading', { name: 'atlas' }).waitFor()
     expect((await bob.api.contexts.list({ name: 'atlas' })).items).toHaveLength(1)
-    // What comes with Muster is there without anybody who publishes it.
+    // Built-in contexts are listed without anyone publishing them.
     await there.goto('/market?query=slurm%20lhc')
     await there.getByRole('link', { name: 'muster/slurm-lhc', exact: true }).click()
-    // Until its page is there, those of the list are shown.
+    // The list's headings remain visible until the detail page has loaded.
     await there.getByRole('heading', { level: 1, name: 'muster/slurm-lhc' }).waitFor()
     await there.getByText('official', { exact: true }).waitFor()
     expect(await findViolations(there)).toEqual([])
     expect(consoleErrors).toEqual([])
   })
 
-  test('a cluster that was made from a definition says what came since, and that its contexts are outdated', async () => {
+  test('a cluster created from a definition shows later changes and that its contexts are outdated', async () => {
     const listing = { summary: 'A web farm', description: '', tags: [], license: 'MIT' }
     const { api } = alice
     const web = {

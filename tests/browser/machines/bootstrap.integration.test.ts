@@ -30,7 +30,7 @@ describe.runIf(hasChromium())('the pages for stock images', () => {
     return (await openPageOf(person, browser, coordinator.url)).page
   }
 
-  test('give a script on the page of the machines that installs the agent, and say what it does', async () => {
+  test('offer an agent install script on the machines page and explain what it does', async () => {
     const page = await signIn()
     await page.goto('/machines')
     await page.getByRole('button', { name: /Boot a stock image/ }).click()
@@ -47,7 +47,7 @@ describe.runIf(hasChromium())('the pages for stock images', () => {
     expect(await page.getByRole('link', { name: 'Download' }).getAttribute('download')).toBe('user-data.sh')
   })
 
-  test('take a context along, warn that it can be read, and offer gzip for what is too large', async () => {
+  test('embed a context, warn that it is readable and offer gzip when it is too large', async () => {
     const create = async (name: string, body: string) =>
       (await person.api.contexts.create({ name, description: '', format: 'plain', body, note: '' })).value.id
     const page = await signIn()

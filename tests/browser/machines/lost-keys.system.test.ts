@@ -9,14 +9,14 @@ vi.setConfig({ testTimeout: 300_000 })
 const PASSWORD = 'a long enough password'
 const CONTEXT = '[amiconfig]\nplugins=hostname\n[hostname]\nhostname=found.example.org\n'
 
-describe.runIf(hasChromium() && canBuildTrees())('a machine whose owner has lost the keys of her browser', () => {
+describe.runIf(hasChromium() && canBuildTrees())("a machine whose owner has lost her browser's keys", () => {
   let stack: Stack
   beforeAll(async () => {
     stack = await startStack()
   })
   afterAll(() => stack?.stop())
 
-  test('shows a PIN when the new browser asks for it, and obeys that one', async () => {
+  test('shows a PIN when the new browser requests one, and then accepts its orders', async () => {
     const first = await stack.openPage()
     await signUpInPage(first.page, 'ann', PASSWORD)
     await first.page.goto('/contexts/new')
@@ -27,7 +27,7 @@ describe.runIf(hasChromium() && canBuildTrees())('a machine whose owner has lost
     const pin = await stack.machine.pin()
     await first.page.goto('/pair')
     await pairInPage(first.page, pin)
-    // With it, its keys are gone.
+    // Closing the profile discards its keys.
     await first.context.close()
 
     const { page, context, consoleErrors } = await stack.openPage()

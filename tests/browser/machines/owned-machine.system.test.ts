@@ -15,23 +15,27 @@ import { type Stack, startStack } from '../stack.ts'
 
 vi.setConfig({ testTimeout: 300_000 })
 
-/** Drawn anew in each run, so that nothing but this run can have put it anywhere. */
+/** Random per run, so any occurrence must come from this run. */
 const PASSWORD = `Sealed-${randomBytes(6).toString('hex')}`
 const POOL_KEY = `Pool-${randomBytes(6).toString('hex')}`
 const PASSPHRASE = `orchid ${randomBytes(6).toString('hex')} lantern`
 
-/** Sealing and opening take two seconds of a processor, which may have much else to do. */
+/** Sealing and opening take two seconds of CPU time, and the CPU may be busy. */
 const SEALING = { timeout: 150_000 }
 
-/** Each version names another user, so that a look at the machine tells which one it has. */
+/** Each version names a different user, so the machine's accounts show which version it has. */
 function contextFor(user: string, password = 'secret'): string {
   return `[amiconfig]\nplugins=cernvm\n\n[cernvm]\nusers=${user}:users:${password}\n`
 }
 
-/** Prints 25 lines, the last one as a complaint, and ends well all the same. */
+/** Prints 25 lines, the last one to standard error, and still exits 0. */
 const SCRIPT = '#!/bin/sh\nseq -f "line %g." 24\nls /cvmfs/nothing\nexit 0\n'
 
-/** Leaves open what differs from machine to machine. @param more - further parameters, each with its type */
+/**
+ * A context with parameters for the values that differ between machines.
+ *
+ * @param more - additional parameters and their types
+ */
 function poolContext(more: Readonly<Record<string, string>> = {}): string {
   const names = ['slots', ...Object.keys(more)]
   const declared = Object.entries({ slots: 'integer', 'pool-key': 'secret', ...more }).map((one) => one.join(' = '))
@@ -56,7 +60,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
   })
   afterAll(() => stack?.stop())
 
-  /** Whether an account can be used: one that its context no longer names is locked, and keeps its home. */
+  /** Whether an account is usable. An account removed from the context is locked and keeps its home directory. */
   function isOpen(user: string): boolean {
     const account = readAccount(stack.tree.root, user)
     return account !== undefined && !account.shadow.startsWith('!')
@@ -84,7 +88,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     await result.getByRole('heading', { name: 'Applied', exact: true }).waitFor()
   }
 
-  /** Looks at the first page, and comes back. */
+  /** Checks the dashboard, then navigates back. */
   async function expectUpdateOnDashboard(): Promise<void> {
     await page.goto('/')
     const machines = page.getByRole('table', { name: 'Machines' })
@@ -110,7 +114,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     expect(isOpen('first')).toBe(true)
   })
 
-  test('is said to have an old version, shows the difference, and gets the new one', async () => {
+  test('is flagged as outdated, shows the diff and gets the new version', async () => {
     await publish(`${SCRIPT}${contextFor('second')}`, 2)
     await page.getByText('1 machine has version 1').waitFor()
     await expectUpdateOnDashboard()
@@ -125,7 +129,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     expect([isOpen('first'), isOpen('second')]).toEqual([false, true])
   })
 
-  test('shows the last lines of its script, and its hardware when asked', async () => {
+  test('shows the last lines of its script output, and its hardware on request', async () => {
     await openMachine()
     const printed = page.getByRole('region', { name: 'History' }).getByText("cannot access '/cvmfs/nothing'")
     const lines = (await printed.textContent())?.split('\n')
@@ -140,7 +144,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     expect(await about.textContent()).toMatch(/Disks.+Graphics.+Network cards.+Virtualization./)
   })
 
-  test('goes back to the version before, and remembers both applies', async () => {
+  test('rolls back to the previous version and keeps both applies in its history', async () => {
     await openMachine()
     await page.getByRole('button', { name: 'Undo last apply' }).click()
     await page.getByRole('dialog').getByRole('button', { name: 'Undo', exact: true }).click()
@@ -151,7 +155,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     expect(await unlabeledControls(page)).toEqual([])
   })
 
-  test('applies what is saved by itself once it follows, also over a restart of the coordinator', async () => {
+  test('applies saved versions automatically once it follows, even across a coordinator restart', async () => {
     await page.getByRole('switch', { name: /Apply new versions/ }).click()
     await page.getByRole('switch', { name: /Apply new versions/, checked: true }).waitFor()
     await publish(contextFor('third'), 3)
@@ -162,7 +166,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     await until('the machine to have version 4', () => (isOpen('fourth') ? true : undefined), { timeoutMs: 60_000 })
   })
 
-  test('takes another context, sealed, which the coordinator cannot read', async () => {
+  test('applies a sealed context, which the coordinator cannot read', async () => {
     await page.goto('/contexts/new')
     await page.getByLabel('Name', { exact: true }).fill('vault')
     await pasteContext(page, contextFor('fifth', PASSWORD))
@@ -189,7 +193,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     expect(hunt(stack.recorder.transcript(), secrets), 'said').toEqual([])
   })
 
-  test('is filled in with values that nobody else gets, and asks for new ones only', async () => {
+  test('receives parameter values privately and prompts only for new ones', async () => {
     await page.goto('/contexts/new')
     await page.getByLabel('Name', { exact: true }).fill('pool')
     await pasteContext(page, poolContext())
@@ -228,7 +232,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     expect(hunt(stack.recorder.transcript(), secrets), 'said').toEqual([])
   })
 
-  test('obeys a second browser after the first one has let it in, until its key is removed', async () => {
+  test('accepts orders from a second browser once the first approves it, until its key is removed', async () => {
     const second = await stack.openPage()
     await signInOnPage(second.page, 'ann', 'a long enough password')
     await openMachine(second.page)
@@ -255,7 +259,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     await second.context.close()
   })
 
-  test('shows how its last apply ended when it is offline, and nothing that only it can tell', async () => {
+  test('shows the last apply result while offline, but no data that requires the machine', async () => {
     await openMachine()
     await page.getByRole('region', { name: 'History' }).waitFor()
     await stack.machine.stop()
@@ -270,8 +274,8 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     expect(await live.or(page.getByRole('region', { name: 'History' })).count()).toBe(0)
   })
 
-  test('no page has complained, and no key of a browser has left it', () => {
-    // While the coordinator was away, its answers were missed.
+  test('no page logged an error, and no key left its browser', () => {
+    // Requests failed while the coordinator was down.
     expect(opened.consoleErrors.filter((complaint) => !/Failed to load resource|ERR_/.test(complaint))).toEqual([])
     expect(stack.recorder.transcript().includes('AGE-SECRET-KEY-')).toBe(false)
   })

@@ -12,23 +12,23 @@ import type { MonitoredPage } from '../chromium.ts'
 import { chooseContext, expectInView, pasteContext, signUpInPage, watchList } from '../page-actions.ts'
 import { type Stack, startStack } from '../stack.ts'
 
-/** Programs start one after the other, on machines that may be busy. */
+/** Programs start sequentially, and the test host may be busy. */
 vi.setConfig({ testTimeout: 180_000 })
 
-/** Sealing and opening take two seconds of a processor, which may have much else to do. */
+/** Sealing and opening take two seconds of CPU time, and the CPU may be busy. */
 const SEALING = { timeout: 150_000 }
 
 const atlas = readFilledIn('atlas-desktop')
 const MISTAKE = atlas.replace('repositories=', 'repositores=')
 const MISTAKE_LINE = MISTAKE.slice(0, MISTAKE.indexOf('repositores=')).split('\n').length
 
-/** Drawn anew in each run, so that nothing but this run can have put them anywhere. */
+/** Random per run, so any occurrence must come from this run. */
 const PASSPHRASE = `orchid ${randomBytes(6).toString('hex')} lantern`
 const SEALED_PASSWORD = `Sealed-${randomBytes(6).toString('hex')}`
 const ACCOUNT_PASSWORD = `account ${randomBytes(6).toString('hex')}`
 const sealedText = atlas.replace('users=atlas:atlas:', `users=atlas:atlas:${SEALED_PASSWORD}`)
 
-/** Stands in versions 1 and 2, which are not sealed: what the hunt must find, or it searches in the wrong place. */
+/** Appears in the unsealed versions 1 and 2. The scan must find it, which proves that it searches the right data. */
 const PLAIN_MARKER = 'atlasLocalSetup.sh'
 
 describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a configured machine, in a browser', () => {
@@ -90,9 +90,9 @@ describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a conf
     await page.getByRole('tab', { name: 'Versions (3)' }).waitFor(SEALING)
   })
 
-  test('mistypes a PIN, and the complaints are gone at the next key', async () => {
+  test('mistypes a PIN, and the errors clear on the next keystroke', async () => {
     pin = await stack.machine.pin()
-    // A page loaded anew: what was opened in the editor is forgotten, so the version must be unsealed.
+    // Reloading discards what the editor had opened, so the version must be unsealed again.
     await page.goto('/pair')
     const field = page.getByLabel('PIN')
     await field.fill(withWrongSecret(pin))
@@ -119,7 +119,7 @@ describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a conf
 
   test('unseals the version and reads the plan of the machine, which shows no password', async () => {
     const choose = page.getByRole('region', { name: 'Choose a context' })
-    // Whoever has no context yet finds one here, too.
+    // A user without contexts can also find one here.
     await choose.getByRole('combobox', { name: 'Context' }).fill('notebooks')
     await page.getByRole('option', { name: 'muster/jupyter' }).waitFor()
     await chooseContext(page, 'atlas')
@@ -137,7 +137,7 @@ describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a conf
     await plan.getByText(/changes on/).waitFor()
     expect(await plan.textContent()).toContain('/etc/cernvm/site.conf')
     expect(await plan.textContent()).not.toContain(SEALED_PASSWORD)
-    // No console shows words to compare, so nobody is asked to.
+    // The console shows no verification phrase, so the user is not prompted to compare one.
     expect(await page.textContent('main')).not.toMatch(/\bphrase/i)
   })
 
@@ -150,13 +150,13 @@ describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a conf
     await programs.getByText(PLAIN_MARKER).waitFor()
   })
 
-  test('watches the steps until the machine is what the context says', async () => {
+  test('watches the steps until the machine matches the context', async () => {
     const stepsSeen = await watchList(page, 'Changes made')
     const planned = await page.getByRole('heading', { name: /^\d+ changes on/ }).textContent()
     await page.getByRole('button', { name: 'Apply', exact: true }).click()
     await page.getByRole('region', { name: 'Result' }).getByRole('heading', { name: 'Applied', exact: true }).waitFor()
     expect((await stepsSeen()).join('\n')).toMatch(/user[: ]atlas/)
-    // One number for one thing: the machine looks at more than it changes, and those steps are not counted here.
+    // The count covers only changes, not the steps that the machine merely checked.
     const result = await page.getByRole('region', { name: 'Result' }).textContent()
     expect(result?.match(/(\d+) changes in/)?.[1]).toBe(planned?.split(' ')[0])
     expect(result).not.toMatch(/Applied \d+\/\d+/)
@@ -185,7 +185,7 @@ describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a conf
     await context.close()
   })
 
-  test('in neither color scheme does any page complain', async () => {
+  test('no page logs an error in either color scheme', async () => {
     for (const colorScheme of ['dark', 'light'] as const) {
       await page.emulateMedia({ colorScheme })
       for (const path of ['/', '/contexts', '/machines', '/pair', '/settings']) {
@@ -197,7 +197,7 @@ describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a conf
     expect(opened.consoleErrors).toEqual([])
   })
 
-  test('neither what the coordinator stored nor what it heard and said has the PIN, passphrase or sealed password', () => {
+  test("the coordinator's storage and traffic contain no PIN, passphrase or sealed password", () => {
     const secrets = [
       { name: 'passphrase', text: PASSPHRASE },
       { name: 'password of the sealed context', text: SEALED_PASSWORD },
@@ -210,7 +210,8 @@ describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a conf
       expect(hunt(bytes, secrets), location).toEqual([])
       expect(huntPin(bytes, pin), location).toEqual([])
     }
-    // The first half of the PIN does travel, so a hunt for it must succeed: the second would be found in the same way.
+    // The first half of the PIN is transmitted, so the scan must find it. This proves that it would find the second
+    // half too.
     expect(huntPin(stack.recorder.transcript(), `${pin.slice(5)}-${pin.slice(0, 4)}`)).not.toEqual([])
     expect(hunt(stack.stored(), [{ name: 'password of the account', text: ACCOUNT_PASSWORD }])).toEqual([])
   })

@@ -15,10 +15,10 @@ import { launchChromium, openPage } from '../chromium.ts'
 import { pairInPage, passProvider, pasteContext } from '../page-actions.ts'
 import { readStored } from '../stack.ts'
 
-/** Programs start one after the other, on machines that may be busy. */
+/** Programs start sequentially, and the test host may be busy. */
 vi.setConfig({ testTimeout: 180_000 })
 
-/** Drawn anew in each run, so that nothing but this run can have put them anywhere. */
+/** Random per run, so any occurrence must come from this run. */
 const PASSWORD_OF_ALICE = `Alice-${randomBytes(6).toString('hex')}`
 const PASSWORD_OF_BOB = `Bob-${randomBytes(6).toString('hex')}`
 const PEOPLE = [
@@ -26,7 +26,7 @@ const PEOPLE = [
   { login: 'bob', name: 'Bob Example', groups: ['cms'] },
 ]
 
-describe.runIf(hasChromium() && canBuildTrees())('from one person’s context to the machine of another', () => {
+describe.runIf(hasChromium() && canBuildTrees())("from one user's context to another user's machine", () => {
   const started = new AsyncDisposableStack()
   let recorder: Recorder
   let world: SignOnWorld
@@ -96,7 +96,7 @@ describe.runIf(hasChromium() && canBuildTrees())('from one person’s context to
     expect(verifiesPassword(PASSWORD_OF_BOB, readAccount(tree.root, 'worker')?.shadow ?? '')).toBe(true)
   })
 
-  test('Alice publishes a version that asks for more, and Bob is asked for that alone, applies it, and takes it back', async () => {
+  test('Alice publishes a version with a new parameter; Bob is prompted only for that, applies it and rolls back', async () => {
     await alice.getByRole('link', { name: 'Edit', exact: true }).click()
     const editor = alice.getByRole('textbox', { name: 'Context text' })
     await editor.getByText('[cernvm]').waitFor()
@@ -131,7 +131,7 @@ describe.runIf(hasChromium() && canBuildTrees())('from one person’s context to
     expect(existsSync(environment)).toBe(false)
   })
 
-  test('no page has complained, and nobody else has got a secret of either', () => {
+  test("no page logged an error, and neither user's secrets leaked", () => {
     expect(consoleErrors.flat()).toEqual([])
     const secrets = [
       { name: 'password of Alice', text: PASSWORD_OF_ALICE },

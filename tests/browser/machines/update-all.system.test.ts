@@ -16,7 +16,7 @@ const contextFor = (user: string) => `[amiconfig]\nplugins=cernvm\n\n[cernvm]\nu
 
 describe.runIf(hasChromium() && canBuildTrees())('"Update all", with three real agents', () => {
   const stack = new AsyncDisposableStack()
-  /** Root directories by the id of their machine. */
+  /** Root directories by machine ID. */
   const roots = new Map<string, string>()
   let person: Person
   let page: Page
@@ -45,7 +45,11 @@ describe.runIf(hasChromium() && canBuildTrees())('"Update all", with three real 
   })
   afterAll(() => stack.disposeAsync())
 
-  /** Saves a version and updates all. @returns what the dialog says of each machine, and to whom each order went */
+  /**
+   * Saves a version and updates all machines.
+   *
+   * @returns the dialog's status for each machine, and the recipient of each order
+   */
   async function updateAll(body: string) {
     const { contexts } = person.api
     await contexts.saveVersion(contextId, { note: '', format: 'plain', body }, (await contexts.get(contextId)).etag)
@@ -76,16 +80,16 @@ describe.runIf(hasChromium() && canBuildTrees())('"Update all", with three real 
     expect(await findViolations(page, 'colors')).toEqual([])
   })
 
-  test('says why the first machine refuses a version, and asks no other', async () => {
+  test('shows why the first machine rejects a version and contacts no others', async () => {
     const { ends, ordered } = await updateAll(`[parameters]\nuser = text\n${contextFor('{{parameter.user}}')}`)
     expect(ends).toEqual(['The context is missing required parameters', ...LEFT])
     expect(ordered).toHaveLength(1)
   })
 
-  test('updates one machine, and the others after its success', async () => {
+  test('updates one machine first, and the others after it succeeds', async () => {
     const { ends, ordered } = await updateAll(contextFor('fourth'))
     expect(ends).toEqual(['Applied', 'Applied', 'Applied'])
-    // Each gets two orders: to plan, and to apply.
+    // Each machine gets two orders: plan and apply.
     expect(ordered.map((id) => id === ordered[0])).toEqual([true, true, false, false, false, false])
     expect(machinesWith('fourth')).toHaveLength(3)
     await page.getByRole('button', { name: 'Done' }).click()

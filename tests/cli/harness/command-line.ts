@@ -4,21 +4,21 @@ import { join } from 'node:path'
 import { type ProgramOptions, type RunningProgram, startMuster } from '../../program.ts'
 import { type EndedHere, type HereOptions, runHere } from './in-process-cli.ts'
 
-/** A person's command line: `muster` with a configuration folder and a folder for files of its own. */
+/** A user's CLI: `muster` with its own configuration folder and working folder. */
 export interface CommandLine extends Disposable {
   readonly folder: string
   readonly credentialsFile: string
-  /** Runs it to its end, inside this process. */
+  /** Runs a command to completion in this process. */
   run(args: readonly string[], options?: HereOptions): Promise<EndedHere>
   /** Starts `bin/muster` as a process. */
   start(args: readonly string[], options?: ProgramOptions): RunningProgram
-  /** Writes a file into the folder; gives its path. */
+  /** Writes a file into the folder and returns its path. */
   file(name: string, content: string | Uint8Array): string
   /** Content and permission bits of the stored sign-ins; undefined when there are none. */
   credentials(): { readonly text: string; readonly mode: number } | undefined
 }
 
-/** A command line that knows this coordinator, if any, and nothing else. */
+/** Creates a CLI whose only configuration is this coordinator, if one is given. */
 export function createCommandLine(server?: string): CommandLine {
   const folder = mkdtempSync(join(tmpdir(), 'muster-cli-'))
   const credentialsFile = join(folder, 'config', 'muster', 'credentials.json')

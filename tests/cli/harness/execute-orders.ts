@@ -14,25 +14,25 @@ import {
 import type { ExchangeResponse, MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
 import { finished, type Script, TICKET } from './scripted-machine.ts'
 
-/** The machine of a test after pairing. */
+/** A test machine after pairing. */
 export interface ObeyingMachine {
-  /** With its own token. */
+  /** Authenticated with the machine's own token. */
   readonly machines: MachinesApi
   readonly party: Party
   readonly machineId: string
   readonly keyring: Keyring
-  /** The context that it says it has. @default one that nobody else knows */
+  /** The context that the machine reports. @default a context unknown to the coordinator */
   readonly context?: Required<Pick<ContextReference, 'id' | 'name' | 'version' | 'digest'>>
 }
 
 const CONTEXT = { id: `ctx_${'0'.repeat(26)}`, name: 'desk', version: 1, digest: 'ab'.repeat(32) }
 
-/** Whether the owner asks nothing more; after a question for values the plan comes again. */
+/** Whether this reply ends the exchange. After a request for values, the owner sends the plan order again. */
 function isFinalReply(reply: MachineReply): boolean {
   return reply.type === 'finished' || (reply.type === 'refused' && reply.code !== 'parameters-missing')
 }
 
-/** An apply of long ago. */
+/** An old history entry. */
 const REMEMBERED: HistoryEntry = {
   kind: 'apply',
   context: CONTEXT,
@@ -43,10 +43,10 @@ const REMEMBERED: HistoryEntry = {
 }
 
 /**
- * Does what its owner orders, as the test says.
+ * Executes the owner's orders as the test's script specifies.
  *
- * @param signal - ends it; without one it ends by itself when something has finished
- * @returns everything that was ordered of the script
+ * @param signal - stops the loop; without one, it stops after the first finished operation
+ * @returns all orders passed to the script
  */
 export async function obeyOrders(
   machine: ObeyingMachine,

@@ -26,7 +26,7 @@ import { systemRandom } from '@muster/runtime/time/random.ts'
 const NOW = '2026-01-31T12:00:00Z'
 const price = (amount: number) => ({ amount, currency: 'EUR' })
 
-/** What a played agent has to give. */
+/** The fake agent's catalog. */
 export const FAKE_CATALOG: CloudCatalog = {
   flavors: [
     { id: 'f-small', name: 'small', cpus: 1, memoryMiB: 1024, tags: [], price: price(0.01) },
@@ -37,7 +37,7 @@ export const FAKE_CATALOG: CloudCatalog = {
   maxUserDataBytes: 16_384,
 }
 
-/** What it tells of a cloud that nobody uses. */
+/** Returns the report of an idle cloud. */
 function reportOf(access: CloudAccess | undefined): CloudReport {
   const users = access?.users.map(({ account, allowance }) => ({
     ...{ account, allowance, isSigned: true },
@@ -50,19 +50,19 @@ function reportOf(access: CloudAccess | undefined): CloudReport {
   }
 }
 
-/** A cloud agent whose machines come and go at once. */
+/** A fake cloud agent whose machines are created and deleted instantly. */
 export interface PlayedAgent extends AsyncDisposable {
-  /** Contexts and seeds that it was given, the newest last. */
+  /** Context bundles received, newest last. */
   readonly bundles: readonly ContextBundle[]
-  /** What the contexts of its machines come to from the next deployment on. @default 'configured' */
+  /** The context outcome that its machines report, starting with the next deployment. @default 'configured' */
   outcome: 'configured' | 'failed'
-  /** What it tells of the use of a cluster from the next deployment on, in place of what it counts. */
+  /** Overrides the cluster usage that it reports, starting with the next deployment. */
   use: Partial<ClusterUse>
-  /** What it tells as the costs of a cluster from the next deployment on. */
+  /** The cluster costs that it reports, starting with the next deployment. */
   costs: readonly DayCosts[]
 }
 
-/** Enrolls with a token and does what an agent does, through the API and with the keys of one, but without a cloud. */
+/** Enrolls with a token and acts as an agent, using the real API and real keys but no cloud. */
 export async function startFakeAgent(
   url: string,
   token: string,
@@ -106,7 +106,7 @@ export async function startFakeAgent(
     }
   }
 
-  /** Its only machine with a console is the first of each service. */
+  /** Only the first machine of each service has a console. */
   async function response({ id, request }: PendingConsoleRequest): Promise<void> {
     const { machine, sealing } = readStatement('console', ConsoleQuery, decodeBase64url(request)).value
     const name = `${machine.service}-${machine.slot}`
@@ -143,7 +143,7 @@ export async function startFakeAgent(
     }
   }
 
-  // The first exchange brings the offer.
+  // The first exchange sends the catalog.
   await clouds.exchange({
     report: reportOf(undefined),
     ...{ catalog, clusters: [], events: [], received: [], waitMs: 0 },

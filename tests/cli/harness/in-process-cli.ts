@@ -4,26 +4,26 @@ import { runCli } from '@muster/cli/run-cli.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 
-/** How `muster` is run inside this process. */
+/** Options for running `muster` in this process. */
 export interface HereOptions {
   readonly env?: Readonly<Record<string, string>>
   readonly stdin?: string
-  /** Width of the screen on which the results are shown; a file takes them when it is left out. */
+  /** Terminal width. If omitted, output behaves as if redirected to a file. */
   readonly columns?: number
-  /** Instead of the network. */
+  /** Replaces network access. */
   readonly fetch?: typeof fetch
-  /** @default that of this machine */
+  /** @default the system clock */
   readonly clock?: Clock
 }
 
-/** How it ended, and what it said. */
+/** The exit code and output. */
 export interface EndedHere {
   readonly code: number
   readonly stdout: string
   readonly stderr: string
 }
 
-/** Runs `muster` as its entry file does, but inside this process: in milliseconds, and never held up by a busy machine. */
+/** Runs `muster` as its entry point does, but in this process, which takes milliseconds even on a busy machine. */
 export async function runHere(args: readonly string[], options: HereOptions = {}): Promise<EndedHere> {
   const output = collect(options.columns)
   const errors = collect(undefined)

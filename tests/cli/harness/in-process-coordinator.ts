@@ -13,16 +13,16 @@ import { systemRandom } from '@muster/runtime/time/random.ts'
 /** A coordinator inside this process, listening on a free loopback port. */
 export interface CoordinatorHere {
   readonly url: string
-  /** What it knows: a test can put it back, as a restore from a backup does. */
+  /** Its store. A test can roll it back to simulate a restore from backup. */
   readonly store: Store
-  /** Makes an account an operator, as its administrator does. */
+  /** Grants an account the operator role, as an administrator would. */
   appoint(accountId: string): Promise<void>
   stop(): Promise<void>
 }
 
 /**
- * Starts a coordinator whose password hashes are cheap and whose mesh listens on a free loopback port; everything else is
- * as it ships.
+ * Starts a coordinator with cheap password hashing and a mesh on a free loopback port. All other settings are the
+ * defaults.
  */
 export async function startCoordinatorHere(): Promise<CoordinatorHere> {
   const folder = mkdtempSync(join(tmpdir(), 'muster-coordinator-'))

@@ -4,9 +4,9 @@ import { type CommandLine, createCommandLine } from './command-line.ts'
 import type { EndedHere } from './in-process-cli.ts'
 import { type CoordinatorHere, startCoordinatorHere } from './in-process-coordinator.ts'
 
-/** A coordinator with people whose `muster` may do everything. */
+/** A coordinator with users whose CLIs have full permissions. */
 export interface PeopleHere {
-  /** Of the coordinator. */
+  /** The coordinator's URL. */
   readonly url: string
   readonly store: CoordinatorHere['store']
   readonly cli: CommandLine
@@ -15,7 +15,7 @@ export interface PeopleHere {
   stop(): Promise<void>
 }
 
-/** Starts the coordinator, and makes an account for each. */
+/** Starts the coordinator and creates an account for each login. */
 export async function startPeopleHere(logins: readonly string[]): Promise<PeopleHere> {
   const coordinator = await startCoordinatorHere()
   const cli = createCommandLine(coordinator.url)

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { type Ended, startProgram } from '../../program.ts'
 
-/** A question that the program asks on its terminal, and what the person types. */
+/** A terminal prompt and the user's reply. */
 export interface Reply {
-  /** Text that ends the question. */
+  /** The text at the end of the prompt. */
   readonly prompt: string
   /** Typed with Enter; `^C` presses Ctrl-C. */
   readonly typed: string
@@ -12,7 +12,7 @@ export interface Reply {
 
 const PYTHON = '/usr/bin/python3'
 
-/** Runs argv on a pseudo-terminal, types each reply after its question, and copies what the terminal shows. */
+/** Runs argv on a pseudo-terminal, types each reply after its prompt, and copies the terminal's output. */
 const SCRIPT = `
 import json, os, pty, sys
 replies, argv = json.loads(sys.argv[1]), sys.argv[2:]
@@ -37,12 +37,12 @@ while True:
 sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 `
 
-/** Whether a pseudo-terminal can be had here. */
+/** Whether pseudo-terminals are available. */
 export function hasPseudoTerminal(): boolean {
   return existsSync(PYTHON)
 }
 
-/** Runs a program as a person at a terminal would; `stdout` of the end is what the terminal showed. */
+/** Runs a program on a terminal. The result's `stdout` is the terminal's output. */
 export async function runInTerminal(
   argv: readonly string[],
   env: Readonly<Record<string, string>>,
@@ -56,7 +56,7 @@ export async function runInTerminal(
 /** A control sequence with its number and letter, or one character. */
 const PIECES = new RegExp(`${String.fromCharCode(27)}\\[\\??([\\d;]*)([A-Za-z])|[^]`, 'g')
 
-/** What stands on a tall screen after a program has written this: moves and erasures are followed, colors are not. */
+/** Renders output as a tall screen would show it. Cursor moves and erasures are applied, and colors are dropped. */
 export function screenAfter(written: string): string {
   const lines = ['']
   let row = 0

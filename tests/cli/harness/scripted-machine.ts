@@ -13,34 +13,34 @@ import { systemRandom } from '@muster/runtime/time/random.ts'
 import type { Static } from 'typebox'
 import { type ObeyingMachine, obeyOrders } from './execute-orders.ts'
 
-/** What a machine of a test says to `plan` and `apply`; the last one ends the order. */
+/** A test machine's replies to `plan` and `apply`. The last reply ends the order. */
 export type Script = (request: OrderRequest) => readonly MachineReply[]
 
 /** One claim, as the machine saw it. */
 export interface ServedClaim {
   readonly claimId: string
   readonly login: string
-  /** What its new owner has ordered. */
+  /** Orders received from the new owner. */
   readonly received: readonly OrderRequest[]
   /** The machine after pairing. */
   readonly obeying: ObeyingMachine
 }
 
-/** A machine that shows a PIN and does as the test says: the real protocol, and nothing behind it. */
+/** A scripted machine that shows a PIN. It speaks the real protocol but applies nothing. */
 export interface ScriptedMachine {
   readonly pin: string
   readonly pairing: IssuedPairing
-  /** The coordinator as this agent asks it. */
+  /** This agent's API client. */
   readonly api: ApiClient
-  /** Waits for a claim and answers its share: the claimant can now prove the PIN. */
+  /** Waits for a claim and responds to its key share, so that the claimant can prove the PIN. */
   respondToShare(): Promise<{ readonly claimId: string; finish(): Promise<unknown> }>
   /**
-   * Waits for a claim, and obeys its new owner until something has finished.
+   * Waits for a claim and executes the new owner's orders until an operation finishes.
    *
-   * @throws {PairingError} pin-wrong, after rejecting it
+   * @throws {PairingError} pin-wrong, after rejecting the claim
    */
   serve(script: Script, signal?: AbortSignal): Promise<ServedClaim>
-  /** Waits for a claim whose client it cannot remember. */
+  /** Waits for a claim and responds that the client could not be stored. */
   turnAway(response: Static<typeof Closed>): Promise<void>
 }
 
@@ -55,7 +55,7 @@ export const FACTS: MachineFacts = {
   bootedAt: '2026-11-22T10:00:00Z',
 }
 
-/** Asks the coordinator for a pairing and shows its PIN. */
+/** Requests a pairing from the coordinator and shows its PIN. */
 export async function issueMachine(url: string, secretHalf = 'MJHT'): Promise<ScriptedMachine> {
   const options = {
     baseUrl: url,
@@ -77,7 +77,7 @@ export async function issueMachine(url: string, secretHalf = 'MJHT'): Promise<Sc
       const [first] = messages
       if (first === undefined) continue
       after = first.sequence
-      // A claimant that lost the answer to its post sends the same text again.
+      // A claimant that lost the response to its post resends the same text.
       if (first.body === last) continue
       last = first.body
       return first.body
@@ -138,7 +138,7 @@ export async function issueMachine(url: string, secretHalf = 'MJHT'): Promise<Sc
   }
 }
 
-/** Of each plan and view. */
+/** The ticket used in every plan and view. */
 export const TICKET = 'A'.repeat(22)
 
 const CHANGE = { action: 'create', address: 'user:alice', summary: 'user alice', undo: 'exact' } as const
@@ -150,7 +150,7 @@ export const OBEDIENT: Script = (request) => {
   return [{ ...step, phase: 'started' }, { ...step, phase: 'done' }, finished('applied')]
 }
 
-/** The end of an apply. */
+/** Builds the final reply of an apply. */
 export function finished(
   outcome: 'applied' | 'unchanged' | 'rolled-back' | 'undone',
 ): Extract<MachineReply, { type: 'finished' }> {

@@ -5,18 +5,18 @@ import type { Person } from '../../running/account.ts'
 import { claimByPin } from '../../running/claim.ts'
 import { issueMachine, OBEDIENT } from './scripted-machine.ts'
 
-/** Who offers a machine to whom. */
+/** The sender and recipient of a machine transfer. */
 interface UnpairedMachineOptions {
-  /** Of the coordinator. */
+  /** The coordinator's URL. */
   readonly url: string
   readonly person: Person
-  /** Of the person; signs the offer. */
+  /** The owner's client, which signs the transfer. */
   readonly client: OwnerClient
   /** Sign-in name. */
   readonly to: string
 }
 
-/** Somebody pairs a machine, gives it a name, and offers it to somebody else. */
+/** Pairs a machine, names it, and starts a transfer to another user. */
 export async function addUnpairedMachine(
   { url, person, client, to }: UnpairedMachineOptions,
   name: string,

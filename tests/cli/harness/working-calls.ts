@@ -1,7 +1,7 @@
-/** Name of the cluster that is made on the way. */
+/** Name of the cluster that the commands create. */
 export const CLUSTER_DEFINITION = 'a-cluster-with-quite-a-long-name'
 
-/** A working call of each command, in an order in which all of them succeed; words in capitals are replaced. */
+/** A working invocation of each command, ordered so that all succeed. Uppercase arguments are placeholders. */
 export const CALLS: Readonly<Record<string, readonly string[]>> = {
   login: ['--token-stdin'],
   whoami: [],

@@ -1,7 +1,7 @@
 import { createHash, createHmac } from 'node:crypto'
 import type { PlayedRequest } from './fake-server.ts'
 
-/** A key of a played account. */
+/** An access key of a fake account. */
 export interface AwsKey {
   readonly id: string
   readonly secret: string
@@ -9,7 +9,7 @@ export interface AwsKey {
 
 const MAX_AGE_MS = 5 * 60_000
 
-/** Why a request is refused, in the words of EC2; undefined when its signature (version 4) is right. */
+/** Returns EC2's reason for rejecting a request, or undefined if its version 4 signature is valid. */
 export function signatureProblem(request: PlayedRequest, key: AwsKey, now: number): string | undefined {
   const form =
     /^AWS4-HMAC-SHA256 Credential=([^/]+)\/(\d{8}\/[\w-]+\/ec2\/aws4_request), ?SignedHeaders=([\w;-]+), ?Signature=(\w+)$/

@@ -2,7 +2,7 @@ import { type CloudstackKeys, isSigned } from './cloudstack-signature.ts'
 import { type PlayedMachine, PlayedMachines, type PlayedState } from './fake-machines.ts'
 import { type FakeResponse, type PlayedRequest, type PlayedServer, startPlayedServer } from './fake-server.ts'
 
-/** What the played account has. */
+/** The fake account's keys. */
 export const CLOUDSTACK_KEYS: CloudstackKeys = { apikey: 'played-api-key', secretkey: 'played-secret-key' }
 export const OFFERING = '10000000-0000-4000-8000-000000000001'
 export const TEMPLATE = '20000000-0000-4000-8000-000000000001'
@@ -11,7 +11,7 @@ const ACCOUNT = '40000000-0000-4000-8000-000000000001'
 
 type Parameters = ReadonlyMap<string, string>
 
-/** The order of a machine. */
+/** A request to create a machine. */
 export interface CloudstackOrder {
   readonly request: Parameters
   readonly created: string
@@ -20,10 +20,10 @@ export interface CloudstackOrder {
 type Machines = PlayedMachines<CloudstackOrder>
 type Machine = PlayedMachine<CloudstackOrder>
 
-/** The interface of CloudStack with one account in one zone. */
+/** A fake CloudStack API with one account in one zone. */
 export type CloudstackServer = PlayedServer &
   Machines & {
-    /** From now on, users may not wipe machines: deleted ones are hidden, and their names stay taken. */
+    /** Forbids expunging: deleted machines are hidden, and their names stay taken. */
     forbidExpunge(): void
   }
 
@@ -40,7 +40,7 @@ class Refusal extends Error {
 
 interface World {
   readonly machines: Machines
-  /** Names of machines that were deleted, but not wiped; undefined where users may wipe. */
+  /** Names of machines that were deleted but not expunged. Undefined if expunging is allowed. */
   hiddenNames: Set<string> | undefined
 }
 
@@ -93,7 +93,7 @@ const PAGES = 'page pagesize keyword'
 
 type Command = (world: World, parameters: Parameters, now: number) => object
 
-/** Names of the parameters that each command takes, and what it does. */
+/** Each command's accepted parameters and handler. */
 const COMMANDS: Readonly<Record<string, readonly [string, Command]>> = {
   deployVirtualMachine: [
     'name displayname serviceofferingid templateid zoneid userdata networkids securitygroupids rootdisksize projectid',

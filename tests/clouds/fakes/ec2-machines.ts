@@ -2,16 +2,16 @@ import type { Parameters } from './ec2-parameters.ts'
 import type { Ec2Spot } from './ec2-spot.ts'
 import type { PlayedMachine, PlayedMachines } from './fake-machines.ts'
 
-/** The order of a machine. */
+/** A request to create a machine. */
 export interface Ec2Order {
   readonly parameters: Parameters
   readonly launchTime: string
 }
 
-/** A machine of the played EC2. */
+/** An instance in the fake EC2. */
 export type Ec2Machine = PlayedMachine<Ec2Order>
 
-/** What decides about the state of machines. */
+/** The data that determines instance states. */
 export interface Ec2World {
   readonly machines: PlayedMachines<Ec2Order>
   readonly spot: Ec2Spot
@@ -19,7 +19,7 @@ export interface Ec2World {
 
 export type Ec2State = 'pending' | 'running' | 'shutting-down' | 'terminated'
 
-/** A machine that fails ends at once; its reason tells why. */
+/** A failed instance terminates immediately, with the cause in its state reason. */
 export function stateOf({ machines, spot }: Ec2World, machine: Ec2Machine): Ec2State {
   if (spot.isInterrupted(machine.id)) return 'terminated'
   if (machines.get(machine.id) === undefined) return 'terminated'
@@ -31,7 +31,7 @@ export function stateOf({ machines, spot }: Ec2World, machine: Ec2Machine): Ec2S
 
 const STATE_CODES: Readonly<Record<Ec2State, number>> = { pending: 0, running: 16, 'shutting-down': 32, terminated: 48 }
 
-/** `instanceState` and its like. */
+/** Builds `instanceState` and similar elements. */
 export function stateElement(state: Ec2State): object {
   return { code: STATE_CODES[state], name: state }
 }

@@ -62,7 +62,7 @@ export class Parameters {
     return [...this.#all.keys()].find((key) => key !== 'Action' && key !== 'Version' && !known.test(key))
   }
 
-  /** All that has to be the same when an idempotency token comes again. */
+  /** The parameters that must match when an idempotency token is reused. */
   text(): string {
     return JSON.stringify([...this.#all].toSorted(([left], [right]) => (left < right ? -1 : 1)))
   }

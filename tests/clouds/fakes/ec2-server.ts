@@ -13,18 +13,18 @@ import { Ec2Spot, spotPrices } from './ec2-spot.ts'
 import { PlayedMachines } from './fake-machines.ts'
 import { type FakeResponse, type PlayedRequest, type PlayedServer, startPlayedServer } from './fake-server.ts'
 
-/** What the played account has. */
+/** The fake account's key. */
 export const EC2_KEY: AwsKey = { id: 'AKIAPLAYED0000000001', secret: 'played/secret+of/nobody0000000000000001' }
 export const EC2_IMAGE = 'ami-0123456789abcdef0'
 export const EC2_TYPE = 't3.small'
 const OWNER = '111122223333'
 
-/** The interface of EC2 with one account in one region. */
+/** A fake EC2 API with one account in one region. */
 export type Ec2Server = PlayedServer & PlayedMachines<Ec2Order> & { readonly spot: Ec2Spot }
 
 const MAX_USER_DATA_BYTES = 16 * 1024
 
-/** An answer that is no success. */
+/** An error response. */
 class Refusal extends Error {
   readonly code: string
   readonly status: number
@@ -37,7 +37,7 @@ class Refusal extends Error {
 }
 
 interface World extends Ec2World {
-  /** Those that have ended too: EC2 shows them for another hour. */
+  /** Includes terminated instances, which EC2 lists for another hour. */
   readonly known: Map<string, Ec2Machine>
 }
 
@@ -80,7 +80,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   RunInstances: runInstances,
   DescribeInstances: describeInstances,
   TerminateInstances(world, parameters) {
-    // One wrong id stops the whole call.
+    // One invalid ID fails the whole call.
     const found = parameters.list('InstanceId').map((id) => findMachine(world, id))
     const instancesSet = found.map((machine) => {
       const previousState = stateElement(stateOf(world, machine))

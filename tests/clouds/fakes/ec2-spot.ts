@@ -1,26 +1,26 @@
 import type { Parameters } from './ec2-parameters.ts'
 
-/** An hour in the dearest of two zones. */
+/** Hourly price in the more expensive of two zones. */
 export const EC2_SPOT_PRICE = 0.0071
 
-/** Why the played EC2 does not take a request for a spot machine. */
+/** The reason why the fake EC2 rejects a spot request. */
 export interface SpotRefusal {
   readonly code: string
   readonly message: string
   readonly status: number
 }
 
-/** The spot machines of the played EC2. */
+/** Spot instances of the fake EC2. */
 export class Ec2Spot {
   readonly #interrupted = new Set<string>()
   #hasCapacity = true
 
-  /** Whether further machines can be had. */
+  /** Sets whether spot capacity is available. */
   setQuota(hasCapacity: boolean): void {
     this.#hasCapacity = hasCapacity
   }
 
-  /** Takes a machine back, as EC2 does after its notice. */
+  /** Reclaims an instance, as EC2 does after an interruption notice. */
   interrupt(id: string): void {
     this.#interrupted.add(id)
   }
@@ -29,7 +29,9 @@ export class Ec2Spot {
     return this.#interrupted.has(id)
   }
 
-  /** What is wrong with a request, or with the moment; undefined for ordinary machines too. */
+  /**
+   * Returns why a spot request is invalid or cannot be fulfilled now. Undefined for valid and for on-demand requests.
+   */
   refusalOf(parameters: Parameters): SpotRefusal | undefined {
     const market = parameters.get('InstanceMarketOptions.MarketType')
     const option = (name: string) => parameters.get(`InstanceMarketOptions.SpotOptions.${name}`)
@@ -52,7 +54,7 @@ export class Ec2Spot {
   }
 }
 
-/** The answer to `DescribeSpotPriceHistory`, with two zones. */
+/** The response to `DescribeSpotPriceHistory`, with two zones. */
 export function spotPrices(parameters: Parameters, type: string): object {
   const prices = parameters.list('InstanceType').includes(type) ? [0.0063, EC2_SPOT_PRICE] : []
   const timestamp = parameters.get('StartTime') ?? '2026-01-01T00:00:00.000Z'

@@ -1,37 +1,37 @@
 import type { ListFault } from '../drivers/bad-responses.ts'
 
-/** Time passes with requests, not by itself: tests wait for nothing, and a busy computer changes nothing. */
+/** Time advances only with requests, so tests never wait and do not depend on system load. */
 const STEP_MS = 5_000
 const BOOT_MS = 10_000
 const SHUTDOWN_MS = 10_000
 
-/** What a played machine does. */
+/** The state of a fake machine. */
 export type PlayedState = 'starting' | 'running' | 'failed' | 'ending'
 
-/** A machine of a played cloud; `request` is what it was ordered with. */
+/** A machine in a fake cloud. `request` is its create request. */
 export interface PlayedMachine<T> {
   readonly id: string
   readonly number: number
   readonly request: T
   readonly createdAt: number
-  /** Whether it only exists to say that the account is full. */
+  /** Whether it exists only to report that the quota is exceeded. */
   readonly isOverLimit: boolean
   removedAt: number | undefined
 }
 
-/** How tests change a played cloud while it runs. */
+/** Controls with which tests change a running fake cloud. */
 export interface CloudControls<T> {
   machines(): readonly PlayedMachine<T>[]
-  /** Most machines at once; told at once, or by a machine that fails an instant later. */
+  /** Sets the instance quota. Exceeding it is reported immediately, or by a machine that fails shortly after. */
   limit(count: number | undefined, isReportedLate?: boolean): void
-  /** Lists are without machines that are younger than that, and without those with these ids. */
+  /** Lists omit machines younger than this, and those with the given IDs. */
   delayLists(ms: number): void
   hide(ids: readonly string[]): void
   pageSize(count: number): void
   spoilLists(fault: ListFault | undefined): void
 }
 
-/** The machines of a played account, whatever its interface. */
+/** The machines of a fake account, independent of the API. */
 export class PlayedMachines<T> implements CloudControls<T> {
   readonly #all = new Map<string, PlayedMachine<T>>()
   #time = 0
@@ -47,7 +47,7 @@ export class PlayedMachines<T> implements CloudControls<T> {
     this.#time += STEP_MS
   }
 
-  /** @returns the new machine; undefined when the account is full and says so at once */
+  /** @returns the new machine; undefined if the quota is exceeded and reported immediately */
   add(idOf: (number: number) => string, request: T): PlayedMachine<T> | undefined {
     const isFull = this.machines().length >= this.#most
     if (isFull && !this.#isReportedLate) return undefined
@@ -58,7 +58,7 @@ export class PlayedMachines<T> implements CloudControls<T> {
     return machine
   }
 
-  /** A machine that exists; one that was removed does for a while. */
+  /** Returns an existing machine. Deleted machines remain visible for a while. */
   get(id: string): PlayedMachine<T> | undefined {
     return this.machines().find((machine) => machine.id === id)
   }
@@ -83,7 +83,7 @@ export class PlayedMachines<T> implements CloudControls<T> {
     return this.machines().filter((machine) => !isLate(machine) && !this.#hidden.includes(machine.id))
   }
 
-  /** Rows of a page for which somebody has asked for that many. */
+  /** Returns the actual page size for a requested size. */
   rowsOfPage(count: number): number {
     return Math.min(count, this.#pageRows)
   }

@@ -5,19 +5,19 @@ import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 
-/** What happens to the answer of a request that the cloud has carried out. */
+/** What happens to the response after the cloud has executed a request. */
 export type Fault =
   /** The connection breaks. */
   | 'reset'
-  /** Nothing ever comes. */
+  /** No response ever arrives. */
   | 'silence'
-  /** A proxy has lost patience. */
+  /** A proxy times out. */
   | 'status 503'
-  /** The page of a proxy, as a success. */
+  /** A proxy's HTML page with a success status. */
   | 'web page'
   /** 100 MB. */
   | 'flood'
-  /** The second half is missing, and nothing says so. */
+  /** The body is silently truncated to half. */
   | 'half'
 
 /** A request with its whole body. */
@@ -29,7 +29,7 @@ export interface PlayedRequest {
   readonly body: string
 }
 
-/** An answer of the played interface. */
+/** A response from the fake API. */
 export interface FakeResponse {
   readonly status: number
   readonly type: string
@@ -37,12 +37,15 @@ export interface FakeResponse {
   readonly headers?: Readonly<Record<string, string>>
 }
 
-/** A small server that plays the interface of a cloud on the loopback network. */
+/** A small loopback server that fakes a cloud API. */
 export interface PlayedServer {
   readonly url: string
-  /** Spoils the answer to the next request whose target or body matches; resolves once that was carried out. */
+  /**
+   * Injects a fault into the response to the next request whose target or body matches. Resolves once that request has
+   * been executed.
+   */
   failNext(fault: Fault, which: RegExp): Promise<void>
-  /** Sets the clock that its answers show and by which it judges signatures. */
+  /** Skews the clock used for responses and signature checks. */
   setClock(skewMs: number): void
   close(): Promise<void>
 }
@@ -50,7 +53,7 @@ export interface PlayedServer {
 const MEGABYTE = 1024 * 1024
 const FLOOD_MEGABYTES = 100
 
-/** @param respond - is given the server's time, epoch milliseconds */
+/** @param respond - receives the server's time in epoch milliseconds */
 export async function startPlayedServer(
   respond: (request: PlayedRequest, now: number) => FakeResponse,
 ): Promise<PlayedServer> {
@@ -113,7 +116,7 @@ async function spoil(fault: Fault, response: ServerResponse, text: string): Prom
       return
     case 'flood':
       response.writeHead(200, { 'content-type': 'text/xml' })
-      // Whoever reads it may leave early.
+      // The client may disconnect early.
       await pipeline(Readable.from(Array<string>(FLOOD_MEGABYTES).fill(' '.repeat(MEGABYTE))), response).catch(
         () => undefined,
       )

@@ -2,12 +2,12 @@ import { parseXml, textAt, type XmlElement } from '@muster/cloud-agent/drivers/o
 import { type PlayedMachine, PlayedMachines, type PlayedState } from './fake-machines.ts'
 import { type PlayedServer, startPlayedServer } from './fake-server.ts'
 
-/** What the played account has. */
+/** The fake account's credentials. */
 export const OPENNEBULA_SESSION = 'alice:played-password'
 export const OPENNEBULA_TEMPLATE = '7'
 const USER_ID = 3
 
-/** The order of a machine. */
+/** A request to create a machine. */
 export interface OpennebulaOrder {
   readonly name: string
   readonly template: OpennebulaTemplate
@@ -22,7 +22,7 @@ export interface OpennebulaTemplate {
 /** The XML-RPC interface of OpenNebula with one user. */
 export type OpennebulaServer = PlayedServer &
   PlayedMachines<OpennebulaOrder> & {
-    /** Makes it as old as those that do not know a method. */
+    /** Removes a method, to simulate an older version. */
     forget(method: string): void
   }
 
@@ -30,7 +30,7 @@ type Value = string | number | boolean
 type Machines = PlayedMachines<OpennebulaOrder>
 type Machine = PlayedMachine<OpennebulaOrder>
 
-/** An answer that is no success; codes below 0 are faults of XML-RPC. */
+/** An error response. Negative codes are XML-RPC faults. */
 class Refusal extends Error {
   readonly code: number
 
@@ -40,7 +40,7 @@ class Refusal extends Error {
   }
 }
 
-/** A call and the types of its parameters behind the session; those after `|` may be left out. */
+/** A method and the types of its parameters after the session. Those after `|` are optional. */
 interface Method {
   readonly types: string
   readonly perform: (machines: Machines, parameters: readonly Value[]) => Value
@@ -135,7 +135,7 @@ function instantiate(machines: Machines, [id, name, , extra]: readonly Value[]):
   throw new Refusal(512, `[one.template.instantiate] ${message}`)
 }
 
-/** `NAME="value"` and `NAME=[PART="value",…]`, a line for each; as strict as it can be. */
+/** Strictly parses `NAME="value"` and `NAME=[PART="value",…]`, one per line. */
 function parseTemplate(text: string): OpennebulaTemplate {
   const single = new Map<string, string>()
   const vectors: { readonly name: string; readonly parts: ReadonlyMap<string, string> }[] = []

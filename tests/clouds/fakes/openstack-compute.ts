@@ -34,7 +34,7 @@ const STATES: Readonly<Record<PlayedState, string>> = {
   ending: 'ACTIVE',
 }
 
-/** The part of nova that is played, by method and path. */
+/** The faked part of nova, by method and path. */
 export const COMPUTE: Readonly<Record<string, Handler>> = {
   'GET /': () => ({
     status: 200,
@@ -128,7 +128,7 @@ function serverOf(world: OpenstackWorld, machine: PlayedMachine<ServerOrder>, mi
     tags: request.tags,
     metadata: {},
     addresses: state === 'running' && port !== undefined ? { inside: addresses } : {},
-    // Newer ones show the flavor as it was, without an id.
+    // Newer microversions embed the original flavor, without an ID.
     flavor: microversion < 47 ? { id: FLAVOR.id } : { original_name: FLAVOR.name, vcpus: 1, ram: 2048, disk: 10 },
     image: { id: request.imageRef },
     ...(state === 'failed' ? { fault } : {}),

@@ -1,10 +1,10 @@
 import { fieldsOf, type Handler, pageOf, Refusal, uuid } from './openstack-world.ts'
 
 const INSIDE = { id: uuid('d', 1), name: 'inside', status: 'ACTIVE', 'router:external': false, shared: false }
-/** Only its owner, who is another project, is told that it is one outside. */
+/** Only its owner, another project, can see that it is an external network. */
 const OUTSIDE = { id: uuid('d', 2), name: 'outside', status: 'ACTIVE', shared: false }
 
-/** The part of neutron that is played, by method and path. */
+/** The faked part of neutron, by method and path. */
 export const NETWORK: Readonly<Record<string, Handler>> = {
   'GET /networks': (world, { query }) =>
     pageOf(world, 'networks', query.get('router:external') === 'true' ? [OUTSIDE] : [INSIDE, OUTSIDE], query),
@@ -36,7 +36,7 @@ export const NETWORK: Readonly<Record<string, Handler>> = {
     if (!ports.delete(id)) throw noPort(id)
     return { status: 204 }
   },
-  // This cloud does not know the filter by description.
+  // This cloud does not support filtering by description.
   'GET /floatingips'(world, { query }) {
     if (!world.hasRouters) throw new Refusal(404, 'NeutronError', 'The resource could not be found.')
     return pageOf(world, 'floatingips', [...world.addresses.values()], query)

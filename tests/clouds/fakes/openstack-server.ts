@@ -14,12 +14,12 @@ import {
   uuid,
 } from './openstack-world.ts'
 
-/** The application credential of the played project. */
+/** The fake project's application credential. */
 export const OPENSTACK_CREDENTIAL = { id: 'played-credential', secret: 'played-secret' }
 /** A user of the same project. */
 export const OPENSTACK_USER = { name: 'alice', password: 'played-password', project: 'physics' }
 
-/** Variables by which the clients of OpenStack sign that user in. */
+/** Environment variables with which OpenStack clients authenticate as that user. */
 export function openstackUserVariables({ url }: Pick<OpenstackServer, 'url'>): Readonly<Record<string, string>> {
   return {
     OS_AUTH_URL: `${url}/identity/v3`,
@@ -34,13 +34,13 @@ export function openstackUserVariables({ url }: Pick<OpenstackServer, 'url'>): R
 /** Keystone, nova, neutron and glance with one project. */
 export type OpenstackServer = PlayedServer &
   PlayedMachines<ServerOrder> & {
-    /** Names of ports and addresses that are there. */
+    /** Names of the existing ports and floating IPs. */
     networkParts(): readonly string[]
-    /** Makes it a cloud whose networks need no addresses outside. */
+    /** Simulates a cloud whose networks need no floating IPs. */
     removeRouters(): void
-    /** Makes the cloud forget all tokens. */
+    /** Invalidates all tokens. */
     forgetTokens(): void
-    /** Gives everybody another role than `member` from the next sign-in on. */
+    /** Gives all users a role other than `member`, starting with the next sign-in. */
     giveRole(name: string): void
   }
 
@@ -110,7 +110,10 @@ function respond(world: OpenstackWorld, request: PlayedRequest): FakeResponse {
   }
 }
 
-/** What programs ask for before they sign in; `below` is where a version is, if there could be others. */
+/**
+ * Version documents that clients request before signing in. `below` is the version's path, if a service can have
+ * several.
+ */
 const VERSIONS: Readonly<Record<string, { readonly below?: string; readonly version: object }>> = {
   '/identity/v3': { version: { id: 'v3.14', status: 'stable' } },
   '/compute/v2.1': { version: { id: 'v2.1', status: 'CURRENT', version: '2.93', min_version: '2.1' } },
@@ -139,7 +142,7 @@ const PASSWORD = {
   password: { user: { name: OPENSTACK_USER.name, domain: { name: 'Default' }, password: OPENSTACK_USER.password } },
 }
 
-/** The two ways to sign in to the project, to the letter. */
+/** The exact bodies of the two ways to sign in to the project. */
 const SIGN_IN: readonly string[] = [
   { identity: { methods: ['application_credential'], application_credential: OPENSTACK_CREDENTIAL } },
   { identity: PASSWORD, scope: { project: { name: OPENSTACK_USER.project, domain: { name: 'Default' } } } },
@@ -147,7 +150,7 @@ const SIGN_IN: readonly string[] = [
 /** The same user, but in no project. */
 const UNSCOPED = sorted({ identity: PASSWORD, scope: 'unscoped' })
 
-/** A wrong password and a wrong project are refused with the same words. */
+/** A wrong password and a wrong project are rejected with the same message. */
 function signIn({ auth }: Readonly<Record<string, unknown>>, base: string, role: string): unknown {
   const requested = sorted(auth)
   if (requested === UNSCOPED) return { token: { methods: ['password'], user: USER, expires_at: NEVER } }

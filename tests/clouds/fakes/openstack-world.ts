@@ -1,6 +1,6 @@
 import type { PlayedMachines } from './fake-machines.ts'
 
-/** What a server was ordered with; see `POST /servers`. */
+/** A server's create request; see `POST /servers`. */
 export interface ServerOrder {
   readonly name: string
   readonly imageRef: string
@@ -17,7 +17,7 @@ export interface PlayedPort {
   readonly address: string
 }
 
-/** An address that is reached from outside. */
+/** A floating IP. */
 export interface PlayedAddress {
   readonly id: string
   readonly port_id: string
@@ -25,22 +25,22 @@ export interface PlayedAddress {
   readonly floating_ip_address: string
 }
 
-/** Everything in the played project. */
+/** All resources of the fake project. */
 export interface OpenstackWorld {
   readonly machines: PlayedMachines<ServerOrder>
   readonly ports: Map<string, PlayedPort>
   readonly addresses: Map<string, PlayedAddress>
-  /** Whether there are addresses outside. */
+  /** Whether floating IPs are available. */
   hasRouters: boolean
-  /** The one that is valid. */
+  /** The currently valid token. */
   token: string
-  /** What everybody is in the project. */
+  /** The role of all users in the project. */
   role: string
 }
 
 /** One request of a client that has signed in. */
 export interface OpenstackCall {
-  /** What the groups of its path have matched. */
+  /** The capture groups of the path. */
   readonly parts: readonly string[]
   readonly query: URLSearchParams
   readonly body: Readonly<Record<string, unknown>>
@@ -54,10 +54,10 @@ export interface OpenstackReply {
   readonly body?: unknown
 }
 
-/** Answers one kind of request. */
+/** Handles one kind of request. */
 export type Handler = (world: OpenstackWorld, call: OpenstackCall) => OpenstackReply
 
-/** An answer that is no success. */
+/** An error response. */
 export class Refusal extends Error {
   readonly status: number
   /** The key that holds the message: `badRequest`, `NeutronError`. */
@@ -70,12 +70,12 @@ export class Refusal extends Error {
   }
 }
 
-/** Ids as OpenStack gives them. */
+/** Returns an ID in OpenStack's format. */
 export function uuid(kind: string, number: number): string {
   return `${kind.padStart(8, '0')}-0000-4000-8000-${String(number).padStart(12, '0')}`
 }
 
-/** A body with no other fields than these; others are refused as nova does it. */
+/** Returns a body's fields, rejecting unknown ones as nova does. */
 export function fieldsOf(value: unknown, known: readonly string[]): Readonly<Record<string, unknown>> {
   const fields = typeof value === 'object' && value !== null ? { ...value } : {}
   const unknown = Object.keys(fields).find((name) => !known.includes(name))
@@ -83,7 +83,7 @@ export function fieldsOf(value: unknown, known: readonly string[]): Readonly<Rec
   throw new Refusal(400, 'badRequest', `Additional properties are not allowed ('${unknown}' was unexpected)`)
 }
 
-/** A page behind the `marker`, with a link that leads nowhere: clients of a private address get such. */
+/** Returns the page after `marker`, with an unreachable next link, as clients of a private endpoint receive. */
 export function pageOf<T extends { readonly id: string }>(
   { machines }: OpenstackWorld,
   key: string,

@@ -9,13 +9,13 @@ import { until } from '../../until.ts'
 import { type LxdServer, startLxdServer } from './lxd-server.ts'
 import { CLOUDS, CONTROL_ADDRESS, type Cuts, connectNetworks, cutRules, PORT, PRESEED, profileOf } from './networks.ts'
 
-/** One of the two clouds: a project of its own, with a network, a quota and a client. */
+/** One of the two clouds: a project with its own network, quota and client. */
 export interface LxdCloud {
-  /** Of the project and of its network. */
+  /** Name of the project and its network. */
   readonly name: string
-  /** Of its interface, for programs in the namespace of the control network. */
+  /** API URL for programs in the control network's namespace. */
   readonly url: string
-  /** The same interface for this process: what is sent to this socket arrives at the address above. */
+  /** API socket for this process. It forwards to the URL above. */
   readonly socketPath: string
   /** A file with the certificate and the key of a client that may use this project only. */
   readonly credentials: string
@@ -25,23 +25,23 @@ export interface LxdCloud {
 
 /** Two real clouds, and a third network for those who use them. */
 export interface LxdClouds {
-  /** Of the server; its socket for administrators is `lxd/unix.socket`. */
+  /** The server's folder. Its admin socket is `lxd/unix.socket`. */
   readonly folder: string
   readonly clouds: readonly [LxdCloud, LxdCloud]
   /** Network namespace of coordinators and cloud agents; it reaches both clouds and their machines. */
   readonly control: { readonly namespace: string; readonly address: string }
   /** Runs `lxc` as an administrator. */
   lxc(args: readonly string[], stdin?: string): Promise<string>
-  /** Makes an archive (see `testImage`) an image of both clouds. @returns its fingerprint, which is its id */
+  /** Imports an archive (see `testImage`) as an image in both clouds. @returns its fingerprint, which is its ID */
   addImage(archive: string, alias: string): Promise<string>
-  /** Drops packets, as outages do. What was cut before and is not now is whole again. */
+  /** Drops packets to simulate outages. Previous cuts that are not listed are healed. */
   cut(cuts: Cuts): void
   remove(): Promise<void>
 }
 
 let beds = 0
 
-/** Why these clouds cannot be had here; undefined when they can. */
+/** Returns why these clouds are unavailable on this host, or undefined if they are available. */
 export function lxdMissing(): string | undefined {
   if (!hasRoot()) return 'LXD needs root'
   const missing = ['lxd', 'lxc', 'dnsmasq', 'openssl', 'socat'].filter((program) => !hasProgram(program))
@@ -93,7 +93,7 @@ export async function startLxdClouds(): Promise<LxdClouds> {
   }
 }
 
-/** Makes a client that may use the project only. */
+/** Creates a client that is restricted to the project. */
 async function openCloud(server: LxdServer, name: string): Promise<LxdCloud> {
   const path = (ending: string) => join(server.folder, `${name}.${ending}`)
   const kind = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-days', '30']
@@ -112,7 +112,7 @@ async function openCloud(server: LxdServer, name: string): Promise<LxdCloud> {
   }
 }
 
-/** What this process sends to the socket, the cloud gets over its network. */
+/** Relays traffic from the socket to the cloud over its network. */
 async function startRelay(namespace: string, { url, socketPath }: LxdCloud): Promise<RunningProgram> {
   const relay = ['socat', `UNIX-LISTEN:${socketPath},fork`, `TCP:${new URL(url).host}`]
   const program = startProgram('ip', ['netns', 'exec', namespace, ...relay])

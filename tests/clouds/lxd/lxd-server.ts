@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { groupTrees, removeGroup } from '../../machines/control-groups.ts'
 import { startProgram } from '../../program.ts'
 
-/** In memory, where machines are made and deleted much faster than on a disk. */
+/** Prefer memory, where machines are created and deleted much faster than on disk. */
 const FOLDERS = existsSync('/dev/shm') ? '/dev/shm' : tmpdir()
 const FOLDER = /^muster-lxd-(\d+)-/
 const READY_SECONDS = 60
@@ -41,9 +41,9 @@ exec nsenter --net="/run/netns/$network" unshare --mount --pid --fork --kill-chi
   lxd --group root &
   wait'`
 
-/** A running LXD of which nothing is seen outside its namespaces. */
+/** A running LXD that is invisible outside its namespaces. */
 export interface LxdServer {
-  /** Everything of it is below. */
+  /** Contains all of its files. */
   readonly folder: string
   /** Its certificate (PEM), for clients over the network. */
   certificate(): string
@@ -55,17 +55,17 @@ export interface LxdServer {
 }
 
 /**
- * Starts an LXD with an empty state. It ends with this process, whatever happens to that.
+ * Starts an LXD with empty state. It always exits with this process.
  *
- * @param network - network namespace in which it makes its networks; its name is that of the control group, too
+ * @param network - network namespace in which it creates its networks; also the name of the control group
  */
 export async function startLxdServer(network: string): Promise<LxdServer> {
   removeOldFolders()
   const folder = mkdtempSync(join(FOLDERS, `muster-lxd-${process.pid}-`))
   for (const part of ['lxd', 'lxc']) mkdirSync(join(folder, part))
-  // Containers belong to other users, who must get through to their own folders.
+  // Containers run as other users, who need to traverse these folders.
   for (const path of [folder, join(folder, 'lxd')]) chmodSync(path, 0o711)
-  // The client greets those who have no configuration.
+  // Without a configuration file, the client prints a welcome message.
   writeFileSync(join(folder, 'lxc/config.yml'), '')
   const env = { LXD_DIR: join(folder, 'lxd'), LXD_CONF: join(folder, 'lxc'), LC_ALL: 'C.UTF-8' }
   const trees = groupTrees()
@@ -93,7 +93,7 @@ export async function startLxdServer(network: string): Promise<LxdServer> {
   }
 }
 
-/** Removes what runs that were killed have left: it takes memory. */
+/** Removes folders left by killed runs, because they use memory. */
 function removeOldFolders(): void {
   const left = readdirSync(FOLDERS).filter((name) => {
     const pid = FOLDER.exec(name)?.[1]

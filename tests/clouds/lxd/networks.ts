@@ -1,27 +1,27 @@
 import { ip } from '../../rig/namespaces.ts'
 
-/** The clouds, each with the first three parts of its addresses. */
+/** The clouds, each with the first three octets of its subnet. */
 export const CLOUDS = [
   { name: 'cloud-a', subnet: '10.81.1' },
   { name: 'cloud-b', subnet: '10.81.2' },
 ] as const
 
-/** Where the interface of both listens. */
+/** The API port of both clouds. */
 export const PORT = 8443
 
 /** Address of the control network, in which coordinators and cloud agents run. */
 export const CONTROL_ADDRESS = '10.81.0.2'
 const CONTROL_GATEWAY = '10.81.0.1'
 
-/** What a project may have until a test changes it. */
+/** A project's default quota. */
 const QUOTA = { 'limits.instances': '8', 'limits.cpu': '8', 'limits.memory': '4GiB' }
 
-/** Routed to each other: these networks end in their namespace, so there is nothing to translate or to keep out. */
+/** The networks are routed to each other and confined to their namespace, so they need no NAT or firewall. */
 const ROUTED = {
   'ipv4.nat': 'false',
   'ipv4.firewall': 'false',
   'ipv6.address': 'none',
-  // A name server of this computer would be asked from inside the namespace.
+  // Otherwise dnsmasq would query the host's name server from inside the namespace.
   'raw.dnsmasq': 'no-resolv',
 }
 
@@ -35,7 +35,7 @@ export const PRESEED = {
   projects: CLOUDS.map(({ name }) => ({ name, config: { 'features.images': 'false', ...QUOTA } })),
 }
 
-/** The default profile of a project: LXD makes it with the project, and empty. */
+/** Returns a project's default profile, which LXD creates empty. */
 export function profileOf(cloud: string): object {
   const root = { type: 'disk', pool: 'default', path: '/' }
   return { config: {}, devices: { root, eth0: { type: 'nic', name: 'eth0', network: cloud } } }
@@ -58,12 +58,12 @@ export function connectNetworks(clouds: string, control: string): void {
 }
 
 /**
- * What is cut off, by the names of clouds. `machines`: those of the cloud reach only each other, and its interface works on ·
- * `interface`: whoever asks it waits for ever, and the machines work on
+ * Outages by cloud name. `machines`: the cloud's machines reach only each other, while its API keeps working.
+ * `interface`: API requests hang, while the machines keep working.
  */
 export type Cuts = Readonly<Partial<Record<(typeof CLOUDS)[number]['name'], 'machines' | 'interface'>>>
 
-/** Rules that replace those of the cuts before; for `nft -f`. */
+/** Returns rules for `nft -f` that replace the previous cuts. */
 export function cutRules(cuts: Cuts): string {
   const subnets = (kind: 'machines' | 'interface') =>
     CLOUDS.flatMap(({ name, subnet }) => (cuts[name] === kind ? subnet : []))

@@ -1,7 +1,7 @@
 import { REGION, SERVICE_URLS, SERVICE_USER } from './configuration.ts'
 import type { OpenstackRequest } from './request.ts'
 
-/** The project whose machines Muster makes. */
+/** The project in which Muster creates machines. */
 export const PROJECT = 'physics'
 
 /** People and their role in the project; the guide says that `member` is enough. */
@@ -15,7 +15,7 @@ interface Created {
   readonly id: string
 }
 
-/** Makes the account by which the services trust each other, and tells everybody where they are. */
+/** Creates the service account and registers the service endpoints. */
 export async function connectServices(call: OpenstackRequest): Promise<void> {
   const { name, password, project } = SERVICE_USER
   const projectId = await addProject(call, project)
@@ -31,7 +31,7 @@ export async function connectServices(call: OpenstackRequest): Promise<void> {
   }
 }
 
-/** Makes the project with its people. @returns its id */
+/** Creates the project and its users. @returns its ID */
 export async function addPeople(call: OpenstackRequest): Promise<string> {
   const projectId = await addProject(call, PROJECT)
   for (const [name, person] of Object.entries(PEOPLE)) await addUser(call, { ...person, name, projectId })

@@ -7,8 +7,8 @@ import { ADMIN_PASSWORD, configurationFiles, REGION, SERVICE_URLS } from './conf
 import { CONFIGURED, OPENSTACK_CACHE, OPENSTACK_PACKAGES, PACKAGES, SET_UP } from './tree.ts'
 
 /**
- * Runs `set-up.sh` in the packages (`$1`), with what it changes below `$2`. The database is seen in no network, and ends
- * with the namespace whatever happens.
+ * Runs `set-up.sh` on the package tree (`$1`), writing changes below `$2`. The database is unreachable from any network
+ * and always exits with the namespace.
  */
 const RUN_SET_UP = `mkdir "$2/merged"
 mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/tree,workdir=$2/work" "$2/merged"
@@ -20,7 +20,7 @@ TMPDIR=/tmp chroot "$root" nice sh /set-up "$@" &
 wait $!`
 
 /**
- * `flock LOCK node tests/clouds/openstack/build-tree.ts`: builds what is not there. Whoever runs it holds the lock; see
+ * `flock LOCK node tests/clouds/openstack/build-tree.ts`: builds the missing layers. The caller holds the lock; see
  * {@link openstackLayers}.
  */
 async function main(): Promise<void> {

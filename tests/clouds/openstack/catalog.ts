@@ -1,6 +1,6 @@
 import type { OpenstackRequest } from './request.ts'
 
-/** By which tests and definitions name it. */
+/** The image name that tests and definitions use. */
 export const IMAGE = 'debian'
 export const FLAVOR = 'small'
 export const FLAVOR_ID = 'small-1'
@@ -9,7 +9,7 @@ interface Created {
   readonly id: string
 }
 
-/** Makes what machines need: a flavor, an image, and a network of the project with a way outside. */
+/** Creates a flavor, an image, and a project network with external access. */
 export async function addCatalog(call: OpenstackRequest, projectId: string): Promise<void> {
   const flavor = { name: FLAVOR, id: FLAVOR_ID, vcpus: 1, ram: 512, disk: 1 }
   await call('compute', 'POST', '/flavors', { flavor })

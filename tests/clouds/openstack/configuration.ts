@@ -2,11 +2,11 @@
 type Sections = Readonly<Record<string, Readonly<Record<string, string | number | boolean>>>>
 
 export const ADMIN_PASSWORD = 'muster-admin'
-/** Of the one user by which the services trust each other. */
+/** The service account that all services share. */
 export const SERVICE_USER = { name: 'services', password: 'muster-services', project: 'services' }
 export const REGION = 'RegionOne'
 
-/** Where each service listens: the ports of every OpenStack, in a network of its own. */
+/** Service endpoints: the standard OpenStack ports, in an isolated network. */
 export const SERVICE_URLS = {
   identity: 'http://127.0.0.1:5000/v3',
   image: 'http://127.0.0.1:9292',
@@ -36,7 +36,7 @@ const database = (name: string) => ({
   max_pool_size: 5,
 })
 
-/** As in newer releases: without it, the role `reader` could still make machines. */
+/** The default in newer releases. Without it, the `reader` role could still create machines. */
 const STRICT = { oslo_policy: { enforce_new_defaults: true } }
 
 const NOVA: Sections = {
@@ -67,7 +67,7 @@ const NOVA: Sections = {
 
 const FILES: Readonly<Record<string, Sections>> = {
   '/etc/mysql/mariadb.conf.d/90-muster.cnf': {
-    // What is lost when the power fails is not missed here.
+    // Durability does not matter here.
     mysqld: {
       user: 'root',
       'skip-networking': true,
@@ -80,7 +80,7 @@ const FILES: Readonly<Record<string, Sections>> = {
   '/etc/keystone/keystone.conf': {
     database: database('keystone'),
     token: { provider: 'fernet' },
-    // The least that bcrypt has.
+    // The minimum for bcrypt.
     identity: { password_hash_rounds: 4 },
   },
   '/etc/glance/glance-api.conf': {
@@ -111,7 +111,7 @@ const FILES: Readonly<Record<string, Sections>> = {
       transport_url: TRANSPORT,
       notify_nova_on_port_status_changes: false,
       notify_nova_on_port_data_changes: false,
-      // There are no agents that could answer.
+      // There are no agents to respond.
       dhcp_agent_notification: false,
     },
     database: database('neutron'),

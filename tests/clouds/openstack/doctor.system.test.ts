@@ -2,14 +2,14 @@ import { expect, test } from 'vitest'
 import { PEOPLE, PROJECT } from './accounts.ts'
 import { configureOpenstackAgent } from './cloud-agent.ts'
 
-/** `doctor` of an agent with a password; only its lines about the cloud count. */
+/** Runs `doctor` for an agent with a password and keeps only the lines about the cloud. */
 async function diagnose(name: keyof typeof PEOPLE, differences: Readonly<Record<string, string>> = {}) {
   const login = { username: name, password: PEOPLE[name].password, project_name: PROJECT, ...differences }
   const agent = configureOpenstackAgent({ ...login, user_domain_name: 'Default', project_domain_name: 'Default' })
   return (await agent.run('doctor')).stdout
 }
 
-test('doctor says what a member can have', async () => {
+test('doctor reports what is available to a project member', async () => {
   const output = await diagnose('alice')
   expect(output).toMatch(/ok +credentials +account \w{32} in RegionOne/)
   expect(output).toMatch(/ok +catalog +1 flavors, 1 images/)

@@ -48,7 +48,7 @@ describeCloud('a real OpenStack', async () => {
 })
 
 describe('the driver of a real OpenStack', () => {
-  test('gives a machine that people reach an address outside, and takes it back', async () => {
+  test('assigns a floating IP to a public machine and releases it', async () => {
     const project = await openProject()
     const cloud = openAs('alice')
     const order = { ...newOrder({ flavor: FLAVOR_ID, image: await findImage() }), isPublic: true }
@@ -65,7 +65,7 @@ describe('the driver of a real OpenStack', () => {
     expect(await project.leftovers()).toEqual([])
   })
 
-  test('names the missing role when somebody may only look, and leaves nothing', async () => {
+  test('names the missing role for a read-only user and leaves nothing behind', async () => {
     const project = await openProject()
     const order = newOrder({ flavor: FLAVOR_ID, image: await findImage() })
     const refusal = openAs('rita').create(order, signal)

@@ -13,16 +13,16 @@ interface Server {
 
 const POLL_INTERVAL_MS = 500
 
-/** Agents that play the servers of a hypervisor that only pretends. */
+/** VM agents that stand in for the servers of a fake hypervisor. */
 export interface PlayedServers {
-  /** Ends all of them. @throws what has kept one from being played */
+  /** Stops all agents. @throws the error that prevented one from running */
   stop(): Promise<void>
 }
 
 /**
- * Plays each server that runs by an agent with the user-data that nova stored, for as long as the server exists.
+ * Runs an agent for each active server, with the user-data that nova stored, for as long as the server exists.
  *
- * @param folder - below it are the root directories of the machines
+ * @param folder - contains the machines' root directories
  */
 export function playServers(project: TriedProject, folder: string): PlayedServers {
   const agentProgram = join(PROJECT_ROOT, 'bin/muster-agent')

@@ -4,8 +4,8 @@ import { type ChildProcess, spawn } from 'node:child_process'
 export const ROOT = '/mnt/root'
 
 /**
- * `$1` are the layers of the tree; the rest is run beside it. What is written, there and in TMPDIR, is in memory. The
- * shell stays to bury processes whose parent has ended.
+ * `$1` lists the tree's layers, and the remaining arguments are the command. Writes to the tree and to TMPDIR go to
+ * memory. The shell stays to reap orphaned processes.
  */
 const START = `ip link set lo up
 mount -t tmpfs tmpfs /mnt
@@ -20,8 +20,8 @@ export TMPDIR=/mnt/tmp
 wait $!`
 
 /**
- * Runs a program beside a tree, where it is alone: with its own processes, mounts and loopback network. So each port is
- * free, nothing of this machine can change, and everything ends with the program, or with this process.
+ * Runs a program next to a tree, in its own PID, mount and network namespaces. Every port is free, the host cannot be
+ * modified, and everything exits with the program or with this process.
  */
 export function startBeside(layers: readonly string[], command: readonly string[]): ChildProcess {
   const namespaces = ['--mount', '--pid', '--net', '--fork', '--kill-child', '--mount-proc']

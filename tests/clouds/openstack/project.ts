@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { PEOPLE, PROJECT } from './accounts.ts'
 import { type OpenstackRequest, signIn } from './request.ts'
 
-/** The project as its administrator sees it, beside the driver. */
+/** An administrator's view of the project, independent of the driver. */
 export interface TriedProject {
   readonly call: OpenstackRequest
   readonly id: string
@@ -10,7 +10,7 @@ export interface TriedProject {
   userDataOf(serverId: string): Promise<string>
   /** Names of servers, ports and addresses that are there. */
   leftovers(): Promise<readonly string[]>
-  /** Undefined takes the limit away. */
+  /** Undefined removes the limit. */
   limitInstances(count: number | undefined): Promise<void>
 }
 
@@ -56,7 +56,7 @@ export async function openProject(): Promise<TriedProject> {
   }
 }
 
-/** An application credential of Alice, made as the guide says it. */
+/** Creates an application credential for Alice, as the guide describes. */
 export async function createCredential(): Promise<{ readonly id: string; readonly secret: string }> {
   const { password } = PEOPLE.alice
   const { id: userId } = await ownUser()

@@ -1,6 +1,10 @@
 import { ADMIN_PASSWORD, SERVICE_URLS } from './configuration.ts'
 
-/** A request to one of the services, below the version. @throws when it is refused; the answer is in the message */
+/**
+ * Sends a request to a service, relative to its versioned URL.
+ *
+ * @throws if it is rejected; the message includes the response
+ */
 export type OpenstackRequest = <T = unknown>(
   service: keyof typeof SERVICE_URLS,
   method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE',
@@ -8,7 +12,7 @@ export type OpenstackRequest = <T = unknown>(
   body?: object | string,
 ) => Promise<T>
 
-/** New enough to show user-data and to say what a server was made of. */
+/** Recent enough to return user-data and what a server was created from. */
 const COMPUTE_VERSION = 'compute 2.90'
 
 /** Somebody with a password, and the project in which they work. */
@@ -18,13 +22,13 @@ export interface Login {
   readonly project: string
 }
 
-/** Who may do everything. */
+/** The administrator. */
 export const ADMIN: Login = { name: 'admin', password: ADMIN_PASSWORD, project: 'admin' }
 
-/** A service that waits for another one may never answer. */
+/** Request timeout. A service that waits for another may never respond. */
 const LIMIT_MS = 30_000
 
-/** Signs in with nothing of the driver that is tried here. */
+/** Signs in without using the driver under test. */
 export async function signIn({ name, password, project }: Login = ADMIN): Promise<OpenstackRequest> {
   const domain = { id: 'default' }
   const identity = { methods: ['password'], password: { user: { name, domain, password } } }

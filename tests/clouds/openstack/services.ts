@@ -12,17 +12,17 @@ interface ServiceProgram {
   readonly env?: Readonly<Record<string, string>>
 }
 
-/** Most that one may take to start: the machine may be busy with other work. */
+/** Startup timeout per service. It is generous because the host may be busy. */
 const READY = { timeoutMs: 180_000, everyMs: 200 }
 
-/** uwsgi would take the socket that is its standard input for one on which it has to listen. */
+/** Otherwise uwsgi would treat the socket on its standard input as a listening socket. */
 const WITHOUT_INPUT = ['nice', 'sh', '-c', 'exec "$@" < /dev/null', 'sh']
 
 const MARIADB: ServiceProgram = { name: 'mariadb', command: ['mariadbd'] }
 
 const RABBITMQ: ServiceProgram = {
   name: 'rabbitmq',
-  // Debian's own command would become another user.
+  // Debian's wrapper would switch to another user.
   command: ['/usr/lib/rabbitmq/bin/rabbitmq-server'],
   env: {
     HOME: '/var/lib/rabbitmq',
@@ -33,7 +33,7 @@ const RABBITMQ: ServiceProgram = {
 
 const KEYSTONE = wsgi('keystone', SERVICE_URLS.identity, '/usr/bin/keystone-wsgi-public')
 
-/** Those that need keystone, and each other only once they are asked. */
+/** Services that need keystone at startup, and each other only when handling requests. */
 const OTHERS: readonly ServiceProgram[] = [
   wsgi('placement', SERVICE_URLS.placement, '/usr/bin/placement-api'),
   { name: 'glance', command: ['glance-api'] },
@@ -55,7 +55,7 @@ const OTHERS: readonly ServiceProgram[] = [
   },
 ]
 
-/** Web applications say nothing of connections that they close, so a header has to. */
+/** These applications close connections without notice, so a header has to announce it. */
 function wsgi(name: string, url: string, file: string): ServiceProgram {
   const { host } = new URL(url)
   const server = ['uwsgi', '--plugin', 'python3', '--http-socket', host, '--wsgi-file', file, '--need-app']
@@ -70,15 +70,14 @@ function configured(...files: readonly string[]): readonly string[] {
 
 /** The services while they run. */
 export interface OpenstackServices {
-  /** Lines of their logs that tell of errors, at most so many of each. */
+  /** Returns up to `count` error lines from each log. */
   errors(count: number): readonly string[]
 }
 
 /**
- * Starts all services of a tree and gives them what a young cloud has. Nobody stops them: they end with their process
- * namespace.
+ * Starts all services of a tree and creates the cloud's initial resources. They exit with their PID namespace.
  *
- * @param root - of the tree; it must be writable
+ * @param root - root of the tree; it must be writable
  */
 export async function startServices(root: string, report: (line: string) => void): Promise<OpenstackServices> {
   const running = new Map<string, RunningProgram>()
@@ -86,7 +85,7 @@ export async function startServices(root: string, report: (line: string) => void
     const options = { env: { TMPDIR: '/tmp', LC_ALL: 'C.UTF-8', PYTHONWARNINGS: 'ignore', ...env } }
     running.set(name, startProgram('chroot', [root, ...WITHOUT_INPUT, ...command], options))
   }
-  /** Waits until a look succeeds; fails at once when a service has ended. */
+  /** Polls until success, and fails immediately if a service exits. */
   const succeeds = async <T>(what: string, poll: () => Promise<T | undefined>): Promise<T> => {
     const found = await until(
       what,
@@ -124,7 +123,7 @@ export async function startServices(root: string, report: (line: string) => void
   return { errors: (count) => [...running].flatMap(([name, program]) => errorsOf(name, program, count)) }
 }
 
-/** Before their first sign of life services do not listen, and what they are sent is lost. */
+/** Services do not listen before their first heartbeat, and messages sent earlier are lost. */
 async function isMaking(call: OpenstackRequest): Promise<boolean> {
   const { services } = await call<{ services: readonly { state: string; updated_at: string | null }[] }>(
     'compute',

@@ -35,7 +35,7 @@ function report(line: string): void {
   process.stdout.write(`${((performance.now() - started) / 1000).toFixed(0).padStart(5)} s  ${line}\n`)
 }
 
-// What was started does not end by itself; all of it ends with this process.
+// The services do not exit on their own, but they all end with this process.
 process.exit(
   await main().catch((error: unknown) => {
     report(`FAILED: ${error instanceof Error ? error.message : error}`)

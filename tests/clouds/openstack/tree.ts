@@ -7,7 +7,7 @@ import { cacheFolder, type EntryName, takeEntry } from '../../machine-cache.ts'
 import { type DebianContents, DOCUMENTS } from '../../trees/debootstrap.ts'
 import { configurationFiles } from './configuration.ts'
 
-/** A Debian with all services, of which none was ever started by Debian. */
+/** A Debian tree with all services installed but never started. */
 export const OPENSTACK_PACKAGES: DebianContents = {
   packages: [
     'mariadb-server-core',
@@ -30,30 +30,30 @@ export const OPENSTACK_PACKAGES: DebianContents = {
     ...DOCUMENTS,
     // Compiles each of 200 packages when it is installed; `set-up.sh` compiles what is used.
     '/usr/bin/py3compile',
-    // Of clouds that are none of ours.
+    // Data for clouds that are not used here.
     '/usr/lib/python3/dist-packages/botocore/data/*',
   ],
 }
 
 /** Where finished trees are kept. */
 export const OPENSTACK_CACHE = cacheFolder(process.env, 'openstack')
-/** Makes the databases. */
+/** Creates the databases. */
 export const SET_UP = fileURLToPath(new URL('./set-up.sh', import.meta.url))
 
 /** The packages as Debian installs them. */
 export const PACKAGES: EntryName = { kind: 'packages', digest: digestOf(JSON.stringify(OPENSTACK_PACKAGES)) }
 
-/** What lies above them: configuration and databases. */
+/** The layer on top: configuration and databases. */
 export const CONFIGURED: EntryName = {
   kind: 'configured',
   digest: digestOf(PACKAGES.digest, JSON.stringify(configurationFiles()), readFileSync(SET_UP)),
 }
 
 /**
- * A Debian tree with a small OpenStack that was set up but never used; builds what this machine does not have.
+ * Returns a Debian tree with a small, configured but unused OpenStack, building any missing layers.
  *
- * @returns the trees that lie on each other, topmost first
- * @throws when they cannot be built; the builder's own words were printed
+ * @returns the layers, topmost first
+ * @throws if they cannot be built; the builder's output has been printed
  */
 export async function openstackLayers(): Promise<readonly string[]> {
   const ready = takeLayers()

@@ -2,7 +2,7 @@ import { startProgram } from '../../program.ts'
 import type { Bed } from '../bed.ts'
 import { lxcVariables } from '../machines.ts'
 
-/** A machine as its cloud tells it; times in epoch milliseconds. */
+/** A machine as reported by its cloud. Times are in epoch milliseconds. */
 export interface LoggedMachine {
   readonly name: string
   readonly createdAt: number
@@ -10,9 +10,9 @@ export interface LoggedMachine {
   readonly deletedAt: number | undefined
 }
 
-/** Follows which machines the clouds make and delete. */
+/** Tracks the machines that the clouds create and delete. */
 export interface MachineLog extends AsyncDisposable {
-  /** All that were made since the log was started, in the order of their creation. */
+  /** All machines created since the log started, in creation order. */
   machines(): readonly LoggedMachine[]
 }
 
@@ -22,7 +22,7 @@ interface LifecycleEvent {
   readonly metadata: { readonly action: string; readonly source: string }
 }
 
-/** Tells of what happens from now on. */
+/** Starts recording events. */
 export function startMachineLog(bed: Bed): MachineLog {
   const text = ['monitor', '--type=lifecycle', '--all-projects', '--format=json']
   const monitor = startProgram('lxc', text, { env: lxcVariables(bed) })
@@ -34,7 +34,7 @@ export function startMachineLog(bed: Bed): MachineLog {
   }
 }
 
-/** @param text - events of LXD, one a line; the last one may be cut. A name may come again when its machine is gone. */
+/** @param text - LXD events, one per line; the last may be truncated. A deleted machine's name may be reused. */
 export function decodeMachines(text: string): readonly LoggedMachine[] {
   const machines: LoggedMachine[] = []
   for (const line of text.slice(0, text.lastIndexOf('\n') + 1).split('\n')) {

@@ -12,7 +12,7 @@ const JOBS_LIMIT_MS = 300_000
 /** Workers without jobs are gone by then, or something is broken. */
 const EMPTY_LIMIT_MS = 180_000
 
-/** Submits the jobs when it is their time; ends when no worker is left. */
+/** Submits the jobs on schedule and resolves when no worker is left. */
 export async function playTrace(bed: Bed, { head, onHead }: QueueCluster, jobs: readonly Job[]): Promise<TraceOutcome> {
   await using log = startMachineLog(bed)
   const reports: JobReport[] = []

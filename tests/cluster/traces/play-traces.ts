@@ -5,8 +5,9 @@ import { startPowerSaving } from './power-saving.ts'
 import { SMALL_TRACES } from './small-traces.ts'
 
 /**
- * `play-traces.ts IMAGE`, in the control network of two clouds: plays each trace to Slurm's power saving in one of them, then to
- * Muster in the other. So a computer that becomes busy is so for both. Prints a line for each: trace, scaler and outcome as JSON.
+ * `play-traces.ts IMAGE`, in the control network of two clouds: replays each trace against Slurm's power saving in one
+ * cloud, then against Muster in the other, so that host load affects both alike. Prints one JSON line per run with
+ * trace, scaler and outcome.
  */
 const [, , image = ''] = process.argv
 const bed = readBed()

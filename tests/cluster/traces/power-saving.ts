@@ -7,16 +7,16 @@ import { lxc } from '../machines.ts'
 import { IDLE_SECONDS, MAX_WORKERS, type QueueCluster } from './queue-cluster.ts'
 
 const HEAD = 'head'
-/** Last part of its address. */
+/** Last octet of the head's address. */
 const HEAD_HOST = '10'
-/** That of the workers begins with it, and ends with their numbers from 1. */
+/** Prefix of the workers' last octet, followed by the worker number from 1. */
 const WORKER_HOSTS = '2'
-/** As those that Muster starts. */
+/** The same size as the machines that Muster launches. */
 const SIZE = { 'limits.cpu': '1', 'limits.memory': '512MiB' } as const
 
 /**
- * Slurm as its guide to power saving has it: nodes of state CLOUD, for which the head makes machines by the interface of the
- * cloud, and deletes them. Rates are without limits, and a machine that is gone can come back after 10 seconds instead of 30.
+ * Slurm configured as in its power saving guide: the head creates and deletes machines for CLOUD nodes through the
+ * cloud's API. Rates are unlimited, and a deleted machine can return after 10 seconds instead of 30.
  */
 const slurmConf = (subnet: string) => `ClusterName=peer
 SlurmctldHost=${HEAD}(${subnet}.${HEAD_HOST})
@@ -67,8 +67,8 @@ export async function startPowerSaving(bed: Bed, cloud: LxdCloud, image: string)
 }
 
 /**
- * Files of a worker. A container has the uptime of its computer, and Slurm waits for a machine that was booted after it had
- * asked for it: with `-b`, slurmd was.
+ * A worker's files. A container has its host's uptime, but Slurm waits for a node that booted after it was requested.
+ * With `-b`, slurmd reports a fresh boot.
  */
 const workerFiles = (subnet: string) => {
   return { '/etc/slurm/slurm.conf': slurmConf(subnet), '/etc/default/slurmd': 'SLURMD_OPTIONS=-b\n' }
@@ -99,7 +99,7 @@ function headFiles(cloud: LxdCloud, image: string): Readonly<Record<string, stri
   }
 }
 
-/** They are there before the services of Slurm start, which find them and need no other word. */
+/** The files are written before Slurm's services start, so no reload is needed. */
 function userData(files: Readonly<Record<string, string>>): string {
   const written = Object.entries(files).map(([path, content]) => {
     const isPublic = path.endsWith('.conf') || path.startsWith('/etc/default/')
@@ -109,7 +109,7 @@ function userData(files: Readonly<Record<string, string>>): string {
   return `#cloud-config\n${JSON.stringify({ write_files: written })}`
 }
 
-/** The first three parts of its addresses; the gateway has the cloud's interface. */
+/** Returns the first three octets of the cloud's subnet. The gateway serves the cloud's API. */
 function subnetOf({ url }: LxdCloud): string {
   return new URL(url).hostname.replace(/\.\d+$/, '')
 }

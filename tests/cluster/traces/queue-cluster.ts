@@ -1,4 +1,4 @@
-/** A Slurm cluster whose workers come and go with its queue, whoever sees to that. */
+/** A Slurm cluster whose workers scale with its queue, with any autoscaler. */
 export interface QueueCluster extends AsyncDisposable {
   /** Name of the machine that has the queue. */
   readonly head: string
@@ -6,7 +6,7 @@ export interface QueueCluster extends AsyncDisposable {
   onHead(script: string): Promise<string>
 }
 
-/** Most workers of each: with the head, the cloud is full. */
+/** Maximum number of workers. Together with the head, they fill the cloud. */
 export const MAX_WORKERS = 7
 /** Workers without jobs leave after this time. */
 export const IDLE_SECONDS = 20

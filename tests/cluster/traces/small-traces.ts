@@ -5,7 +5,7 @@ import { TRACES } from '../../simulation/scaling/traces.ts'
 /** Part of a trace that suits a cloud with seven workers. */
 interface Part {
   readonly trace: string
-  /** One of so many jobs is taken. */
+  /** Sampling interval: one in this many jobs is used. */
   readonly every: number
   /** Only what was submitted by then, in hours. */
   readonly hours: number
@@ -20,7 +20,7 @@ const PARTS: readonly Part[] = [
 const FASTER = 60
 const SEED = 2601
 
-/** Jobs as people submit them, by the name of the trace: fewer and shorter than in the simulations. */
+/** Realistic jobs by trace name, fewer and shorter than in the simulations. */
 export const SMALL_TRACES: ReadonlyMap<string, readonly Job[]> = new Map(
   PARTS.map(({ trace, every, hours }) => {
     const jobs = TRACES[trace]?.(createSeededRandom(SEED)) ?? []

@@ -9,7 +9,7 @@ function event(action: string, name: string, second: number): string {
   return JSON.stringify({ metadata: { action, source: `/1.0/instances/${name}?project=cloud-a` }, timestamp })
 }
 
-test('machines are told apart by their time, also with the same name', () => {
+test('machines with the same name are distinguished by their lifetimes', () => {
   const machines = decodeMachines(
     [
       event('instance-created', 'one', 1),
@@ -28,7 +28,7 @@ test('machines are told apart by their time, also with the same name', () => {
   ])
 })
 
-test('an outcome counts what waited, was lost, ran again, and had no work', () => {
+test('an outcome counts wait times, lost jobs, repeated jobs and unused machines', () => {
   const trace = [0, 1_000, 2_000].map((submittedAt) => ({ submittedAt, runMs: 5_000, slots: 1 }))
   const report = (kind: 'begun' | 'done', job: number, machine: string, second: number) => {
     return { kind, job, machine, at: BEGIN + second * 1000 }

@@ -1,7 +1,7 @@
 import type { Job } from '@muster/clusters/simulation/simulated-cluster.ts'
 import type { LoggedMachine } from './machine-log.ts'
 
-/** What a job has told of itself; times in epoch milliseconds. */
+/** A job's own report. Times are in epoch milliseconds. */
 export interface JobReport {
   readonly kind: 'begun' | 'done'
   /** In the trace, from 0. */
@@ -16,7 +16,7 @@ export interface TraceOutcome {
   /** From the submission of a job until it begins, in seconds. */
   readonly meanWait: number
   readonly longestWait: number
-  /** Jobs that have never come to their end. */
+  /** Jobs that never finished. */
   readonly lost: number
   /** Jobs that have begun more than once. */
   readonly repeated: number
@@ -27,10 +27,7 @@ export interface TraceOutcome {
   readonly machineSeconds: number
 }
 
-/**
- * @param startedAt - begin of the trace, epoch milliseconds
- * @param machines - all workers that it took; they are gone
- */
+/** @param startedAt - start of the trace, in epoch milliseconds @param machines - all workers used, already deleted */
 export function outcomeOf(
   trace: readonly Job[],
   startedAt: number,
