@@ -1,6 +1,6 @@
 #!/bin/sh
-# `launch.sh PROGRAM FOLDER ARGUMENTS…`, for the launchers beside it: starts a program of this checkout from its sources, in the
-# Node that npm brought, else in one of the PATH that is new enough.
+# `launch.sh PROGRAM FOLDER ARGUMENTS…`, used by the launchers in this folder: runs one of this checkout's programs from source,
+# with the Node.js that npm installed, or else with a recent enough one on PATH.
 set -eu
 name=$1 sources=$2
 shift 2
@@ -30,7 +30,7 @@ if [ ! -d "$root/node_modules/commander" ]; then
   exit 78
 fi
 
-# Node keeps what it compiles: the second start takes half the time. Kept beside the packages, since a dry run writes nothing
+# Node's compile cache halves the time of later starts. It is stored in the checkout, because a dry run must not write anything
 # to the machine.
 if [ -z "${NODE_COMPILE_CACHE:-}" ] && [ -w "$root" ]; then
   NODE_COMPILE_CACHE=$root/.cache/node

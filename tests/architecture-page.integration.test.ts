@@ -13,7 +13,7 @@ test('every file and folder that the architecture page links to exists', () => {
   expect(links.filter((link) => !existsSync(join(dirname(page), link)))).toEqual([])
 })
 
-test('every function that it names is exported by the file beside it', () => {
+test('every function that the page names is exported by the linked file', () => {
   const named = Array.from(text.matchAll(/((?:`\w+`(?:, )?)+) in \[[^\]]+\]\(([^)]+)\)/g)).flatMap(
     ([, names = '', link = '']) => Array.from(names.matchAll(/\w+/g), ([name]) => ({ name, link })),
   )
@@ -25,7 +25,7 @@ test('every function that it names is exported by the file beside it', () => {
   expect(named.filter(isMissing)).toEqual([])
 })
 
-test('every file that the README of a folder names is in its part of the project', () => {
+test("every file that a folder's README names exists in its package", () => {
   const signs = listFiles(PROJECT_ROOT, '*/**/README.md').filter((path) => !path.startsWith('docs/'))
   const files = listFiles(PROJECT_ROOT, '**/*.{ts,tsx}')
   const named = signs.flatMap((sign) =>

@@ -30,13 +30,13 @@ import { WORKSPACES } from './architecture/workspaces.ts'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
 let sources = readSources(root)
-// The worker goes on with other files, and each collection of its garbage would walk through all these trees.
+// Free the syntax trees. The worker continues with other files, and every garbage collection would traverse them.
 afterAll(() => {
   sources = []
 })
 const lockfile = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as Lockfile
 
-/** A rule, and small files that break it: each must be found, else the rule guards nothing. */
+/** A rule, with sample files that violate it. Each must be detected, which proves that the rule works. */
 interface GuardedRule {
   readonly name: string
   readonly rule: Rule
@@ -46,7 +46,7 @@ interface GuardedRule {
 
 const RULES: readonly GuardedRule[] = [
   {
-    name: 'parts import each other only in the directions of the design',
+    name: 'packages import each other only in the allowed directions',
     rule: importsFollowTheDesign,
     broken: [
       ['vm-agent/src/a.ts', "import { x } from '@muster/coordinator/app.ts'"],
@@ -99,7 +99,7 @@ const RULES: readonly GuardedRule[] = [
     kept: [['mesh/src/a.ts', "import { tcp } from '@libp2p/tcp'"]],
   },
   {
-    name: 'other parts use the public face of mesh only',
+    name: 'other packages use only the public API of mesh',
     rule: meshIsUsedByItsPublicFace,
     broken: [
       ['vm-agent/src/a.ts', "import { createMember } from '@muster/mesh/internal/membership/member.ts'"],
@@ -111,7 +111,7 @@ const RULES: readonly GuardedRule[] = [
     ],
   },
   {
-    name: 'nothing is re-exported whole',
+    name: 'there are no wildcard re-exports',
     rule: nothingIsReExportedWhole,
     broken: [
       ['contexts/src/a.ts', "export * from './b.ts'"],
@@ -120,13 +120,13 @@ const RULES: readonly GuardedRule[] = [
     kept: [['contexts/src/a.ts', "export { b } from './b.ts'"]],
   },
   {
-    name: 'what ships imports no testing tool',
+    name: 'production code imports no test tools',
     rule: sourceImportsNoTestTool,
     broken: [['vm-agent/src/a.ts', "import { expect } from 'vitest'"]],
     kept: [['vm-agent/test/a.test.ts', "import { expect } from 'vitest'"]],
   },
   {
-    name: 'what ships imports nothing of the simulated network',
+    name: 'production code does not import the network simulator',
     rule: sourceImportsNoSimulator,
     broken: [
       ['mesh/src/node/a.ts', "import { createSimulatedHosts } from '../../simulator/hosts.ts'"],
@@ -155,7 +155,7 @@ const RULES: readonly GuardedRule[] = [
     ],
   },
   {
-    name: 'time and chance are passed in, and no test sleeps',
+    name: 'time and randomness are injected, and no test sleeps',
     rule: timeAndChanceArePassedIn,
     broken: [
       ['vm-agent/src/a.ts', 'const x = Date.now()'],
@@ -212,29 +212,29 @@ describe.each(RULES)('$name', ({ rule, broken, kept }) => {
     expect(sources.flatMap((file) => rule(file)).map(render)).toEqual([])
   })
 
-  test.each(broken.map(excerpted))('a breach in %s is found: %s', (path, _excerpt, text) => {
+  test.each(broken.map(excerpted))('detects a violation in %s: %s', (path, _excerpt, text) => {
     expect(rule(parseSource(path, text))).not.toEqual([])
   })
 
-  test.each(kept.map(excerpted))('what is allowed in %s is not reported: %s', (path, _excerpt, text) => {
+  test.each(kept.map(excerpted))('accepts allowed code in %s: %s', (path, _excerpt, text) => {
     expect(rule(parseSource(path, text))).toEqual([])
   })
 })
 
-describe('the tree of files', () => {
+describe('the source tree', () => {
   test('was read, and every file parses', () => {
     expect(sources.length).toBeGreaterThan(50)
     expect(sources.flatMap(({ path, syntaxErrors }) => syntaxErrors.map((error) => `${path}: ${error}`))).toEqual([])
   })
 
-  test('has no folder whose name says nothing', () => {
+  test('has no vaguely named folders', () => {
     expect(sources.flatMap(({ path }) => vagueFoldersIn(path)).map(render)).toEqual([])
     for (const folder of ['utils', 'helpers', 'common', 'misc']) {
       expect(vagueFoldersIn(`vm-agent/src/${folder}/a.ts`), folder).toHaveLength(1)
     }
   })
 
-  test('names no folder of the machine it stands on', () => {
+  test('contains no paths from the local machine', () => {
     const texts = listFiles(root, '**/*.{ts,tsx,mjs,json,md,html,css,context,sh,yaml,yml}')
     expect(
       texts.flatMap((path) => machinePathsIn(path, readFileSync(join(root, path), 'utf8'), root)).map(render),
@@ -293,7 +293,7 @@ describe('the lockfile', () => {
     expect(runtimeDependencies(lockfile, 'vm-agent')).toEqual([...VM_AGENT_PACKAGES, ...LIBP2P_PACKAGES].sort())
   })
 
-  test('is walked as npm does: nearest first, through links, without development', () => {
+  test('is resolved like npm: nearest first, following links, without dev dependencies', () => {
     const sample: Lockfile = {
       packages: {
         app: { dependencies: { own: '1', a: '1' } },

@@ -2,12 +2,12 @@ import { accessSync, constants } from 'node:fs'
 import { delimiter } from 'node:path'
 import { hasProgram as isOnPath } from './run/programs.ts'
 
-/** Whether this process may do what only root may: own files, change roots, build trees. */
+/** Whether this process has root privileges, which chown, chroot and building trees require. */
 export function hasRoot(): boolean {
   return process.getuid?.() === 0
 }
 
-/** Whether a program of this name stands on the search path, or in a system folder that a search path may lack. */
+/** Whether a program is on PATH, or in a system folder that PATH may omit. */
 export function hasProgram(name: string): boolean {
   return isOnPath(name, [process.env['PATH'] ?? '', '/usr/sbin', '/sbin', '/usr/bin'].join(delimiter))
 }
@@ -25,7 +25,7 @@ export function canUseConda(): boolean {
 /** Debian's browser, driven by the browser tests. */
 export const CHROMIUM = '/usr/bin/chromium-headless-shell'
 
-/** Whether the browser is there. */
+/** Whether the browser is installed. */
 export function hasChromium(): boolean {
   try {
     accessSync(CHROMIUM, constants.X_OK)

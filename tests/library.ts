@@ -6,20 +6,20 @@ import { PROJECT_ROOT } from './program.ts'
 
 const FOLDER = join(PROJECT_ROOT, 'contexts/library')
 
-/** Names of the ready contexts that come with Muster. */
+/** Names of the ready-made contexts that ship with Muster. */
 export const LIBRARY: readonly string[] = readdirSync(FOLDER).map((file) => file.replace(/\.context$/, ''))
 
-/** File of one of them. */
+/** Returns the path of a library context. */
 export function libraryPath(name: string): string {
   return join(FOLDER, `${name}.context`)
 }
 
-/** Text of one of them. */
+/** Returns the text of a library context. */
 export function readLibrary(name: string): string {
   return readFileSync(libraryPath(name), 'utf8')
 }
 
-/** The same without parameters: their defaults stand in their places. */
+/** Returns the text of a library context with each parameter replaced by its default. */
 export function readFilledIn(name: string): string {
   const { text } = renderContext(readLibrary(name), { given: NO_VALUES, kept: NO_VALUES })
   if (text === undefined) throw new Error(`${name} cannot be used without values`)

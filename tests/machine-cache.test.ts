@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { cachedEntry, cacheFolder, takeEntry } from './machine-cache.ts'
 
-/** Long enough ago that nobody can use an entry any more. */
+/** A time so long ago that an entry can no longer be in use. */
 const LONG_AGO = 1_000_000_000
 
 let cache: string
@@ -26,7 +26,7 @@ const nameOf = (digest: string, kind = 'tree') => ({ kind, digest })
 const make = (digest: string, kind?: string) =>
   cachedEntry(cache, nameOf(digest, kind), async (draft) => writeFileSync(join(draft, 'text'), digest))
 
-test('an entry is made once, and found by all who know what it is made of', async () => {
+test('an entry is built once, and then found by its name and digest', async () => {
   expect(takeEntry(cache, nameOf('one'))).toBeUndefined()
   const path = await make('one')
   expect(readFileSync(join(path, 'text'), 'utf8')).toBe('one')
@@ -36,7 +36,7 @@ test('an entry is made once, and found by all who know what it is made of', asyn
   expect(takeEntry(cache, nameOf('two'))).toBeUndefined()
 })
 
-test('one that could not be made leaves nothing, and what a killed builder has left goes with the next one', async () => {
+test("a failed build leaves nothing behind, and the next build removes a killed builder's leftovers", async () => {
   const fail = (draft: string) => {
     writeFileSync(join(draft, 'half'), '')
     return Promise.reject(new Error('no room'))
@@ -48,20 +48,20 @@ test('one that could not be made leaves nothing, and what a killed builder has l
   expect(readdirSync(cache)).toEqual(['tree-one'])
 })
 
-test('the entries of a kind that were used last are kept, and any that may be in use', async () => {
+test('the most recently used entries of a kind are kept, as are any that may be in use', async () => {
   const old: string[] = []
   for (const digest of ['a', 'b', 'c', 'd']) old.push(await make(digest))
   await make('e')
   expect(old.every((path) => existsSync(path))).toBe(true)
   await make('other', 'disk')
   for (const [position, path] of old.entries()) utimesSync(path, LONG_AGO + position, LONG_AGO + position)
-  // Used again: not of long ago any more.
+  // Using the entry makes it recent again.
   takeEntry(cache, nameOf('a'))
   await make('f')
   expect(readdirSync(cache).sort()).toEqual(['disk-other', 'tree-a', 'tree-d', 'tree-e', 'tree-f'])
 })
 
-test('the cache is where the environment says, and else in the home folder', () => {
+test('the cache is in XDG_CACHE_HOME if that is set, and otherwise in the home folder', () => {
   expect(cacheFolder({ XDG_CACHE_HOME: '/cache' }, 'trees')).toBe('/cache/muster/trees')
   expect(cacheFolder({ XDG_CACHE_HOME: '' }, 'images')).toMatch(/\/\.cache\/muster\/images$/)
 })

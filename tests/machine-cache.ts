@@ -2,24 +2,24 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, st
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 
-/** Most entries of one kind that are kept; the least recently used go first. */
+/** Number of entries to keep per kind. The least recently used are evicted first. */
 const KEPT_ENTRIES = 3
-/** However lately they were used: the disk is not ours. */
+/** Hard limit on entries, however recently they were used, to bound disk use. */
 const MAX_ENTRIES = 8
-/** An entry younger than this in its last use may be in use: a test run may stand on it. */
+/** An entry used more recently than this may still be in use by a test run. */
 const SURELY_UNUSED_MS = 3_600_000
 
-/** What an entry is, and of what it is made: another digest is another entry. */
+/** Identifies a cache entry by its kind and the digest of its inputs. */
 export interface EntryName {
-  /** A word of letters and dashes; of each kind some entries are kept. */
+  /** Letters and dashes only. Entries are evicted per kind. */
   readonly kind: string
   readonly digest: string
 }
 
 /**
- * Folder of what takes minutes to build and is the same for all checkouts on this machine: they share it.
+ * Returns the folder for slow build results, which all checkouts on this machine share.
  *
- * @param environment - that of the process
+ * @param environment - the process environment
  */
 export function cacheFolder(
   environment: Readonly<Record<string, string | undefined>>,
@@ -29,7 +29,7 @@ export function cacheFolder(
   return join(cache === undefined || cache === '' ? join(homedir(), '.cache') : cache, 'muster', part)
 }
 
-/** Path of a finished entry, noted as used now; undefined when there is none. Needs no lock. */
+/** Returns the path of a finished entry and records its use, or undefined if there is none. Needs no lock. */
 export function takeEntry(cache: string, { kind, digest }: EntryName): string | undefined {
   const path = join(cache, `${kind}-${digest}`)
   if (!existsSync(path)) return undefined
@@ -39,8 +39,8 @@ export function takeEntry(cache: string, { kind, digest }: EntryName): string | 
 }
 
 /**
- * Path of a finished entry; makes it when there is none. An entry gets its name only when it is complete, so an
- * interrupted build leaves nothing that looks like one. The caller holds the lock of the cache.
+ * Returns the path of an entry, and builds it if necessary. An entry gets its final name only when complete, so an
+ * interrupted build is never mistaken for one. The caller must hold the cache lock.
  *
  * @param make - fills an empty folder
  */
@@ -64,7 +64,7 @@ export async function cachedEntry(
   }
 }
 
-/** Makes room for one more of a kind, and removes what builders that were killed have left. */
+/** Evicts entries to fit one more of this kind, and removes the leftovers of killed builders. */
 function sweep(cache: string, kind: string): void {
   const entries = readdirSync(cache)
   for (const name of entries) {

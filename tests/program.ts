@@ -9,7 +9,7 @@ export const PROJECT_ROOT = dirname(dirname(fileURLToPath(import.meta.url)))
 /** One of the launchers in `bin`. */
 export type Launcher = 'muster' | 'muster-agent' | 'muster-cloud-agent' | 'muster-coordinator'
 
-/** How a program ended, and what it said. */
+/** A program's exit status and output. */
 export interface Ended {
   readonly code: number | null
   readonly signal: NodeJS.Signals | null
@@ -24,30 +24,33 @@ export interface RunningProgram {
   stdout(): string
   stderr(): string
   readonly ended: Promise<Ended>
-  /** Asks it to stop, and after 30 seconds makes it; resolves when it is gone. */
+  /** Signals the program, and kills it after 30 seconds. Resolves when it has exited. */
   stop(signal?: NodeJS.Signals): Promise<Ended>
 }
 
-/** What a started program gets besides its arguments. */
+/** Options for starting a program. */
 export interface ProgramOptions {
   readonly env?: Readonly<Record<string, string>>
   readonly cwd?: string
-  /** Text for its standard input, which then ends. @default empty */
+  /** Text to write to standard input before closing it. @default empty */
   readonly stdin?: string
-  /** The caller writes to its standard input itself. @default false */
+  /** Leaves standard input open for the caller to write to. @default false */
   readonly isStdinOpen?: boolean
-  /** What it gets when this process is killed. SIGTERM is for a program that has to end others. @default SIGKILL */
+  /**
+   * The signal that the program receives if this process is killed. Use SIGTERM if it must stop other processes.
+   * @default SIGKILL
+   */
   readonly orphanSignal?: 'SIGKILL' | 'SIGTERM'
 }
 
 const STOP_TIMEOUT_MS = 30_000
 
-/** Starts a launcher of this checkout as a user would, with this very node first on its path. */
+/** Starts one of this checkout's launchers as a user would, with the current Node.js first on PATH. */
 export function startMuster(launcher: Launcher, args: readonly string[], options: ProgramOptions = {}): RunningProgram {
   return startProgram(join(PROJECT_ROOT, 'bin', launcher), args, options)
 }
 
-/** Runs a launcher of this checkout to its end. */
+/** Runs one of this checkout's launchers to completion. */
 export async function runMuster(
   launcher: Launcher,
   args: readonly string[],
@@ -57,8 +60,8 @@ export async function runMuster(
 }
 
 /**
- * Starts any program; the caller stops it or awaits its end. It does not outlive this process, even when that is killed:
- * the kernel sees to it. `setpriv` only asks for that, and becomes the program.
+ * Starts a program, which the caller must stop or await. It never outlives this process, because `setpriv` sets a
+ * parent-death signal before it execs the program.
  */
 export function startProgram(program: string, args: readonly string[], options: ProgramOptions = {}): RunningProgram {
   const path = [dirname(process.execPath), process.env['PATH'] ?? '', '/usr/sbin', '/sbin'].join(':')
@@ -95,7 +98,7 @@ export function startProgram(program: string, args: readonly string[], options: 
   return { pid: child.pid ?? 0, child, stdout: () => output.stdout, stderr: () => output.stderr, ended, stop }
 }
 
-/** What a program has printed when it has ended. @throws when it has failed */
+/** Waits for a program to exit and returns its output. @throws if it fails */
 export async function outputOf(program: RunningProgram): Promise<string> {
   const { code, stdout, stderr } = await program.ended
   if (code !== 0) throw new Error(`it ended with ${code}:\n${stderr}`)

@@ -1,27 +1,33 @@
 import { systemClock } from '@muster/runtime/time/clock.ts'
 
-/** How long a condition between processes may take before the test says that it does not come true. */
+/** Default timeout for a condition that depends on other processes. */
 const DEFAULT_TIMEOUT_MS = 120_000
-/** Between two looks, unless a look costs more than a moment. */
+/** Interval between cheap, synchronous polls. */
 const POLL_INTERVAL_MS = 25
-/** A look that asks another process takes time from what is waited for: the longer the wait, the rarer such looks, up to this. */
+/**
+ * Maximum interval between polls that query another process. They slow that process down, so they back off as the wait
+ * gets longer.
+ */
 const REQUEST_INTERVAL_MS = 100
-/** A look that starts a program would keep a processor busy even so. The pause after it grows to so many times its own length. */
+/**
+ * A poll that starts a program would still keep a CPU busy, so the pause after it grows to this multiple of its
+ * duration.
+ */
 const PAUSE_PER_POLL = 4
 const LONGEST_PAUSE_MS = 2000
 
-/** How patient and how eager a wait is. */
+/** Timeout and poll interval of a wait. */
 export interface UntilOptions {
   readonly timeoutMs?: number
-  /** Time between two looks. */
+  /** Interval between polls. */
   readonly everyMs?: number
 }
 
 /**
- * Waits until a look at another process finds something: for black-box tests only, where no event can be awaited.
+ * Polls another process until there is a result. Only for black-box tests, where no event can be awaited.
  *
  * @param what - ends the sentence "waited in vain for …"
- * @param look - gives what was waited for, or undefined as long as it is not there
+ * @param poll - returns the awaited value, or undefined until it is available
  */
 export async function until<T>(
   what: string,
@@ -42,7 +48,7 @@ export async function until<T>(
   }
 }
 
-/** No pause makes a wait longer by more than a tenth. */
+/** Returns the pause before the next poll. It never extends the wait by more than a tenth. */
 function pauseAfterRequest(waitedMs: number, pollMs: number): number {
   return Math.min(waitedMs / 10, Math.max(REQUEST_INTERVAL_MS, pollMs * PAUSE_PER_POLL), LONGEST_PAUSE_MS)
 }

@@ -2,11 +2,11 @@ import { OrderedMap } from '@muster/mesh/internal/ordered-map.ts'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 
-/** Makes a map of the one with this number, so that several may be made of one. */
+/** Derives a map from the version with this number, so that one version can have several successors. */
 interface Action {
   readonly of: number
   readonly key: number
-  /** Undefined: without the key. */
+  /** Undefined deletes the key. */
   readonly value: number | undefined
 }
 

@@ -1,4 +1,4 @@
-/** All that runs inside a virtual machine, besides Node and ours. A new name here is a decision, not an accident. */
+/** All third-party packages that run inside a virtual machine. Adding one must be a deliberate decision. */
 export const VM_AGENT_PACKAGES: readonly string[] = [
   '@leichtgewicht/ip-codec',
   '@noble/ciphers',
@@ -24,17 +24,17 @@ export const VM_AGENT_PACKAGES: readonly string[] = [
   'safe-stable-stringify',
   'sonic-boom',
   'split2',
-  // What an owner sees of the hardware; loaded when one asks.
+  // Hardware details for the owner. Loaded on demand.
   'systeminformation',
   'thread-stream',
   'typebox',
   'undici-types',
   'unixcrypt',
   'uqr',
-  // Of contexts, for definitions of clusters; nothing that the agent runs imports it.
+  // Needed for cluster definitions. Nothing that the agent runs imports it.
   'yaml',
 ]
-/** What libp2p brings with it; loaded only in a machine that is a member of a cluster. */
+/** libp2p and its dependencies. They are loaded only on cluster members. */
 export const LIBP2P_PACKAGES: readonly string[] = [
   '@chainsafe/as-chacha20poly1305',
   '@chainsafe/as-sha256',

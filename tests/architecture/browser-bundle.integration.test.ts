@@ -16,7 +16,7 @@ describe.each(PURE_PACKAGES)('the %s package in a browser', (name) => {
     rmSync(folder, { recursive: true, force: true })
   })
 
-  it('is bundled without anything of Node, every module of it', async () => {
+  it('bundles every module without Node built-ins', async () => {
     const modules = readdirSync(sources, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'))
     expect(modules.length).toBeGreaterThan(50)
     const result = await build({
@@ -24,7 +24,7 @@ describe.each(PURE_PACKAGES)('the %s package in a browser', (name) => {
       bundle: true,
       platform: 'browser',
       format: 'esm',
-      // Else each module would get a copy of all that it imports.
+      // Otherwise each module would get its own copy of its imports.
       splitting: true,
       outdir: folder,
       write: false,
@@ -39,7 +39,7 @@ describe.each(PURE_PACKAGES)('the %s package in a browser', (name) => {
     }
   })
 
-  it('would fail to be bundled with an import of Node', async () => {
+  it('would fail to bundle if it imported a Node built-in', async () => {
     const outcome = await build({
       stdin: { contents: "import { readFileSync } from 'node:fs'; console.log(readFileSync)", loader: 'ts' },
       bundle: true,

@@ -4,7 +4,7 @@ import { isTest } from './workspaces.ts'
 
 const ENTRY_FILE = /(^|\/)src\/main\.tsx?$|^bin\/|(^|\/)vite(st)?\.config\.ts$/
 
-/** `process.env` is read where a program starts and nowhere else; tests start programs. */
+/** `process.env` is read only in entry files, and in tests, which start programs. */
 export const environmentIsReadInEntryFiles: Rule = (file) => {
   if (ENTRY_FILE.test(file.path) || isTest(file)) return []
   const findings: Finding[] = []
@@ -34,8 +34,9 @@ const TIMERS = new Set(['setTimeout', 'setInterval'])
 const FREE_OF_CLOCK_RULE = /^(runtime|coordinator\/web|bin|tests\/run)\//
 
 /**
- * Time and randomness are passed in: outside `runtime` and the pages no timer, no `Math.random`; in code that ships
- * no `Date.now`, `new Date()` or `performance.now` either. Tests may read the clock to measure, but not wait by it.
+ * Time and randomness are injected. Timers and `Math.random` are allowed only in `runtime` and the web UI. Elsewhere,
+ * production code may not use `Date.now`, `new Date()` or `performance.now` either. Tests may read the clock to measure
+ * time, but not to wait.
  */
 export const timeAndChanceArePassedIn: Rule = (file) => {
   if (FREE_OF_CLOCK_RULE.test(file.path)) return []
@@ -65,7 +66,7 @@ export const timeAndChanceArePassedIn: Rule = (file) => {
   return findings
 }
 
-/** No path of the machine on which somebody works: neither the checkout's own folder nor the folder beside it. */
+/** Finds paths from the developer's machine: the checkout's folder, or the folder next to it. */
 export function machinePathsIn(path: string, text: string, root: string): readonly Finding[] {
   const parent = root.slice(0, root.lastIndexOf('/'))
   const needles = parent.split('/').length > 2 || parent.length > 4 ? [root, `${parent}/`] : [root]
@@ -91,7 +92,7 @@ export function outsideDocumentsIn(path: string, text: string): readonly Finding
 
 const VAGUE = new Set(['utils', 'util', 'helpers', 'helper', 'common', 'misc'])
 
-/** No folder with a name that says nothing. */
+/** Finds vaguely named folders. */
 export function vagueFoldersIn(path: string): readonly Finding[] {
   return path
     .split('/')

@@ -3,7 +3,7 @@ import { posix } from 'node:path'
 import { type Finding, lineAt, type SourceFile, visit } from './source.ts'
 import { isTest, PURE_PACKAGES, packageOf, workspaceNamed, workspaceOf } from './workspaces.ts'
 
-/** Rule over one file: what breaks it, nothing when it is kept. */
+/** Returns a file's violations of one rule. */
 export type Rule = (file: SourceFile) => readonly Finding[]
 
 /**
@@ -61,7 +61,7 @@ export const libp2pStaysInMesh: Rule = (file) =>
         .filter(({ specifier }) => LIBP2P.test(specifier))
         .map(({ specifier, line }) => ({ path: file.path, line, message: `${packageOf(specifier)} belongs in mesh` }))
 
-/** Other parts use the public face of `mesh`, the files that its `package.json` lists; only tests reach the rest. */
+/** Other packages use only the files that the `package.json` of `mesh` exports. Only tests may import its internals. */
 export const meshIsUsedByItsPublicFace: Rule = (file) =>
   isTest(file) || file.path.startsWith('mesh/')
     ? []
@@ -82,13 +82,13 @@ export const nothingIsReExportedWhole: Rule = (file) => {
 
 const TEST_ONLY = new Set(['vitest', 'fast-check', 'playwright-core', 'autocannon', 'tinybench', 'esbuild'])
 
-/** What ships imports no testing tool. */
+/** Production code imports no test tools. */
 export const sourceImportsNoTestTool: Rule = (file) =>
   isTest(file) || file.path === 'vitest.config.ts'
     ? []
     : file.imports
         .filter(({ specifier }) => TEST_ONLY.has(packageOf(specifier)))
-        // What ships is bundled there.
+        // `packaging` bundles the executables with esbuild.
         .filter(({ specifier }) => !(file.path.startsWith('packaging/') && packageOf(specifier) === 'esbuild'))
         .map(({ specifier, line }) => ({ path: file.path, line, message: `${specifier} is for tests` }))
 
@@ -108,7 +108,7 @@ export const unitTestsStartNoPrograms: Rule = (file) =>
 
 const SIMULATOR = 'mesh/simulator/'
 
-/** The simulated network is for tests; nothing of it ships. */
+/** The network simulator is for tests only. */
 export const sourceImportsNoSimulator: Rule = (file) =>
   isTest(file) || file.path.startsWith(SIMULATOR)
     ? []

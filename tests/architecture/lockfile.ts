@@ -1,4 +1,4 @@
-/** What the tests read of `package-lock.json`. */
+/** The parts of `package-lock.json` that the tests read. */
 export interface Lockfile {
   readonly packages: Readonly<Record<string, LockedPackage>>
 }
@@ -12,10 +12,9 @@ export interface LockedPackage {
 }
 
 /**
- * Names of all packages from outside that a workspace needs at run time, with everything below them, sorted.
- *
- * Resolution follows npm: a package sees the nearest `node_modules` above it. Our own workspaces are walked through and
- * not listed. Dependencies for development are not followed; peers arrive as somebody's dependency.
+ * Lists a workspace's external runtime dependencies, transitively and sorted. Resolution follows npm: a package uses
+ * the nearest `node_modules` above it. Our own workspaces are traversed but not listed. Dev dependencies are skipped,
+ * and peer dependencies appear only if another package depends on them.
  */
 export function runtimeDependencies(lockfile: Lockfile, workspace: string): readonly string[] {
   const names = new Set<string>()
@@ -54,7 +53,7 @@ function parentOf(location: string): string | undefined {
   return cut === -1 ? '' : location.slice(0, cut)
 }
 
-/** Lockfile entries that name a host: with them, an install works at one registry only. */
+/** Lists lockfile entries that name a host, which would tie the install to one registry. */
 export function entriesWithHosts(lockfile: Lockfile): readonly string[] {
   return Object.entries(lockfile.packages)
     .filter(([, entry]) => entry.resolved !== undefined && /^[a-z+]+:\/\//i.test(entry.resolved))

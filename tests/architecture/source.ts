@@ -3,11 +3,9 @@ import { join } from 'node:path'
 import { type ESTree, parseSync, Visitor, type VisitorObject } from 'vite'
 
 /**
- * One parsed file of the project.
- *
- * The parser is the one inside Vite (oxc), which is here anyway and reads TypeScript and JSX as they are written.
- * `stripTypeScriptTypes` with an import lexer would do for imports, but erases `import type`, knows no JSX and cannot
- * tell a call of `Date.now` from the same words in a comment.
+ * A parsed source file. The parser is oxc, which comes with Vite and reads TypeScript and JSX directly.
+ * `stripTypeScriptTypes` with an import lexer would erase `import type`, reject JSX, and confuse a call to `Date.now`
+ * with a mention in a comment.
  */
 export interface SourceFile {
   /** Relative to the project's root, with forward slashes. */
@@ -19,20 +17,20 @@ export interface SourceFile {
   readonly syntaxErrors: readonly string[]
 }
 
-/** One place where a file names another module: static, dynamic with a plain text, re-export or type import. */
+/** A reference to another module: a static import, a dynamic import of a literal, a re-export or a type import. */
 export interface ImportUse {
   readonly specifier: string
   readonly line: number
 }
 
-/** What breaks a rule, and where; `line` counts from 1. */
+/** A rule violation. `line` starts at 1. */
 export interface Finding {
   readonly path: string
   readonly line: number
   readonly message: string
 }
 
-/** Parses one file given as text; `path` decides the language by its ending. */
+/** Parses source text. The extension of `path` determines the language. */
 export function parseSource(path: string, text: string): SourceFile {
   const { program, errors } = parseSync(path, text)
   const draft = { path, text, program, syntaxErrors: errors.map((error) => error.message) }

@@ -1,9 +1,9 @@
 import type { SourceFile } from './source.ts'
 
-/** A part of the project: one npm workspace. */
+/** An npm workspace of this project. */
 export interface Workspace {
   readonly folder: string
-  /** Package name under which others import it; undefined when nobody may. */
+  /** The package name to import it by, or undefined if it must not be imported. */
   readonly packageName: string | undefined
   /** Folders of the workspaces that it may import. */
   readonly mayImport: readonly string[]
@@ -27,8 +27,8 @@ const EVERYTHING = [
 ]
 
 /**
- * Who may import whom. The pages are a workspace of their own below the coordinator: they run in the browser, so of
- * ours they get the pure part only.
+ * The allowed imports between workspaces. The web UI is a separate workspace inside the coordinator. It runs in the
+ * browser, so it may import only the pure packages.
  */
 export const WORKSPACES: readonly Workspace[] = [
   { folder: 'protocol', packageName: '@muster/protocol', mayImport: [] },
@@ -46,9 +46,9 @@ export const WORKSPACES: readonly Workspace[] = [
   { folder: 'coordinator', packageName: '@muster/coordinator', mayImport: [...PURE_PACKAGES, 'runtime', 'mesh'] },
   { folder: 'cli', packageName: '@muster/cli', mayImport: [...PURE_PACKAGES, 'runtime', 'mesh'] },
   { folder: 'image-hooks', packageName: '@muster/image-hooks', mayImport: [...PURE_PACKAGES, 'runtime'] },
-  // Makes files to ship from all of the others, whose sources it hands to a bundler.
+  // Builds the executables by passing the other packages' sources to a bundler.
   { folder: 'packaging', packageName: '@muster/packaging', mayImport: [...PURE_PACKAGES, 'runtime'] },
-  // Puts running parts together as processes; nobody imports it but the tests, by path.
+  // Runs the programs together as processes. Only tests import it, by path.
   { folder: 'demo', packageName: undefined, mayImport: [...PURE_PACKAGES, 'runtime'] },
   { folder: 'tests', packageName: undefined, mayImport: EVERYTHING },
 ]
@@ -66,13 +66,13 @@ export function workspaceNamed(specifier: string): Workspace | undefined {
   )
 }
 
-/** Name of the installed package that an import names: `@scope/name` or `name`, without the path behind it. */
+/** Returns the package name of an import, `@scope/name` or `name`, without any subpath. */
 export function packageOf(specifier: string): string {
   const parts = specifier.split('/')
   return specifier.startsWith('@') ? parts.slice(0, 2).join('/') : (parts[0] ?? specifier)
 }
 
-/** Whether the file is a test or stands in a folder of tests. */
+/** Whether the file is a test or is in a test folder. */
 export function isTest(file: Pick<SourceFile, 'path'>): boolean {
   return file.path.startsWith('tests/') || /(^|\/)test\//.test(file.path) || /\.test\.tsx?$/.test(file.path)
 }

@@ -3,10 +3,10 @@ import { startCoordinator } from '../running/coordinator.ts'
 import type { Benchmark } from './report.ts'
 import { median, quantile } from './statistics.ts'
 
-/** Time from starting the agent's process to the PIN on its console. */
+/** Measures the time from agent start until the PIN appears on the console. */
 export const agentStart: Benchmark = {
   name: 'pin',
-  title: 'From the start of the agent to the PIN on its console',
+  title: 'Time from agent start to PIN on the console',
   missing: () => undefined,
   async run({ runs, report }) {
     const coordinator = await startCoordinator()
@@ -31,7 +31,7 @@ export const agentStart: Benchmark = {
       title: agentStart.title,
       rows: [{ what: 'PIN shown', numbers: { 'median ms': median(times), 'p90 ms': quantile(times, 0.9), runs } }],
       targets: [],
-      notes: ['from source in Node, coordinator on loopback; looked at every 25 ms'],
+      notes: ['run from source, with the coordinator on loopback; polled every 25 ms'],
     }
   },
 }

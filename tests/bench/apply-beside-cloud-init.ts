@@ -14,17 +14,17 @@ import { median } from './statistics.ts'
 const AGENT = join(PROJECT_ROOT, 'bin/muster-agent')
 const USER = 'atlas'
 
-/** A boot's four calls, as the units of the Debian package make them. */
+/** The four boot stages, as the Debian package's units run them. */
 const BOOT =
   'cloud-init init --local && cloud-init init && cloud-init modules --mode=config && cloud-init modules --mode=final'
-/** The least that does the work: one call that finds the seed and runs the two modules. */
+/** The minimum that does the work: a single call that finds the seed and runs both modules. */
 const ONE_CALL = 'cloud-init init --local'
 
-/** `apply` of the ATLAS context into a tree, beside cloud-init doing the same in a chroot of the same tree. */
+/** Compares `apply` of the ATLAS context with cloud-init doing the same work in a chroot of the same tree. */
 export const applyBesideCloudInit: Benchmark = {
   name: 'apply',
   title:
-    'atlas-desktop.context applied to a Debian tree, beside cloud-init doing the same users, groups, files and environment',
+    'Applying atlas-desktop.context to a Debian tree, compared with cloud-init on the same users, groups, files and environment',
   missing: () => (canBuildTrees() && hasProgram('unshare') ? undefined : 'needs root, mmdebstrap and unshare'),
   async run({ runs, report }) {
     using agent = await shippedCopy('muster-agent')
@@ -44,13 +44,16 @@ export const applyBesideCloudInit: Benchmark = {
       rows: [
         row('muster-agent apply, the shipped executable', costs.shipped, costs.shipped),
         row('muster-agent apply, from this checkout', costs.source, costs.shipped),
-        row('cloud-init, the four calls of a boot', costs.boot, costs.shipped),
-        row('cloud-init, one call only', costs.oneCall, costs.shipped),
+        row('cloud-init, all four boot stages', costs.boot, costs.shipped),
+        row('cloud-init, a single call', costs.oneCall, costs.shipped),
       ],
-      targets: [target('one file', costs.boot, costs.shipped), target('from this checkout', costs.boot, costs.source)],
+      targets: [
+        target('single executable', costs.boot, costs.shipped),
+        target('from this checkout', costs.boot, costs.source),
+      ],
       notes: [
-        `medians of ${runs} runs in turns, each on a fresh copy of one tree; the agent also runs the context's script`,
-        'cloud-init has a local seed and only the modules write-files and users-groups; its results were compared',
+        `medians of ${runs} alternating runs, each on a fresh copy of the same tree; the agent also runs the context's script`,
+        "cloud-init uses a local seed and only the write-files and users-groups modules; its output is checked against the agent's",
       ],
     }
   },
@@ -68,7 +71,7 @@ async function readDesiredState(): Promise<MadeByAgent> {
   return readMadeByAgent(before.root, after.root, USER, 'atlas')
 }
 
-/** A copy that is on the disk: else the first to ask for durability, which the agent does, would pay for the copy. */
+/** Returns a copy that is flushed to disk. Otherwise the agent's first fsync would pay for the copy. */
 async function freshTree(): Promise<TreeCopy> {
   const tree = await copyTree(WITH_CLOUD_INIT)
   spawnSync('sync', ['--file-system', tree.root])
@@ -83,7 +86,7 @@ async function measureAgent(program: readonly string[]): Promise<Cost> {
 async function measureCloudInit(calls: string, made: MadeByAgent): Promise<Cost> {
   using tree = await freshTree()
   seedCloudInit(tree.root, encodeCloudConfig(made))
-  // In namespaces of its own, so that it can change neither this machine's network nor its name.
+  // Use separate namespaces, so that cloud-init cannot change the host's network or hostname.
   const enter = 'mount -t proc proc "$1/proc" && mount -t tmpfs tmpfs "$1/run" && exec chroot "$1" sh -c "$2"'
   const cost = measureProgram(['unshare', '-m', '-n', '-u', '-i', 'sh', '-c', enter, 'sh', tree.root, calls])
   demandSame(tree.root, made)
@@ -96,8 +99,8 @@ function row(what: string, costs: readonly Cost[], agent: readonly Cost[]) {
     numbers: {
       'wall ms': median(costs.map(({ wallMs }) => wallMs)),
       'CPU ms': median(costs.map(({ cpuMs }) => cpuMs)),
-      'wall, times the first': ratio(costs, agent, 'wallMs'),
-      'CPU, times the first': ratio(costs, agent, 'cpuMs'),
+      'relative wall time': ratio(costs, agent, 'wallMs'),
+      'relative CPU time': ratio(costs, agent, 'cpuMs'),
     },
   }
 }

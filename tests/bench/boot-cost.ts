@@ -11,17 +11,17 @@ import { median } from './statistics.ts'
 
 const CLOUD_INIT = ['cloud-init-local', 'cloud-init', 'cloud-config', 'cloud-final'] as const
 
-/** What one boot took, in milliseconds. */
+/** Timings of one boot, in milliseconds. */
 interface Boot {
   readonly units: ReadonlyMap<string, number>
-  /** Until everything that boots at first is done. */
+  /** Time until startup has finished. */
   readonly total: number
 }
 
-/** What the agent costs at boot, as systemd counts, beside cloud-init in the same boot and an image without the agent. */
+/** Compares the agent's boot time, as reported by systemd, with cloud-init and with an image without the agent. */
 export const bootCost: Benchmark = {
   name: 'boot',
-  title: 'The agent at boot, in a machine of systemd-nspawn, beside cloud-init in the same boot',
+  title: 'Agent boot time in systemd-nspawn, compared with cloud-init in the same boot',
   missing: () => imageMissing() ?? nspawnMaker.missing() ?? labMissing(),
   async run({ runs, report }) {
     await testImage('baked')
@@ -31,7 +31,7 @@ export const bootCost: Benchmark = {
     const site = await createSite(nspawnMaker)
     try {
       for (let turn = 0; turn < turns; turn++) {
-        report(`boot: turn ${turn + 1} of ${turns}`)
+        report(`boot: run ${turn + 1} of ${turns}`)
         for (const variant of ['stock', 'baked'] as const) {
           const machine = await startNew(site, variant, turn)
           const shell = await logIn(machine.console(), ROOT.name, ROOT.password)
@@ -50,22 +50,25 @@ export const bootCost: Benchmark = {
       name: 'boot',
       title: bootCost.title,
       rows: [
-        { what: 'muster-agent.service until it is ready', numbers: { 'median ms': unit('muster-agent') } },
-        { what: 'the four units of cloud-init', numbers: { 'median ms': median(cloudInit) } },
+        { what: 'muster-agent.service, until ready', numbers: { 'median ms': unit('muster-agent') } },
+        { what: 'the four cloud-init units', numbers: { 'median ms': median(cloudInit) } },
         ...CLOUD_INIT.map((name) => ({ what: `  ${name}.service`, numbers: { 'median ms': unit(name) } })),
-        { what: 'whole boot with the agent', numbers: { 'median ms': median(boots.baked.map(({ total }) => total)) } },
-        { what: 'whole boot without', numbers: { 'median ms': median(boots.stock.map(({ total }) => total)) } },
+        { what: 'full boot with the agent', numbers: { 'median ms': median(boots.baked.map(({ total }) => total)) } },
+        {
+          what: 'full boot without the agent',
+          numbers: { 'median ms': median(boots.stock.map(({ total }) => total)) },
+        },
       ],
       targets: [],
       notes: [
-        `medians of ${turns} first boots each, in turns; cloud-init sets a password and does nothing else`,
-        `critical chain of the last: ${formatChain(chain)}`,
+        `medians of ${turns} first boots each, alternating; cloud-init only sets a password`,
+        `critical chain of the last boot: ${formatChain(chain)}`,
       ],
     }
   },
 }
 
-/** The units that the agent has waited for, latest first, with when each was up. */
+/** Lists the units that the agent waited for, latest first, with the time at which each became active. */
 function formatChain(chain: string): string {
   const units = chain.split('\n').filter((line) => line.includes('@'))
   return units
@@ -97,7 +100,7 @@ async function readBoot(shell: Shell): Promise<Boot> {
 
 const UNITS: Readonly<Record<string, number>> = { us: 0.001, ms: 1, s: 1000, min: 60_000 }
 
-/** `1min 2.345s`, as systemd writes times. */
+/** Parses a systemd time span such as `1min 2.345s`. */
 function millisecondsOf(span: string): number {
   const parts = [...span.matchAll(/([\d.]+)(us|ms|min|s)\b/g)]
   return sum(parts.map(([, number = '', unit = '']) => Number(number) * (UNITS[unit] ?? 0)))

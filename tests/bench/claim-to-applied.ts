@@ -9,13 +9,13 @@ import { copyTree } from '../trees/debian-tree.ts'
 import type { Benchmark } from './report.ts'
 import { median, quantile } from './statistics.ts'
 
-/** Longest time that a person should have to watch (issue's target). */
+/** Target for the longest time that a user should have to wait. */
 const TARGET_MS = 2000
 
-/** Time from the claim of a PIN to the end of the apply, everything in between done without a person. */
+/** Measures the time from claiming a PIN to the end of the apply, with no user interaction in between. */
 export const claimToApplied: Benchmark = {
   name: 'claim',
-  title: 'From the claim of a PIN to atlas-desktop.context applied in a Debian tree',
+  title: 'Time from PIN claim to atlas-desktop.context applied in a Debian tree',
   missing: () => (canBuildTrees() ? undefined : 'needs root and mmdebstrap'),
   async run({ runs, report }) {
     const coordinator = await startCoordinator()
@@ -51,7 +51,7 @@ export const claimToApplied: Benchmark = {
         },
       ],
       targets: [{ goal: 'claim to applied under 2000 ms (median)', measured: middle, isMet: middle < TARGET_MS }],
-      notes: ['the owner approves at once; a coordinator and an agent as processes on loopback'],
+      notes: ['the owner approves immediately; coordinator and agent are processes on loopback'],
     }
   },
 }

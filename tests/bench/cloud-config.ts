@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import { readAccount } from '../trees/accounts.ts'
 import { readManifest } from '../trees/manifest.ts'
 
-/** What the agent made of a context in a tree, as far as cloud-init can be asked for the same. */
+/** The changes that the agent made to a tree, limited to those that cloud-init can reproduce. */
 export interface MadeByAgent {
   readonly account: {
     readonly name: string
@@ -21,12 +21,12 @@ export interface MadeFile {
   readonly content: Buffer
 }
 
-/** Written through the tools for accounts, by both sides; not files in the sense of a configuration. */
+/** Files that both sides write through the account tools, and that are not configuration files. */
 const ACCOUNT_FILES = /^\/etc\/(passwd|shadow|group|gshadow|subuid|subgid)-?$|^\/home\/|^\/var\//
 
 /**
- * Reads off a tree what the agent changed in it: the wishes for cloud-init are taken from the result itself, so that
- * both do the same by construction. Links (the default target) are left out, in favor of cloud-init.
+ * Reads the agent's changes from a tree. The cloud-config is derived from them, so both tools do the same work by
+ * construction. Symlinks (the default target) are omitted, which favors cloud-init.
  */
 export function readMadeByAgent(before: string, after: string, user: string, password: string): MadeByAgent {
   const old = readManifest(before)
@@ -38,11 +38,11 @@ export function readMadeByAgent(before: string, after: string, user: string, pas
       content: readFileSync(join(after, path)),
     }))
   const account = readAccount(after, user)
-  if (account === undefined) throw new Error(`the agent made no account ${user}`)
+  if (account === undefined) throw new Error(`the agent did not create the account ${user}`)
   return { account: { name: user, shell: account.shell, groups: account.supplementary, password }, files }
 }
 
-/** The same wishes as a cloud-config text (JSON is YAML). */
+/** Encodes the same changes as a cloud-config (JSON is valid YAML). */
 export function encodeCloudConfig({ account, files }: MadeByAgent): string {
   const config = {
     users: [
@@ -64,7 +64,7 @@ export function encodeCloudConfig({ account, files }: MadeByAgent): string {
   return `#cloud-config\n${JSON.stringify(config, undefined, 1)}\n`
 }
 
-/** Gives a tree the configuration and the seed with which cloud-init fulfills the wishes, and nothing else. */
+/** Writes the configuration and seed that make cloud-init apply `cloudConfig` and nothing else. */
 export function seedCloudInit(root: string, cloudConfig: string): void {
   const write = (path: string, text: string) => {
     mkdirSync(dirname(join(root, path)), { recursive: true })
@@ -77,19 +77,19 @@ export function seedCloudInit(root: string, cloudConfig: string): void {
 }
 
 /**
- * Checks that a tree has what the agent had made.
+ * Checks that a tree contains the same changes that the agent made.
  *
- * @throws naming the first difference: then the two runs must not be compared
+ * @throws on the first difference, because the two runs are then not comparable
  */
 export function demandSame(root: string, made: MadeByAgent): void {
   const account = readAccount(root, made.account.name)
-  if (account === undefined) throw new Error('cloud-init made no account')
-  if (account.shell !== made.account.shell) throw new Error(`another shell: ${account.shell}`)
+  if (account === undefined) throw new Error('cloud-init did not create the account')
+  if (account.shell !== made.account.shell) throw new Error(`shell differs: ${account.shell}`)
   if (account.supplementary.join() !== made.account.groups.join()) {
-    throw new Error(`other groups: ${account.supplementary.join()}, wanted ${made.account.groups.join()}`)
+    throw new Error(`groups differ: got ${account.supplementary.join()}, expected ${made.account.groups.join()}`)
   }
   for (const { path, mode, content } of made.files) {
-    if (!readFileSync(join(root, path)).equals(content)) throw new Error(`another content: ${path}`)
-    if ((lstatSync(join(root, path)).mode & 0o7777) !== mode) throw new Error(`another mode: ${path}`)
+    if (!readFileSync(join(root, path)).equals(content)) throw new Error(`content differs: ${path}`)
+    if ((lstatSync(join(root, path)).mode & 0o7777) !== mode) throw new Error(`mode differs: ${path}`)
   }
 }

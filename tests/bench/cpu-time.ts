@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 
-/** Cost of a program with all that it started and waited for. */
+/** Time used by a program, including the child processes that it waited for. */
 export interface Cost {
   readonly wallMs: number
   /** User and system time together. */
@@ -8,9 +8,9 @@ export interface Cost {
 }
 
 /**
- * Runs a program to its end and takes its cost, from bash's `time`, which counts waited-for descendants as well.
+ * Runs a program to completion and measures it with bash's `time`, which includes waited-for descendants.
  *
- * @throws when it ends with another code than 0; its output is in the message
+ * @throws if the exit code is not 0; the message includes the output
  */
 export function measureProgram(argv: readonly string[]): Cost {
   const script = 'TIMEFORMAT="muster-cost %3R %3U %3S"; time "$@"'

@@ -5,10 +5,10 @@ import { FACTS } from '../browser/contexts/contexts-entry.ts'
 import { LIBRARY, readLibrary } from '../library.ts'
 import type { Benchmark, BenchRow } from './report.ts'
 
-/** Time from text to plan, for each context of the library. */
+/** Measures the time to parse and plan each library context. */
 export const decodeAndPlan: Benchmark = {
   name: 'decode',
-  title: 'From the text of a context to its plan',
+  title: 'Parsing and planning a context',
   missing: () => undefined,
   async run({ loadSeconds }) {
     const bench = new Bench({ time: loadSeconds * 250, warmupTime: 200 })

@@ -7,13 +7,13 @@ import { median } from './statistics.ts'
 
 const FULL_RUNS = 10
 const MINUTES = { full: 10, quick: 3 } as const
-/** What an idle worker may have of its machine. */
+/** Resource limits for an idle worker. */
 const LIMITS = { receivedBytesPerSecond: 300, cpuPercent: 1 } as const
 
-/** What workers need that wait for jobs, with all that a cluster has around them. */
+/** Measures the resource use of idle workers in a complete cluster. */
 export const idleWorkers: Benchmark = {
   name: 'idle-workers',
-  title: 'A Slurm cluster without jobs on two real clouds, with its head and its cloud agents',
+  title: 'An idle Slurm cluster on two real clouds, including its head and cloud agents',
   missing: batchCloudsMissing,
   async run({ runs, minutes = runs < FULL_RUNS ? MINUTES.quick : MINUTES.full, report }) {
     const clouds = await startBatchClouds()
@@ -33,7 +33,7 @@ function resultOf(machines: readonly IdleMachine[], minutes: number): BenchResul
   const target = (key: keyof typeof LIMITS, unit: string) => {
     const measured = Math.max(...byCloud.map((workers) => median(workers.map((worker) => worker[key]))))
     return {
-      goal: `in each cloud, the median worker needs ≤ ${LIMITS[key]} ${unit}`,
+      goal: `in each cloud, the median worker uses ≤ ${LIMITS[key]} ${unit}`,
       measured,
       isMet: measured <= LIMITS[key],
     }
@@ -44,9 +44,9 @@ function resultOf(machines: readonly IdleMachine[], minutes: number): BenchResul
     rows: Array.from(kinds, ([what, alike]) => rowOf(what, alike)),
     targets: [target('receivedBytesPerSecond', 'bytes/s'), target('cpuPercent', '% of a core')],
     notes: [
-      `containers of a real LXD with the shipped agent; watched for ${minutes} minutes after 3 of rest`,
-      "bytes are all that the network card receives, Slurm's too; CPU is that of the agent and of the programs that it runs",
-      `load of the machine at the end: ${loadavg()[0]?.toFixed(1)}`,
+      `real LXD containers with the shipped agent; watched for ${minutes} minutes after settling for 3`,
+      "bytes are all received traffic, including Slurm's; CPU covers the agent and the programs that it runs",
+      `load average at the end: ${loadavg()[0]?.toFixed(1)}`,
     ],
   }
 }
@@ -56,7 +56,7 @@ function rowOf(what: string, machines: readonly IdleMachine[]): BenchRow {
   const cpu = machines.map(({ cpuPercent }) => cpuPercent)
   const numbers = {
     machines: machines.length,
-    ...{ 'bytes/s, median': median(bytes), 'bytes/s, most': Math.max(...bytes) },
+    ...{ 'bytes/s, median': median(bytes), 'bytes/s, max': Math.max(...bytes) },
     ...{ 'CPU %, median': median(cpu), 'CPU %, most': Math.max(...cpu) },
   }
   return { what, numbers }

@@ -7,15 +7,15 @@ import { median } from './statistics.ts'
 
 const SEEDS = { full: 100, quick: 10 } as const
 const FULL_RUNS = 10
-/** A new coordinator and new clouds after so many clusters: what one leaves must not be needed by the next. */
+/** Number of clusters after which the coordinator and clouds are recreated, so that no run depends on leftovers. */
 const SEEDS_PER_WORLD = 10
 const HEAL_LIMIT_MS = 120_000
 const STEPS = ['deploy', 'change', 'delete'] as const
 
-/** Clusters during whose deployment, change and end something is killed, and how long they need to be whole again. */
+/** Kills processes while clusters are deployed, changed and deleted, and measures the recovery time. */
 export const kills: Benchmark = {
   name: 'kills',
-  title: 'Clusters on two clouds while coordinator, cloud agents and machines are killed',
+  title: 'Clusters on two clouds while the coordinator, cloud agents and machines are killed',
   heedsSignal: true,
   missing: () => undefined,
   async run({ signal, runs, seeds = { first: 1, last: runs < FULL_RUNS ? SEEDS.quick : SEEDS.full }, report }) {
@@ -32,11 +32,11 @@ export const kills: Benchmark = {
           steps.push(...done)
           for (const step of done) report(`kills: seed ${next}: ${formatStep(step)}`)
         } catch (error) {
-          // Ctrl-C in a terminal reaches the programs too.
+          // In a terminal, Ctrl-C also reaches the child processes.
           if (signal.aborted) break
           failures.push(messageOf(error))
           report(`kills: FAILED, ${messageOf(error)}`)
-          // What it has left would disturb the next ones, so these get a new world.
+          // Leftovers would disturb the next seeds, so start a fresh environment.
           isWhole = false
         }
       }
@@ -46,7 +46,7 @@ export const kills: Benchmark = {
 }
 
 function formatStep({ step, victim, killedAfterMs, healedAfterMs }: KilledStep): string {
-  return `${step}, ${victim} killed after ${killedAfterMs} ms, whole ${Math.round(healedAfterMs)} ms later`
+  return `${step}, ${victim} killed after ${killedAfterMs} ms, recovered ${Math.round(healedAfterMs)} ms later`
 }
 
 function resultOf(steps: readonly KilledStep[], failures: readonly string[], count: number): BenchResult {
@@ -67,15 +67,15 @@ function resultOf(steps: readonly KilledStep[], failures: readonly string[], cou
     rows,
     targets: [
       {
-        goal: `all ${count} clusters were what was wanted in the end, and left nothing`,
+        goal: `all ${count} clusters reached the desired state and left nothing behind`,
         measured: whole,
         isMet: whole === count,
       },
-      { goal: 'seconds until all is as wanted ≤ 120', measured: longest / 1000, isMet: longest <= HEAL_LIMIT_MS },
+      { goal: 'seconds to reach the desired state ≤ 120', measured: longest / 1000, isMet: longest <= HEAL_LIMIT_MS },
     ],
     notes: [
-      'times are from the kill until ledgers, mesh and processes agree on what is wanted, the rest of the step included',
-      'each place had one member at most in each generation, and each machine one process',
+      'times run from the kill until agent state, mesh and processes match the desired state, and include the rest of the step',
+      'each slot had at most one member per generation, and each machine at most one process',
       ...failures,
     ],
   }

@@ -4,10 +4,10 @@ import { runOnAllProcessors } from './seed-workers.ts'
 const SEEDS = { full: 10_000, quick: 500 } as const
 const FULL_RUNS = 10
 
-/** Simulated clusters at clouds that lie, with agents that die: in the end each must be as it was wanted. */
+/** Simulates clusters with unreliable clouds and crashing agents. Each must end in the desired state. */
 export const lifecycle: Benchmark = {
   name: 'lifecycle',
-  title: 'Clusters at clouds that lose answers and hide machines, while agents die and machines fall silent',
+  title: 'Clusters on clouds that drop responses and omit machines, while agents crash and machines go silent',
   missing: () => undefined,
   async run({ runs, seeds = { first: 1, last: runs < FULL_RUNS ? SEEDS.quick : SEEDS.full }, isResumed, report }) {
     const { rows, failures } = await runOnAllProcessors('lifecycle', { seeds, isResumed, report })
@@ -18,7 +18,7 @@ export const lifecycle: Benchmark = {
       rows,
       targets: [
         {
-          goal: `of ${seeds.last - seeds.first + 1} clusters, 0 end otherwise than wanted`,
+          goal: `0 of ${seeds.last - seeds.first + 1} clusters miss the desired state`,
           measured: wrong,
           isMet: wrong === 0,
         },

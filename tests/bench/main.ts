@@ -56,25 +56,25 @@ const BENCHMARKS: readonly Benchmark[] = [
 
 const HELP = `npm run bench [-- NAME… --quick --minutes N --seeds A-B --resume]
 
-Prints a table for each benchmark, each figure beside its peer or its target, and writes
-all numbers as JSON to bench-results/. Ends with 1 when a target was missed or a benchmark
-failed. Run it on a machine with nothing else to do.
+Prints a table for each benchmark, comparing each result with another tool or a target,
+and writes the results as JSON to bench-results/. Exits with 1 if a target is missed or a
+benchmark fails. Run it on an otherwise idle machine.
 
-  --quick       fewer repetitions: a look, not a measurement
-  --minutes N   soak: watch for so long, 1 to 10080 (a week); 30 when left out
-                idle-workers: the same; 10 when left out
-  --seeds A-B   kills: only these runs, for example 41-50; all 100 when left out
-                scenarios, day-apart, mesh-scenarios: these seeds; 1-20 when left out
-                lifecycle: these seeds; 1-10000 when left out
-                autonomy: traces with these seeds; 40 new ones when left out
-  --resume      scenarios, day-apart, mesh-scenarios, lifecycle: go on where a run of
-                the same seeds was stopped; those that have failed are tried again
+  --quick       use fewer repetitions, for a rough estimate
+  --minutes N   soak: duration, from 1 to 10080 (a week); default 30
+                idle-workers: the same; default 10
+  --seeds A-B   kills: seeds to run, for example 41-50; default 1-100
+                scenarios, day-apart, mesh-scenarios: default 1-20
+                lifecycle: default 1-10000
+                autonomy: seeds for the traces; default 40 random ones
+  --resume      scenarios, day-apart, mesh-scenarios, lifecycle: continue an interrupted
+                run of the same seeds, and retry the failed ones
 
 ${BENCHMARKS.map(({ name, title }) => `  ${name.padEnd(16)}${title}`).join('\n')}
 `
 const MAX_MINUTES = 7 * 24 * 60
 
-/** What the command line asks for; text for people when it is not understood. */
+/** Parses the command line. @throws with a message for the user if it is invalid */
 function decodeArguments(args: readonly string[]) {
   const { values, positionals } = parseArgs({
     args: [...args],
@@ -129,7 +129,9 @@ async function main(args: readonly string[]): Promise<number> {
   }
   const unknown = expected.filter((name) => BENCHMARKS.every((benchmark) => benchmark.name !== name))
   if (unknown.length > 0) {
-    console.error(`no benchmark ${unknown.join(', ')}; there are: ${BENCHMARKS.map(({ name }) => name).join(', ')}`)
+    console.error(
+      `unknown benchmark ${unknown.join(', ')}; available: ${BENCHMARKS.map(({ name }) => name).join(', ')}`,
+    )
     return 64
   }
   const options = optionsOf(requested)
@@ -141,7 +143,7 @@ async function main(args: readonly string[]): Promise<number> {
     if (expected.length > 0 && !expected.includes(benchmark.name)) continue
     const missing = benchmark.missing()
     if (missing !== undefined) {
-      console.log(`${benchmark.title}\nnot run here: ${missing}\n`)
+      console.log(`${benchmark.title}\nskipped: ${missing}\n`)
       continue
     }
     try {
@@ -150,7 +152,7 @@ async function main(args: readonly string[]): Promise<number> {
       console.log(renderResult(result))
       isGood &&= result.targets.every(({ isMet }) => isMet)
     } catch (error) {
-      // The numbers of the others are worth having all the same.
+      // Continue, because the other results are still useful.
       console.log(`${benchmark.title}\nFAILED: ${error instanceof Error ? error.message : String(error)}\n`)
       isGood = false
     }
@@ -159,7 +161,7 @@ async function main(args: readonly string[]): Promise<number> {
   return isGood && !stopped.signal.aborted ? 0 : 1
 }
 
-/** A signal ends this process at once, unless the benchmark has something to end before. */
+/** Runs one benchmark. A signal terminates the process immediately, unless the benchmark needs to clean up. */
 async function runBenchmark(
   benchmark: Benchmark,
   options: Omit<BenchOptions, 'signal'>,
@@ -192,7 +194,7 @@ function writeResults(results: readonly BenchResult[]): void {
   }
   const path = join(folder, `${measuredAt.replaceAll(':', '-').slice(0, 19)}.json`)
   writeFileSync(path, `${JSON.stringify({ measuredAt, machine, results }, undefined, 2)}\n`)
-  console.log(`numbers: ${path.slice(PROJECT_ROOT.length + 1)}`)
+  console.log(`results: ${path.slice(PROJECT_ROOT.length + 1)}`)
 }
 
 process.exitCode = await main(process.argv.slice(2))

@@ -5,7 +5,7 @@ import { flatMap, from, groupBy } from './plain-builtins.ts'
 const items = fc.array(fc.integer({ min: 0, max: 5 }))
 const mapping = fc.func(fc.oneof(fc.integer(), fc.array(fc.oneof(fc.integer(), fc.array(fc.integer())))))
 
-test('each gives what the built-in one gives', () => {
+test('each replacement returns the same result as the built-in', () => {
   fc.assert(
     fc.property(items, mapping, (all, map) => {
       expect(flatMap.call(all, map)).toEqual(all.flatMap(map))

@@ -1,4 +1,4 @@
-/** As the built-in one, for arrays without holes. */
+/** Equivalent to the built-in, for arrays without holes. */
 export function flatMap<Item, Result>(
   this: readonly Item[],
   map: (item: Item, index: number, all: readonly Item[]) => Result | readonly Result[],
@@ -14,7 +14,7 @@ export function flatMap<Item, Result>(
 
 const builtInFrom = Array.from
 
-/** As `Array.from`, which still takes all that is no map or set. */
+/** Equivalent to `Array.from`, to which it delegates everything except maps and sets. */
 export function from<Item, Result>(
   items: Iterable<Item>,
   map?: (item: Item, index: number) => Result,
@@ -26,7 +26,7 @@ export function from<Item, Result>(
   return results
 }
 
-/** As `Map.groupBy`. */
+/** Equivalent to `Map.groupBy`. */
 export function groupBy<Key, Item>(items: Iterable<Item>, keyOf: (item: Item, index: number) => Key): Map<Key, Item[]> {
   const groups = new Map<Key, Item[]>()
   let index = 0
@@ -40,8 +40,8 @@ export function groupBy<Key, Item>(items: Iterable<Item>, keyOf: (item: Item, in
 }
 
 /**
- * Replaces three functions of the language by plain loops, in this thread. V8 does not optimize the built-in ones, which take up to
- * six times as long. That is nothing to a program that decides every few seconds, and an hour in a long simulation.
+ * Replaces three built-in functions with plain loops in this thread. V8 does not optimize the built-ins, which take up
+ * to six times as long. That is irrelevant in production, but adds an hour to a long simulation.
  */
 export function usePlainBuiltins(): void {
   Object.defineProperty(Array.prototype, 'flatMap', { value: flatMap })

@@ -1,20 +1,20 @@
 import { readFileSync } from 'node:fs'
 
-/** What a process has of the machine. */
+/** Resource usage of a process. */
 export interface ProcessUsage {
-  /** User and system time so far, without its children's. */
+  /** User and system time so far, excluding child processes. */
   readonly cpuMs: number
   readonly rssMiB: number
-  /** Shared pages divided among those who share them. */
+  /** Proportional set size: shared pages are divided among the processes that share them. */
   readonly pssMiB: number
 }
 
-/** Clock ticks of the kernel's user interface; the same on all Linux machines of today. */
+/** Length of a clock tick (USER_HZ), which is the same on all current Linux systems. */
 const TICK_MS = 10
 
 /** @throws when there is no such process */
 export function processUsage(pid: number): ProcessUsage {
-  // The name, in parentheses, may hold anything: fields are counted behind it.
+  // The name in parentheses can contain anything, so count fields from after it.
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   return {

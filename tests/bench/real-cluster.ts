@@ -6,17 +6,17 @@ import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
 import type { Benchmark } from './report.ts'
 import { median } from './statistics.ts'
 
-/** Each takes a minute or two. */
+/** Maximum number of runs. Each takes a minute or two. */
 const MAX_TURNS = 5
 const MAX_RATIO = 1.5
 /** Name of the image without the agent. */
 const PLAIN_IMAGE = 'plain'
 const BY_HAND = join(PROJECT_ROOT, 'tests/cluster/by-hand.sh')
 
-/** From nothing until `srun` answers from four workers in two real clouds. */
+/** Measures the time from nothing until `srun` succeeds on four workers in two real clouds. */
 export const realCluster: Benchmark = {
   name: 'cluster',
-  title: 'A Slurm cluster with caches on two real clouds, beside the same machines started by hand',
+  title: 'A Slurm cluster with caches on two real clouds, compared with starting the same machines by hand',
   missing: batchCloudsMissing,
   async run({ runs, report }) {
     const clouds = await startBatchClouds()
@@ -27,7 +27,7 @@ export const realCluster: Benchmark = {
       for (let turn = 1; turn <= Math.min(runs, MAX_TURNS); turn++) {
         seconds.byHand.push(await timeByHand(clouds))
         seconds.muster.push(Number(await outputOf(clouds.startScript('time-deployment.ts'))))
-        report(`cluster: turn ${turn}: ${seconds.byHand.at(-1)} s by hand, ${seconds.muster.at(-1)} s with Muster`)
+        report(`cluster: run ${turn}: ${seconds.byHand.at(-1)} s by hand, ${seconds.muster.at(-1)} s with Muster`)
       }
     } finally {
       await clouds.remove()
@@ -40,8 +40,10 @@ export const realCluster: Benchmark = {
       name: realCluster.name,
       title: realCluster.title,
       rows: [row('muster cluster deploy', seconds.muster), row('a shell script', seconds.byHand)],
-      targets: [{ goal: `times the script, at most ${MAX_RATIO}`, measured: ratio, isMet: ratio <= MAX_RATIO }],
-      notes: ['until srun has answered from four workers; the images differ in the agent only'],
+      targets: [
+        { goal: `at most ${MAX_RATIO} times as long as the script`, measured: ratio, isMet: ratio <= MAX_RATIO },
+      ],
+      notes: ['time until srun succeeds on four workers; the images differ only in the agent'],
     }
   },
 }

@@ -1,53 +1,50 @@
-/** What one benchmark found: rows for people and programs alike. */
+/** The results of one benchmark, for both the printed table and the JSON file. */
 export interface BenchResult {
   readonly name: string
   readonly title: string
   readonly rows: readonly BenchRow[]
   readonly targets: readonly BenchTarget[]
-  /** How it was measured, and what limits it; printed below the table. */
+  /** Method and limitations, printed below the table. */
   readonly notes: readonly string[]
 }
 
-/** One line of a table: what, and numbers by column name (with the unit in the name). */
+/** A table row: a label, and numbers by column name. Column names include the unit. */
 export interface BenchRow {
   readonly what: string
   readonly numbers: Readonly<Record<string, number>>
 }
 
-/** A number that was to be reached. */
+/** A target, and the value measured for it. */
 export interface BenchTarget {
   readonly goal: string
   readonly measured: number
   readonly isMet: boolean
 }
 
-/** A benchmark: why it cannot run here, or how it runs. */
+/** A benchmark and its prerequisites. */
 export interface Benchmark {
   readonly name: string
   readonly title: string
-  /**
-   * It starts what would outlive this process, and ends that when `signal` tells it to. What others start dies with this
-   * process.
-   */
+  /** Set if the benchmark starts things that would outlive this process, and cleans them up when `signal` aborts. */
   readonly heedsSignal?: true
-  /** Undefined when it can run on this machine. */
+  /** Returns the reason why it cannot run on this machine, or undefined if it can. */
   missing(): string | undefined
   run(options: BenchOptions): Promise<BenchResult>
 }
 
 /** How much to measure. */
 export interface BenchOptions {
-  /** Asks a benchmark that heeds it to stop; it returns what it has found until then. */
+  /** Stops a benchmark that sets `heedsSignal`. The benchmark returns its results so far. */
   readonly signal: AbortSignal
-  /** Repetitions of the slow measurements; at least 10 unless a quick look was asked for. */
+  /** Repetitions of the slow measurements. At least 10, except with `--quick`. */
   readonly runs: number
-  /** Seconds of load for each turn of a server. */
+  /** Seconds of load per round. */
   readonly loadSeconds: number
-  /** How long to watch what goes on by itself. @default what the benchmark finds right */
+  /** Duration of benchmarks that observe an idle system. @default chosen by the benchmark */
   readonly minutes?: number
-  /** Which of the numbered runs to do, the last one included. @default all */
+  /** Inclusive range of seeds to run. @default all */
   readonly seeds?: { readonly first: number; readonly last: number }
-  /** Whether seeds that a former run of the same range has passed are left out. */
+  /** Whether to skip seeds that passed in an earlier run of the same range. */
   readonly isResumed: boolean
   report(line: string): void
 }

@@ -13,10 +13,10 @@ interface Played {
   readonly outcome: TraceOutcome
 }
 
-/** The same jobs for a cluster of Muster and for Slurm's own power saving, on the same cloud. */
+/** Runs the same jobs on the same cloud with Muster's autoscaler and with Slurm's power saving. */
 export const scaling: Benchmark = {
   name: 'scaling',
-  title: "Clusters that grow and shrink with their queue: Muster beside Slurm's own power saving",
+  title: "Autoscaling: Muster compared with Slurm's power saving",
   missing: batchCloudsMissing,
   async run({ report }) {
     const clouds = await startBatchClouds()
@@ -35,10 +35,10 @@ export const scaling: Benchmark = {
           const peer = outcomes.find((one) => one.trace === trace && one.scaler === 'slurm')
           return peer === undefined ? [] : rowsOf(trace, outcome, peer.outcome)
         }),
-        targets: [{ goal: 'jobs that Muster has lost: none', measured: lost, isMet: lost === 0 }],
+        targets: [{ goal: 'Muster loses no jobs', measured: lost, isMet: lost === 0 }],
         notes: [
-          'a real LXD on this computer; 7 workers at most, each with a processor, and gone after 20 s without a job',
-          'traces of the simulations with fewer jobs, in which an hour takes a minute; machines boot no faster for that',
+          'real LXD on this computer; at most 7 workers with one CPU each, deleted after 20 s without a job',
+          'the simulation traces with fewer jobs and an hour compressed to a minute; boot times are not compressed',
         ],
       }
     } finally {
@@ -54,7 +54,7 @@ function rowsOf(trace: string, muster: TraceOutcome, peer: TraceOutcome): readon
   return [
     row('mean wait, s', ({ meanWait }) => meanWait),
     row('longest wait, s', ({ longestWait }) => longestWait),
-    row('time of all machines, s', ({ machineSeconds }) => machineSeconds),
+    row('total machine time, s', ({ machineSeconds }) => machineSeconds),
     row('machines', ({ machines }) => machines),
     row('machines never used', ({ neverUsed }) => neverUsed),
     row('jobs lost', ({ lost }) => lost),

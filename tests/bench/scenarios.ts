@@ -8,13 +8,15 @@ type ScenarioSet = Exclude<keyof typeof SIMULATIONS, 'lifecycle'>
 
 const FULL_RUNS = 10
 const WORKERS = 200
-/** Of the processor, for one day of so many workers. */
+/** Maximum CPU time to simulate one day with `WORKERS` workers. */
 const MOST_DAY_SECONDS = 60
 
-/** Whole clusters with one kind of fault each: in the end all jobs are done, and nothing was made twice or is left over. */
+/**
+ * Simulates whole clusters with one kind of fault each. All jobs must finish, with no duplicate or leftover instances.
+ */
 export const scenarios: Benchmark = {
   name: 'scenarios',
-  title: 'Whole clusters in virtual time, with clouds, networks and machines that fail',
+  title: 'Whole clusters in virtual time, with failing clouds, networks and machines',
   missing: () => undefined,
   async run(options) {
     const { rows, targets, notes } = await runScenarios('scenarios', options)
@@ -23,11 +25,11 @@ export const scenarios: Benchmark = {
     return {
       name: scenarios.name,
       title: scenarios.title,
-      rows: [...rows, { what: `a day of ${WORKERS} workers with jobs`, numbers: { 'processor, s': daySeconds } }],
+      rows: [...rows, { what: `a day of ${WORKERS} workers with jobs`, numbers: { 'CPU s': daySeconds } }],
       targets: [
         ...targets,
         {
-          goal: `a day of ${WORKERS} workers in at most ${MOST_DAY_SECONDS} s of the processor`,
+          goal: `a day of ${WORKERS} workers in at most ${MOST_DAY_SECONDS} s of CPU time`,
           measured: daySeconds,
           isMet: daySeconds <= MOST_DAY_SECONDS,
         },
@@ -59,7 +61,7 @@ async function runScenarios(
 ): Promise<Pick<BenchResult, 'rows' | 'targets' | 'notes'>> {
   const { rows, failures } = await runOnAllProcessors(name, { seeds, isResumed, report })
   const count = (seeds.last - seeds.first + 1) * SIMULATIONS[name].length
-  const goal = `of ${count} clusters, 0 end otherwise than wanted`
+  const goal = `0 of ${count} clusters miss the desired state`
   return {
     rows,
     targets: [{ goal, measured: failures.length, isMet: failures.length === 0 }],
@@ -67,7 +69,7 @@ async function runScenarios(
   }
 }
 
-/** Seconds that the processor needs for a whole day in which nearly all workers have jobs. */
+/** Returns the CPU seconds needed to simulate a day in which nearly all workers are busy. */
 async function measureDay(): Promise<number> {
   const travel = { lost: 0, repeated: 0, late: 0 }
   const cluster = createSimulatedCluster({

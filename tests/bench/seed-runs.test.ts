@@ -10,7 +10,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true }))
 
-/** @param behave - what comes of a seed */
+/** @param behave - returns the problems for a seed */
 async function runFive(behave: (seed: number) => readonly string[], isResumed: boolean) {
   const [ran, output]: [number[], string[]] = [[], []]
   const run = async (seed: number) => {
@@ -30,7 +30,7 @@ async function runFive(behave: (seed: number) => readonly string[], isResumed: b
   return { ran, output, result: await done.catch(() => undefined) }
 }
 
-test('a run that was stopped goes on with the seeds that are left, and tries those again that have failed', async () => {
+test('a resumed run continues with the remaining seeds and retries the failed ones', async () => {
   const stopped = await runFive((seed) => {
     if (seed === 4) throw new Error('killed')
     return seed === 2 ? ['two heads'] : []

@@ -7,43 +7,43 @@ import { Value } from 'typebox/value'
 import type { BenchOptions, BenchRow } from './report.ts'
 import type { Simulation } from './simulations.ts'
 
-/** What came of one seed, by name of the simulation. */
+/** The outcome of one seed, by simulation name. */
 export interface SeedOutcome {
-  /** Of those that went wrong, as sentences. */
+  /** Problem descriptions for the simulations that failed. */
   readonly problems: Record<string, string[]>
-  /** Of a processor. */
+  /** CPU time. */
   readonly spentMs: Record<string, number>
 }
 
-/** Which simulations are run how often. */
+/** The simulations and seeds to run. */
 export interface SeedRunsOptions extends Pick<BenchOptions, 'report'> {
   readonly simulations: readonly Pick<Simulation, 'name' | 'title'>[]
   /** Each runs all simulations with one seed at a time. */
   readonly runners: readonly ((seed: number) => Promise<SeedOutcome>)[]
   readonly seeds: NonNullable<BenchOptions['seeds']>
-  /** Keeps the result of each seed. */
+  /** File that stores the result of each seed. */
   readonly file: string
-  /** Leaves out seeds that the file has without a failure; else it begins anew. */
+  /** Whether to skip seeds that the file records as passed. Otherwise the run starts over. */
   readonly isResumed: boolean
 }
 
-/** What came of all seeds, those of former runs included. */
+/** The results of all seeds, including those from earlier runs. */
 export interface SeedRuns {
   readonly rows: readonly BenchRow[]
-  /** One sentence for each simulation and seed that went wrong. */
+  /** One message for each simulation and seed that failed. */
   readonly failures: readonly string[]
 }
 
 const SeedResult = Type.Object({
   seed: Type.Integer(),
-  /** By name of the simulation, for those that went wrong. */
+  /** Problems of the failed simulations, by name. */
   problems: Type.Record(Type.String(), Type.Array(Type.String())),
 })
 type SeedResult = Static<typeof SeedResult>
 
 const REPORT_INTERVAL_MS = 60_000
 
-/** Runs all simulations with each seed. A failure is told at once, and what is done is kept when the run is stopped. */
+/** Runs all simulations with each seed. Failures are reported immediately, and results survive an interruption. */
 export async function runSeeds(options: SeedRunsOptions): Promise<SeedRuns> {
   const { simulations, runners, seeds, file, isResumed, report } = options
   const results = openResults(file, isResumed)
@@ -66,7 +66,7 @@ export async function runSeeds(options: SeedRunsOptions): Promise<SeedRuns> {
   return summaryOf(simulations, [...results.values()], { spentMs, count: open.length })
 }
 
-/** @returns takes note of one more seed that is done */
+/** @returns a function to call after each completed seed */
 function createProgress(count: number, report: (line: string) => void): () => void {
   const startedAt = performance.now()
   let [done, reportedAt] = [0, startedAt]
@@ -75,7 +75,7 @@ function createProgress(count: number, report: (line: string) => void): () => vo
     const now = performance.now()
     if (now - reportedAt < REPORT_INTERVAL_MS) return
     reportedAt = now
-    report(`${done} of ${count} seeds are done; ${formatDuration(((now - startedAt) / done) * (count - done))} left`)
+    report(`${done} of ${count} seeds done; ${formatDuration(((now - startedAt) / done) * (count - done))} left`)
   }
 }
 
@@ -84,7 +84,7 @@ function openResults(file: string, isResumed: boolean): Map<number, SeedResult> 
   const text = isResumed && existsSync(file) ? readFileSync(file, 'utf8') : ''
   const kept = decodeLines(text).values.filter((value) => Value.Check(SeedResult, value))
   mkdirSync(dirname(file), { recursive: true })
-  // Without the half of a line that a killed run has left: the next one would be added to it.
+  // Drop any partial line from a killed run, or the next line would be appended to it.
   writeFileSync(file, kept.map(encodeLine).join(''))
   return new Map(kept.map((result) => [result.seed, result]))
 }
@@ -104,7 +104,7 @@ function summaryOf(
 ): SeedRuns {
   const rows = simulations.map(({ name, title }) => {
     const wrong = results.filter(({ problems }) => problems[name] !== undefined).length
-    const eachMs = count === 0 ? {} : { 'processor, ms each': (spentMs.get(name) ?? 0) / count }
+    const eachMs = count === 0 ? {} : { 'CPU ms per seed': (spentMs.get(name) ?? 0) / count }
     return { what: title, numbers: { seeds: results.length, wrong, ...eachMs } }
   })
   return { rows, failures: results.flatMap(failuresOf) }

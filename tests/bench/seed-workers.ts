@@ -7,10 +7,10 @@ import type { BenchOptions } from './report.ts'
 import { runSeeds, type SeedOutcome, type SeedRuns } from './seed-runs.ts'
 import { SIMULATIONS } from './simulations.ts'
 
-/** For what a thread throws away again at once: with less, collecting it takes a tenth of the time. */
+/** Size of each thread's young generation. With less, garbage collection takes a tenth of the time. */
 const YOUNG_MB = 64
 
-/** Runs all simulations of a benchmark with each seed, on all processors. */
+/** Runs all simulations of a benchmark with each seed, using every CPU. */
 export async function runOnAllProcessors(
   benchmark: keyof typeof SIMULATIONS,
   { seeds, isResumed, report }: Required<Pick<BenchOptions, 'seeds' | 'isResumed' | 'report'>>,
@@ -23,7 +23,7 @@ export async function runOnAllProcessors(
     const [outcome] = await once(worker, 'message')
     return outcome
   })
-  // Ranges that run at the same time do not meet.
+  // One file per range, so that concurrent runs do not collide.
   const file = join(PROJECT_ROOT, 'bench-results', 'seeds', `${benchmark}-${seeds.first}-${seeds.last}.log`)
   try {
     return await runSeeds({ simulations: SIMULATIONS[benchmark], runners, seeds, file, isResumed, report })

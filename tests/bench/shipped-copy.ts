@@ -4,20 +4,20 @@ import { join } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import type { ShippedProgram } from '@muster/packaging/shipped-program.ts'
 
-/** A program as it is shipped: one executable. */
+/** A copy of a shipped executable. */
 export interface ShippedCopy {
-  /** Its folder, in which it has its usual name. */
+  /** The folder that contains the executable under its usual name. */
   readonly folder: string
   readonly file: string
   [Symbol.dispose](): void
 }
 
-/** Memory that looks like a file system. */
+/** A memory-backed file system. */
 const MEMORY = '/dev/shm'
 
 /**
- * The executable of this checkout, in memory where there is a file system for it: how many of its pages a process is said to
- * have goes otherwise with how far ahead the machine's disk is read.
+ * Copies this checkout's executable to a RAM disk, if there is one. On a real disk, the reported RSS would depend on
+ * the read-ahead setting.
  */
 export async function shippedCopy(name: ShippedProgram['name']): Promise<ShippedCopy> {
   const built = await cachedBuild({ name })

@@ -4,17 +4,17 @@ import { createRealMesh } from '../simulation/cluster/real-mesh.ts'
 import type { Scenario, Variant } from '../simulation/cluster/scenario.ts'
 import { SCENARIOS } from '../simulation/cluster/scenarios.ts'
 
-/** What can be run with any seed. */
+/** A simulation that accepts any seed. */
 export interface Simulation {
-  /** Short and without blanks. */
+  /** A short name without spaces. */
   readonly name: string
-  /** For the table. */
+  /** Label in the results table. */
   readonly title: string
-  /** @returns what went wrong, as sentences */
+  /** @returns a description of each problem found */
   run(seed: number): Promise<readonly string[]>
 }
 
-/** By name of the benchmark that runs them. */
+/** Simulations by benchmark name. */
 export const SIMULATIONS = {
   lifecycle: [{ name: 'lifecycle', title: 'simulated clusters', run: async (seed) => problemsOf(seed) }],
   scenarios: simulationsOf(SCENARIOS),

@@ -1,11 +1,11 @@
 /**
- * The value below which a share of all values lies, linear between neighbors.
+ * Computes a quantile with linear interpolation.
  *
  * @param share - 0 to 1; 0.5 is the median
- * @throws {RangeError} without values
+ * @throws {RangeError} if `values` is empty
  */
 export function quantile(values: readonly number[], share: number): number {
-  if (values.length === 0) throw new RangeError('a quantile of nothing')
+  if (values.length === 0) throw new RangeError('cannot compute the quantile of an empty list')
   const sorted = [...values].sort((a, b) => a - b)
   const position = (sorted.length - 1) * share
   const below = sorted[Math.floor(position)] ?? 0

@@ -28,7 +28,7 @@ async function main(): Promise<number> {
   })
   if (values.help) return print(HELP)
   const unknown = positionals.find((name) => !TESTS.includes(name))
-  if (unknown !== undefined) return print(`there is no test "${unknown}", only: ${TESTS.join(', ')}\n`, EXIT.usage)
+  if (unknown !== undefined) return print(`unknown test "${unknown}"; available: ${TESTS.join(', ')}\n`, EXIT.usage)
   await installMissingPrograms(process.env['PATH'] ?? '', report)
   const missing = batchCloudsMissing()
   if (missing !== undefined) return print(`0 passed, 0 failed, all skipped: ${missing}\n`, 1)

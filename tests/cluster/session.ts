@@ -5,7 +5,7 @@ import { PROJECT_ROOT } from '../program.ts'
 import { startBatchCluster } from './batch-cluster.ts'
 import { readBed } from './bed.ts'
 
-/** `session.ts --test TEST…|--open`, in the control network of two clouds: see `main.ts`. */
+/** `session.ts --test TEST…|--open`: runs inside the control network of the two clouds. See `main.ts`. */
 async function main(mode: string | undefined, tests: readonly string[]): Promise<number> {
   if (mode === '--open') {
     await stayOpen()
@@ -26,10 +26,12 @@ async function stayOpen(): Promise<void> {
   const { folder } = readBed()
   await using batch = await startBatchCluster(report)
   await batch.publish('spring')
-  report(`\nA shell in which "muster" is signed in:\n  ${batch.shell}`)
+  report(`\nOpen a shell in which "muster" is signed in:\n  ${batch.shell}`)
   report(`Then, for example:\n  muster cluster deploy ${batch.define(4)}`)
-  report(`What an administrator sees:\n  LXD_DIR=${folder}/lxd LXD_CONF=${folder}/lxc lxc list --all-projects`)
-  report('\nAll of it ends with Ctrl-C.')
+  report(
+    `List the instances as an administrator:\n  LXD_DIR=${folder}/lxd LXD_CONF=${folder}/lxc lxc list --all-projects`,
+  )
+  report('\nPress Ctrl-C to stop everything.')
   await ended
 }
 

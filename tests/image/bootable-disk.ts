@@ -16,22 +16,22 @@ import { digestOf } from './recipe.ts'
 import { runTool, runWithMounts } from './run-tool.ts'
 import { testImage } from './test-image.ts'
 
-/** Where the file system begins; the boot loader is before it. */
+/** Offset of the file system. The boot loader comes before it. */
 const START_BYTES = 2 ** 20
 const DISK_BYTES = 2 * 2 ** 30
 const SECTOR = 512
 const GRUB = '/usr/lib/grub/i386-pc'
 const LINUX = 0x83
-/** Of the boot loader: it finds kernel and initial RAM disk in the first partition. */
+/** Boot loader configuration: loads the kernel and initrd from the first partition. */
 const MENU = `linux (hd0,msdos1)/vmlinuz root=LABEL=muster-root rw quiet console=tty0 console=ttyS0
 initrd (hd0,msdos1)/initrd.img
 boot
 `
 
 /**
- * The disk of a stock image as clouds and people have it: with a partition, a boot loader for PC firmware, and an initial RAM disk.
+ * Builds a stock image like a real cloud image, with a partition, a BIOS boot loader and an initrd.
  *
- * @returns its path, in the cache: read it, never change it
+ * @returns its path in the cache; do not modify the file
  */
 export async function bootableDisk(): Promise<string> {
   const { layers } = await testImage('stock')
@@ -62,7 +62,7 @@ export async function bootableDisk(): Promise<string> {
   return join(entry, 'disk.raw')
 }
 
-/** Before the partition: the firmware loads the first sector, which loads the rest. */
+/** Writes the boot loader before the partition. The firmware loads the first sector, which loads the rest. */
 async function writeBootLoader(draft: string, disk: string): Promise<void> {
   const [menu, core] = [join(draft, 'menu'), join(draft, 'core.img')]
   writeFileSync(menu, MENU)
@@ -71,7 +71,7 @@ async function writeBootLoader(draft: string, disk: string): Promise<void> {
   if (statSync(core).size > START_BYTES - SECTOR) throw new Error('the boot loader is too large')
   const first = Buffer.alloc(SECTOR)
   readFileSync(join(GRUB, 'boot.img')).copy(first)
-  // For floppy disks, more of the loader stands in the place of the partitions.
+  // Clear the partition table area, where boot.img has code for floppy disks.
   first.fill(0, 446, 510)
   first.writeUInt8(0x80, 446)
   first.writeUInt8(LINUX, 450)

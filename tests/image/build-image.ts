@@ -7,14 +7,14 @@ import { installPackages } from './install-packages.ts'
 import { BATCH_PACKAGES, baseDigest, digestOf, IMAGE, type Variant } from './recipe.ts'
 import { runTool, runWithMounts } from './run-tool.ts'
 
-/** An image that was built, in the cache: read it, never change it. */
+/** A built image in the cache. Do not modify its files. */
 export interface TestImage {
   readonly variant: Variant
-  /** Trees that lie on each other, topmost first: lower layers of an overlay. */
+  /** The overlay's lower layers, topmost first. */
   readonly layers: readonly string[]
-  /** An ext4 file system with the whole tree, to boot from; undefined when none was asked for. */
+  /** A bootable ext4 file system with the whole tree, if requested. */
   readonly disk: string | undefined
-  /** What Incus and LXD import as a container; undefined when none was asked for. */
+  /** A container image for Incus and LXD, if requested. */
   readonly archive: string | undefined
   readonly kernel: string
 }
@@ -22,20 +22,20 @@ export interface TestImage {
 /** What to build. */
 export interface ImageSpec {
   readonly variant: Variant
-  /** Whether Slurm, MUNGE and Squid are wanted. */
+  /** Whether to include Slurm, MUNGE and Squid. */
   readonly hasBatch: boolean
-  /** Whether a disk for QEMU is wanted. */
+  /** Whether to build a disk for QEMU. */
   readonly hasDisk: boolean
-  /** Whether an archive for Incus and LXD is wanted. */
+  /** Whether to build an archive for Incus and LXD. */
   readonly hasArchive: boolean
   /** The agent's executable, for `baked`. */
   readonly agent: () => Promise<string>
 }
 
-/** Size of the disk; most of it is a hole. */
+/** Size of the disk, which is a sparse file. */
 const DISK_BYTES = 2 * 2 ** 30
 
-/** Builds what the cache does not have of an image. The caller holds the lock of the cache. */
+/** Builds the parts of an image that are not cached yet. The caller must hold the cache lock. */
 export async function buildImage(cache: string, spec: ImageSpec, report: Report): Promise<TestImage> {
   const base = await buildBase(cache, report)
   const layers = [join(base, 'tree')]
@@ -49,7 +49,7 @@ export async function buildImage(cache: string, spec: ImageSpec, report: Report)
 
 function buildBase(cache: string, report: Report): Promise<string> {
   return cachedEntry(cache, { kind: 'base', digest: baseDigest(IMAGE) }, async (draft) => {
-    report('Debian 12 with cloud-init and a kernel, once (two minutes or more) …')
+    report('building Debian 12 with cloud-init and a kernel (first run only; takes two minutes or more) …')
     const tree = join(draft, 'tree')
     await makeDebianTree(IMAGE, tree, report)
     for (const [path, text] of Object.entries(IMAGE.files)) {
@@ -61,11 +61,14 @@ function buildBase(cache: string, report: Report): Promise<string> {
   })
 }
 
-/** QEMU loads the kernel itself, and the file system and the disk are built into it: no boot loader, no initrd. */
+/**
+ * QEMU loads the kernel directly, and the disk and file system drivers are built in, so no boot loader or initrd is
+ * needed.
+ */
 function takeKernelOut(tree: string, kernel: string): void {
   const boot = join(tree, 'boot')
   const image = readdirSync(boot).find((name) => name.startsWith('vmlinuz-'))
-  if (image === undefined) throw new Error('the kernel package has brought no kernel')
+  if (image === undefined) throw new Error('the kernel package contains no kernel')
   copyFileSync(join(boot, image), kernel)
   for (const name of readdirSync(boot)) if (name.startsWith('initrd.img')) rmSync(join(boot, name))
   for (const name of ['initrd.img', 'initrd.img.old', 'vmlinuz.old']) rmSync(join(tree, name), { force: true })
@@ -78,11 +81,11 @@ function buildPackageLayer(cache: string, base: string, packages: readonly strin
   })
 }
 
-/** The agent installs itself, as it does for everybody who bakes it in. */
+/** Installs the agent with its own installer, as users do when they bake an image. */
 function buildAgentLayer(cache: string, base: string, agent: string, report: Report): Promise<string> {
   const digest = digestOf(base, readFileSync(agent))
   return cachedEntry(cache, { kind: 'agent', digest }, async (draft) => {
-    report('the agent, by its own installer …')
+    report('installing the agent …')
     for (const folder of ['tree', 'work', 'merged']) mkdirSync(join(draft, folder))
     const script = `mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/tree,workdir=$2/work" "$2/merged"
       exec "$3" install --root "$2/merged" --reset`
@@ -93,7 +96,7 @@ function buildAgentLayer(cache: string, base: string, agent: string, report: Rep
 
 function buildDisk(cache: string, layers: readonly string[], report: Report): Promise<string> {
   return cachedEntry(cache, { kind: 'disk', digest: digestOf(...layers) }, async (draft) => {
-    report('a disk with the tree …')
+    report('building the disk …')
     const disk = join(draft, 'disk.raw')
     writeFileSync(disk, '')
     truncateSync(disk, DISK_BYTES)
@@ -101,10 +104,10 @@ function buildDisk(cache: string, layers: readonly string[], report: Report): Pr
   })
 }
 
-/** A container has the kernel and the devices of its host. LXD 5.0 dies of images without properties. */
+/** Omits the kernel and devices, which a container gets from its host. LXD 5.0 crashes on images without properties. */
 function buildArchive(cache: string, layers: readonly string[], report: Report): Promise<string> {
   return cachedEntry(cache, { kind: 'archive', digest: digestOf(...layers) }, async (draft) => {
-    report('an archive for Incus and LXD …')
+    report('building the archive for Incus and LXD …')
     const architecture = arch() === 'arm64' ? 'aarch64' : 'x86_64'
     const metadata = { architecture, creation_date: 1, properties: { os: 'debian' } }
     writeFileSync(join(draft, 'metadata.yaml'), JSON.stringify(metadata))
@@ -116,9 +119,9 @@ function buildArchive(cache: string, layers: readonly string[], report: Report):
 }
 
 /**
- * Runs a shell script to which `$tree` is the whole tree, read-only.
+ * Runs a shell script with the merged tree mounted read-only at `$tree`.
  *
- * @param scratch - a folder in which another one is made and removed
+ * @param scratch - a folder for the temporary mount point
  */
 export async function withTree(
   layers: readonly string[],

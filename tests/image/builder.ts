@@ -5,8 +5,8 @@ import { buildImage } from './build-image.ts'
 import { VARIANTS } from './recipe.ts'
 
 /**
- * `builder.ts stock|baked [--batch] [--disk] [--archive] [--agent FILE]`: builds what the cache lacks and prints the
- * image as JSON. Runs while its caller holds the lock of the cache.
+ * `builder.ts stock|baked [--batch] [--disk] [--archive] [--agent FILE]`: builds whatever is not cached, and prints the
+ * image as JSON. The caller must hold the cache lock.
  */
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -21,7 +21,7 @@ const report = (line: string) => process.stderr.write(`image: ${line}\n`)
 
 try {
   const variant = VARIANTS.find((name) => name === positionals[0])
-  if (variant === undefined) throw new Error(`name one of: ${VARIANTS.join(', ')}`)
+  if (variant === undefined) throw new Error(`specify one of: ${VARIANTS.join(', ')}`)
   const agent = async () => values.agent ?? (await cachedBuild()).file
   const { batch: hasBatch, disk: hasDisk, archive: hasArchive } = values
   const spec = { variant, hasBatch, hasDisk, hasArchive, agent }

@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { runWithMounts } from './run-tool.ts'
 
 /**
- * The apt of this machine knows where packages come from, the tree what it has already. Debian's scripts run in the tree,
- * where nothing can be started. What this machine keeps of its own packages is left alone.
+ * Downloads packages with the host's apt sources and the tree's dpkg status, then installs them in a chroot, where no
+ * services can start. The host's own package state is not touched.
  */
 const INSTALL = `base="$1" draft="$2"; shift 2
 mkdir -p "$draft/packages/partial"
@@ -24,10 +24,10 @@ chroot "$draft/merged" sh -c 'dpkg --force-unsafe-io --install /mnt/*.deb'
 rm -rf "$draft/merged/var/log/"*.log "$draft/merged/var/log/apt"`
 
 /**
- * Installs Debian packages above a tree, as Debian does: services are enabled.
+ * Installs Debian packages in a layer on top of a tree. Their services are enabled, as usual on Debian.
  *
- * @param draft - gets a folder `tree` with what is new or changed
- * @throws {ToolError} it cannot be done
+ * @param draft - receives a `tree` folder with the new and changed files
+ * @throws {ToolError} if the installation fails
  */
 export async function installPackages(base: string, packages: readonly string[], draft: string): Promise<void> {
   for (const folder of ['tree', 'work', 'merged']) mkdirSync(join(draft, folder))

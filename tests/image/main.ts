@@ -9,15 +9,15 @@ import { imageMissing, testImage } from './test-image.ts'
 
 const HELP = `npm run build:image [-- [stock] [baked] [--out DIR] [--agent FILE]]
 
-Builds Debian 12 with cloud-init, without (stock) and with (baked) the agent of this
-checkout: a tree for systemd-nspawn, and a disk and a kernel for QEMU. Both when none
-is named. What was built before is taken from ~/.cache/muster/images (XDG_CACHE_HOME);
-the first build takes about three minutes. Needs root.
+Builds Debian 12 with cloud-init, either without the agent (stock) or with this checkout's
+agent (baked); by default, both. Each image has a tree for systemd-nspawn, and a disk and
+a kernel for QEMU. Builds are cached in ~/.cache/muster/images (XDG_CACHE_HOME); the first
+takes about three minutes. Needs root.
 
-  --out DIR     copies them: DIR/NAME/tree, DIR/NAME/disk.raw, DIR/NAME/vmlinuz
-  --agent FILE  bakes this executable in, not one made from the checkout
+  --out DIR     copy the images to DIR/NAME/tree, DIR/NAME/disk.raw and DIR/NAME/vmlinuz
+  --agent FILE  install this executable instead of building one from the checkout
 
-Try one (the coordinator goes into /etc/muster/agent.conf of the tree or disk first):
+To try an image, set the coordinator in its /etc/muster/agent.conf, then run:
   systemd-nspawn --boot --volatile=overlay --directory=DIR/baked/tree
 `
 
@@ -28,7 +28,7 @@ async function main(): Promise<number> {
   })
   if (values.help) return report(HELP.trimEnd())
   const unknown = positionals.filter((name) => !VARIANTS.some((variant) => variant === name))
-  if (unknown.length > 0) return fail(64, `no image ${unknown.join(', ')}; there are: ${VARIANTS.join(', ')}`)
+  if (unknown.length > 0) return fail(64, `unknown image ${unknown.join(', ')}; available: ${VARIANTS.join(', ')}`)
   await installMissingPrograms(process.env['PATH'] ?? '', (line) => process.stderr.write(`${line}\n`))
   const missing = imageMissing()
   if (missing !== undefined) return fail(78, missing)

@@ -2,29 +2,29 @@ import { createHash } from 'node:crypto'
 import { arch } from 'node:os'
 import { type DebianContents, DOCUMENTS } from '../trees/debootstrap.ts'
 
-/** `stock`: Debian as a cloud would have it. `baked`: the same with the agent. */
+/** `stock` is a plain Debian cloud image. `baked` also has the agent installed. */
 export type Variant = 'stock' | 'baked'
 
 /** Both variants, for messages. */
 export const VARIANTS: readonly Variant[] = ['stock', 'baked']
 
-/** Debian packages of a Slurm cluster and its caches, for images that are wanted with them. */
+/** Optional Debian packages for a Slurm cluster and its caches. */
 export const BATCH_PACKAGES: readonly string[] = ['slurmctld', 'slurmd', 'slurm-client', 'munge', 'squid']
 
-/** What stands in both variants. */
+/** The contents common to both variants. */
 export interface ImageRecipe extends DebianContents {
-  /** Small files of the image's own, by absolute path. */
+  /** Additional small files, by absolute path. */
   readonly files: Readonly<Record<string, string>>
-  /** Units that are enabled besides those that Debian enables. */
+  /** Units to enable in addition to Debian's defaults. */
   readonly enabled: readonly string[]
 }
 
-/** Debian's name of the architecture, as kernel packages have it. */
+/** Debian's architecture name, as used in kernel package names. */
 const DEBIAN_ARCH = arch() === 'arm64' ? 'arm64' : 'amd64'
 
 /**
- * A minimal Debian 12 that boots under QEMU and in systemd-nspawn. Its network is systemd-networkd with DHCP on every
- * card, which a file with a lower number or cloud-init's own configuration replaces.
+ * A minimal Debian 12 that boots under QEMU and in systemd-nspawn. It uses systemd-networkd with DHCP on every
+ * interface, unless a lower-numbered file or cloud-init's configuration overrides that.
  */
 export const IMAGE: ImageRecipe = {
   packages: [
@@ -42,21 +42,21 @@ export const IMAGE: ImageRecipe = {
   leaveOut: DOCUMENTS,
   files: {
     '/etc/systemd/network/90-dhcp.network': '[Match]\nName=en* eth*\n\n[Network]\nDHCP=yes\n',
-    // Empty, as in images of clouds: each machine gets its own at its first boot, without the questions of one.
+    // Empty, as in cloud images: each machine generates its own ID on first boot, without first-boot prompts.
     '/etc/machine-id': '',
   },
   enabled: ['systemd-networkd.service', 'systemd-networkd-wait-online.service'],
 }
 
-/** Raised when the builder itself changes what comes out. */
+/** Increment this when a change to the builder affects its output. */
 const LAYOUT = 1
 
-/** Identity of the base tree that a recipe makes on this kind of machine. */
+/** Cache key of the base tree for a recipe on this architecture. */
 export function baseDigest(recipe: ImageRecipe): string {
   return digestOf(JSON.stringify([LAYOUT, arch(), recipe]))
 }
 
-/** Short identity of texts and bytes. */
+/** Returns a short hash of strings and bytes. */
 export function digestOf(...parts: readonly (string | Uint8Array)[]): string {
   const hash = createHash('sha256')
   for (const part of parts) hash.update(part).update('\0')

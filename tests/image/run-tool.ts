@@ -1,11 +1,11 @@
 import { spawn } from 'node:child_process'
 
-/** A builder's tool that could not do its work; what it said is in the message. */
+/** A build tool failed. The message includes its output. */
 export class ToolError extends Error {
   override readonly name = 'ToolError'
 }
 
-/** Runs a tool to its end. @throws {ToolError} it cannot be started, or ends with another code than 0 */
+/** Runs a tool to completion. @throws {ToolError} if it cannot start or its exit code is not 0 */
 export async function runTool(program: string, args: readonly string[]): Promise<void> {
   const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] })
   let output = ''
@@ -23,9 +23,9 @@ export async function runTool(program: string, args: readonly string[]): Promise
 }
 
 /**
- * Runs a shell script in a mount namespace of its own: its mounts end with it, whatever happens.
+ * Runs a shell script in a private mount namespace, so that its mounts never outlive it.
  *
- * @param args - `$1`, `$2` … of the script
+ * @param args - the script's `$1`, `$2` …
  */
 export async function runWithMounts(script: string, args: readonly string[]): Promise<void> {
   await runTool('unshare', ['--mount', '--propagation', 'private', 'sh', '-ec', script, 'sh', ...args])

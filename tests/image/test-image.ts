@@ -8,10 +8,10 @@ import type { TestImage } from './build-image.ts'
 import type { Variant } from './recipe.ts'
 
 const BUILDER = fileURLToPath(new URL('./builder.ts', import.meta.url))
-/** Each machine asks for its image, and the builder needs seconds to find that nothing has changed. */
+/** Memoizes images: every machine needs one, and the builder takes seconds to find that nothing has changed. */
 const known = new Map<string, TestImage>()
 
-/** How an image is wanted. */
+/** Optional parts of a test image. */
 export interface TestImageOptions {
   /** With Slurm, MUNGE and Squid. @default false */
   readonly hasBatch?: boolean
@@ -19,15 +19,15 @@ export interface TestImageOptions {
   readonly hasDisk?: boolean
   /** With an archive for Incus and LXD. @default false */
   readonly hasArchive?: boolean
-  /** An executable of the agent. @default that of this checkout, built when it is not there */
+  /** The agent executable. @default this checkout's, built if necessary */
   readonly agent?: string
 }
 
 /**
- * An image from the cache; builds what is missing. Of several callers at once, in any process, one builds and the others
- * wait for it. A process gets the same image each time it asks.
+ * Returns an image from the cache, and builds it if necessary. Concurrent callers, in any process, wait for a single
+ * build. Within a process, the same arguments always return the same image.
  *
- * @throws when it cannot be built; the builder's own words were printed
+ * @throws if the build fails; the builder's output has already been printed
  */
 export async function testImage(variant: Variant, options: TestImageOptions = {}): Promise<TestImage> {
   const key = JSON.stringify([variant, options])
@@ -56,7 +56,7 @@ async function runBuilder(variant: Variant, options: TestImageOptions): Promise<
   return JSON.parse(output) as TestImage
 }
 
-/** Why images cannot be built here; undefined when they can. */
+/** Returns the reason why images cannot be built here, or undefined if they can. */
 export function imageMissing(): string | undefined {
   if (!hasRoot()) return 'building an image needs root'
   const programs = ['mmdebstrap', 'apt-get', 'flock', 'unshare', 'systemctl', 'strip']

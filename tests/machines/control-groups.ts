@@ -2,14 +2,14 @@ import { existsSync, readdirSync, readFileSync, rmdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { until } from '../until.ts'
 
-/** Where control groups are: one tree, or besides those of single controllers the two that systemd keeps. */
+/** The cgroup hierarchies: the unified one, or on cgroup v1 the two that systemd maintains. */
 const TREES: readonly string[] = ['/sys/fs/cgroup', '/sys/fs/cgroup/systemd', '/sys/fs/cgroup/unified']
-/** Groups of this project's tests begin with the process id of who made them. */
+/** The names of test cgroups start with the PID of the process that created them. */
 const NAME = /^muster-(\d+)-/
 
 /**
- * Shell lines that put the shell, and what it becomes, into a group of its own by the name `$group`: two containers in one
- * group would each take the other's processes for its own.
+ * Shell commands that move the shell into its own cgroup, `$group`. Two containers in one cgroup would each treat the
+ * other's processes as their own.
  */
 export const ENTER_GROUP = `for tree in ${TREES.join(' ')}; do
   [ -e "$tree/cgroup.procs" ] || continue
@@ -17,7 +17,7 @@ export const ENTER_GROUP = `for tree in ${TREES.join(' ')}; do
   echo $$ > "$tree/$group/cgroup.procs"
 done`
 
-/** All trees of this computer, with those of single controllers. */
+/** Lists all cgroup hierarchies on this host, including per-controller ones. */
 export function groupTrees(): readonly string[] {
   const mounts = readFileSync('/proc/self/mounts', 'utf8')
     .split('\n')
@@ -26,22 +26,22 @@ export function groupTrees(): readonly string[] {
 }
 
 /**
- * Removes a group whose processes have been ended; ends and removes those of test runs that were killed.
+ * Removes a cgroup whose processes have been stopped, and cleans up any left by killed test runs.
  *
- * @param trees - where it is; those of `ENTER_GROUP` when left out
+ * @param trees - the hierarchies to search; by default, those of `ENTER_GROUP`
  */
 export async function removeGroup(name: string, trees = TREES): Promise<void> {
   for (const tree of trees.filter((path) => existsSync(join(path, 'cgroup.procs')))) {
     const left = readdirSync(tree).filter((entry) => isOfDeadProcess(entry) || entry === name)
     for (const entry of left) {
       if (entry !== name) endProcesses(join(tree, entry))
-      // The kernel needs a moment to bury the last process.
+      // The kernel needs a moment to reap the last process.
       await until(`the control group ${entry} to be empty`, () => isRemoved(join(tree, entry)))
     }
   }
 }
 
-/** The machine of a test run that was killed: its init may have outlived the container's own program. */
+/** Kills the machine of a killed test run, whose init may have outlived the container process. */
 function endProcesses(path: string): void {
   for (const entry of readdirSync(path, { withFileTypes: true })) {
     if (entry.isDirectory()) endProcesses(join(path, entry.name))
@@ -51,7 +51,7 @@ function endProcesses(path: string): void {
     try {
       process.kill(pid, 'SIGKILL')
     } catch {
-      // The end of another has taken it along.
+      // It already exited along with another process.
     }
   }
 }

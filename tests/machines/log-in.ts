@@ -1,28 +1,28 @@
 import type { SerialConsole } from './serial-console.ts'
 
-/** A person who is logged in on a console. */
+/** A login session on a console. */
 export interface Shell {
-  /** Runs a command; gives what it printed, without spaces around. @throws when it ends with another code than 0 */
+  /** Runs a command and returns its trimmed output. @throws if the exit code is not 0 */
   run(command: string): Promise<string>
   logOut(): Promise<void>
 }
 
 /**
- * The prompt of a getty; `login` also says when the last login was. Not only at the end of what is shown: the kernel and
- * cloud-init write on the same console whenever they like.
+ * Matches a getty prompt, but not the "Last login" line. It is not anchored to the end, because the kernel and
+ * cloud-init write to the same console at any time.
  */
 const LOGIN = /^(?!Last )\S+ login: /m
-/** A getty asks anew whenever its issue file has changed, and forgets what was typed: a person types it again. */
+/** Maximum login attempts. A getty discards input and prompts again whenever its issue file changes. */
 const MAX_TRIES = 10
 
-/** Logs in on a console that shows the login prompt, or will. @throws when the machine refuses it again and again */
+/** Waits for the login prompt and logs in. @throws if every attempt fails */
 export async function logIn(console: SerialConsole, user: string, password: string): Promise<Shell> {
   await console.expect(LOGIN)
   for (let tries = 0; tries < MAX_TRIES; tries++) if (await isLetIn(console, user, password)) return shellOn(console)
   throw new Error(`${user} cannot log in:\n${console.text().slice(-2_000)}`)
 }
 
-/** One try at a login prompt; ends at the prompt of a shell, or at the next login prompt. */
+/** Makes one login attempt, which ends at a shell prompt or at the next login prompt. */
 async function isLetIn(console: SerialConsole, user: string, password: string): Promise<boolean> {
   const named = console.position()
   console.type(`${user}\n`)
@@ -40,7 +40,7 @@ function shellOn(console: SerialConsole): Shell {
     async run(command) {
       commands += 1
       const from = console.position()
-      // The quotes keep the echo of what is typed from looking like what is printed.
+      // The quotes keep the echoed input from matching the output pattern.
       console.type(`echo '<'${commands}; ${command}; printf '\\n>'${commands}:%s'\\n' $?\n`)
       const pattern = new RegExp(`^<${commands}\\n([\\s\\S]*?)^>${commands}:(\\d+)$`, 'm')
       const [, output = '', code] = await console.expect(pattern, { after: from })

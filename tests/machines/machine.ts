@@ -1,62 +1,62 @@
 import type { SerialConsole } from './serial-console.ts'
 
-/** Data for cloud-init that a machine finds at its boot, as NoCloud has it. */
+/** A NoCloud seed for cloud-init. */
 export interface Seed {
   readonly instanceId: string
   /** @default nothing */
   readonly userData?: string
 }
 
-/** What a machine is made from. */
+/** Options for creating a machine. */
 export interface MachineParts {
-  /** Name among the machines of its site. */
+  /** Unique within the site. */
   readonly name: string
   readonly variant: 'stock' | 'baked'
   /** @default none: no datasource is found */
   readonly seed?: Seed
-  /** Files laid on the image, by absolute path, mode 0600 and root's. */
+  /** Files to add to the image, by absolute path. They are owned by root, with mode 0600. */
   readonly files?: Readonly<Record<string, string>>
 }
 
-/** A machine with a disk of its own, real or nearly so. Everything of it ends with its site. */
+/** A VM or container with its own disk. It is removed with its site. */
 export interface Machine {
   readonly name: string
-  /** In the network segment that it shares with the other machines of its site. */
+  /** Address on the network segment that the site's machines share. */
   readonly address: string
-  /** Since it was last switched on. */
+  /** The console since the last power-on. */
   console(): SerialConsole
-  /** Switches it on; its console then shows how far it is. */
+  /** Powers the machine on. Follow the boot on its console. */
   start(): Promise<void>
-  /** As the plug pulled: nothing is asked, nothing is flushed. */
+  /** Powers off immediately, without a shutdown or a flush. */
   cutPower(): Promise<void>
-  /** Tells it to stop as its owner would, and waits until it is off. */
+  /** Shuts down gracefully, and waits until the machine is off. */
   shutDown(): Promise<void>
-  /** Writes what its screen shows as a PNG; undefined when it has none. */
+  /** Saves the screen as a PNG. Undefined if the machine has no screen. */
   screenshot?(path: string): Promise<void>
-  /** Another machine whose disk begins as a copy of this one's; this one must be off. */
+  /** Creates another machine from a copy of this one's disk. This machine must be off. */
   clone(parts: { readonly name: string; readonly seed: Seed }): Promise<Machine>
 }
 
-/** Makes machines of one kind. */
+/** Creates machines of one kind. */
 export interface MachineMaker {
   /** For messages: `nspawn`, `QEMU`. */
   readonly kind: string
-  /** Why such machines cannot be made here; undefined when they can. */
+  /** Returns the reason why such machines cannot be created here, or undefined if they can. */
   missing(): string | undefined
-  /** Makes a machine; it is off. */
+  /** Creates a machine, powered off. */
   make(location: MachineLocation, parts: MachineParts): Promise<Machine>
 }
 
-/** Where a machine stands. */
+/** The network and folder allocated to a machine. */
 export interface MachineLocation {
   /** Network namespace, whose `eth0` has the address. */
   readonly namespace: string
   readonly address: string
   readonly gateway: string
-  /** For its files; removed by its owner after the machine is off. */
+  /** Folder for the machine's files. The site removes it once the machine is off. */
   readonly folder: string
-  /** Makes another place, for a clone. */
+  /** Allocates another location, for a clone. */
   another(name: string): MachineLocation
-  /** Told how to switch the machine off in a hurry: at the end, whatever happened. */
+  /** Registers a forced power-off that always runs during cleanup. */
   atEnd(stop: () => Promise<void>): void
 }

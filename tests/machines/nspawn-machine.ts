@@ -10,7 +10,7 @@ import type { Machine, MachineLocation, MachineMaker, MachineParts, Seed } from 
 import { offInTime } from './off-in-time.ts'
 import { createSerialConsole, type SerialConsole } from './serial-console.ts'
 
-/** Mounts the disk (an overlay over the image), and becomes nspawn; all mounts and all processes end with it. */
+/** Mounts the disk (an overlay on the image) and execs nspawn. All mounts and processes end with it. */
 const BOOT = `group="$4"
 ${ENTER_GROUP}
 mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/disk,workdir=$2/work" "$2/root"
@@ -20,19 +20,19 @@ exec systemd-nspawn --quiet --machine="$3" --directory="$2/root" --network-names
   --bind-ro="$2/seed:/var/lib/cloud/seed"`
 
 /**
- * With a tree of processes of its own, of which nspawn is the first: the machine cannot outlive nspawn, nor nspawn the
- * program that made the tree, nor that one the terminal that `script` holds.
+ * Runs nspawn as PID 1 of a new PID namespace. The machine then cannot outlive nspawn, nspawn cannot outlive unshare,
+ * and unshare cannot outlive the terminal that `script` provides.
  */
 const UNSHARE = 'unshare --mount --propagation private --pid --fork --kill-child --mount-proc'
-/** A machine stops in a few seconds; one of its programs may take its whole time, 100 s. */
+/** Shutdown usually takes a few seconds, but a service may use its full 100 s stop timeout. */
 const SHUT_DOWN_LIMIT_MS = 180_000
 
-/** Machines as containers with an init of their own: no kernel of their own, but seconds to boot. */
+/** Runs machines as containers with their own init. They share the host's kernel, but boot in seconds. */
 export const nspawnMaker: MachineMaker = {
   kind: 'nspawn',
   missing() {
     if (!hasRoot()) return 'systemd-nspawn needs root'
-    return hasProgram('systemd-nspawn') ? undefined : 'needs systemd-nspawn of Debian package systemd-container'
+    return hasProgram('systemd-nspawn') ? undefined : 'needs systemd-nspawn (Debian package systemd-container)'
   },
   async make(location, parts) {
     const image = await testImage(parts.variant)
@@ -49,8 +49,8 @@ export const nspawnMaker: MachineMaker = {
 }
 
 /**
- * The lab has set the card up: networkd of Debian 12 asks kernels younger than its own for addresses in a way that they
- * refuse, and a container has the kernel of its host.
+ * Keeps the interface as the lab configured it. A container uses the host's kernel, and newer kernels reject the
+ * address requests of Debian 12's networkd.
  */
 const NETWORK = `[Match]
 Name=eth0
@@ -74,9 +74,9 @@ function writeSeed(folder: string, seed: Seed | undefined): void {
 /** A machine that is on. */
 interface Running {
   readonly console: SerialConsole
-  /** Ended when the machine is off. */
+  /** Resolves when the machine is off. */
   readonly ended: Promise<unknown>
-  /** Process id of the program above nspawn. */
+  /** PID of nspawn's parent. */
   readonly pid: number
 }
 
@@ -125,7 +125,7 @@ function createNspawnMachine(location: MachineLocation, { name }: MachineParts, 
 }
 
 async function boot(name: string, args: readonly string[], pidFile: string): Promise<Running> {
-  // `script` gives it a terminal, and hangs that up when this process is gone: the machine ends then, too.
+  // `script` provides a terminal and hangs it up when this process exits, which also stops the machine.
   const quoted = args.map((arg) => `'${arg}'`).join(' ')
   const command = `echo $$ > '${pidFile}'; exec ${UNSHARE} sh -ec '${BOOT}' sh ${quoted}`
   writeFileSync(pidFile, '')
@@ -144,13 +144,13 @@ async function boot(name: string, args: readonly string[], pidFile: string): Pro
   return { console: feed.console, ended: program.ended, pid }
 }
 
-/** The program above nspawn, and nspawn. */
+/** Kills nspawn and its parent. */
 function killTree(pid: number): void {
   for (const one of [...childrenOf(pid), pid]) {
     try {
       process.kill(one, 'SIGKILL')
     } catch {
-      // It has ended by itself.
+      // It has already exited.
     }
   }
 }

@@ -9,22 +9,22 @@ import type { Machine, MachineLocation, MachineMaker, MachineParts, Seed } from 
 import { offInTime } from './off-in-time.ts'
 import { createSerialConsole, type SerialConsole } from './serial-console.ts'
 
-/** How QEMU machines differ from the usual one. */
+/** Optional hardware for QEMU machines. */
 export interface QemuOptions {
-  /** With a video card that shows the first console, in text mode of 80x25. @default false */
+  /** Adds a video card that shows the first console in 80x25 text mode. @default false */
   readonly hasScreen?: boolean
-  /** With a card in a segment that the machines of a site share, besides the way to its coordinator. @default false */
+  /** Adds a second network interface, on a segment that the site's machines share. @default false */
   readonly hasSegment?: boolean
 }
 
-/** What no guest of these tests needs is left out; `mitigations` and watchdog cost an emulated processor much. */
+/** Kernel command line. Mitigations and the watchdog are disabled because they are expensive under emulation. */
 const KERNEL_LINE = 'root=/dev/nvme0n1 rw quiet mitigations=off nowatchdog'
 const CPU = ['-accel', 'tcg,thread=multi,tb-size=256', '-machine', 'q35', '-cpu', 'Nehalem', '-smp', '1', '-m', '768']
 
-/** An emulated machine needs a minute when the real one is busy; one of its programs may take its whole time, 100 s. */
+/** Shutdown takes a minute on a busy host, and a service may use its full 100 s stop timeout. */
 const SHUT_DOWN_LIMIT_MS = 300_000
 
-/** Real machines, emulated: a kernel of their own, and minutes to boot. */
+/** Runs fully emulated machines. They have their own kernel, but take minutes to boot. */
 export function createQemuMaker(options: QemuOptions = {}): MachineMaker {
   return {
     kind: 'QEMU',
@@ -50,7 +50,7 @@ async function copyDisk(from: string, folder: string): Promise<void> {
   await runTool('cp', ['--sparse=always', '--reflink=auto', from, join(folder, 'disk.raw')])
 }
 
-/** Into the file system of the disk, without mounting it. */
+/** Writes files into the disk's file system without mounting it. */
 async function writeIntoDisk(folder: string, files: Readonly<Record<string, string>>): Promise<void> {
   const commands: string[] = []
   for (const [index, [path, text]] of Object.entries(files).entries()) {
@@ -138,7 +138,7 @@ function argumentsOf(
     ...(hasScreen === true ? ['-device', 'VGA'] : []),
     ...['-qmp', `unix:${join(location.folder, 'qmp')},server=on,wait=off`],
     ...['-kernel', kernel, '-append', `${consoles} ${KERNEL_LINE}`],
-    // What is not asked to be on the disk may wait; what QEMU has written stays when QEMU is killed.
+    // Skip host flushes. Data that QEMU has written still survives when QEMU is killed.
     ...['-drive', `file=${join(location.folder, 'disk.raw')},format=raw,if=none,id=d0,cache=unsafe`],
     ...['-device', 'nvme,id=nvme,serial=muster', '-device', 'nvme-ns,drive=d0,bus=nvme,nsid=1'],
     ...['-netdev', 'user,id=n0', '-device', `virtio-net-pci,netdev=n0,mac=${macOf(location, 1)}`],
@@ -149,15 +149,15 @@ function argumentsOf(
 }
 
 /**
- * At the controller of the disk, whose driver is built in. cloud-init decides whether there is a datasource before any
- * driver is loaded, and would not see a disk of another kind.
+ * Attaches the seed to the NVMe controller, whose driver is built in. cloud-init detects datasources before any module
+ * is loaded, so it would miss another kind of disk.
  */
 function seedArguments(file: string): readonly string[] {
   const drive = ['-drive', `file=${file},format=raw,if=none,id=d1,readonly=on`]
   return [...drive, '-device', 'nvme-ns,drive=d1,bus=nvme,nsid=2']
 }
 
-/** Datagrams of the site's network carry the frames of the segment. */
+/** The segment's frames are tunneled in datagrams over the site's network. */
 function segmentArguments(location: MachineLocation): readonly string[] {
   return [
     ...['-netdev', `socket,id=n1,mcast=230.77.0.1:7701,localaddr=${location.address}`],
@@ -169,20 +169,20 @@ function segmentAddress({ address }: MachineLocation): string {
   return `192.168.77.${address.split('.').at(-1)}`
 }
 
-/** Questions to all go where their route leads: not to the way out, but to the neighbours. */
+/** Routes multicast to the shared segment instead of the default gateway. */
 function segmentOf(location: MachineLocation): string {
   const card = `[Match]\nMACAddress=${macOf(location, 2)}\n\n[Network]\nAddress=${segmentAddress(location)}/24\n`
   return `${card}\n[Route]\nDestination=224.0.0.0/4\nScope=link\n`
 }
 
-/** Of the machine's first or second card. */
+/** MAC address of the machine's first or second interface. */
 function macOf({ address }: MachineLocation, card: 1 | 2): string {
   return `52:54:00:77:0${card}:${Number(address.split('.').at(-1)).toString(16).padStart(2, '0')}`
 }
 
 /**
- * In the namespace of the place, so that the machine's network is that of the site and nothing else. It does not
- * outlive this process.
+ * Starts QEMU in the location's namespace, so that the machine can reach only the site's network. QEMU does not outlive
+ * this process.
  */
 function boot({ namespace, folder }: MachineLocation, name: string, args: readonly string[]): Running {
   const inside = ['netns', 'exec', namespace, 'qemu-system-x86_64', ...args]

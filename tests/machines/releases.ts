@@ -4,33 +4,33 @@ import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { PROJECT_ROOT, startProgram } from '../program.ts'
 
-/** What a site's coordinator offers to machines, signed by a key of the site. */
+/** The releases that a site's coordinator serves, signed with the site's key. */
 export interface SiteReleases {
-  /** For `release.keys` of machines that are to believe it. */
+  /** The key that machines must have in `release.keys` to trust the releases. */
   readonly publicKey: string
-  /** Has a channel offer an executable. */
+  /** Publishes an executable on a channel. */
   publish(release: SiteRelease): Promise<void>
-  /** Has a channel offer a shell script in place of an executable. */
+  /** Publishes a shell script instead of an executable. */
   publishScript(release: Omit<SiteRelease, 'file'> & { readonly script: string }): Promise<void>
 }
 
 /** One release of a site. */
 export interface SiteRelease {
-  /** @default the channel that machines look at by themselves */
+  /** @default the channel that machines follow by default */
   readonly channel?: string
   readonly version: string
-  /** An executable by the name of the agent. */
+  /** Path of an executable with the agent's file name. */
   readonly file: string
 }
 
 const RELEASE = join(PROJECT_ROOT, 'packaging/src/release/main.ts')
 
-/** As the operator of a coordinator does: a key, and the agent of this checkout as the first release. */
+/** Generates a key and publishes this checkout's agent as the first release, as an operator would. */
 export async function createReleases(folder: string): Promise<SiteReleases> {
   const key = join(folder, 'release.key')
   const publicKey = (await runRelease(['keygen', '--out', key])).trim()
   const publish = async ({ channel = DEFAULT_CHANNEL, version, file }: SiteRelease) => {
-    // An executable for tests does not tell a commit.
+    // Test builds do not report a commit.
     const output = ['--release-version', version, '--commit', '000000000000', '--channel', channel]
     await runRelease(['publish', '--key', key, '--dist', join(folder, 'dist'), ...output, file])
   }

@@ -1,7 +1,7 @@
-/** Root of machines that are looked at while nobody owns them, or at what is root's. */
+/** Root credentials, for inspecting unpaired machines and root-only files. */
 export const ROOT = { name: 'root', password: 'looksAround' } as const
 
-/** The least that cloud-init does: it gives root that password. */
+/** A minimal cloud-config that sets the root password. */
 export const ROOT_CLOUD_CONFIG = `#cloud-config
 locale: C.UTF-8
 chpasswd:

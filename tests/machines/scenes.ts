@@ -3,22 +3,18 @@ import { logIn, type Shell } from './log-in.ts'
 import type { Machine, MachineParts } from './machine.ts'
 import type { Site } from './site.ts'
 
-/** The user whom the contexts of these tests make. */
+/** The user that the test contexts create. */
 export const USER = { name: 'physicist', password: 'Higgs125GeV' } as const
-/** Each run of the script of a context adds a line to it. */
+/** Each run of a context's script appends a line to this file. */
 export const SCRIPT_LOG = '/var/log/script-of-context'
 
-/**
- * A context that makes the user, and whose script notes that it has run.
- *
- * @param script - goes on in the script
- */
+/** Returns a context that creates the user, with a script that logs each run. @param script - appended to the script */
 export function contextText(script = ''): string {
   const users = `users=${USER.name}:${USER.name}:${USER.password}`
   return `#!/bin/bash\necho run >> ${SCRIPT_LOG}\n${script}\nexit 0\n\n[amiconfig]\nplugins=cernvm\n\n[cernvm]\n${users}\n`
 }
 
-/** A machine with the agent in its image, which knows its coordinator; it is on. */
+/** Starts a machine from the baked image, configured with the site's coordinator. */
 export async function startBaked(site: Site, parts: Omit<MachineParts, 'variant'>): Promise<Machine> {
   const files = { '/etc/muster/agent.conf': `coordinator = ${site.coordinator.url}\n`, ...parts.files }
   const machine = await site.machine({ ...parts, variant: 'baked', files })
@@ -26,7 +22,7 @@ export async function startBaked(site: Site, parts: Omit<MachineParts, 'variant'
   return machine
 }
 
-/** Publishes a context, as its author would. */
+/** Saves a context with the CLI. */
 export async function publish(site: Site, name: string, text: string): Promise<void> {
   await site.musterDone(['context', 'save', '-', '--name', name], text)
 }
@@ -39,10 +35,10 @@ export async function pair(site: Site, machine: Machine, context: string): Promi
   await machine.console().expect(/This machine belongs to alice/)
 }
 
-/** Logs in on the console as the user that the context has made, and waits until nothing else writes there any more. */
+/** Logs in on the console as the context's user, and waits until cloud-init has stopped writing to it. */
 export async function logInAsUser(machine: Machine): Promise<Shell> {
   const shell = await logIn(machine.console(), USER.name, USER.password)
-  // Whatever it thinks of itself: an image without locales is an error to it.
+  // Ignore the status, because cloud-init reports an error on an image without locales.
   await shell.run('cloud-init status --wait || true')
   return shell
 }

@@ -1,46 +1,46 @@
 import { createConsoleFilter, lastPin } from '@muster/cli/vm/console-text.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 
-/** How long anything on a console may take before the test says that it does not come: machines may be emulated, and busy. */
+/** Default timeout for console output. It is generous because machines may be emulated and busy. */
 export const CONSOLE_LIMIT_MS = 600_000
-/** Lines of a console that a failure shows. */
+/** Number of console lines to include in a failure message. */
 const TAIL_LINES = 60
 
-/** How something on a console is waited for. */
+/** Options for waiting for console output. */
 export interface ExpectOptions {
-  /** Only what comes behind this place; see `position`. @default the start */
+  /** Matches only output after this offset; see `position`. @default the start */
   readonly after?: number
   readonly timeoutMs?: number
 }
 
 /** The serial console of a machine since it was switched on. */
 export interface SerialConsole {
-  /** All that it has shown, as a person reads it. */
+  /** All output so far, as plain text. */
   text(): string
-  /** The place behind all that it has shown until now. */
+  /** The offset of the end of the output so far. */
   position(): number
   /**
-   * Waits for what matches.
+   * Waits for output that matches the pattern.
    *
-   * @throws when it does not come in time, or the machine ends; the message has the tail of the console
+   * @throws on timeout or if the machine stops, with the tail of the console
    */
   expect(pattern: RegExp, options?: ExpectOptions): Promise<RegExpExecArray>
   /** Waits for a PIN that differs from `before`, the last of them when there are several. */
   pin(before?: string): Promise<string>
-  /** Types. */
+  /** Sends keyboard input. */
   type(text: string): void
 }
 
-/** The end of the console that the machine holds. */
+/** The machine's end of the console. */
 export interface ConsoleFeed {
   readonly console: SerialConsole
-  /** The machine has sent something. */
+  /** Appends output from the machine. */
   receive(piece: string): void
-  /** The machine is off; whoever waits hears so. */
+  /** Closes the console after power-off, which rejects pending waits. */
   close(why: string): void
 }
 
-/** Makes a console. @param name - of the machine, for messages @param write - takes what is typed */
+/** Creates a console. @param name - the machine's name, for messages @param write - receives keyboard input */
 export function createSerialConsole(name: string, write: (text: string) => void): ConsoleFeed {
   const read = createConsoleFilter()
   const watchers = new Set<() => void>()
@@ -50,11 +50,11 @@ export function createSerialConsole(name: string, write: (text: string) => void)
     for (const watcher of [...watchers]) watcher()
   }
 
-  /** Resolves with the first thing found, at once or after something has come. */
+  /** Resolves with the first result of `find`, which runs immediately and after each piece of output. */
   function wait<T>(what: string, find: () => T | undefined, timeoutMs: number): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>()
     const over = new AbortController()
-    const fail = (why: string) => reject(new Error(`${name}: ${what} did not come: ${why}\n${tailOf(text)}`))
+    const fail = (why: string) => reject(new Error(`${name}: ${what} did not appear: ${why}\n${tailOf(text)}`))
     const watcher = () => {
       const found = find()
       if (found !== undefined) resolve(found)

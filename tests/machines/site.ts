@@ -7,19 +7,19 @@ import { until } from '../until.ts'
 import type { Machine, MachineLocation, MachineMaker, MachineParts } from './machine.ts'
 import { createReleases, type SiteReleases } from './releases.ts'
 
-/** One network with a coordinator, its owner's command line, and machines. Nothing of it is visible outside. */
+/** An isolated network with a coordinator, the owner's CLI, and machines. */
 export interface Site {
   readonly coordinator: SiteCoordinator
   readonly releases: SiteReleases
   /** `muster` on a computer in this network, signed in as `alice`. */
   muster(args: readonly string[], stdin?: string): Promise<Ended>
-  /** The same, of which success is expected. @throws when it ends with another code than 0 */
+  /** Like `muster`, but expects success. @throws if the exit code is not 0 */
   musterDone(args: readonly string[], stdin?: string): Promise<string>
-  /** Another program on that computer. */
+  /** Runs another program on the same computer. */
   onLaptop(program: string, args: readonly string[]): Promise<Ended>
-  /** A machine that is off. */
+  /** Creates a machine, powered off. */
   machine(parts: MachineParts): Promise<Machine>
-  /** Switches everything off and removes it. Works at any time, and more than once. */
+  /** Stops and removes everything. Safe to call at any time, and more than once. */
   remove(): Promise<void>
 }
 
@@ -28,7 +28,7 @@ export interface SiteCoordinator {
   /** Where machines find it. */
   readonly url: string
   start(): Promise<void>
-  /** Stops it; its data stay. */
+  /** Stops the coordinator and keeps its data. */
   stop(): Promise<void>
 }
 
@@ -36,7 +36,7 @@ const PORT = 8080
 const PASSWORD = 'a long enough password'
 const START_LIMIT_MS = 300_000
 
-/** Of a coordinator that does not answer yet. */
+/** A script that checks whether the coordinator is ready. */
 const CHECK_READY = `const url = process.argv[1] + '/readyz'
 fetch(url, { signal: AbortSignal.timeout(5000) }).then((answer) => process.exit(answer.ok ? 0 : 1), () => process.exit(1))`
 
@@ -48,7 +48,7 @@ fetch(url + '/api/v2/accounts', { method: 'POST', headers, body }).then(async (a
   process.exit(answer.ok ? 0 : 1)
 })`
 
-/** Makes a site and starts its coordinator, which serves the agent of this checkout to stock images. */
+/** Creates a site and starts its coordinator, which serves this checkout's agent to stock images. */
 export async function createSite(maker: MachineMaker): Promise<Site> {
   sweepFolders()
   const folder = mkdtempSync(join(tmpdir(), `muster-site-${process.pid}-`))
@@ -99,7 +99,7 @@ export async function createSite(maker: MachineMaker): Promise<Site> {
   }
 }
 
-/** Does each of the steps, whatever becomes of the others. @throws what the first has failed with */
+/** Runs every step, even if some fail. @throws the first error */
 async function removeAll(steps: readonly (() => Promise<void>)[]): Promise<void> {
   const failures: unknown[] = []
   for (const step of steps) await step().catch((error: unknown) => failures.push(error))

@@ -2,16 +2,19 @@ import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 
 /**
- * `npm run check [-- --fix]`: types, lint and format of everything; all are run, so that one call shows all problems.
- * `--fix` formats and mends what can be mended safely.
+ * `npm run check [-- --fix]`: checks types, lint rules and formatting. Every step runs, so one call shows all problems.
+ * `--fix` formats the code and applies safe fixes.
  */
 const root = join(import.meta.dirname, '../..')
 const tsc = join(root, 'node_modules/.bin/tsc')
-/** By its platform package: the registry may lack the packages of other platforms, which the wrapper insists on. */
+/**
+ * Runs Biome from its platform package, because the wrapper requires other platforms' packages, which the registry may
+ * lack.
+ */
 const biome = join(root, `node_modules/@biomejs/cli-linux-${process.arch}/biome`)
 const fix = process.argv.includes('--fix') ? ['--write'] : []
 
-/** Checks one project, and only what has changed since the last time. */
+/** Returns the command that type-checks one project incrementally. */
 function typesOf(project: string): readonly string[] {
   const known = join(root, '.cache/types', `${project.replaceAll(/\W/g, '-')}.tsbuildinfo`)
   return [tsc, '-p', project, '--incremental', '--tsBuildInfoFile', known]

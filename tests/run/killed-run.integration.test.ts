@@ -8,7 +8,7 @@ import { until } from '../until.ts'
 const VITEST = join(PROJECT_ROOT, 'node_modules/vitest/vitest.mjs')
 const PATIENCE = { timeoutMs: 50_000 }
 
-/** Whether a process is there and not merely waiting for its parent to take notice of its end. */
+/** Whether a process exists and is not a zombie. */
 function runs(pid: number): boolean {
   try {
     return !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'))
@@ -17,7 +17,7 @@ function runs(pid: number): boolean {
   }
 }
 
-/** A run of vitest with one test, which has started a program. */
+/** Starts a vitest run with a single test that starts a program. */
 async function startRun() {
   const folder = mkdtempSync(join(tmpdir(), 'muster-killed-run-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
@@ -38,7 +38,7 @@ async function startRun() {
 }
 
 test.each(['run', 'worker'] as const)(
-  'a %s of tests that is killed takes the programs of its tests along',
+  'killing a test %s also kills the programs that its tests started',
   async (one) => {
     const pids = await startRun()
     expect(runs(pids.program)).toBe(true)

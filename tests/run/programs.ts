@@ -4,36 +4,40 @@ import { accessSync, constants, existsSync, rmSync, writeFileSync } from 'node:f
 import { delimiter, join } from 'node:path'
 import { postgresProgramFolders } from '../postgres/program-folders.ts'
 
-/** A program of the machine that some tests need, and the Debian package that has it. */
+/** A system program that some tests need, and the Debian package that provides it. */
 export interface NeededProgram {
   readonly program: string
   readonly debianPackage: string
   readonly neededFor: string
-  /** Folders to look into besides the search path. */
+  /** Folders to search in addition to PATH. */
   readonly folders?: () => readonly string[]
-  /** The one folder that counts: another program of this name may be on the search path. */
+  /** The only folder to search, for when PATH may have a different program with the same name. */
   readonly onlyIn?: string
 }
 
-/** Everything beyond node and its packages that the tests of every day use. */
+/** The system programs that `npm test` needs. */
 export const EVERYDAY_PROGRAMS: readonly NeededProgram[] = [
-  { program: 'chromium-headless-shell', debianPackage: 'chromium-headless-shell', neededFor: 'tests of the pages' },
-  { program: 'unshare', debianPackage: 'util-linux', neededFor: 'tests in namespaces of their own' },
-  { program: 'setpriv', debianPackage: 'util-linux', neededFor: 'ending programs with the tests that started them' },
+  { program: 'chromium-headless-shell', debianPackage: 'chromium-headless-shell', neededFor: 'browser tests' },
+  { program: 'unshare', debianPackage: 'util-linux', neededFor: 'tests in separate namespaces' },
+  { program: 'setpriv', debianPackage: 'util-linux', neededFor: 'stopping programs when their tests exit' },
   { program: 'age', debianPackage: 'age', neededFor: 'opening sealed contexts with the age program' },
-  { program: 'ip', debianPackage: 'iproute2', neededFor: 'tests over networks of their own, with faults' },
-  { program: 'dig', debianPackage: 'bind9-dnsutils', neededFor: 'asking the DNS of the agent as people do' },
-  { program: 'python3', debianPackage: 'python3', neededFor: 'the part handler, and downloads by the bootstrap' },
-  { program: 'ps', debianPackage: 'procps', neededFor: 'looking at the processes of machines' },
+  { program: 'ip', debianPackage: 'iproute2', neededFor: 'tests with isolated networks and fault injection' },
+  { program: 'dig', debianPackage: 'bind9-dnsutils', neededFor: "querying the agent's DNS server" },
+  { program: 'python3', debianPackage: 'python3', neededFor: 'the part handler and bootstrap downloads' },
+  { program: 'ps', debianPackage: 'procps', neededFor: 'inspecting the processes of machines' },
   { program: 'xz', debianPackage: 'xz-utils', neededFor: 'tarballs of the executables' },
-  { program: 'shellcheck', debianPackage: 'shellcheck', neededFor: 'reading scripts that are run in machines' },
-  { program: 'zsh', debianPackage: 'zsh', neededFor: 'completing commands in the shells that people use' },
-  { program: 'fish', debianPackage: 'fish', neededFor: 'completing commands in the shells that people use' },
-  { program: 'busybox', debianPackage: 'busybox', neededFor: 'running the bootstrap with a small shell' },
-  { program: 'curl', debianPackage: 'curl', neededFor: 'the bootstrap with each program that fetches' },
-  { program: 'wget', debianPackage: 'wget', neededFor: 'the bootstrap with each program that fetches' },
-  { program: 'strip', debianPackage: 'binutils', neededFor: 'building the executables, and what they need of glibc' },
-  { program: 'setfiles', debianPackage: 'policycoreutils', neededFor: 'labelling images that have SELinux' },
+  { program: 'shellcheck', debianPackage: 'shellcheck', neededFor: 'linting scripts that run on machines' },
+  { program: 'zsh', debianPackage: 'zsh', neededFor: 'shell completion tests' },
+  { program: 'fish', debianPackage: 'fish', neededFor: 'shell completion tests' },
+  { program: 'busybox', debianPackage: 'busybox', neededFor: 'running the bootstrap in a minimal shell' },
+  { program: 'curl', debianPackage: 'curl', neededFor: 'testing the bootstrap with each download tool' },
+  { program: 'wget', debianPackage: 'wget', neededFor: 'testing the bootstrap with each download tool' },
+  {
+    program: 'strip',
+    debianPackage: 'binutils',
+    neededFor: 'building the executables and checking their glibc requirements',
+  },
+  { program: 'setfiles', debianPackage: 'policycoreutils', neededFor: 'labeling SELinux images' },
   {
     program: 'initdb',
     debianPackage: 'postgresql',
@@ -45,48 +49,48 @@ export const EVERYDAY_PROGRAMS: readonly NeededProgram[] = [
 /** Additional programs for system tests and images. They take a minute to install. */
 const MACHINE_PROGRAMS: readonly NeededProgram[] = [
   { program: 'mmdebstrap', debianPackage: 'mmdebstrap', neededFor: 'tests that apply contexts to a Debian tree' },
-  { program: 'nft', debianPackage: 'nftables', neededFor: 'tests over networks of their own, with faults' },
+  { program: 'nft', debianPackage: 'nftables', neededFor: 'tests with isolated networks and fault injection' },
   { program: 'socat', debianPackage: 'socat', neededFor: 'slow links between networks, where the kernel has no netem' },
   { program: 'systemd-nspawn', debianPackage: 'systemd-container', neededFor: 'booting images in containers' },
-  { program: 'systemd-analyze', debianPackage: 'systemd', neededFor: 'judging the units of an image' },
+  { program: 'systemd-analyze', debianPackage: 'systemd', neededFor: "verifying an image's systemd units" },
   { program: 'rpmbuild', debianPackage: 'rpm', neededFor: 'building RPM packages' },
-  { program: 'lxd', debianPackage: 'lxd', neededFor: 'making machines in real clouds on this computer' },
-  { program: 'dnsmasq', debianPackage: 'dnsmasq-base', neededFor: 'addresses for the machines of these clouds' },
-  { program: 'munged', debianPackage: 'munge', neededFor: 'trying the ready contexts for Slurm' },
-  { program: 'slurmctld', debianPackage: 'slurmctld', neededFor: 'trying the ready contexts for Slurm' },
-  { program: 'slurmd', debianPackage: 'slurmd', neededFor: 'trying the ready contexts for Slurm' },
-  { program: 'srun', debianPackage: 'slurm-client', neededFor: 'trying the ready contexts for Slurm' },
-  { program: 'openssl', debianPackage: 'openssl', neededFor: 'certificates for the clients of these clouds' },
+  { program: 'lxd', debianPackage: 'lxd', neededFor: 'launching machines in real local clouds' },
+  { program: 'dnsmasq', debianPackage: 'dnsmasq-base', neededFor: 'DHCP in the local clouds' },
+  { program: 'munged', debianPackage: 'munge', neededFor: 'testing the ready-made Slurm contexts' },
+  { program: 'slurmctld', debianPackage: 'slurmctld', neededFor: 'testing the ready-made Slurm contexts' },
+  { program: 'slurmd', debianPackage: 'slurmd', neededFor: 'testing the ready-made Slurm contexts' },
+  { program: 'srun', debianPackage: 'slurm-client', neededFor: 'testing the ready-made Slurm contexts' },
+  { program: 'openssl', debianPackage: 'openssl', neededFor: 'client certificates for the local clouds' },
   {
     program: 'aws',
     debianPackage: 'awscli',
-    neededFor: 'trying the played EC2 with the client of AWS',
+    neededFor: 'testing the fake EC2 with the AWS CLI',
     onlyIn: '/usr/bin',
   },
   {
     program: 'cs',
     debianPackage: 'python3-cs',
-    neededFor: 'trying the played CloudStack with a client from elsewhere',
+    neededFor: 'testing the fake CloudStack with a third-party client',
     onlyIn: '/usr/lib/python3/dist-packages',
   },
   {
     program: 'openstack',
     debianPackage: 'python3-openstackclient',
-    neededFor: "trying the played OpenStack with OpenStack's own client",
+    neededFor: 'testing the fake OpenStack with the official client',
     onlyIn: '/usr/bin',
   },
 ]
 
-/** All of them. */
+/** The programs for both `npm test` and the system tests. */
 export const NEEDED_PROGRAMS: readonly NeededProgram[] = [...EVERYDAY_PROGRAMS, ...MACHINE_PROGRAMS]
 
 /** Additional programs for `npm run test:system -- vm`. */
 export const VM_PROGRAMS: readonly NeededProgram[] = [
   { program: 'qemu-system-x86_64', debianPackage: 'qemu-system-x86', neededFor: 'machines under QEMU' },
-  { program: 'qemu-img', debianPackage: 'qemu-utils', neededFor: 'disks of machines on this computer' },
-  { program: 'ssh', debianPackage: 'openssh-client', neededFor: 'logging in to them' },
-  { program: 'grub-mkimage', debianPackage: 'grub-pc-bin', neededFor: 'disks that boot by themselves' },
-  { program: 'xorriso', debianPackage: 'xorriso', neededFor: 'data for cloud-init in machines under QEMU' },
+  { program: 'qemu-img', debianPackage: 'qemu-utils', neededFor: 'disks for local VMs' },
+  { program: 'ssh', debianPackage: 'openssh-client', neededFor: 'logging in to local VMs' },
+  { program: 'grub-mkimage', debianPackage: 'grub-pc-bin', neededFor: 'bootable disks' },
+  { program: 'xorriso', debianPackage: 'xorriso', neededFor: 'cloud-init seeds for QEMU machines' },
 ]
 
 /** Whether a program is on the search path. */
@@ -101,11 +105,7 @@ export function hasProgram(program: string, searchPath: string): boolean {
   })
 }
 
-/**
- * Installs the Debian packages of programs that are missing, when that is possible here.
- *
- * @returns the programs that are missing still
- */
+/** Installs the Debian packages for missing programs, if possible. @returns the programs that are still missing */
 export async function installMissingPrograms(
   searchPath: string,
   report: (line: string) => void,
@@ -125,7 +125,7 @@ function isMissing({ program, folders, onlyIn }: NeededProgram, searchPath: stri
   return !hasProgram(program, onlyIn ?? [searchPath, ...(folders?.() ?? [])].join(delimiter))
 }
 
-/** Debian starts the services that it installs, unless this program says no. The tests start their own. */
+/** Uses policy-rc.d to stop Debian from starting the services that it installs. The tests start their own. */
 async function withoutServices(install: () => Promise<void>): Promise<void> {
   const policy = '/usr/sbin/policy-rc.d'
   if (existsSync(policy)) {

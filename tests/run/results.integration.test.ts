@@ -13,7 +13,7 @@ const file = (status: string, tests: readonly [name: string, status: string][], 
   assertionResults: tests.map(([fullName, status]) => ({ fullName, status })),
 })
 
-test('tests are counted by outcome, and those not run are named', () => {
+test('tests are counted by outcome, and skipped tests are listed', () => {
   const tests = [
     ['one', 'passed'],
     ['two', 'failed'],
@@ -32,12 +32,12 @@ test('tests are counted by outcome, and those not run are named', () => {
   })
 })
 
-test('a file that cannot be loaded is a failure though it has no test', () => {
+test('a file that fails to load counts as a failure, although it has no tests', () => {
   const report = { success: false, testResults: [file('failed', [], 'SyntaxError: no')] }
   expect(sortOutcome(report, '/root').failed).toEqual(['a.test.ts: SyntaxError: no'])
 })
 
-test('a program is found only where it can be executed', () => {
+test('a program is found only if it is executable', () => {
   const folder = mkdtempSync(join(tmpdir(), 'muster-programs-'))
   try {
     writeFileSync(join(folder, 'tool'), '', { mode: 0o755 })
@@ -50,7 +50,7 @@ test('a program is found only where it can be executed', () => {
   }
 })
 
-test('programs of PostgreSQL, which are on no search path, are looked for where Debian puts them, newest first', () => {
+test("PostgreSQL programs are searched for in Debian's versioned folders, newest first", () => {
   const folder = mkdtempSync(join(tmpdir(), 'muster-programs-'))
   try {
     for (const version of ['9.6', '15', '17']) mkdirSync(join(folder, version))

@@ -1,4 +1,4 @@
-/** What vitest's JSON report says, as far as it is used here. */
+/** The parts of vitest's JSON report that are used here. */
 export interface VitestReport {
   readonly success: boolean
   readonly testResults: readonly {
@@ -16,7 +16,7 @@ export interface Outcome {
   readonly notRun: readonly string[]
 }
 
-/** Sorts the tests of a report; a file that could not be loaded counts as one failure. */
+/** Groups a report's tests by outcome. A file that failed to load counts as one failure. */
 export function sortOutcome(report: VitestReport, root: string): Outcome {
   const failed: string[] = []
   const notRun: string[] = []

@@ -72,13 +72,13 @@ async function prepareAndRun(tier: string, args: readonly string[], folder: stri
 }
 
 interface Prepared {
-  /** Programs of the machine that could not be installed. */
+  /** System programs that could not be installed. */
   readonly missing: readonly NeededProgram[]
-  /** Variable that names the built programs, if there are any. */
+  /** The environment variable that points to the built programs, if they were built. */
   readonly built: NodeJS.ProcessEnv
 }
 
-/** Installs what is missing, and builds the programs meanwhile unless only some files are wanted. */
+/** Installs missing programs and builds the executables in parallel. Filtered integration runs skip the build. */
 async function prepare(tier: string, args: readonly string[], programs: string, over: AbortSignal): Promise<Prepared> {
   if (tier === 'unit') return { missing: [], built: {} }
   const path = process.env['PATH'] ?? ''
@@ -87,10 +87,10 @@ async function prepare(tier: string, args: readonly string[], programs: string, 
   const installing = installMissingPrograms(path, (line) => console.log(line), needed)
   // System tests always use the built programs, so that one behaves the same alone as in a full run.
   if (hasFilter(args) && !isSystem) return { missing: await installing, built: {} }
-  // Without it nothing can be built.
+  // The build needs `strip`.
   if (!hasProgram('strip', path)) await installing
   const building = buildPrograms(programs)
-  // What is being installed comes to its end first, also when they cannot be built.
+  // Let the installation finish even if the build fails.
   building.catch(() => undefined)
   const missing = await installing
   if (isSystem && !hasFilter(args) && canBuildTrees()) void buildTreesAhead(over)
@@ -103,25 +103,25 @@ async function runVitest(args: readonly string[], folder: string, built: NodeJS.
   const vitest = [process.execPath, join(root, 'node_modules/vitest/vitest.mjs')]
   const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`]
   const run = [...vitest, 'run', '--root', root, ...reporters, ...args]
-  // What tests start has the compile cache from the configuration; this is for vitest itself.
+  // This compile cache is for vitest itself. Programs that tests start get theirs from the configuration.
   const env = {
     ...{ ...process.env, NO_COLOR: isCi ? '1' : undefined },
     ...{ NODE_COMPILE_CACHE: join(root, '.cache/node'), TMPDIR: TEMPORARY },
   }
-  // No signal is passed on: when this process ends, so does the run.
+  // No signals are forwarded, because the run terminates when this process exits.
   const child = spawn('setpriv', ['--pdeathsig', 'TERM', '--', ...run], {
     ...{ cwd: root, stdio: 'inherit', env: { ...env, ...built } },
   })
   const [status] = (await once(child, 'exit')) as [number | null]
   if (!existsSync(report)) {
-    console.log('\nThe tests were stopped before their end.')
+    console.log('\nThe test run was interrupted.')
     return { outcome: { passed: 0, failed: [], notRun: [] }, status: 1 }
   }
   const parsed = JSON.parse(readFileSync(report, 'utf8')) as VitestReport
   return { outcome: sortOutcome(parsed, root), status: status ?? 1 }
 }
 
-/** Whether a folder may hold the files and programs of a whole run. */
+/** Whether a folder has enough space for a full run and allows executing programs. */
 function hasCapacity(folder: string): boolean {
   const probe = join(folder, `muster-probe-${process.pid}`)
   try {
@@ -135,12 +135,15 @@ function hasCapacity(folder: string): boolean {
   }
 }
 
-/** Whether only some files are wanted: `--project NAME` is no filter. */
+/** Whether the arguments select specific files. `--project NAME` is not a filter. */
 function hasFilter(args: readonly string[]): boolean {
   return args.some((arg, index) => !arg.startsWith('-') && args[index - 1] !== '--project')
 }
 
-/** A run starts programs hundreds of times. Built ones take a third of the processor's time for that, and are what users have. */
+/**
+ * Builds the executables. A run starts programs hundreds of times, and built ones start in a third of the CPU time.
+ * They are also what users run.
+ */
 async function buildPrograms(folder: string): Promise<void> {
   mkdirSync(folder)
   const link = async (name: (typeof SHIPPED_PROGRAMS)[number]['name']) =>
@@ -149,10 +152,10 @@ async function buildPrograms(folder: string): Promise<void> {
 }
 
 /**
- * Builds the Debian trees beside the first tests. Most of that time goes into downloads, and a test that waited for them would
- * leave a processor idle. A tree that cannot be built is reported by the tests that need it.
+ * Builds the Debian trees while the first tests run. Most of the time goes into downloads, so a test that waited for
+ * them would leave a CPU idle. Build failures are reported by the tests that need the tree.
  *
- * @param over - no further tree is begun after it
+ * @param over - once aborted, no further builds start
  */
 async function buildTreesAhead(over: AbortSignal): Promise<void> {
   for (const recipe of RECIPES.filter(({ conda }) => conda === undefined || canUseConda())) {
@@ -170,16 +173,16 @@ function needsConda(name: string): boolean {
 
 function explainNotRun(outcome: Outcome, missing: readonly NeededProgram[]): void {
   if (outcome.notRun.length === 0) return
-  console.log(`\nNot run here (${outcome.notRun.length}):`)
+  console.log(`\nSkipped (${outcome.notRun.length}):`)
   for (const name of outcome.notRun) console.log(`  ${name}`)
-  console.log('Why, and what would run them:')
+  console.log('To run them:')
   if (process.getuid?.() !== 0) console.log('  tests that need root: run `sudo npm test`')
   if (outcome.notRun.some(needsPublicContexts)) {
-    console.log('  tests of published contexts: put them into ../shared/data/public-contexts')
+    console.log('  tests of public contexts: put the contexts in ../shared/data/public-contexts')
   }
   if (outcome.notRun.some(needsConda)) {
     console.log(
-      '  trying Apptainer: install micromamba (https://mamba.readthedocs.io), then `npm run test:system -- apptainer`',
+      '  Apptainer tests: install micromamba (https://mamba.readthedocs.io), then run `npm run test:system -- apptainer`',
     )
   }
   for (const { debianPackage, neededFor } of missing) {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** An account as the files of a tree have it. */
+/** A user account in a tree. */
 export interface TreeAccount {
   readonly uid: number
   readonly home: string
@@ -33,13 +33,13 @@ export function readAccount(root: string, name: string): TreeAccount | undefined
   }
 }
 
-/** Number of a group in a tree; undefined when there is none of this name. */
+/** Returns a group's GID in a tree, or undefined if the group does not exist. */
 export function readGroupId(root: string, name: string): number | undefined {
   const row = readTable(root, 'etc/group').find(([group]) => group === name)
   return row === undefined ? undefined : Number(row[2])
 }
 
-/** Names of accounts that people use: number 1000 and above, without `nobody`. */
+/** Lists the regular user accounts: UID 1000 and above, except `nobody`. */
 export function peopleIn(root: string): readonly string[] {
   return readTable(root, 'etc/passwd')
     .filter(([, , uid]) => Number(uid) >= 1000 && Number(uid) < 60_000)

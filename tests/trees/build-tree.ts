@@ -8,15 +8,15 @@ import { makeDebianTree } from './debootstrap.ts'
 import { RECIPES, readFixture, recipeDigest, type TreeRecipe } from './recipe.ts'
 
 /**
- * Builds one tree: `flock LOCK node tests/trees/build-tree.ts NAME`. Does nothing when it is there. Whoever runs it holds the
- * lock; see {@link debianTree}.
+ * Builds one tree unless it is cached: `flock LOCK node tests/trees/build-tree.ts NAME`. The caller must hold the lock;
+ * see {@link debianTree}.
  */
 async function main(name: string | undefined): Promise<number> {
   const recipe = RECIPES.find((candidate) => candidate.name === name)
-  if (recipe === undefined) return fail(`name one of: ${RECIPES.map((one) => one.name).join(', ')}`)
+  if (recipe === undefined) return fail(`specify one of: ${RECIPES.map((one) => one.name).join(', ')}`)
   try {
     await cachedEntry(TREE_CACHE, { kind: recipe.name, digest: recipeDigest(recipe) }, async (draft) => {
-      report(`building the Debian tree "${recipe.name}" once (about a minute), into ${TREE_CACHE}`)
+      report(`building the Debian tree "${recipe.name}" in ${TREE_CACHE} (first run only; takes about a minute)`)
       const tree = join(draft, 'tree')
       await makeDebianTree(recipe, tree, report)
       if (recipe.conda !== undefined) installFromConda(recipe.conda, tree, report)

@@ -5,13 +5,13 @@ import { dirname, join } from 'node:path'
 import type { Report } from './debootstrap.ts'
 import type { CondaPrograms } from './recipe.ts'
 
-/** A registry that is busy answers the next time. */
+/** Number of attempts, because a busy registry usually responds on a retry. */
 const TRIES = 3
 
 /**
- * Installs programs of conda-forge into a tree, and leaves nothing of it on this machine.
+ * Installs conda-forge programs into a tree, leaving nothing behind on the host.
  *
- * @throws when they cannot be installed; what micromamba said was said
+ * @throws if the installation fails; micromamba's output has already been reported
  */
 export function installFromConda({ folder, packages, links }: CondaPrograms, tree: string, report: Report): void {
   const downloads = mkdtempSync(join(tmpdir(), 'muster-conda-'))
@@ -31,7 +31,7 @@ function install(
   { folder, tree, downloads }: { readonly folder: string; readonly tree: string; readonly downloads: string },
   report: Report,
 ): void {
-  // Programs find their files by the path that they have in the tree.
+  // Relocate the programs to the path that they have inside the tree.
   const locations = ['--root-prefix', downloads, '--prefix', join(tree, folder), '--relocate-prefix', folder]
   const source = ['--override-channels', '--channel', 'conda-forge']
   const argv = ['create', '--yes', '--quiet', '--always-copy', ...locations, ...source, ...packages]

@@ -3,10 +3,10 @@ import { join } from 'node:path'
 
 /** Folders that every container expects. */
 const FOLDERS = ['bin', 'dev', 'etc', 'home', 'proc', 'sys', 'tmp', 'var/tmp', '.singularity.d/actions']
-/** Scripts with which Apptainer starts a command, and with which HTCondor has an image try itself before its first job. */
+/** The scripts that Apptainer uses to run a command, and that HTCondor uses to test an image before its first job. */
 const ACTIONS = { exec: 'exec "$@"', test: 'exit 0' } as const
 
-/** Lays an image for Apptainer into a tree that has busybox: a folder with a shell and little else. */
+/** Creates a minimal Apptainer image, a folder with little more than a shell, in a tree that has busybox. */
 export function layContainerImage(tree: string, folder: string): void {
   const image = join(tree, folder)
   for (const path of FOLDERS) mkdirSync(join(image, path), { recursive: true })

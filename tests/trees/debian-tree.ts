@@ -9,19 +9,19 @@ import { MINIMAL, recipeDigest, type TreeRecipe } from './recipe.ts'
 /** Where finished trees are kept. */
 export const TREE_CACHE = cacheFolder(process.env, 'trees')
 
-/** A tree of a test's own. */
+/** A test's private copy of a tree. */
 export interface TreeCopy {
-  /** Absolute path of what is `/` in the tree. */
+  /** Absolute path of the tree's root. */
   readonly root: string
   remove(): void
   [Symbol.dispose](): void
 }
 
 /**
- * Path of the finished tree of a recipe; builds it when this machine has none. Of several callers at once, in any
- * process, one builds and the others wait for it.
+ * Returns the path of a recipe's tree, and builds it if necessary. Concurrent callers, in any process, wait for a
+ * single build.
  *
- * @throws when the tree cannot be built; the builder's own words were printed
+ * @throws if the build fails; the builder's output has already been printed
  */
 export async function debianTree(recipe: TreeRecipe = MINIMAL): Promise<string> {
   const name = { kind: recipe.name, digest: recipeDigest(recipe) }

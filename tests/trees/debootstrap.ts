@@ -2,17 +2,17 @@ import { spawn, spawnSync } from 'node:child_process'
 import { readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** What a Debian tree is made of. */
+/** The contents of a Debian tree. */
 export interface DebianContents {
-  /** Name of a Debian release. @default that of this machine */
+  /** Name of a Debian release. @default the host's release */
   readonly release?: string
-  /** Debian packages above the required ones. */
+  /** Debian packages in addition to the required ones. */
   readonly packages: readonly string[]
-  /** Debian's paths that are left out, since nothing reads them. */
+  /** Paths to exclude because nothing reads them. */
   readonly leaveOut: readonly string[]
 }
 
-/** Told each step of the build. */
+/** Called for each step of the build. */
 export type Report = (line: string) => void
 
 /** Manuals and translations, which no test reads. */
@@ -24,9 +24,9 @@ export const DOCUMENTS: readonly string[] = [
 ]
 
 /**
- * Makes a Debian tree from the archives that this machine uses, and leaves nothing of this machine in it.
+ * Builds a Debian tree from the host's apt sources, and removes all traces of the host from it.
  *
- * @throws when it cannot be made; what the tools said was said
+ * @throws if the build fails; the tools' output has already been reported
  */
 export async function makeDebianTree(contents: DebianContents, tree: string, report: Report): Promise<void> {
   const status = await debootstrap(contents, tree, report)
@@ -36,18 +36,18 @@ export async function makeDebianTree(contents: DebianContents, tree: string, rep
 
 async function debootstrap(contents: DebianContents, tree: string, report: Report): Promise<number> {
   const options = [
-    // A tree that was interrupted is thrown away: no file has to be on disk before the next.
+    // An interrupted build is discarded, so there is no need to sync files.
     '--dpkgopt=force-unsafe-io',
     ...contents.leaveOut.map((path) => `--dpkgopt=path-exclude=${path}`),
     ...hostAptOptions().map((line) => `--aptopt=${line}`),
     `--include=${contents.packages.join(',')}`,
   ]
-  // It mounts /proc and others in the tree. In a namespace of its own these end with it, also when it is killed: what was
-  // left would be in the way of every later build.
+  // mmdebstrap mounts /proc and others in the tree. A private namespace removes these mounts even if it is killed;
+  // leftovers would break every later build.
   const command = ['--mount', 'mmdebstrap', '--mode=root', '--variant=minbase', ...options, '', tree, '-']
   const child = spawn('unshare', command, { stdio: ['pipe', 'ignore', 'pipe'] })
   child.stdin.end(hostSources(report, contents.release))
-  // Its own lines only ("I: …"): those of apt would name the mirror.
+  // Report only mmdebstrap's own lines ("I: …"), because apt's would reveal the mirror.
   const lines: string[] = []
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     lines.push(...text.split(/[\r\n]+/))
@@ -61,9 +61,9 @@ async function debootstrap(contents: DebianContents, tree: string, report: Repor
 }
 
 /**
- * The Debian archives that this machine uses, as one-line entries; asks apt, so that any notation is understood.
+ * Returns the host's Debian sources as one-line entries. It queries apt, so any source format works.
  *
- * @param release - another one, from the same archive, without its updates
+ * @param release - a different release from the same archive, without its updates
  */
 function hostSources(report: Report, release: string | undefined): string {
   const listPackages = () =>
@@ -76,11 +76,12 @@ function hostSources(report: Report, release: string | undefined): string {
     ])
   let sources = listPackages()
   if (sources === '') {
-    report('reading the package lists of this machine')
+    report("updating this machine's package lists")
     spawnSync('apt-get', ['update', '-q'], { stdio: 'ignore' })
     sources = listPackages()
   }
-  if (sources === '') throw new Error('apt on this machine knows no Debian archive; run apt-get update and look there')
+  if (sources === '')
+    throw new Error('apt has no Debian sources on this machine; run apt-get update and check its output')
   const lines = sources.split('\n')
   const selected =
     release === undefined
@@ -89,7 +90,7 @@ function hostSources(report: Report, release: string | undefined): string {
   return `${[...new Set(selected)].join('\n')}\n`
 }
 
-/** How this machine reaches its archives: proxies and checks, which the bootstrap needs as well. */
+/** Returns the host's apt options for proxies and checks, which the bootstrap also needs. */
 function hostAptOptions(): readonly string[] {
   return output('apt-config', ['dump'])
     .split('\n')
@@ -101,7 +102,7 @@ function output(program: string, args: readonly string[]): string {
   return spawnSync(program, args, { encoding: 'utf8' }).stdout.trim()
 }
 
-/** Takes out what came from this machine: archives, name servers, its name, logs of the build. */
+/** Removes host-specific data: apt sources, name servers, the hostname and build logs. */
 function leaveNoHostBehind(tree: string): void {
   const gone = ['etc/apt/sources.list', 'etc/apt/apt.conf.d/99mmdebstrap', 'etc/resolv.conf', 'etc/machine-id']
   for (const path of gone) rmSync(join(tree, path), { force: true })

@@ -26,12 +26,12 @@ afterEach(() => rmSync(root, { recursive: true, force: true }))
 
 describe('two manifests of a tree', () => {
   test.each<[string, () => void, string]>([
-    ['another content of the same size', () => writeFileSync(join(root, 'etc/file'), 'two'), '~ /etc/file'],
-    ['another mode', () => chmodSync(join(root, 'etc/file'), 0o600), '~ /etc/file'],
+    ['a content change of the same size', () => writeFileSync(join(root, 'etc/file'), 'two'), '~ /etc/file'],
+    ["a file's mode", () => chmodSync(join(root, 'etc/file'), 0o600), '~ /etc/file'],
     ['the set-user-id bit', () => chmodSync(join(root, 'etc/file'), 0o4644), '~ /etc/file'],
-    ['another mode of a folder', () => chmodSync(join(root, 'etc'), 0o700), '~ /etc'],
+    ["a folder's mode", () => chmodSync(join(root, 'etc'), 0o700), '~ /etc'],
     [
-      'another target of a link',
+      "a link's target",
       () => {
         unlinkSync(join(root, 'etc/link'))
         symlinkSync('other', join(root, 'etc/link'))
@@ -40,7 +40,7 @@ describe('two manifests of a tree', () => {
     ],
     ['a new file', () => writeFileSync(join(root, 'etc/new'), ''), '+ /etc/new'],
     ['a new empty folder', () => mkdirSync(join(root, 'var')), '+ /var'],
-    ['a file that is gone', () => unlinkSync(join(root, 'etc/file')), '- /etc/file'],
+    ['a deleted file', () => unlinkSync(join(root, 'etc/file')), '- /etc/file'],
   ])('differ by %s', (_name, change, line) => {
     const before = readManifest(root)
     change()
@@ -49,13 +49,13 @@ describe('two manifests of a tree', () => {
     expect(lines[0]).toContain(line)
   })
 
-  test.runIf(hasRoot())('differ by another owner', () => {
+  test.runIf(hasRoot())("differ by a file's owner", () => {
     const before = readManifest(root)
     chownSync(join(root, 'etc/file'), 12, 34)
     expect(compareManifests(before, readManifest(root))[0]).toContain('12:34')
   })
 
-  test('are equal when only a time or something left out has changed', () => {
+  test('are equal when only timestamps or excluded paths have changed', () => {
     const before = readManifest(root, ['/var'])
     utimesSync(join(root, 'etc/file'), 1, 1)
     mkdirSync(join(root, 'var'))

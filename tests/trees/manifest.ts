@@ -3,18 +3,18 @@ import { type Dirent, lstatSync, readdirSync, readFileSync, readlinkSync, type S
 import { join } from 'node:path'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 
-/** A tree as one line for each entry, by path from the tree's root: what "byte for byte" is compared with. */
+/** One line for each entry of a tree, keyed by path. Tests use it to compare trees byte for byte. */
 export type Manifest = ReadonlyMap<string, string>
 
-/** Folder of the agent's own state on a machine; its journal and reports are no part of the result. */
+/** The agent's state folder. Its journal and reports are excluded from comparisons. */
 export const AGENT_STATE = '/var/lib/muster'
 
-/** Folder where the agent keeps what lives until the next boot. */
+/** The agent's runtime folder, which is cleared on reboot. */
 export const AGENT_RUN = '/run/muster'
 
 /**
- * Reads type, permission bits, owner, size, SHA-256 and link target of everything below a root. Times are left out: a
- * file that was put back is younger, and nothing reads its age.
+ * Reads the type, mode, owner, size, SHA-256 and link target of everything below a root. Timestamps are omitted,
+ * because restoring a file changes them and nothing depends on them.
  */
 export function readManifest(root: string, except: readonly string[] = [AGENT_STATE, AGENT_RUN]): Manifest {
   const manifest = new Map<string, string>()
@@ -39,9 +39,9 @@ function describe(entry: Dirent, stats: Stats, path: string): string {
   return `file ${head} ${stats.size} ${digestOfFile(path, stats)}`
 }
 
-/** Digests of files that have been read, by what changes with their content. */
+/** Cached file digests, keyed by the metadata that changes with the content. */
 const digests = new Map<string, string>()
-/** A file that was changed twice within one tick of the kernel's clock shows one time. */
+/** Minimum age for caching a digest. Two changes within one kernel clock tick get the same timestamp. */
 const SETTLED_MS = 100
 
 function digestOfFile(path: string, { dev, ino, size, ctimeMs, mtimeMs }: Stats): string {
@@ -51,7 +51,7 @@ function digestOfFile(path: string, { dev, ino, size, ctimeMs, mtimeMs }: Stats)
   return digest
 }
 
-/** What differs, one line each: `+` only after, `-` only before, `~` changed; empty when the trees are equal. */
+/** Lists the differences, one per line: `+` added, `-` removed, `~` changed. Empty if the trees are equal. */
 export function compareManifests(before: Manifest, after: Manifest): readonly string[] {
   const lines: string[] = []
   for (const [path, entry] of before) {

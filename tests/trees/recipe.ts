@@ -7,32 +7,32 @@ import { DOCUMENTS } from './debootstrap.ts'
 /** What a Debian tree for the tests consists of. */
 export interface TreeRecipe {
   readonly name: string
-  /** Name of a Debian release. @default that of this machine */
+  /** Name of a Debian release. @default the host's release */
   readonly release?: string
-  /** Debian packages above the required ones. */
+  /** Debian packages in addition to the required ones. */
   readonly packages: readonly string[]
   /** Programs that Debian does not have. */
   readonly conda?: CondaPrograms
-  /** Debian's paths that are left out, since nothing reads them. */
+  /** Paths to exclude because nothing reads them. */
   readonly leaveOut: readonly string[]
   readonly directories: readonly string[]
   readonly files: readonly FixtureFile[]
   readonly systemGroups: readonly string[]
-  /** Accounts of programs, each with a group of its name. */
+  /** Service accounts, each with a group of the same name. */
   readonly systemUsers: readonly string[]
 }
 
-/** Programs of conda-forge, in a folder of their own. */
+/** Programs from conda-forge, installed in a separate folder. */
 export interface CondaPrograms {
   /** Absolute path in the tree. */
   readonly folder: string
-  /** Each with its version. */
+  /** Package names with pinned versions. */
   readonly packages: readonly string[]
-  /** Links by which others find them, by path. */
+  /** Symlink targets by link path, so that other programs can find them. */
   readonly links: Readonly<Record<string, string>>
 }
 
-/** A file laid into the tree on top of Debian's. */
+/** A file to add to the tree after Debian is installed. */
 export interface FixtureFile {
   readonly path: string
   /** Name below `fixtures/`. */
@@ -41,9 +41,9 @@ export interface FixtureFile {
 }
 
 /**
- * A minimal Debian with what an image for the public contexts brings: CernVM-FS, Apptainer, the groups `wheel` and
- * `docker`, the EOS daemon, a display manager's configuration, and the services of Slurm. The big programs are stand-ins,
- * since what the tests look at is what the agent writes for them; ssh, systemd and the account tools are Debian's own.
+ * A minimal Debian with what the public contexts expect from an image: CernVM-FS, Apptainer, the `wheel` and `docker`
+ * groups, the EOS daemon, a display manager's configuration, and the Slurm services. The large programs are stubs,
+ * because the tests check only what the agent writes for them. ssh, systemd and the account tools are real.
  */
 export const MINIMAL: TreeRecipe = {
   name: 'minimal',
@@ -68,14 +68,14 @@ export const MINIMAL: TreeRecipe = {
   systemUsers: ['munge', 'slurm'],
 }
 
-/** The same with Debian's cloud-init, for the comparison of the benchmark. */
+/** Adds Debian's cloud-init, for the benchmark comparison. */
 export const WITH_CLOUD_INIT: TreeRecipe = {
   ...MINIMAL,
   name: 'cloud-init',
   packages: [...MINIMAL.packages, 'cloud-init'],
 }
 
-/** The same with HTCondor, which Debian has since its release 13. */
+/** Adds HTCondor, which is available from Debian 13. */
 export const WITH_HTCONDOR: TreeRecipe = {
   ...MINIMAL,
   name: 'htcondor',
@@ -83,7 +83,7 @@ export const WITH_HTCONDOR: TreeRecipe = {
   packages: [...MINIMAL.packages, 'condor'],
 }
 
-/** The same with HTCondor, Apptainer in place of its stand-in, and a shell that runs in any container. */
+/** Adds HTCondor, the real Apptainer, and a static shell that runs in any container. */
 export const WITH_APPTAINER: TreeRecipe = {
   ...WITH_HTCONDOR,
   name: 'apptainer',
@@ -100,7 +100,7 @@ export const WITH_APPTAINER: TreeRecipe = {
   files: MINIMAL.files.filter(({ path }) => !path.includes('apptainer')),
 }
 
-/** The same with Debian's own services in place of most stand-ins. */
+/** Replaces most stubs with Debian's real services. */
 export const WITH_SERVICES: TreeRecipe = {
   ...MINIMAL,
   name: 'services',
@@ -108,7 +108,7 @@ export const WITH_SERVICES: TreeRecipe = {
   files: MINIMAL.files.filter(({ path }) => !path.includes('squid')),
 }
 
-/** All of them, in the order in which a run of the tests comes to need them. */
+/** All recipes, in the order in which a test run needs them. */
 export const RECIPES: readonly TreeRecipe[] = [MINIMAL, WITH_HTCONDOR, WITH_SERVICES, WITH_CLOUD_INIT, WITH_APPTAINER]
 
 /** Text of a fixture. */
@@ -116,12 +116,12 @@ export function readFixture(name: string): Buffer {
   return readFileSync(fileURLToPath(new URL(`./fixtures/${name}`, import.meta.url)))
 }
 
-/** Identity of what a recipe makes on this kind of machine: a changed recipe or fixture makes a new tree. */
+/** Cache key of a recipe's tree on this architecture. It changes when the recipe or a fixture changes. */
 export function recipeDigest(recipe: TreeRecipe): string {
   const hash = createHash('sha256').update(JSON.stringify([LAYOUT, arch(), recipe]))
   for (const { fixture } of recipe.files) hash.update(readFixture(fixture))
   return hash.digest('hex').slice(0, 16)
 }
 
-/** Raised when the builder itself changes what comes out. */
+/** Increment this when a change to the builder affects its output. */
 const LAYOUT = 1

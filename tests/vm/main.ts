@@ -11,20 +11,20 @@ import { runHere } from './run-here.ts'
 import { fullScreen, screenshot } from './screenshot.ts'
 import { waitingCost } from './waiting-cost.ts'
 
-/** Of machines with a video card. */
+/** Cases that need a video card. */
 const PICTURES: readonly MachineCase[] = [screenshot, fullScreen]
-/** What runs when nothing is named, and what has to be named. */
+/** The default cases, followed by those that run only when named. */
 const ALL: readonly MachineCase[] = [...CASES, runHere, ...PICTURES, waitingCost]
 
 const HELP = `npm run test:system -- vm [CASE…]
 
-Boots real machines under QEMU, reads their serial consoles, and does what their owner
-would do. Each boot takes one to three minutes; one case runs at a time. Needs root.
+Boots real machines under QEMU, reads their serial consoles, and acts as their owner.
+Cases run one at a time, and each boot takes one to three minutes. Needs root.
 
 ${ALL.map(({ key, title }) => `  ${key}  ${title}`).join('\n')}
 `
 
-/** Sites that are there now: whatever ends this process removes them first. */
+/** The running sites, which are removed before this process exits. */
 const open = new Set<Site>()
 const started = performance.now()
 
@@ -35,7 +35,7 @@ async function main(): Promise<number> {
   })
   if (values.help) return print(HELP)
   const unknown = positionals.filter((key) => ALL.every((one) => one.key !== key))
-  if (unknown.length > 0) return print(`no case ${unknown.join(', ')}; see npm run test:system -- vm --help\n`, 64)
+  if (unknown.length > 0) return print(`unknown case ${unknown.join(', ')}; see npm run test:system -- vm --help\n`, 64)
   await installMissingPrograms(process.env['PATH'] ?? '', report, [...NEEDED_PROGRAMS, ...VM_PROGRAMS])
   const chosen = positionals.length === 0 ? CASES : ALL.filter(({ key }) => positionals.includes(key))
   const maker = createQemuMaker()
@@ -44,7 +44,7 @@ async function main(): Promise<number> {
     for (const { key, title } of chosen) report(`skipped ${key}: ${title}`)
     return print(`0 passed, 0 failed, ${chosen.length} skipped: ${missing}\n`, 1)
   }
-  // Before the first case, so that its time is its own.
+  // Build the image up front, so that it does not count toward the first case's time.
   await testImage('baked', { hasDisk: true })
   const failed: string[] = []
   for (const one of chosen) if (!(await passes(one))) failed.push(one.key)

@@ -16,11 +16,10 @@ interface ListedVm {
   readonly isOn: boolean
 }
 
-/** A person's own computer, with an image for clouds on its disk. */
+/** Covers running a cloud image on a user's own computer. */
 export const runHere: MachineCase = {
   key: 'run',
-  title:
-    'muster vm run starts an image with a context on this computer, which can be logged in to, and leaves nothing behind',
+  title: 'muster vm run starts a local VM with a context, allows SSH logins, and leaves nothing behind',
   async run(site, report) {
     const image = await bootableDisk()
     await publish(site, 'desk', TEXT)
@@ -53,7 +52,7 @@ export const runHere: MachineCase = {
         (await listed()).map(({ name, isOn }) => [name, isOn]),
         [['desk', false]],
       )
-      report('it was shut down')
+      report('the VM is shut down')
     } finally {
       await site.muster(['vm', 'delete', 'desk', '--yes'])
     }

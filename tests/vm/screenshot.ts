@@ -9,26 +9,26 @@ import { startBaked } from '../machines/scenes.ts'
 import { PROJECT_ROOT } from '../program.ts'
 import { until } from '../until.ts'
 
-/** Where pictures of the documents are. */
+/** Folder of the images in the docs. */
 const PICTURES = join(PROJECT_ROOT, 'docs/images')
 
-/** Takes a picture of the screen of a machine that shows its PIN: 80x25 characters, as its video card draws them. */
+/** Takes a screenshot of a machine that shows its PIN, in 80x25 text mode. */
 export const screenshot: MachineCase = {
   key: 'screenshot',
-  title: 'a picture of the screen of a machine with its PIN, for docs/images/console.png',
+  title: 'takes a screenshot of the console with its PIN, for docs/images/console.png',
   async run(site, report) {
     const machine = await startBaked(site, { name: 'muster-vm' })
     await machine.console().pin()
-    report('the PIN is there')
+    report('the console shows a PIN')
     await machine.console().expect(/PIN [\s\S]*login: /)
     await takePicture(machine, 'console.png')
   },
 }
 
-/** The same with the console that has a terminal of its own. */
+/** Takes a screenshot of the full-screen console, which has its own terminal. */
 export const fullScreen: MachineCase = {
   key: 'full-screen',
-  title: 'a picture of the full-screen console with its QR code, for docs/images/console-full-screen.png',
+  title: 'takes a screenshot of the full-screen console with its QR code, for docs/images/console-full-screen.png',
   async run(site, report) {
     const seed = { instanceId: 'instance-full-screen', userData: ROOT_CLOUD_CONFIG }
     const machine = await startBaked(site, { name: 'muster-vm', seed })
@@ -46,8 +46,8 @@ async function takePicture(machine: Machine, name: string): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'muster-picture-'))
   try {
     let last = Buffer.alloc(0)
-    // Two pictures that are the same were not taken while the screen was drawn; an empty one compresses to nearly nothing.
-    await until('a screen that stands still', async () => {
+    // Two identical screenshots mean that drawing has finished. A blank screen compresses to almost nothing.
+    await until('the screen to stop changing', async () => {
       const before = last
       await machine.screenshot?.(join(folder, name))
       last = readFileSync(join(folder, name))

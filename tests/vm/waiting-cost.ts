@@ -6,10 +6,10 @@ import { ROOT, ROOT_CLOUD_CONFIG } from '../machines/root-login.ts'
 import { startBaked } from '../machines/scenes.ts'
 import type { Site } from '../machines/site.ts'
 
-/** What the agent takes of a machine of its own while it waits with its PIN, and how long the machine took to come there. */
+/** Measures the agent's memory use while it waits to be paired, and the time from boot to the PIN. */
 export const waitingCost: MachineCase = {
   key: 'waiting',
-  title: 'tells what memory the agent takes while it waits with its PIN, and when the PIN came; for the documents',
+  title: "reports the agent's memory use while it waits to be paired, and the time to the PIN, for the docs",
   run: measure,
 }
 
@@ -28,5 +28,5 @@ async function measure(site: Site, report: (line: string) => void): Promise<void
   for (const line of await agentMemory(shell)) report(line)
   for (const command of COMMANDS) for (const line of (await shell.run(command)).split('\n')) report(line)
   await shell.logOut()
-  assert.equal(await machine.console().pin(), pin, 'it waits with the same PIN all the time')
+  assert.equal(await machine.console().pin(), pin, 'the PIN does not change while the agent waits')
 }

@@ -31,7 +31,7 @@ function owners(state: ReturnType<typeof directory>, at: number) {
   return resolve(state, 'proxy', at).map(({ owner }) => owner)
 }
 
-test('the same cloud comes first, and the answer carries its age', () => {
+test('the same cloud ranks first, and the result includes its age', () => {
   const state = directory(...BOTH)
   expect(owners(state, 1_500)).toEqual(['near', 'far'])
   expect(resolve(state, 'proxy', 1_500)[0]?.ageMs).toBe(1_500)
@@ -47,14 +47,14 @@ test('three failures within 15 s rank an instance last; 60 s without one bring i
   expect(owners(nextDirectory(three, { type: 'tick' }, 76_000), 76_000)).toEqual(['near', 'far'])
 })
 
-test('a machine that takes no new work comes after those that do, until it takes it again', () => {
+test('a machine that accepts no new work ranks below the others until it accepts work again', () => {
   const drains = (isDraining: boolean) => ({ type: 'drains', peer: 'near', isDraining }) as const
   const drained = directory(...BOTH, [1, drains(true)])
   expect(owners(drained, 2)).toEqual(['far', 'near'])
   expect(owners(nextDirectory(drained, drains(false), 3), 3)).toEqual(['near', 'far'])
 })
 
-test('a machine whose slot was filled anew is no answer; who is gone is the last one', () => {
+test('a superseded machine is not returned, and one that is gone ranks last', () => {
   const moved = directory([0, stated('old', 'a', '10.0.0.1', 0)], [5, stated('new', 'a', '10.0.0.2', 1)])
   expect(owners(moved, 10)).toEqual(['new'])
   const gone = directory(...BOTH, [1, { type: 'status', peer: 'near', status: 'gone' }])
@@ -63,14 +63,14 @@ test('a machine whose slot was filled anew is no answer; who is gone is the last
   expect(owners(left, 10)).toEqual(['far'])
 })
 
-test('a watcher learns of a move, and of nothing when only time passes', () => {
+test('a watcher is notified of a move, but not when only time passes', () => {
   const before = resolve(directory(...BOTH), 'proxy', 0)
   expect(diffEndpoints('proxy', before, resolve(directory(...BOTH), 'proxy', 9_000))).toBeUndefined()
   const after = resolve(directory(...BOTH, [1, { type: 'status', peer: 'near', status: 'gone' }]), 'proxy', 9_000)
   expect(diffEndpoints('proxy', before, after)).toMatchObject({ isFirstChanged: true, added: [], removed: [] })
 })
 
-test('the environment file has the best answer, and no address that a shell would read otherwise', () => {
+test('the environment file contains the best result, and no address that a shell would misinterpret', () => {
   const endpoints = resolve(directory([0, stated('v6', 'a', 'fd00::1')]), 'proxy', 0)
   expect(renderEnvironment([{ service: 'proxy', endpoints }])).toBe(
     'MUSTER_SERVICE_PROXY_ADDRESS=fd00::1\nMUSTER_SERVICE_PROXY_HTTP=[fd00::1]:3128\n',
@@ -79,7 +79,7 @@ test('the environment file has the best answer, and no address that a shell woul
   expect(renderEnvironment([{ service: 'proxy', endpoints: hostile }])).toBe('')
 })
 
-test('a target passes after two good probes that come soon, is then probed each 10 s, and a lost probe counts as failed', () => {
+test('a target passes after two quick successful probes, is then probed every 10 s, and a lost probe counts as a failure', () => {
   const spec = { type: 'tcp', address: '10.0.0.1', port: 3128 } as const
   let state = nextProbes(initialProbes(), { type: 'targets', targets: [{ id: 'x', spec }] }, 0).state
   const first = nextProbes(state, { type: 'tick' }, 0)

@@ -24,7 +24,7 @@ export interface Lines {
   readonly log: Log
 }
 
-/** A log that can be read. */
+/** Creates a log that tests can inspect. */
 export function listening(): Lines {
   const lines: string[] = []
   const note = (level: string) => (fields: Readonly<Record<string, unknown>>, message: string) =>
@@ -39,7 +39,7 @@ export function listening(): Lines {
   return { lines, log }
 }
 
-/** A network with an issuer of cloud a. */
+/** A network with an issuer for cloud a. */
 export interface JoinWorld {
   readonly clock: VirtualClock
   readonly network: SimulatedStreams
@@ -62,7 +62,7 @@ export interface Machine {
   readonly storage: MeshStorage
   readonly phases: JoiningPhase[]
   readonly seen: Lines
-  /** Ends its process; its folder stays. */
+  /** Stops its process and keeps its folder. */
   stop(): Promise<void>
 }
 
@@ -113,12 +113,12 @@ export async function startMachine(world: JoinWorld, options: MachineOptions = {
   return { joining, storage, phases, seen, stop }
 }
 
-/** Longest piece of time, well below the deadline of a conversation. */
+/** Longest time step, well below the deadline of a join exchange. */
 const PIECE_MS = 10_000
-/** Turns of the event loop after which a conversation is taken to wait for time to pass. */
+/** Number of event loop turns after which an exchange is assumed to be waiting for the clock. */
 const PATIENCE_TURNS = 20_000
 
-/** Lets time pass; it stands still while conversations are under way, as these wait for signatures, not for time. */
+/** Advances time. The clock pauses while exchanges are in progress, because they wait for signatures, not for time. */
 export async function pass(world: JoinWorld, ms: number): Promise<void> {
   for (let left = ms; left > 0; left -= PIECE_MS) {
     await world.clock.advance(Math.min(left, PIECE_MS))
@@ -128,7 +128,7 @@ export async function pass(world: JoinWorld, ms: number): Promise<void> {
   }
 }
 
-/** Resolves when the machine is as told; the limit is that of the test. */
+/** Resolves when the machine satisfies the predicate. Only the test's timeout applies. */
 export function reached(machine: Machine, isThere: (joining: Joining) => boolean): Promise<void> {
   return new Promise((resolve) => {
     const poll = () => {

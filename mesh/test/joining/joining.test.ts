@@ -10,7 +10,7 @@ import { createJoinWorld, HOUR, hasProblem, isMember, isRefused, pass, reached, 
 import { createTestIssuer, WORKER } from './test-issuer.ts'
 
 describe('a machine with a join token', () => {
-  test('becomes a member, and keeps all that it needs but the token', async () => {
+  test('becomes a member, and stores everything it needs except the token', async () => {
     const world = await createJoinWorld()
     const folder = newFolder()
     const token = await world.agent.newToken()
@@ -31,7 +31,7 @@ describe('a machine with a join token', () => {
     expect(world.network.open()).toBe(0)
   })
 
-  test('is on disk as a member before it is told to be one', async () => {
+  test('persists its membership before it reports it', async () => {
     const world = await createJoinWorld()
     const seen: unknown[] = []
     const machine = await startMachine(world, { token: await world.agent.newToken() })
@@ -43,7 +43,7 @@ describe('a machine with a join token', () => {
     expect(seen).toEqual([true, false])
   })
 
-  test('waits for its issuer, ever longer, and says what is in the way', async () => {
+  test('retries its issuer with backoff, and reports the cause', async () => {
     const world = await createJoinWorld()
     const token = await world.agent.newToken()
     world.network.cut(agentA.peer, identityOf(20).peer)
@@ -58,7 +58,7 @@ describe('a machine with a join token', () => {
     expect(machine.seen.lines.filter((line) => line.includes('retrying'))).toHaveLength(1)
   })
 
-  test('comes back when its issuer asks for that', async () => {
+  test('retries when its issuer requests it', async () => {
     let isBusy = true
     const world = await createJoinWorld({ approve: async () => (isBusy ? 'try-later' : undefined) })
     const machine = await startMachine(world, { token: await world.agent.newToken() })
@@ -71,7 +71,7 @@ describe('a machine with a join token', () => {
     await reached(machine, isMember)
   })
 
-  test('is known to its issuer by its instance', async () => {
+  test('identifies itself to its issuer by its instance', async () => {
     const world = await createJoinWorld({
       approve: async ({ instance }) => (instance === 'i-1' ? undefined : 'not-approved'),
     })
@@ -84,7 +84,7 @@ describe('a machine with a join token', () => {
     expect(world.agent.refusals.totals()).toEqual(new Map([['not-approved', 1]]))
   })
 
-  test('asks again with the same token when it stopped before it could keep its certificate', async () => {
+  test('retries with the same token if it stopped before it could store its certificate', async () => {
     const world = await createJoinWorld()
     const folder = newFolder()
     const token = await world.agent.newToken()
@@ -106,7 +106,7 @@ describe('a machine with a join token', () => {
     expect(world.agent.refusals.totals().size).toBe(0)
   })
 
-  test('is admitted with clocks that differ by two minutes, and not by an hour', async () => {
+  test('is admitted with a clock skew of two minutes, but not of an hour', async () => {
     const world = await createJoinWorld()
     for (const [number, skewMs] of [120_000, -120_000].entries()) {
       const token = await world.agent.newToken({ slot: number })
@@ -123,8 +123,8 @@ describe('a machine with a join token', () => {
   })
 })
 
-describe('a token that does not hold', () => {
-  test('was used by another machine: refused for good, counted, and logged once', async () => {
+describe('an invalid token', () => {
+  test('was used by another machine: permanently refused, counted, and logged once', async () => {
     const world = await createJoinWorld()
     const token = await world.agent.newToken()
     await reached(await startMachine(world, { token }), isMember)
@@ -139,7 +139,7 @@ describe('a token that does not hold', () => {
     expect(world.seen.lines.filter((line) => line.startsWith('warn token-used'))).toHaveLength(1)
   })
 
-  test('is of another cluster, expired, unknown or replaced', async () => {
+  test('belongs to another cluster, or is expired, unknown or replaced', async () => {
     const world = await createJoinWorld()
     const other = await createTestIssuer({
       clock: world.clock,
@@ -177,7 +177,7 @@ describe('a token that does not hold', () => {
     )
   })
 
-  test('stays with a machine that does not believe its issuer', async () => {
+  test('is kept by a machine that does not trust its issuer', async () => {
     const world = await createJoinWorld()
     const token = await world.agent.newToken()
     const machine = await startMachine(world, { token, trust: { cluster: CLUSTER, coordinator: agentB.peer } })
@@ -188,8 +188,8 @@ describe('a token that does not hold', () => {
   })
 })
 
-describe('a definition that has changed meanwhile', () => {
-  test('is kept when it is newer than the one of the issuer', async () => {
+describe('a definition that has changed in the meantime', () => {
+  test("is kept when it is newer than the issuer's", async () => {
     const world = await createJoinWorld()
     const machine = await startMachine(world, { token: await world.agent.newToken() })
     await reached(machine, isMember)

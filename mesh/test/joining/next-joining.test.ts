@@ -17,7 +17,7 @@ const HOUR = 60 * 60_000
 const termFrom = (issuedAt: number) => ({ issuedAt, expiresAt: issuedAt + 24 * HOUR })
 const FAILED: JoiningEvent = { type: 'failed', problem: 'The network is down.' }
 
-/** Answers each question by `reply` until `end`; says when was asked for what. */
+/** Responds to each request with `reply` until `end`, and returns the time and kind of each request. */
 function run(start: JoiningStart, end: number, reply: (now: number, kind: 'join' | 'renew') => JoiningEvent) {
   const requested: [number, 'join' | 'renew'][] = []
   let { state, effects } = startJoining(start, START, 0.5)
@@ -31,8 +31,8 @@ function run(start: JoiningStart, end: number, reply: (now: number, kind: 'join'
   return { state, requested }
 }
 
-describe('the way into a cluster', () => {
-  test('asks at once, then ever more slowly, at most once a minute', () => {
+describe('joining a cluster', () => {
+  test('sends a request immediately, then backs off to once a minute', () => {
     const { requested } = run({ validity: undefined, hasToken: true }, START + 10 * 60_000, () => FAILED)
     const waits = requested.slice(1).map(([at], index) => at - (requested[index]?.[0] ?? 0))
     expect(requested[0]).toEqual([START, 'join'])
@@ -40,7 +40,7 @@ describe('the way into a cluster', () => {
     expect(Math.max(...waits)).toBe(60_000)
   })
 
-  test('waits as long as the issuer asks for, but not for ever', () => {
+  test("honors the issuer's retry delay, up to a limit", () => {
     const refused = (retryAfterMs: number): JoiningEvent => ({ type: 'refused', cause: 'try-later', retryAfterMs })
     for (const [requests, waits] of [
       [30_000, 30_000],
@@ -53,7 +53,7 @@ describe('the way into a cluster', () => {
     }
   })
 
-  test('ends when the token is refused for good', () => {
+  test('stops when the token is permanently refused', () => {
     for (const cause of ['token-used', 'token-expired', 'duplicate-slot', 'certificate-revoked'] as const) {
       const { state, requested } = run({ validity: undefined, hasToken: true }, START, () => ({
         type: 'refused',
@@ -63,7 +63,7 @@ describe('the way into a cluster', () => {
     }
   })
 
-  test('tries the token first when the kept certificate has expired, then to renew it', () => {
+  test('tries the token first when the stored certificate has expired, and then a renewal', () => {
     const start = { validity: termFrom(START - 30 * HOUR), hasToken: true }
     const { requested, state } = run(start, START, (_, kind) =>
       kind === 'join' ? { type: 'refused', cause: 'token-used' } : { type: 'admitted', validity: termFrom(START) },
@@ -72,7 +72,7 @@ describe('the way into a cluster', () => {
     expect(phaseOf(state)).toEqual({ phase: 'member', problem: undefined })
   })
 
-  test('does not wait for years when the clock was set right after it was far ahead', () => {
+  test('does not wait for years after a clock that was far ahead is corrected', () => {
     for (const validity of [undefined, termFrom(START - 20 * HOUR)]) {
       const { state } = run({ validity, hasToken: validity === undefined }, START, () => FAILED)
       const year = 365 * 24 * HOUR
@@ -80,7 +80,7 @@ describe('the way into a cluster', () => {
     }
   })
 
-  test('never asks twice before an answer, is never without a next step, and ends for good', () => {
+  test('never has two requests pending, always has a next step, and never resumes after it ends', () => {
     const event: fc.Arbitrary<JoiningEvent> = fc.oneof(
       fc.constant<JoiningEvent>({ type: 'time' }),
       fc.constant(FAILED),
@@ -114,7 +114,7 @@ describe('the way into a cluster', () => {
         let isGraceful = effects.length > 0
         for (const [next, waitMs] of moments) {
           now += waitMs
-          // An answer comes only to who has asked.
+          // A response arrives only if a request is pending.
           if (next.type !== 'time' && !isGraceful) continue
           const before: JoiningState = state
           ;({ state, effects } = nextJoining(state, next, now, 0.5))

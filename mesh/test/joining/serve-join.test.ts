@@ -32,8 +32,8 @@ async function send(world: JoinWorld, request: Uint8Array, identity = stranger) 
   return response.outcome === 'admitted' ? 'admitted' : response
 }
 
-describe('an issuer among strangers', () => {
-  test('refuses who shows the request of another, to another issuer or for another cluster', async () => {
+describe('an issuer with untrusted clients', () => {
+  test('refuses a request replayed from another peer, or meant for another issuer or cluster', async () => {
     const world = await createJoinWorld()
     const token = await world.agent.newToken()
     const cases = [
@@ -47,7 +47,7 @@ describe('an issuer among strangers', () => {
     expect(await send(world, requestOf(token, stranger, {}))).toBe('admitted')
   })
 
-  test('renews no certificate that is forged, of another peer or cluster, or has expired for too long', async () => {
+  test('renews no certificate that is forged, belongs to another peer or cluster, or expired too long ago', async () => {
     const world = await createJoinWorld()
     const now = world.clock.now()
     const seat = { cluster: CLUSTER, peer: stranger.peer, role: 'worker', slot: WORKER } as const
@@ -74,7 +74,7 @@ describe('an issuer among strangers', () => {
     expect(world.seen.lines.map((line) => line.split(' ')[1])).toEqual([...causes])
   })
 
-  test('asks a peer that asks too often to come back, and nobody else', async () => {
+  test('rate-limits a peer that sends too many requests, without affecting others', async () => {
     const world = await createJoinWorld()
     const token = await world.agent.newToken()
     const request = requestOf(token, stranger, {})
@@ -90,7 +90,7 @@ describe('an issuer among strangers', () => {
     expect(world.seen.lines.filter((line) => line.startsWith('warn'))).toHaveLength(1)
   })
 
-  test('lets go of those who open a conversation and say nothing, or too much', async () => {
+  test('drops clients that open a stream and send nothing, or too much', async () => {
     const world = await createJoinWorld()
     const streams = world.network.start(stranger.peer)
     const silent = await streams.open(agentA.peer, JOIN_PROTOCOL)
@@ -103,7 +103,7 @@ describe('an issuer among strangers', () => {
     expect(world.network.open()).toBe(0)
   })
 
-  test('that cannot write its journal admits nobody, and the machine asks again', async () => {
+  test('admits nobody while it cannot write its journal, and the machine retries', async () => {
     let isBroken = true
     const world = await createJoinWorld({
       journal: {
@@ -139,7 +139,7 @@ describe('an issuer among strangers', () => {
   })
 })
 
-describe('a machine at a hostile issuer', () => {
+describe('a machine with a hostile issuer', () => {
   const endpoints: readonly (readonly [string, (stream: FrameStream) => Promise<void>, RegExp])[] = [
     ['nonsense', async (stream) => stream.send(Uint8Array.of(1, 2, 3)), /is not valid/],
     ['nothing', async () => undefined, /without a response/],
@@ -153,18 +153,21 @@ describe('a machine at a hostile issuer', () => {
     ],
     ['an endless row of empty frames', async (stream) => sendEmptyFrames(stream), /The response has an empty frame/],
   ]
-  test.each(endpoints)('that answers with %s keeps its token and says what is wrong', async (_, response, problem) => {
-    const world = await createJoinWorld()
-    const token = await world.agent.newToken()
-    world.network.start(agentA.peer).serve(JOIN_PROTOCOL, async (stream) => {
-      await stream.receive()
-      await response(stream)
-    })
-    const machine = await startMachine(world, { token })
-    await reached(machine, hasProblem)
-    expect(machine.joining.phase()).toEqual({ phase: 'joining', problem: expect.stringMatching(problem) })
-    expect(machine.storage.token()?.equals(token)).toBe(true)
-  })
+  test.each(endpoints)(
+    'that responds with %s keeps its token and reports the problem',
+    async (_, response, problem) => {
+      const world = await createJoinWorld()
+      const token = await world.agent.newToken()
+      world.network.start(agentA.peer).serve(JOIN_PROTOCOL, async (stream) => {
+        await stream.receive()
+        await response(stream)
+      })
+      const machine = await startMachine(world, { token })
+      await reached(machine, hasProblem)
+      expect(machine.joining.phase()).toEqual({ phase: 'joining', problem: expect.stringMatching(problem) })
+      expect(machine.storage.token()?.equals(token)).toBe(true)
+    },
+  )
 })
 
 async function sendEmptyFrames(stream: FrameStream): Promise<void> {

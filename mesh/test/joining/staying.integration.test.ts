@@ -30,7 +30,7 @@ async function joinedMachine(world: JoinWorld): Promise<Machine> {
   return machine
 }
 
-/** Ends the process of a machine and starts it again on its folder. */
+/** Restarts a machine's process with the same folder. */
 async function restart(world: JoinWorld, machine: Machine, passMs = 0): Promise<Machine> {
   await machine.stop()
   await pass(world, passMs)
@@ -46,7 +46,7 @@ async function withSecondAgent(world: JoinWorld, identity: Identity) {
 }
 
 describe('a member', () => {
-  test('renews its certificate when two thirds of its life are over, and keeps the new one', async () => {
+  test('renews its certificate after two thirds of its lifetime, and stores the new one', async () => {
     const world = await createJoinWorld()
     const machine = await joinedMachine(world)
     const before = certificateOf(machine)
@@ -59,7 +59,7 @@ describe('a member', () => {
     expect(machine.phases.map(({ phase }) => phase)).not.toContain('lapsed')
   })
 
-  test('is one again after a restart, without anybody who could be asked', async () => {
+  test('is still a member after a restart, even if no issuer is reachable', async () => {
     const world = await createJoinWorld()
     const machine = await joinedMachine(world)
     world.network.stop(agentA.peer)
@@ -85,7 +85,7 @@ describe('a member', () => {
     expect(machine.joining.phase().problem).toBeUndefined()
   })
 
-  test('renews within the grace a certificate that expired while it was off', async () => {
+  test('renews a certificate that expired while it was off, within the grace period', async () => {
     const world = await createJoinWorld()
     const machine = await joinedMachine(world)
     const again = await restart(world, machine, 3 * 24 * HOUR)
@@ -93,7 +93,7 @@ describe('a member', () => {
     await reached(again, isMember)
   })
 
-  test('needs a new token after the grace, and says so', async () => {
+  test('reports that it needs a new token after the grace period', async () => {
     const world = await createJoinWorld()
     const machine = await joinedMachine(world)
     await machine.stop()
@@ -111,7 +111,7 @@ describe('a member', () => {
     expect(anew.joining.credentials()?.membership.slot.generation).toBe(2)
   })
 
-  test('is refused for good when its place was filled anew or it was shut out', async () => {
+  test('is permanently refused when it has been superseded in its slot or revoked', async () => {
     const world = await createJoinWorld()
     const replaced = await joinedMachine(world)
     const token = await world.agent.newToken({ generation: 2 })
@@ -136,7 +136,7 @@ describe('a member', () => {
     )
   })
 
-  test('uses a token that it was given meanwhile once its certificate is refused', async () => {
+  test('falls back to a newly provided token when its certificate is refused', async () => {
     const world = await createJoinWorld()
     const machine = await joinedMachine(world)
     const other = await world.agent.newToken({ generation: 2 })
@@ -150,7 +150,7 @@ describe('a member', () => {
     expect(again.storage.token()).toBeUndefined()
   })
 
-  test('asks another agent of its cloud when its issuer is gone', async () => {
+  test('uses another agent in its cloud when its issuer is gone', async () => {
     const world = await createJoinWorld()
     const machine = await joinedMachine(world)
     world.network.stop(agentA.peer)
@@ -165,8 +165,8 @@ describe('a member', () => {
   })
 })
 
-describe('what was kept', () => {
-  test('is not believed when it is forged: the machine asks with its token, or says what it needs', async () => {
+describe('stored state', () => {
+  test('is rejected if forged: the machine joins with its token, or reports what it needs', async () => {
     const world = await createJoinWorld()
     const machine = await joinedMachine(world)
     const other = await startMachine(world, {
@@ -188,7 +188,7 @@ describe('what was kept', () => {
     await reached(await startMachine(world, { folder, token }), isMember)
   })
 
-  test('is not needed by a machine without anything: it says that it needs a token', async () => {
+  test('may be absent: a machine that has nothing reports that it needs a token', async () => {
     const world = await createJoinWorld()
     const machine = await startMachine(world)
     expect(machine.joining.phase()).toMatchObject({ phase: 'refused', cause: 'no-certificate' })

@@ -20,7 +20,7 @@ import {
 } from '../../src/trust/revocation.ts'
 import { agentA, defineCluster } from '../trust/cluster.ts'
 
-/** The place that is filled when a test does not say another. */
+/** The default slot for tests. */
 export const WORKER: Slot = { service: 'worker', cloud: 'a', slot: 0, generation: 1 }
 
 /** Options of an issuer. */
@@ -33,14 +33,14 @@ export interface TestIssuerParts extends Partial<Pick<IssuerDeps, 'journal' | 'a
   readonly log?: Log
 }
 
-/** An issuer that answers joins. */
+/** An issuer that handles join requests. */
 export interface TestIssuer {
   readonly issuer: Issuer
   readonly refusals: RefusalCounter
   newToken(slot?: Partial<Slot>): Promise<Secret>
-  /** From now on these peers are shut out. */
+  /** Revokes these peers. */
   revoke(peers: readonly PeerId[], now: number): Promise<void>
-  /** From now on this is the newest definition here. */
+  /** Sets the issuer's latest definition. */
   publish(definition: SignedDefinition): void
 }
 
@@ -55,7 +55,7 @@ export async function createTestIssuer(parts: TestIssuerParts): Promise<TestIssu
     verify: verifySignature,
     journal: parts.journal ?? createMemoryJournal(),
     clock,
-    // Another one for each issuer, else they would all draw the same tokens.
+    // Use a different seed for each issuer, or they would all generate the same tokens.
     random: createSeededRandom(Math.floor(hashFraction(identity.peer) * 2 ** 32)),
     refusals,
     definition: () => definition,

@@ -26,16 +26,16 @@ const RESPONSES: readonly MeshResponse[] = [
   { type: 'peers', peers: [] },
 ]
 
-describe('requests and answers', () => {
-  test.each(REQUESTS)('a request is read as it was written: $type', (request) => {
+describe('requests and responses', () => {
+  test.each(REQUESTS)('a request round-trips: $type', (request) => {
     expect(decodeRequest(encodeRequest(request))).toEqual(request)
   })
 
-  test.each(RESPONSES)('an answer is read as it was written: $type', (response) => {
+  test.each(RESPONSES)('a response round-trips: $type', (response) => {
     expect(decodeResponse(encodeResponse(response))).toEqual(response)
   })
 
-  test('the largest answer is within the limit of the protocol', () => {
+  test("the largest response fits the protocol's limit", () => {
     const addresses = Array.from({ length: MAX_ADDRESSES }, () => '/'.repeat(MAX_ADDRESS_BYTES))
     const peers = Array.from({ length: MAX_EXCHANGED_PEERS }, () => ({ peer: PEER, addresses }))
     expect(encodeResponse({ type: 'peers', peers }).length).toBeLessThanOrEqual(MAX_MEMBER_BYTES)
@@ -51,7 +51,7 @@ describe('requests and answers', () => {
     expect(() => decodeResponse(encodeCanonical(value))).toThrow()
   })
 
-  test('more peers than may be exchanged are refused', () => {
+  test('a peer list above the exchange limit is refused', () => {
     const peers = Array.from({ length: MAX_EXCHANGED_PEERS + 1 }, () => ({ peer: PEER, addresses: [] }))
     expect(() => encodeResponse({ type: 'peers', peers })).toThrow()
   })

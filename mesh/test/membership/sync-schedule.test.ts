@@ -2,7 +2,7 @@ import { HOUR_MS } from '@muster/protocol/time/units.ts'
 import { expect, test } from 'vitest'
 import { afterSync, isMissed, startSyncSchedule, syncSoon } from '../../src/membership/sync-schedule.ts'
 
-/** Times of the comparisons of a member that misses nothing. */
+/** Returns the sync times of a member that misses no records. */
 function syncTimes(self: string, untilMs: number): readonly number[] {
   const times: number[] = []
   for (let schedule = startSyncSchedule(self, 0); schedule.dueAt < untilMs; ) {
@@ -34,6 +34,6 @@ test('a missed record brings the next syncs forward', () => {
   expect(syncSoon({ dueAt: HOUR_MS + 1, waitMs: 120_000 }, 'me', HOUR_MS).dueAt).toBe(HOUR_MS + 1)
 })
 
-test('a record that was just issued was not missed, gossip may still bring it', () => {
+test('a fresh record does not count as missed, because gossip may still deliver it', () => {
   expect([isMissed({ issuedAt: 50_000 }, 55_000), isMissed({ issuedAt: 50_000 }, 70_000)]).toEqual([false, true])
 })

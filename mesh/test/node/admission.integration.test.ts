@@ -19,7 +19,7 @@ async function withTwoWorkers(): Promise<{ world: NodeWorld; one: Machine; two: 
 }
 
 describe('a certificate', () => {
-  test('is renewed in time, and the others know the new one before the old one ends', async () => {
+  test('is renewed in time, and the others have the new one before the old one expires', async () => {
     const { world, one, two } = await withTwoWorkers()
     world.clock.jump(CERTIFICATE_TTL_MS * 0.8)
     await world.pass(120_000)
@@ -30,7 +30,7 @@ describe('a certificate', () => {
     expect(one.node.mesh.trace().some(({ event }) => event === 'renewed')).toBe(true)
   })
 
-  test('that has expired takes all but the way back, until the issuer is there again', async () => {
+  test('that has expired allows nothing but renewal, until the issuer is back', async () => {
     const { world, one } = await withTwoWorkers()
     const { storage } = world.agent
     world.hosts.kill(agentA.peer)
@@ -47,7 +47,7 @@ describe('a certificate', () => {
   })
 })
 
-test('a machine that starts again with what it kept needs neither token nor issuer', async () => {
+test('a machine that restarts with its stored state needs neither token nor issuer', async () => {
   const { world, one, two } = await withTwoWorkers()
   world.hosts.kill(one.identity.peer)
   world.hosts.kill(agentA.peer)
@@ -73,7 +73,7 @@ test('a revoked member is cut off by all', async () => {
   expect(one.node.mesh.counts().connectionsNow).toBe(0)
 })
 
-test('a server whose machine was deleted is forgotten by all, and never named to those who join later', async () => {
+test('a server whose machine was deleted is forgotten by all, and never advertised to later members', async () => {
   const { world, one } = await withTwoWorkers()
   const [lost, next] = [await world.machine(40, slotOf('proxy')), await world.machine(41, slotOf('proxy', 1))]
   await world.pass(20_000)
@@ -92,7 +92,7 @@ test('a server whose machine was deleted is forgotten by all, and never named to
   expect([...seen]).toEqual([next.identity.peer])
 })
 
-test('a new definition spreads to all, is kept, and its new service is filled', async () => {
+test('a new definition spreads to all members and is stored, and its new service is filled', async () => {
   const { world, one, two } = await withTwoWorkers()
   const content: DefinitionContent = { ...CONTENT, ...SERVED, version: 2 }
   const { token } = await signDefinition(
@@ -110,14 +110,14 @@ test('a new definition spreads to all, is kept, and its new service is filled', 
   expect(extra.node.mesh.phase()).toEqual({ phase: 'member' })
 })
 
-test('a definition that somebody else has signed is refused', async () => {
+test('a definition signed by someone else is refused', async () => {
   const { world } = await withTwoWorkers()
   const forged = await signDefinition({ ...CONTENT, ...SERVED, version: 9 }, stranger)
   await expect(world.agent.node.acceptDefinition(forged.token)).rejects.toMatchObject({ code: 'bad-signature' })
   expect(world.agent.node.mesh.definition()?.version).toBe(1)
 })
 
-test('refusals are counted each, and logged once for each cause', async () => {
+test('every refusal is counted, and each cause is logged once', async () => {
   const warnings: string[] = []
   const log: Log = {
     ...silentLog,

@@ -12,7 +12,7 @@ function open(hasResponse = true) {
   return { clock, requested, requests }
 }
 
-test('records of one moment make one question for each neighbor', async () => {
+test('records that arrive together cause one request per neighbor', async () => {
   const { clock, requested, requests } = open()
   const endpoints = Promise.all([
     requests.request('n', 'a'),
@@ -25,7 +25,7 @@ test('records of one moment make one question for each neighbor', async () => {
   expect(requested).toEqual(['n: a b', 'm: a'])
 })
 
-test('who does not answer is asked again for the next record', async () => {
+test('a neighbor that does not respond gets another request for the next record', async () => {
   const { clock, requested, requests } = open(false)
   for (const owner of ['a', 'a']) {
     const response = requests.request('n', owner)
@@ -35,7 +35,7 @@ test('who does not answer is asked again for the next record', async () => {
   expect(requested).toHaveLength(2)
 })
 
-test('a neighbor that passes on records of nobody has bounded questions asked', async () => {
+test('a neighbor that forwards records of unknown owners causes a bounded number of requests', async () => {
   const { clock, requested, requests } = open()
   const endpoints = Promise.all(Array.from({ length: 1_000 }, (_, index) => requests.request('n', `owner-${index}`)))
   await clock.advance(100)

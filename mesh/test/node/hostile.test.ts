@@ -6,12 +6,12 @@ import { DIRECTORY, PRESENCE, recordOf, SERVICE, sign } from '../records/records
 import { CLUSTER, identityOf } from '../trust/cluster.ts'
 import { createNodeWorld, type Machine, type NodeWorld, slotOf } from './node-world.ts'
 
-/** Takes over a machine's key and certificate, keeps to no rule, and says whatever it is told to. */
+/** Impersonates a machine with its key and certificate, ignores all rules, and sends whatever the test specifies. */
 function takeOver(world: NodeWorld, victim: Machine) {
   return pretend(world, victim, victim.identity.peer)
 }
 
-/** Shows the certificate of a machine from a connection that has proven some key. */
+/** Presents a machine's certificate on a connection that is authenticated with the given key. */
 async function pretend(world: NodeWorld, victim: Machine, key: PeerId) {
   const { certificate } = victim.storage.documents()
   if (certificate === undefined) throw new Error('the victim is no member')
@@ -29,7 +29,7 @@ async function pretend(world: NodeWorld, victim: Machine, key: PeerId) {
   return (bytes: Uint8Array) => transport.publish(topicName(CLUSTER, DIRECTORY), { record: recordOf(), bytes })
 }
 
-test('a hostile member changes nothing that others say, and each of its tries is refused and counted', async () => {
+test("a hostile member cannot change others' records, and each attempt is refused and counted", async () => {
   const world = await createNodeWorld()
   const worker = await world.machine(30, slotOf('worker', 0))
   const proxy = await world.machine(40, slotOf('proxy'))
@@ -61,7 +61,7 @@ test('a hostile member changes nothing that others say, and each of its tries is
   expect(worker.node.mesh.resolve('proxy').map(({ address }) => address)).toEqual(['10.0.0.40'])
 })
 
-test('who shows the certificate of another is refused, and says nothing to anybody', async () => {
+test("a peer that presents another's certificate is refused, and its messages reach nobody", async () => {
   const world = await createNodeWorld()
   const worker = await world.machine(30, slotOf('worker', 0))
   const victim = await world.machine(31, slotOf('worker', 1))

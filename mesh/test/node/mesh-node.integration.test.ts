@@ -16,7 +16,7 @@ describe('a machine that has a token', () => {
     }
   })
 
-  test('is told why when it is refused for good, and speaks with nobody', async () => {
+  test('reports the reason when it is permanently refused, and communicates with nobody', async () => {
     const world = await createNodeWorld()
     const stranger = await world.machine(31, slotOf('worker'), { token: FORGED })
     await world.pass(5_000)
@@ -26,7 +26,7 @@ describe('a machine that has a token', () => {
   })
 })
 
-test('a member that is connected was heard a moment ago, however old its last record is', async () => {
+test('a connected member counts as recently seen, however old its last record is', async () => {
   const world = await createNodeWorld()
   const worker = await world.machine(30, slotOf('worker'))
   await world.pass(1_200_000)
@@ -72,7 +72,7 @@ describe('a service', () => {
     expect(seen).toHaveLength(before)
   })
 
-  test('that does not work from here is ranked last', async () => {
+  test('that is unreachable from this node is ranked last', async () => {
     const world = await createNodeWorld()
     const worker = await world.machine(30, slotOf('worker'))
     for (const slot of [0, 1]) await world.machine(40 + slot, slotOf('proxy', slot))
@@ -84,7 +84,7 @@ describe('a service', () => {
     expect(worker.node.mesh.resolve('proxy')).toHaveLength(2)
   })
 
-  test('says itself when its own probes fail', async () => {
+  test('reports when its own probes fail', async () => {
     const world = await createNodeWorld()
     const worker = await world.machine(30, slotOf('worker'))
     await world.machine(40, slotOf('proxy'))
@@ -94,7 +94,7 @@ describe('a service', () => {
     expect(worker.node.mesh.resolve('proxy')[0]?.health).toBe('failing')
   })
 
-  test('is known to work seconds after it begins to, whatever was before', async () => {
+  test('is seen as healthy within seconds of recovering, regardless of its history', async () => {
     const world = await createNodeWorld()
     for (const address of ['127.0.0.1', '10.0.0.40']) world.broken.add(address)
     const worker = await world.machine(30, slotOf('worker'))
@@ -107,7 +107,7 @@ describe('a service', () => {
   })
 })
 
-test('who leaves is told of as left, and its services are no answers any more', async () => {
+test('a member that leaves is reported as left, and its services no longer resolve', async () => {
   const world = await createNodeWorld()
   const worker = await world.machine(30, slotOf('worker'))
   const proxy = await world.machine(40, slotOf('proxy'))
@@ -132,7 +132,7 @@ test('a service whose machine changes its address is found at the new one', asyn
   expect(firstOf(worker)).toBe('10.0.0.99')
 })
 
-test('a machine that said goodbye and starts again is alive to all', async () => {
+test('a machine that left and restarts is seen as alive by all', async () => {
   const world = await createNodeWorld()
   const worker = await world.machine(30, slotOf('worker'))
   const proxy = await world.machine(40, slotOf('proxy'))

@@ -19,7 +19,7 @@ const COUNTS: MeshCounts = {
 
 const mesh: Pick<Mesh, 'counts' | 'phase'> = { counts: () => COUNTS, phase: () => ({ phase: 'member' }) }
 
-test('the counts of a mesh become lines that Prometheus reads', () => {
+test('mesh counters are rendered as Prometheus lines', () => {
   const text = renderMetrics(meshMetrics(mesh, { cluster: 'a "b"\\' }))
   expect(text).toContain('# TYPE muster_mesh_members gauge\n')
   expect(text).toContain('muster_mesh_members{cluster="a \\"b\\"\\\\",status="alive"} 3\n')
@@ -27,7 +27,7 @@ test('the counts of a mesh become lines that Prometheus reads', () => {
   expect(text).toContain('muster_mesh_sent_bytes_total{cluster="a \\"b\\"\\\\"} 2000\n')
 })
 
-test('the numbers of a mesh are in the text format of Prometheus, each with its kind', () => {
+test('mesh metrics use the Prometheus text format, each with its type', () => {
   const text = renderMetrics(meshMetrics(mesh))
   expect(text).toContain('# TYPE muster_mesh_is_member gauge\nmuster_mesh_is_member 1\n')
   expect(text).toContain('muster_mesh_members{status="alive"} 3\nmuster_mesh_members{status="suspect"} 1\n')
@@ -40,7 +40,7 @@ test('the numbers of a mesh are in the text format of Prometheus, each with its 
   }
 })
 
-test('each metric has one name, a help and a unit or a count', () => {
+test('each metric has a unique name, a help text, and a unit or a count', () => {
   const metrics = meshMetrics(mesh)
   expect(new Set(metrics.map(({ name }) => name)).size).toBe(metrics.length)
   for (const { name, type } of metrics) expect(name.endsWith('_total'), name).toBe(type === 'counter')

@@ -8,7 +8,7 @@ const CLOUDS = [
   { name: 'b', agents: [{ peer: agentB.peer, addresses: [`/memory/${agentB.peer}`] }] },
 ]
 
-test('an agent that a newer definition names becomes a member as soon as it has it', async () => {
+test('an agent named in a newer definition becomes a member as soon as it receives the definition', async () => {
   const world = await createNodeWorld()
   const agent = await world.named(agentB)
   await world.pass(2_000)

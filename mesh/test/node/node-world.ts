@@ -21,7 +21,7 @@ export interface Machine {
   readonly storage: MeshStorage
   /** IP address for users. */
   address: string | undefined
-  /** Ends the service and resolves when it has ended. */
+  /** Stops the service and resolves when it has stopped. */
   stop(): Promise<void>
 }
 
@@ -33,10 +33,12 @@ export interface MachineOptions {
   readonly address?: string
 }
 
-/** A cluster on the virtual clock: a coordinator, an agent that admits machines in cloud a, and who joins. */
+/**
+ * A cluster on the virtual clock: a coordinator, an agent that admits machines in cloud a, and the joining machines.
+ */
 export interface NodeWorld {
   readonly clock: VirtualClock
-  /** Moves the clock in small steps, and lets what the machine's threads compute meanwhile come to an end in each. */
+  /** Advances the clock in small steps, and waits for thread pool work to finish after each. */
   pass(ms: number): Promise<void>
   readonly hosts: SimulatedHosts
   readonly definition: SignedDefinition
@@ -45,7 +47,7 @@ export interface NodeWorld {
   readonly probed: ProbeSpec[]
   coordinator: Machine
   agent: Machine
-  /** A machine with the key of that number, which shows a token of the slot or the one it is given. */
+  /** Creates a machine with the numbered key. It presents a token for the slot, unless it is given another. */
   machine(number: number, slot: Slot, options?: MachineOptions): Promise<Machine>
   named(identity: Identity, options?: MachineOptions & { readonly isIssuer?: boolean }): Promise<Machine>
   token(slot: Slot): Promise<Secret>
@@ -70,13 +72,16 @@ export const SERVED: Partial<DefinitionContent> = {
 
 export const slotOf = (service: string, slot = 0, generation = 0): Slot => ({ service, cloud: 'a', slot, generation })
 
-/** Virtual time that passes before signatures under way are waited for; more where minutes pass. */
+/** Virtual time to advance before waiting for pending signatures. Steps are larger when minutes pass. */
 const STEP_MS = 250
 const LONG_STEP_MS = 2_000
-/** Signatures that are checked one after the other for one document, and then some. */
+/** Number of sequential signature checks for one document, plus a margin. */
 const CHAIN = 8
 
-/** Signatures are checked by threads that know no virtual clock: work of the same kind behind them shows their end. */
+/**
+ * Signatures are checked on threads that ignore the virtual clock, so this queues similar work behind them to detect
+ * when they finish.
+ */
 async function passTime(clock: VirtualClock, ms: number): Promise<void> {
   const stepMs = ms > 60_000 ? LONG_STEP_MS : STEP_MS
   for (let left = ms; left > 0; left -= stepMs) {
@@ -86,7 +91,7 @@ async function passTime(clock: VirtualClock, ms: number): Promise<void> {
   for (let link = 0; link < CHAIN; link++) await coordinator.signJws({}, 'test')
 }
 
-/** Starts coordinator and agent, and lets them meet. @param ofAll - for all machines */
+/** Starts a coordinator and an agent, and lets them connect. @param ofAll - options for all machines */
 export async function createNodeWorld(ofAll: { readonly log?: Log } = {}): Promise<NodeWorld> {
   const clock = createVirtualClock(START)
   const hosts = createSimulatedHosts(clock)

@@ -17,7 +17,7 @@ import { until } from '../transport/libp2p/until.ts'
 import { CLUSTER, CONTENT } from '../trust/cluster.ts'
 import { SERVED, slotOf } from './node-world.ts'
 
-/** A node over loopback TCP with its own folder; all of it is gone when the test ends. */
+/** Starts a node on loopback TCP with its own folder. Both are cleaned up when the test ends. */
 async function startNode(
   host: TestHost,
   definition: SignedDefinition,
@@ -89,7 +89,7 @@ test('nodes over real connections join, find a service, and follow it to another
   expect(coordinator.mesh.counts().recordsRefused.size).toBe(0)
 })
 
-test('programs ask each other; a stranger and a silent member are errors, not waits without end', async () => {
+test('programs exchange requests; an unknown peer and a silent member cause errors instead of hanging', async () => {
   const center = await startHost()
   const content = { ...CONTENT, ...SERVED, issuedAt: systemClock.now(), clouds: [{ name: 'a', agents: [] }] }
   const definition = await signDefinition({ ...content, cluster: CLUSTER }, center.identity)

@@ -10,7 +10,7 @@ const clouds = [
 const own = (role: Role, cloud: string) => ({ role, slot: { service: 'any', cloud, slot: 0, generation: 0 } })
 const other = (peer: string, role: Role, status: MemberStatus = 'alive') => [peer, { role }, status] as const
 
-describe('whom a worker must meet', () => {
+describe("a worker's rendezvous set", () => {
   const others = [
     other('head', 'demand-owner'),
     other('proxy', 'fixed'),
@@ -20,7 +20,7 @@ describe('whom a worker must meet', () => {
     ['stranger', undefined, 'alive'] as const,
   ]
 
-  test('is who follows its records, where no agent passes them on', () => {
+  test('is the followers of its records, where no agent forwards them', () => {
     expect(demandOwnersToDial(own('worker', 'without'), { clouds }, others)).toEqual(['doubted', 'head'])
   })
 
@@ -29,11 +29,11 @@ describe('whom a worker must meet', () => {
     ['a member that everybody follows', own('fixed', 'without')],
     ['a worker of a cloud that is no more', own('worker', 'removed')],
     ['nobody yet', undefined],
-  ])('is nobody for %s', (_, one) => {
+  ])('is empty for %s', (_, one) => {
     expect(demandOwnersToDial(one, { clouds }, others)).toEqual([])
   })
 
-  test('is a few, the same for each look', () => {
+  test('is small, and the same on every call', () => {
     const many = Array.from({ length: 9 }, (_, index) => other(`head-${index}`, 'demand-owner'))
     const expected = ['head-0', 'head-1', 'head-2', 'head-3']
     expect(demandOwnersToDial(own('worker', 'without'), { clouds }, many)).toEqual(expected)

@@ -13,7 +13,10 @@ import { DIRECTORY, recordOf, SERVICE, unsigned } from './records.ts'
 const FREE = { maxPerOwner: 10_000, rate: { perSecond: 1e9, burst: 1e9 } }
 const OWNERS = [50, 51, 52].map((number) => identityOf(number).peer)
 
-/** Few owners, places, boots and sequences, so that all kinds of meetings happen; addresses differ to contradict. */
+/**
+ * Uses few owners, slots, boots and sequences, so that every kind of collision occurs. Addresses vary to cause
+ * conflicts.
+ */
 const anyRecord: fc.Arbitrary<SignedRecord> = fc
   .record({
     owner: fc.constantFrom(...OWNERS),
@@ -34,7 +37,7 @@ function storeOf(...lists: readonly (readonly SignedRecord[])[]): RecordStore {
 function viewOf(store: RecordStore): readonly string[] {
   return [...store.all()].map((stored) => Buffer.from(stored.bytes).toString('hex')).sort()
 }
-/** The union of two stores, as one of them after it has heard all that the other holds. */
+/** Returns the union of two stores, by applying all records of one to the other. */
 function merge(a: RecordStore, b: RecordStore): RecordStore {
   return storeOf([...a.all()], [...b.all()])
 }
@@ -53,7 +56,7 @@ describe('Merging stores', () => {
     )
   })
 
-  it('gives the same whatever the order and however often records arrive', () => {
+  it('gives the same result regardless of record order and repetition', () => {
     const shuffled = someRecords.chain((records) =>
       fc.tuple(fc.constant(records), fc.shuffledSubarray([...records, ...records], { minLength: records.length * 2 })),
     )
@@ -93,7 +96,7 @@ function take(side: Side, step: SyncStep): void {
   for (const bytes of step.records) side.store.insert(readRecord(bytes), DIRECTORY, START)
 }
 
-/** One exchange over a connection that `isLost` may break at any message; says how many messages were sent. */
+/** Runs one exchange over a connection that `isLost` may break at any message. Returns the number of messages sent. */
 function exchange(opener: Side, responder: Side, start: SyncStep, isLost: () => boolean = () => false): number {
   const sides = [responder, opener] as const
   const states = [{ phase: 'idle' } as SyncStep['state'], start.state]
@@ -123,7 +126,7 @@ describe('Anti-entropy', () => {
         const union = viewOf(merge(a.store, b.store))
         const sent = exchange(a, b, startSync(DIRECTORY, a.source))
         expect(sent).toBeLessThanOrEqual(4)
-        // Records of an older boot may go over in vain, but both ends hold the union.
+        // Records from an older boot may be sent needlessly, but both ends have the union.
         expect(viewOf(a.store)).toEqual(union)
         expect(viewOf(b.store)).toEqual(union)
         expect(digestOf([...a.store.all()], 8)).toEqual(digestOf([...b.store.all()], 8))
@@ -132,7 +135,7 @@ describe('Anti-entropy', () => {
     )
   })
 
-  it('ends after two messages when there is nothing to tell', () => {
+  it('ends after two messages when nothing differs', () => {
     fc.assert(
       fc.property(someRecords, (records) => {
         const [a, b] = [sideOf(storeOf(records)), sideOf(storeOf([...records].reverse()))]
@@ -142,7 +145,7 @@ describe('Anti-entropy', () => {
     )
   })
 
-  it('makes stores equal although messages are lost, and never takes anything back', () => {
+  it('converges despite lost messages, and never reverts a record', () => {
     fc.assert(
       fc.property(someRecords, someRecords, fc.integer(), (x, y, seed) => {
         const random = createSeededRandom(seed)
@@ -165,7 +168,7 @@ describe('Anti-entropy', () => {
     return unsigned(recordOf({ owner, issuedAt: START - number }))
   })
 
-  it('brings over what does not fit into one exchange by the next ones, newest first', () => {
+  it('carries what does not fit into one exchange over to the next, newest first', () => {
     const [empty, full] = [sideOf(storeOf()), sideOf(storeOf(crowd))]
     const sizes = [1, 2, 3, 4].map(() => {
       exchange(empty, full, startSync(DIRECTORY, empty.source))
@@ -177,7 +180,7 @@ describe('Anti-entropy', () => {
     expect([...pushed.store.all()].every((stored) => stored.record.issuedAt > START - 256)).toBe(true)
   })
 
-  it('brings a whole topic at once on request', () => {
+  it('transfers a whole topic at once on request', () => {
     const [empty, full] = [sideOf(storeOf()), sideOf(storeOf(crowd))]
     expect(exchange(empty, full, startSnapshot(DIRECTORY))).toBe(1 + Math.ceil(MANY / 128))
     expect(viewOf(empty.store)).toEqual(viewOf(full.store))

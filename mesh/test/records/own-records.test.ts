@@ -33,8 +33,8 @@ function run(start: OwnRecords, end: number, fraction: () => number = half) {
   return { own, published }
 }
 
-describe('What a member publishes of itself', () => {
-  it('repeats a suspicion within a third of its life of 90 seconds, however seldom the rest', () => {
+describe("A member's own records", () => {
+  it('repeats a suspicion within a third of its 90-second TTL, however rarely other records are refreshed', () => {
     const payload = { reason: 'closed', bootId: START, sequence: 4 } as const
     const own = nextStatement(
       nextStatement(startOwnRecords(fixed.peer, START, DIRECTORY_REFRESH), service('10.0.0.1'), START),
@@ -48,7 +48,7 @@ describe('What a member publishes of itself', () => {
     expect(published.filter(({ kind }) => kind === 'service')).toHaveLength(1)
   })
 
-  it('goes on when the clock was set back', () => {
+  it('continues after the clock is set back', () => {
     const own = nextStatement(startOwnRecords(fixed.peer, START), service('10.0.0.1'), START)
     const first = nextPublication(own, START, half)
     expect(nextPublication(first.own, START - 120_000, half).publish).toHaveLength(1)
@@ -84,13 +84,13 @@ describe('What a member publishes of itself', () => {
     expect(publish[0]).toMatchObject({ sequence: 1, payload: { address: '10.0.0.0' } })
   })
 
-  it('is not published for being said again', () => {
+  it('is not republished when its content is unchanged', () => {
     const own = nextPublication(nextStatement(startOwnRecords(fixed.peer, START), presence(8), START), START, half).own
     expect(nextStatement(own, presence(8), START + 5000)).toBe(own)
     expect(publicationDueAt(nextStatement(own, presence(7), START + 5000))).toBe(START + 5000)
   })
 
-  it('stops when it is withdrawn, and comes at once when a refresh is asked for', () => {
+  it('stops when it is withdrawn, and is published immediately when a refresh is requested', () => {
     const own = run(nextStatement(startOwnRecords(fixed.peer, START), presence(8), START), START).own
     expect(publicationDueAt(nextWithdrawal(own, 'presence', ''))).toBe(Number.POSITIVE_INFINITY)
     expect(nextWithdrawal(own, 'service', 'proxy')).toBe(own)
@@ -104,7 +104,7 @@ describe('What a member publishes of itself', () => {
     )
   })
 
-  it('is newer than all that was said before a restart, even when the clock was set back', () => {
+  it('is newer than everything published before a restart, even if the clock was set back', () => {
     expect(nextBootId(START, undefined)).toBe(START)
     expect(nextBootId(START + 5, START)).toBe(START + 5)
     expect(nextBootId(START - 60_000, START)).toBe(START + 1)

@@ -18,7 +18,7 @@ const causeOfReading = (bytes: Uint8Array): string => {
     return error instanceof MeshError ? causeOf(error) : String(error)
   }
 }
-/** The parts of an encoded record, changed and encoded again. */
+/** Decodes a record, changes its parts, and encodes it again. */
 const rebuild = (bytes: Uint8Array, change: (outer: unknown[], body: Map<number, unknown>) => void) => {
   const outer = decodeCanonical(bytes, MAX_RECORD_BYTES) as unknown[]
   const body = decodeCanonical(outer[1] as Uint8Array, MAX_RECORD_BYTES) as Map<number, unknown>
@@ -36,20 +36,20 @@ const EVERY_KIND: readonly Pick<MeshRecord, 'kind' | 'subject' | 'payload'>[] = 
 ]
 
 describe('The encoding of a record', () => {
-  it('is this, byte for byte, so that programs of all versions understand each other', () => {
+  it('matches the test vector byte for byte, so that all versions interoperate', () => {
     expect(bytesToHex(sign(recordOf()).bytes)).toMatchInlineSnapshot(
       `"83015867a800582081f78f3673e4b04e9e016ac445c89345c08262f8deb77fb29ac3c8f9d47fdb30011b000001a3185c4c1802010301046570726f7879051b000001a3185c5000061a00015f9007a4006161016831302e302e302e370281a200646874747001190c380301584038e682ef33817a24a3c4ae767f9bc62b87e3f7b4df5307487810455f39d4bc66423a60cf8760a263bc08e668e71784db07588c34bcd4ece702a14db4d2a7f60e"`,
     )
   })
 
-  it('is read as former versions wrote it, with the time of the last probe', () => {
+  it('can be read in the older format, with the time of the last probe', () => {
     const former =
       '83015871a800582081f78f3673e4b04e9e016ac445c89345c08262f8deb77fb29ac3c8f9d47fdb30011b000001a3185c4c1802010301046570726f7879051b000001a3185c5000061a00015f9007a5006161016831302e302e302e370281a200646874747001190c380301041b000001a3185c3c7858401281081ee97e1de9d7b4bc495e5ddf1de69a35a53ab4ac13567e49a503f85b76888275b29e89b0d5240fe83a1d25d8144f323e530867041761efc136c5e7fd0d'
     const read = readRecord(hexToBytes(former))
     expect([read.record, read.isSigned(CLUSTER, verifySignature)]).toEqual([recordOf(), true])
   })
 
-  it('brings back a record of every kind, signed by its owner', () => {
+  it('round-trips a record of every kind, signed by its owner', () => {
     for (const part of EVERY_KIND) {
       const record = recordOf(part)
       const read = readRecord(sign(record).bytes)
@@ -66,7 +66,7 @@ describe('The encoding of a record', () => {
     )
   })
 
-  it('does not hold in another cluster, for another owner, or with one changed byte', () => {
+  it('is invalid in another cluster, for another owner, or with one changed byte', () => {
     const { bytes } = sign(recordOf())
     expect(readRecord(bytes).isSigned('clu_other', verifySignature)).toBe(false)
     expect(readRecord(sign(recordOf(), worker).bytes).isSigned(CLUSTER, verifySignature)).toBe(false)
@@ -131,7 +131,7 @@ describe('The encoding of a record', () => {
     expect(() => sign(crowded)).toThrow(expect.objectContaining({ code: 'malformed' }))
   })
 
-  it('is never read from other bytes, nor is another error thrown', () => {
+  it('never decodes from arbitrary bytes, and throws only its own error', () => {
     const { bytes } = sign(recordOf())
     const mutated = fc
       .array(fc.tuple(fc.nat(bytes.length - 1), fc.nat(255)), { minLength: 1, maxLength: 4 })

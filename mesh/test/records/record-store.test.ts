@@ -29,7 +29,7 @@ describe('The record store', () => {
     expect(store.size()).toBe(2)
   })
 
-  it('outdates all that an owner said before its restart', () => {
+  it("supersedes all of an owner's records from before its restart", () => {
     const store = createRecordStore()
     insert(store, { sequence: 9 })
     const restarted = store.insert(unsigned(recordOf({ ...presence, bootId: START, sequence: 0 })), DIRECTORY, START)
@@ -39,7 +39,7 @@ describe('The record store', () => {
     expect(store.size()).toBe(1)
   })
 
-  it('picks the same of two records under one version, whichever came first, and says that their owner lies', () => {
+  it('picks the same of two conflicting records in either order, and reports their owner for equivocation', () => {
     const [one, two] = [unsigned(recordOf()), unsigned(recordOf({ payload: { ...SERVICE, address: '10.0.0.8' } }))]
     const kept = [
       [one, two],
@@ -53,7 +53,7 @@ describe('The record store', () => {
     expect(kept[0]).toEqual(kept[1])
   })
 
-  it('lets a record expire its TTL after it was received, and no later than its owner meant', () => {
+  it('expires a record one TTL after it was received, and no later than its owner intended', () => {
     const store = createRecordStore()
     insert(store, {}, START)
     expect(store.expire(START + 89_999)).toEqual([])
@@ -65,7 +65,7 @@ describe('The record store', () => {
     expect(late.expire(START + 240_000)).toHaveLength(1)
   })
 
-  it('refuses records from the future and those whose time is over, with 150 s for clocks that differ', () => {
+  it('refuses future and expired records, allowing 150 s of clock skew', () => {
     const causeAt = (now: number, changes: Partial<MeshRecord> = {}) => insert(createRecordStore(), changes, now)
     expect(causeAt(START - 150_000)).toBe('accepted')
     expect(causeAt(START - 150_001)).toBe('record-from-future')
@@ -74,7 +74,7 @@ describe('The record store', () => {
     expect(causeAt(START + 240_000)).toBe('record-expired')
   })
 
-  it('does not take an old record again after the newer one has expired', () => {
+  it('does not accept an old record again after the newer one has expired', () => {
     const store = createRecordStore()
     const long = { ttlMs: 600_000 }
     insert(store, { ...long, sequence: 1 })
@@ -112,7 +112,7 @@ describe('The record store', () => {
     expect(again(START + DAY + 90_000)).toBe('accepted')
   })
 
-  it('bounds how many and how often one owner may speak, and others do not suffer', () => {
+  it("limits the number and rate of one owner's records, without affecting others", () => {
     const store = createRecordStore({ maxPerOwner: 3, rate: { perSecond: 1, burst: 5 } })
     for (let number = 0; number < 3; number++) expect(insert(store, suspicion(number, number))).toBe('accepted')
     expect(insert(store, suspicion(3, 3))).toBe('too-many-records')
@@ -125,7 +125,7 @@ describe('The record store', () => {
     expect(insert(store, { ...presence, bootId: START }, START + 2000)).toBe('accepted')
   })
 
-  it('bounds all records and owners, and makes room by forgetting who is silent', () => {
+  it('limits total records and owners, and frees capacity by evicting silent owners', () => {
     const store = createRecordStore({ maxRecords: 2, maxOwners: 2 })
     const by = (number: number, now = START) =>
       insert(store, { owner: identityOf(50 + number).peer, issuedAt: now }, now)

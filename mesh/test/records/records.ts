@@ -17,7 +17,7 @@ export const SERVICE = {
 } as const
 export const PRESENCE = { cloud: 'a', state: 'ready', addresses: [] } as const
 
-/** A record of a fixed service, changed as wanted. */
+/** Returns a record of a fixed service, with overrides. */
 export function recordOf(changes: Partial<MeshRecord> = {}): MeshRecord {
   const defaults = { owner: fixed.peer, bootId: START - 1000, sequence: 1, kind: 'service', subject: 'proxy' } as const
   return { ...defaults, issuedAt: START, ttlMs: 90_000, payload: SERVICE, ...changes }

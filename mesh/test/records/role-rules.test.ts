@@ -14,7 +14,7 @@ const SEATS: Readonly<Record<Role, string>> = {
   worker: 'worker',
 }
 
-/** A record of a kind that would be in order for a member of `service` in cloud a. */
+/** Returns a record of the given kind that is valid for a member of `service` in cloud a. */
 function orderly(kind: MeshRecord['kind'], service: string): MeshRecord {
   switch (kind) {
     case 'service':
@@ -28,8 +28,8 @@ function orderly(kind: MeshRecord['kind'], service: string): MeshRecord {
   }
 }
 
-describe('What a role may state', () => {
-  it('is its own kinds and no other', () => {
+describe('What each role may publish', () => {
+  it('only its own record kinds', () => {
     for (const [role, service] of Object.entries(SEATS) as [Role, string][]) {
       for (const kind of RECORD_KINDS) {
         const isAllowed = mayPublish(memberOf(fixed, role, service), orderly(kind, service))
@@ -41,7 +41,7 @@ describe('What a role may state', () => {
     expect(owners('service')).toEqual(['fixed', 'demand-owner'])
   })
 
-  it('is about itself: its own service, cloud and presence', () => {
+  it('only records about itself: its own service, cloud and presence', () => {
     const proxy = memberOf(fixed, 'fixed', 'proxy')
     expect(mayPublish(proxy, recordOf())).toBe(true)
     expect(mayPublish(proxy, recordOf({ owner: worker.peer }))).toBe(false)
@@ -53,7 +53,7 @@ describe('What a role may state', () => {
     )
   })
 
-  it('is a suspicion of another peer only', () => {
+  it('suspicions only of other peers', () => {
     const proxy = memberOf(fixed, 'fixed', 'proxy')
     for (const subject of ['', fixed.peer, 'nobody']) {
       expect(mayPublish(proxy, recordOf({ kind: 'suspicion', subject, payload: {} })), subject).toBe(false)
@@ -65,7 +65,7 @@ describe('Topics', () => {
   const named = (role: Role, clouds = ['a', 'b']) =>
     subscriptionsOf(memberOf(fixed, role, SEATS[role]), clouds).map((topic) => topicName('c', topic))
 
-  it('keep the records of workers from workers', () => {
+  it("do not deliver workers' records to other workers", () => {
     expect(topicName('c', topicOf(memberOf(fixed, 'worker', 'worker', 'b')))).toBe('muster/1/c/workers/b')
     expect(topicName('c', topicOf(memberOf(fixed, 'fixed', 'proxy', 'b')))).toBe('muster/1/c/directory')
     expect(named('worker')).toEqual(['muster/1/c/directory'])

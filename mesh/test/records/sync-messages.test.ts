@@ -46,7 +46,7 @@ const causeOfCall = (run: () => unknown): string => {
 }
 
 describe('Messages of a sync exchange', () => {
-  it('come back as they were written', () => {
+  it('round-trip unchanged', () => {
     for (const message of MESSAGES) expect(decodeSyncMessage(encodeSyncMessage(message)), message.type).toEqual(message)
   })
 
@@ -71,7 +71,7 @@ describe('Messages of a sync exchange', () => {
     )
   })
 
-  it('are never read from other bytes with another error', () => {
+  it('throw only their own error on arbitrary bytes', () => {
     const base = fc.constantFrom(...MESSAGES.map(encodeSyncMessage))
     const mutated = fc.tuple(base, fc.nat(300), fc.nat(255)).map(([bytes, at, value]) => {
       const copy = Uint8Array.from(bytes)
@@ -86,7 +86,7 @@ describe('Messages of a sync exchange', () => {
     )
   })
 
-  it('are taken only when they are due', () => {
+  it('are accepted only at the expected step', () => {
     for (const message of MESSAGES.filter((each) => ['summaries', 'difference', 'records'].includes(each.type))) {
       expect(
         causeOfCall(() => nextSync({ phase: 'idle' }, message, SOURCE)),
@@ -102,7 +102,7 @@ describe('Messages of a sync exchange', () => {
     }
   })
 
-  it('bring the certificates that are asked for and held', () => {
+  it('carry the certificates that are requested and available', () => {
     const { send } = startCertificateRequest([fixed.peer, worker.peer])
     const [request] = send
     if (request === undefined) throw new Error('nothing was sent')

@@ -35,8 +35,8 @@ function open(membershipOf?: RecordContext['membershipOf']) {
 }
 const bytesOf = (changes: Partial<MeshRecord> = {}) => sign(recordOf(changes)).bytes
 
-describe('A record that comes in on a topic', () => {
-  it('is stored and passed on when everything about it is right', () => {
+describe('A record received on a topic', () => {
+  it('is stored and forwarded when it is valid', () => {
     const { context, receive } = open()
     expect(receive(bytesOf())).toBe('accept')
     expect(context.store.get(fixed.peer, 'service', 'proxy')?.topic).toEqual(DIRECTORY)
@@ -44,7 +44,7 @@ describe('A record that comes in on a topic', () => {
     expect(receive(busy, { topic: WORKERS })).toBe('accept')
   })
 
-  it('is rejected before it is passed on when its owner or its sender must have known better', () => {
+  it('is rejected without being forwarded when its owner or sender must have known it was invalid', () => {
     const { context, receive } = open()
     const forged = sign(recordOf(), worker).bytes
     const cases: [string, Uint8Array, Partial<Arrival>][] = [
@@ -62,7 +62,7 @@ describe('A record that comes in on a topic', () => {
     expect(context.store.size()).toBe(0)
   })
 
-  it('is rejected without a valid certificate, once the sender was asked for it', () => {
+  it('is rejected without a valid certificate, once that has been requested from the sender', () => {
     const { receive } = open(() => 'no-certificate')
     expect(receive(bytesOf())).toBe('fetch-certificate')
     expect(receive(bytesOf(), { isCertificateRequested: true })).toBe('reject no-certificate')
@@ -72,7 +72,7 @@ describe('A record that comes in on a topic', () => {
       expect(open(() => cause).receive(bytesOf(), { isCertificateRequested: true })).toBe(`reject ${cause}`)
   })
 
-  it('is ignored, and its sender not blamed, when an honest sender may see it otherwise', () => {
+  it('is ignored without penalizing its sender when an honest sender could consider it valid', () => {
     const { receive } = open()
     const fresh = bytesOf({ sequence: 2 })
     expect(receive(fresh)).toBe('accept')
@@ -90,7 +90,7 @@ describe('A record that comes in on a topic', () => {
     }
   })
 
-  it('of an honest owner is not shut out by forged ones in its name', () => {
+  it('from an honest owner is not blocked by forgeries in its name', () => {
     const { receive } = open()
     for (let sequence = 10; sequence < 40; sequence++) {
       expect(receive(sign(recordOf({ sequence, bootId: START }), worker).bytes)).toBe('reject record-forged')
@@ -98,7 +98,7 @@ describe('A record that comes in on a topic', () => {
     expect(receive(bytesOf())).toBe('accept')
   })
 
-  it('may come by a sync exchange, where there is no topic to be wrong', () => {
+  it('may arrive by sync, where no topic check applies', () => {
     const { context, receive } = open()
     const busy = sign(recordOf({ owner: worker.peer, kind: 'presence', subject: '', payload: PRESENCE }), worker).bytes
     const verdict = validateRecord(busy, { isCertificateRequested: true, now: START }, context)

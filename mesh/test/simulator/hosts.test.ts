@@ -8,7 +8,7 @@ import { CLUSTER } from '../trust/cluster.ts'
 
 const MESSAGE: SignedRecord = unsigned(recordOf())
 
-/** Lets everybody in whom the test does not shut out, and takes each message once. */
+/** Admits every peer that the test does not exclude, and accepts each message once. */
 function join(host: SimulatedHost, shutOut = new Set<string>()) {
   const events: MemberTransportEvent[] = []
   const seen = new Set<string>()
@@ -50,7 +50,7 @@ describe('simulated hosts', () => {
     expect([inA, inB, inC].map((one) => one.reported('message'))).toEqual([0, 1, 1])
   })
 
-  test('answer requests, and report those to unknown peers as failed in time', async () => {
+  test('respond to requests, and promptly fail those sent to unknown peers', async () => {
     const { clock, inA, inB } = three()
     inA.link.transport.dial('b', ['/memory/b'])
     await clock.advance(10)
@@ -87,7 +87,7 @@ describe('simulated hosts', () => {
     expect(inB.reported('disconnected')).toBe(0)
   })
 
-  test('notice a cut link by their pings, and can connect again once it is mended', async () => {
+  test('detect a cut link with pings, and can reconnect once it is restored', async () => {
     const { clock, hosts, inA, inB } = three()
     inA.link.transport.dial('b', ['/memory/b'])
     await clock.advance(10)

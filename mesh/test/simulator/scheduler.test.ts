@@ -2,7 +2,7 @@ import { createScheduler } from '@muster/mesh/simulator/scheduler.ts'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 
-/** When something runs, and what it plans then, in milliseconds. */
+/** When an event runs, and what it then schedules, in milliseconds. */
 interface Plan {
   readonly afterMs: number
   readonly further: readonly number[]
@@ -11,7 +11,7 @@ interface Plan {
 const delay = fc.oneof(fc.nat({ max: 3 }), fc.nat({ max: 200 }), fc.nat({ max: 100_000 }))
 const plan: fc.Arbitrary<Plan> = fc.record({ afterMs: delay, further: fc.array(delay, { maxLength: 3 }) })
 
-test('runs events in order of time, and those of the same moment in the order of their planning', () => {
+test('runs events in time order, and simultaneous ones in the order they were scheduled', () => {
   fc.assert(
     fc.property(
       fc.array(plan, { maxLength: 20 }),

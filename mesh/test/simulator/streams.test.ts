@@ -58,7 +58,7 @@ describe('simulated streams', () => {
     expect(clock.pending).toBe(0)
   })
 
-  test('break when their link is cut, and can be opened again when it is mended', async () => {
+  test('break when their link is cut, and can be reopened when it is restored', async () => {
     const { here, network } = twoNodes()
     const stream = await here.open('there', ECHO)
     const received = expect(stream.receive()).rejects.toMatchObject({ code: 'unreachable' })

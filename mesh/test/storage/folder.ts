@@ -6,7 +6,7 @@ import { onTestFinished } from 'vitest'
 import type { MeshStorageDeps } from '../../src/storage/open-mesh-storage.ts'
 import { START } from '../trust/cluster.ts'
 
-/** A path of its own at which nothing is yet; what is made there is removed when the test ends. */
+/** Returns a unique path that does not exist yet. Anything created there is removed when the test ends. */
 export function newFolder(): string {
   const base = mkdtempSync(join(tmpdir(), 'muster-keeping-'))
   onTestFinished(() => rmSync(base, { recursive: true, force: true, maxRetries: 5 }))
@@ -18,7 +18,7 @@ export interface Logged {
   readonly warnings: string[]
 }
 
-/** Parts of a keeping with a log that can be read. */
+/** Returns storage dependencies with a log that tests can inspect. */
 export function storageDeps(seed = 1): MeshStorageDeps & Logged {
   const warnings: string[] = []
   const log = {

@@ -7,7 +7,7 @@ import type { TokenEntry } from '../../src/trust/join-token.ts'
 import { START } from '../trust/cluster.ts'
 import { lifeOf } from './token-lives.ts'
 
-/** Keeps things on a small file system that gets full and empty again, and prints what came of it. */
+/** Writes to a small file system that fills up and is then freed, and prints the results. */
 const index = process.argv[2] ?? ''
 const parts = { clock: { now: () => START }, random: systemRandom, log: silentLog }
 const folder = join(index, 'mesh')
@@ -58,6 +58,6 @@ function fill(size: number): void {
   try {
     for (;;) writeFileSync(filler, new Uint8Array(size).fill(1), { flag: 'a' })
   } catch {
-    // Full for pieces of this size.
+    // The disk is full for chunks of this size.
   }
 }

@@ -28,7 +28,7 @@ const journalAt = (path: string, now = START) =>
   createIssuerJournal(path, { clock: { now: () => now }, log: silentLog })
 const linesIn = (path: string) => readFileSync(path, 'utf8').split('\n').length - 1
 
-/** Any row of entries that an issuer could write, and some that it could not. */
+/** Any sequence of entries that an issuer could write, and some that it could not. */
 const anyEntries = fc
   .array(fc.tuple(fc.nat({ max: 30 }), fc.constantFrom('issued', 'used', 'voided')), { maxLength: 12 })
   .map((picks) =>
@@ -119,7 +119,7 @@ describe('an issuer journal whose process is killed', () => {
     const random = createSeededRandom(11)
     for (let round = 0; round < 6; round++) {
       const path = newPath()
-      // Half of the rounds come to a rewrite: the first lines are of tokens that expired.
+      // Half of the rounds trigger compaction, because their first lines are for expired tokens.
       const optional = round % 2 === 0 ? 0 : MIN_LINES_TO_COMPACT - 10
       const old = Array.from({ length: optional }, (_, slot) => lifeOf(slot, false)).flat()
       writeFileSync(path, old.map(encodeLine).join(''), { mode: 0o600 })
@@ -153,7 +153,11 @@ describe.runIf(isRoot)('a full disk', () => {
   })
 })
 
-/** Runs a program that writes the journal, and kills it after so many lines. @returns lines that were told to be kept */
+/**
+ * Runs a program that writes the journal, and kills it after `lines` lines.
+ *
+ * @returns the number of acknowledged lines
+ */
 async function killAfter(path: string, firstSlot: number, lines: number): Promise<number> {
   const entry = new URL('./journal-entry.ts', import.meta.url).pathname
   const child = spawn(process.execPath, [entry, path, String(firstSlot)], { stdio: ['ignore', 'pipe', 'inherit'] })

@@ -4,7 +4,7 @@ import { createIssuerJournal } from '../../src/storage/issuer-journal.ts'
 import { START } from '../trust/cluster.ts'
 import { lifeOf } from './token-lives.ts'
 
-/** Adds lives of tokens to a journal until it is killed; prints the number of each entry once it was told to be kept. */
+/** Appends token lifecycles to a journal until it is killed, and prints each entry's number once it is acknowledged. */
 const [, , path = '', first = '0'] = process.argv
 const DAYS = 48 * 3_600_000
 const journal = createIssuerJournal(path, { clock: { now: () => START + DAYS }, log: silentLog })

@@ -3,7 +3,7 @@ import { identityOf, START } from '../trust/cluster.ts'
 
 const USER = identityOf(90).peer
 
-/** The entries of a token's life in a place of its own: issued, and used if that is wanted. */
+/** Returns the entries for a token in its own slot: issued, and optionally used. */
 export function lifeOf(slot: number, isUsed: boolean, expiresAt: number = START + 3_600_000): readonly TokenEntry[] {
   const hash = slot.toString(16).padStart(64, '0')
   const index = { service: 'worker', cloud: 'a', slot, generation: 1 }

@@ -12,7 +12,7 @@ import { START } from './cluster.ts'
 
 const HOUR = 60 * 60_000
 const term = (issuedAt: number) => ({ issuedAt, expiresAt: issuedAt + 24 * HOUR })
-/** Lets time pass and answers each question by `reply`, until `end`; says what was done when. */
+/** Advances time until `end` and responds to each request with `reply`. Returns each action with its time. */
 function run(start: RenewalState, end: number, reply: (now: number) => RenewalEvent) {
   let state = start
   const done: [number, RenewalEffect][] = []
@@ -27,7 +27,7 @@ function run(start: RenewalState, end: number, reply: (now: number) => RenewalEv
 }
 
 describe('Renewal of the certificate', () => {
-  it('asks after two thirds of the life, and again in the next life', () => {
+  it('is requested after two thirds of the lifetime, and again for the next certificate', () => {
     const { done } = run(startRenewal(term(START), 0.5), START + 40 * HOUR, (now) => ({
       type: 'renewed',
       term: term(now),
@@ -38,7 +38,7 @@ describe('Renewal of the certificate', () => {
     ])
   })
 
-  it('is jittered, so that machines that booted together do not all ask at once', () => {
+  it('is jittered, so that machines that booted together do not all renew at once', () => {
     const dueAt = (fraction: number) => renewalDueAt(startRenewal(term(START), fraction)) - START
     expect(dueAt(0)).toBeLessThan(15 * HOUR)
     expect(dueAt(0.999)).toBeGreaterThan(17 * HOUR)
@@ -72,7 +72,7 @@ describe('Renewal of the certificate', () => {
     expect(busy.done.length).toBeGreaterThan(5)
   })
 
-  it('never asks again before an answer, nor reports a lapse twice, in any order of events', () => {
+  it('never has two requests pending or reports a lapse twice, in any order of events', () => {
     const event: fc.Arbitrary<RenewalEvent> = fc.oneof(
       fc.constant<RenewalEvent>({ type: 'time' }),
       fc.constant<RenewalEvent>({ type: 'failed' }),

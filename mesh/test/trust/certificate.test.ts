@@ -96,7 +96,7 @@ describe('The signed definition', () => {
 })
 
 describe('A membership certificate', () => {
-  it('states what its issuer signed, be it the agent of the cloud or the coordinator', async () => {
+  it('states what its issuer signed, whether that is the cloud agent or the coordinator', async () => {
     for (const issuer of [agentA, coordinator]) {
       const token = await issueCertificate(seat(), issuer, { now: START + 999 })
       expect(await check(token)).toEqual({
@@ -138,7 +138,7 @@ describe('A membership certificate', () => {
     expect(await causeOfRejection(check(token))).toBe('certificate-other-cluster')
   })
 
-  it('is valid from 150 s before its issue to 150 s after its expiry, as clocks differ', async () => {
+  it('is valid from 150 s before its issue to 150 s after its expiry, to allow for clock skew', async () => {
     const token = await issueCertificate(seat(), agentA, { now: START, ttlMs: HOUR })
     const causeAt = (now: number) => causeOfRejection(check(token, now))
     expect(await causeAt(START - SKEW - 1)).toBe('certificate-not-yet-valid')
@@ -261,7 +261,7 @@ describe('The roster', () => {
     expect(redefined.membershipOf(agentA.peer, START)).toBe('no-certificate')
   })
 
-  it('fences off who had the queue of the cluster in another cloud, and no other service there', async () => {
+  it('fences off the former queue owner in another cloud, but no other service there', async () => {
     const roster = createRoster(definition)
     const admit = async (service: string, cloud: string, generation: number, number: number) => {
       const { peer } = identityOf(number)
@@ -291,7 +291,7 @@ describe('The roster', () => {
     expect(await causeOfRejection(reversed.admit(old, START))).toBe('slot-superseded')
   })
 
-  it('is bounded, and makes room by removing former members', async () => {
+  it('is bounded, and frees capacity by removing former members', async () => {
     const roster = createRoster(definition, 2)
     const admit = async (number: number, now: number) => {
       const slot = { ...seat().slot, slot: number }

@@ -97,7 +97,7 @@ const anyText = fc.oneof(
     .map((parts) => parts.map((part) => Buffer.from(part).toString('base64url')).join('.')),
 )
 
-/** A small change to a token: a character, a cut, a doubled piece. */
+/** A small change to a token: a changed character, a cut, or a duplicated piece. */
 const change = fc.record({
   at: fc.nat(),
   kind: fc.constantFrom('character', 'cut', 'double'),
@@ -112,7 +112,7 @@ function changed(token: string, { at, kind, character }: Change): string {
   return token.slice(0, index) + character + token.slice(index + 1)
 }
 
-/** Claims with the value at one place, however deep, replaced. */
+/** Returns the claims with one value replaced, at any depth. */
 function replaced(claims: unknown, at: number, value: unknown): unknown {
   const indexes: string[][] = []
   const visit = (part: unknown, path: string[]) => {
@@ -194,7 +194,7 @@ describe('Signed documents', () => {
 })
 
 describe('All other untrusted input', () => {
-  it('in a join answer is accepted or refused with a typed error', async () => {
+  it('in a join response is accepted or refused with a typed error', async () => {
     const [, certificate, revocations] = kinds
     const valid: Extract<JoinResponse, { readonly outcome: 'admitted' }> = {
       outcome: 'admitted',

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { isFailoverSigned, signFailover } from '../../src/trust/failover.ts'
 import { agentA, agentB, CLUSTER } from './cluster.ts'
 
-test('a hand-over is valid as it was signed, for its cluster alone', () => {
+test('a failover is valid only as signed, and only for its cluster', () => {
   const signed = signFailover(CLUSTER, { service: 'head', cloud: 'b', generation: 7 }, agentA)
   expect(isFailoverSigned(CLUSTER, signed)).toBe(true)
   expect(isFailoverSigned('clu_other', signed)).toBe(false)

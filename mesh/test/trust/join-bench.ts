@@ -22,7 +22,7 @@ export const definition = await defineCluster()
 export const trust = { cluster: CLUSTER, coordinator: coordinator.peer }
 export const SLOT = { service: 'worker', cloud: 'a', slot: 0, generation: 1 }
 
-/** An issuer of cloud a with a clock and revocations to set, and a peer's side of a join. */
+/** An issuer for cloud a with a controllable clock and revocations, and the peer's side of a join. */
 export interface Bench {
   now: number
   revocations: RevocationLists

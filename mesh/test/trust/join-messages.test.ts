@@ -67,7 +67,7 @@ describe('Join messages', () => {
     expect(() => decodeJoinRequest(new Uint8Array(5000))).toThrow(expect.objectContaining({ code: 'too-large' }))
   })
 
-  it('are only accepted as the answer to the own request', async () => {
+  it('are accepted only as the response to the matching request', async () => {
     const bench = await openBench()
     const response = await bench.request(await newToken(bench))
     const requested = { trust, peer: first.peer, nonce, now: START }

@@ -22,7 +22,7 @@ describe('Joining with a token', () => {
     expect(bench.refusals.totals().size).toBe(0)
   })
 
-  it('persists the use before the answer', async () => {
+  it("persists the token's use before responding", async () => {
     const entries: TokenEntry[] = []
     let release: () => void = () => undefined
     const stored = new Promise<void>((resolve) => {
@@ -57,7 +57,7 @@ describe('Joining with a token', () => {
     expect(token).toMatch(/^[A-Za-z0-9_-]{43}$/)
   })
 
-  it('answers the same peer again, as the first answer may have been lost, but no other peer', async () => {
+  it('responds to the same peer again, in case the first response was lost, but to no other peer', async () => {
     const bench = await openBench()
     const token = await newToken(bench)
     expect(outcomeOf(await bench.request(token))).toBe('admitted')
@@ -68,7 +68,7 @@ describe('Joining with a token', () => {
     expect(bench.refusals.totals()).toEqual(new Map([['token-used', 2]]))
   })
 
-  it('admits one of many peers that show a token at the same time', async () => {
+  it('admits only one of many peers that present a token at the same time', async () => {
     const bench = await openBench()
     const token = await newToken(bench)
     const peers = Array.from({ length: 8 }, (_, index) => identityOf(100 + index))
@@ -163,7 +163,7 @@ describe('Joining with a token', () => {
     expect(await causeOfRejection(newToken(bench, { ...SLOT, service: 'unknown' }))).toBe('wrong-role')
   })
 
-  it('refuses a peer that cannot prove its key, means another issuer, or uses the connection of another peer', async () => {
+  it("refuses a peer that cannot prove its key, addresses another issuer, or uses another peer's connection", async () => {
     const bench = await openBench()
     const right = await newToken(bench)
     const input = { cluster: CLUSTER, issuer: agentA.peer, kind: 'join' as const, right, nonce }

@@ -9,7 +9,7 @@ import { createVerifier } from '../../src/trust/verifier.ts'
 import { identityOf } from './cluster.ts'
 
 describe('The verifier', () => {
-  it('gives the same answers as another library, for valid, altered and foreign signatures', () => {
+  it('agrees with another library on valid, altered and foreign signatures', () => {
     const verify = createVerifier(2)
     const input = fc.tuple(fc.nat(4), fc.nat(4), fc.uint8Array({ maxLength: 100 }), fc.nat(63), fc.nat(1))
     fc.assert(

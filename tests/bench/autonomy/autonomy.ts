@@ -8,13 +8,13 @@ import { refusalFindings, traceFindings } from './simulated-figures.ts'
 const FULL_RUNS = 10
 const FULL = { decisions: 100, openings: 3, seeds: 40 }
 const QUICK = { decisions: 20, openings: 1, seeds: 5 }
-/** Above those of the tests, and within what `--seeds` takes. */
+/** Range of random seeds: above those that the tests use, and within what `--seeds` accepts. */
 const FRESH_SEEDS = { first: 100_000, count: 800_000 }
 
-/** What a decision costs, how soon a cluster acts, and how well its rule does on traces of jobs. */
+/** Measures the cost of a scaling decision, reaction times, and the autoscaler's results on job traces. */
 export const autonomy: Benchmark = {
   name: 'autonomy',
-  title: 'Clusters that follow their queue: reaction times, waste and waits',
+  title: 'Autoscaling clusters: reaction times, waste and wait times',
   heedsSignal: true,
   missing: () => undefined,
   async run(options) {

@@ -4,8 +4,9 @@ import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.
 import { queueReading } from '@muster/vm-agent/demand/queue-workers.ts'
 
 /*
- * `decision-entry.ts WORKERS TURNS`: decides as a head does, and prints the processor time of each decision in milliseconds, by the
- * state of the queue, as JSON. A process of its own, as the agent runs with flags that keep V8 from compiling.
+ * `decision-entry.ts WORKERS TURNS`: makes scaling decisions as a head does, and prints the CPU time of each in
+ * milliseconds, as JSON grouped by queue state. It is a separate process because the agent runs with V8's compilers
+ * disabled.
  */
 
 const [workers = 0, turns = 0] = process.argv.slice(2).map(Number)
@@ -56,7 +57,7 @@ function timesOf(report: QueueReport, change: number): readonly number[] {
     memory = decision.state
     const expected = [...decision.targets.values()].flat().reduce((sum, { count }) => sum + count, 0)
     if (turn === turns - 1 && Math.sign(expected - workers) !== change)
-      throw new Error(`${expected} workers are wanted`)
+      throw new Error(`unexpected desired count: ${expected} workers`)
     return (user + system) / 1000
   })
 }

@@ -1,10 +1,10 @@
 import type { BenchResult } from '../report.ts'
 import { median } from '../statistics.ts'
 
-/** What one part of a benchmark has found. */
+/** The results of one part of a benchmark. */
 export type Findings = Pick<BenchResult, 'rows' | 'targets' | 'notes'>
 
-/** Several measurements of one time, the longest of which has a target. */
+/** Summarizes repeated measurements of a duration. The limit applies to the longest. */
 export function timeFindings(what: string, times: readonly number[], limit: number, unit: 's' | 'ms'): Findings {
   const longest = Math.max(...times)
   return {
@@ -14,7 +14,7 @@ export function timeFindings(what: string, times: readonly number[], limit: numb
   }
 }
 
-/** The findings of several parts as one. */
+/** Merges the results of several parts. */
 export function joinFindings(parts: readonly Findings[], ...notes: readonly string[]): Findings {
   return {
     rows: parts.flatMap(({ rows }) => rows),

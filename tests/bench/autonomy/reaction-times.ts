@@ -8,11 +8,11 @@ import { deployWatched, type MadeMachine } from './watched-cluster.ts'
 
 const JOINED = /has joined the cluster/
 const COUNTED = /Scaling worker \d+ → \d+/
-/** The head looks at its queue so often, and a machine for a notice. */
+/** Interval at which the head polls its queue and a machine polls for eviction notices. */
 const POLL_MS = 5_000
 const NOTICE_MS = 120_000
 
-/** Both clouds are used from the start, and have room. */
+/** Both clouds are in use from the start and have free capacity. */
 const openClouds = (demand: string) => `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: open }
@@ -22,7 +22,7 @@ services:
 clouds: [{ agent: north }, { agent: south }]
 `
 
-/** The first cloud has no room for a worker, and the second one needs its squid first. */
+/** The first cloud has no capacity for a worker, and the second must start its squid first. */
 const overflowCloud = (demand: string) => `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: spare }
@@ -33,7 +33,7 @@ services:
 clouds: [{ agent: north, weight: 2, max: 2 }, { agent: south }]
 `
 
-/** How soon real heads and agents act, with the timers that they have by default. */
+/** Measures the reaction times of real heads and agents with their default timers. */
 export async function reactionTimes(options: BenchOptions, openings: number): Promise<Findings> {
   await using stack = new AsyncDisposableStack()
   const metadata = await startSpotMetadata(stack)
@@ -42,8 +42,8 @@ export async function reactionTimes(options: BenchOptions, openings: number): Pr
   const opened: number[] = []
   while (opened.length < openings) opened.push(await openOverflowCloud(clouds, options))
   return joinFindings(
-    [reactions, timeFindings('first cloud known to be full → worker in a new one, less boots', opened, 150, 's')],
-    'jobs, notices and a cloud that is known to be full: real processes on two clouds of this computer, with the default timers',
+    [reactions, timeFindings('first cloud known to be full → worker in the next, excluding boots', opened, 150, 's')],
+    'jobs, evictions and a cloud known to be full: real processes on two local clouds, with default timers',
   )
 }
 
@@ -76,12 +76,12 @@ async function growAndEvict(clouds: TwoClouds, metadata: SpotMetadata, { runs, s
   await cluster.remove()
   return joinFindings([
     timeFindings('job submitted → an agent has the new count', counted, 15, 's'),
-    timeFindings('new count → machine asked for', requested, 1, 's'),
-    timeFindings('eviction notice → replacement asked for', replaced, 10, 's'),
+    timeFindings('new count → machine requested', requested, 1, 's'),
+    timeFindings('eviction notice → replacement requested', replaced, 10, 's'),
   ])
 }
 
-/** @returns seconds from the jobs until a worker is asked for, less those in which the squid has booted */
+/** @returns seconds from job submission until a worker is requested, excluding the squid's boot time */
 async function openOverflowCloud(clouds: TwoClouds, { signal, report }: BenchOptions): Promise<number> {
   const cluster = await deployWatched(clouds, 'spare', overflowCloud, signal)
   await settle(signal)
@@ -95,7 +95,7 @@ async function openOverflowCloud(clouds: TwoClouds, { signal, report }: BenchOpt
   return seconds(worker.createdAt - bootMs)
 }
 
-/** Until the head has seen the last change, and then until any moment between two looks. */
+/** Waits until the head has seen the last change, and then until a random moment between two polls. */
 function settle(signal: AbortSignal): Promise<void> {
   return systemClock.sleep(POLL_MS * (1 + systemRandom.fraction()), signal)
 }

@@ -8,12 +8,12 @@ import { type Findings, joinFindings, timeFindings } from './findings.ts'
 
 const MEASURES: Readonly<Record<Measure, { readonly label: string; readonly factor: number }>> = {
   waste: { label: '% of machine time wasted', factor: 100 },
-  wait: { label: "mean wait ÷ the peer's", factor: 1 },
+  wait: { label: 'mean wait relative to the peer', factor: 1 },
   neverUsed: { label: '% of machines never used', factor: 100 },
-  started: { label: 'machines started for each one needed', factor: 1 },
+  started: { label: 'machines started per machine needed', factor: 1 },
 }
 
-/** Waste and waits on all traces, beside the rule of the Cluster Autoscaler. */
+/** Compares waste and wait times on all traces with the Cluster Autoscaler's algorithm. */
 export function traceFindings(seeds: readonly number[]): Findings {
   const parts = TRACE_CASES.map((one): Findings => {
     const { ours, peer, judged } = compareOnTrace(one, seeds)
@@ -34,10 +34,7 @@ export function traceFindings(seeds: readonly number[]): Findings {
     return { rows, targets, notes: [] }
   })
   const range = `${seeds[0]}-${seeds.at(-1)}`
-  return joinFindings(
-    parts,
-    `traces: in virtual time, --seeds ${range}; the peer is the rule of the Cluster Autoscaler`,
-  )
+  return joinFindings(parts, `traces: virtual time, --seeds ${range}; the peer is the Cluster Autoscaler's algorithm`)
 }
 
 const withOverflowCloud = (max: number): ClusterDefinition => ({
@@ -49,10 +46,13 @@ const withOverflowCloud = (max: number): ClusterDefinition => ({
   clouds: [{ name: 'north', weight: 2 }, { name: 'south' }],
 })
 const JOBS = 20
-/** They end at each step between two decisions. */
+/** Boot times that end at each step between two decisions. */
 const BOOTS_MS = [240_000, 245_000, 250_000]
 
-/** A new cloud when the first one turns out to be full only by refusing machines, which the driver `process` never does. */
+/**
+ * Measures overflow to another cloud when the first only turns out to be full by rejecting launches. The `process`
+ * driver never does that, so this is simulated.
+ */
 export function refusalFindings(): Findings {
   const jobs = Array.from({ length: JOBS }, () => ({ submittedAt: 0, runMs: 3_600_000, slots: 1 }))
   const faults = new Map([['north', { capacity: 12 }]])
@@ -68,10 +68,10 @@ export function refusalFindings(): Findings {
     })
     return (requestedAt - medianMs) / 1000
   }
-  // At its `max`, a service has to give up the refused machines before it can lack others.
+  // A service at its `max` must give up on the rejected machines before it can request others.
   const times = [JOBS, 2 * JOBS].flatMap((max) => BOOTS_MS.map((medianMs) => secondsWith(max, medianMs)))
   return joinFindings(
-    [timeFindings('first cloud refuses machines → worker in a new one, less boots', times, 150, 's')],
-    'a cloud that refuses: the real decisions in virtual time',
+    [timeFindings('first cloud rejects launches → worker in the next, excluding boots', times, 150, 's')],
+    'rejected launches: the real decision logic in virtual time',
   )
 }

@@ -7,15 +7,17 @@ import { join } from 'node:path'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { PROJECT_ROOT } from '../../program.ts'
 
-/** The metadata service of EC2 for machines of the driver `process`, all of which are spot machines. */
+/** A fake EC2 metadata service for machines of the `process` driver. It reports them all as spot instances. */
 export interface SpotMetadata {
-  /** For `agent_program`: the agent, on a machine that looks like one of EC2 and reaches this service as its proxy. */
+  /**
+   * Value for `agent_program`: runs the agent on a machine that appears to be on EC2, with this service as its proxy.
+   */
   readonly program: string
-  /** From now on, the machine of this name reads that it ends. @param endsAt - epoch milliseconds */
+  /** Posts an eviction notice for the named machine. @param endsAt - epoch milliseconds */
   evict(name: string, endsAt: number): void
 }
 
-/** Starts the service; `stack` ends it. */
+/** Starts the service. Disposing of `stack` stops it. */
 export async function startSpotMetadata(stack: AsyncDisposableStack): Promise<SpotMetadata> {
   const notices = new Map<string, string>()
   const responseTo = (request: IncomingMessage) => {
@@ -40,7 +42,7 @@ export async function startSpotMetadata(stack: AsyncDisposableStack): Promise<Sp
   }
 }
 
-/** It runs in the folder of its machine, which has the machine's name. */
+/** The script runs in its machine's folder, which is named after the machine. */
 function scriptFor(port: number): string {
   return `#!/bin/sh
 mkdir -p root/sys/class/dmi/id

@@ -7,28 +7,28 @@ import type { CloudHere } from '../../clouds/cloud-agent.ts'
 import type { TwoClouds } from '../../clouds/two-clouds.ts'
 import { until } from '../../until.ts'
 
-/** A machine, as its cloud has written it down. Times are epoch milliseconds, all by the clock of this computer. */
+/** A machine as recorded by its cloud. Times are epoch milliseconds on this computer's clock. */
 export interface MadeMachine {
   readonly tags: { readonly name: string }
   readonly address: string
   readonly createdAt: number
 }
 
-/** A cluster whose queue says what it is told to. */
+/** A cluster whose queue is controlled by the benchmark. */
 export interface WatchedCluster {
-  /** @returns when the queue began to say it */
+  /** @returns the time at which the queue changed */
   report(waitingJobs: number, busy: readonly MadeMachine[]): number
-  /** Waits for the first machine that a cloud was asked for after a time. */
+  /** Waits for the first machine requested from a cloud after `time`. */
   machineAfter(time: number): Promise<MadeMachine>
-  /** Waits for the first such event after a time. @returns its time */
+  /** Waits for the first matching event after `time`. @returns the event's time */
   eventAfter(time: number, text: RegExp): Promise<number>
   remove(): Promise<void>
 }
 
-/** Times are read from what was written down, so looks can be rare and leave the processors to the cluster. */
+/** Times come from recorded timestamps, so polling can be infrequent and leave the CPUs to the cluster. */
 const MAX_POLLS = { everyMs: 500, timeoutMs: 300_000 }
 
-/** @param definitionOf - is given the `demand` of the head, and has to call the cluster `name` */
+/** @param definitionOf - receives the head's `demand`, and must name the cluster `name` */
 export async function deployWatched(
   { cli, muster, north, south }: TwoClouds,
   name: string,
@@ -74,7 +74,7 @@ function machinesOf(cloud: CloudHere): readonly MadeMachine[] {
     try {
       return [JSON.parse(readFileSync(join(root, '../instance.json'), 'utf8')) as MadeMachine]
     } catch {
-      // It is being made or removed.
+      // The machine is being created or deleted.
       return []
     }
   })

@@ -15,16 +15,16 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { until } from '../../until.ts'
 
-/** The parts of a cloud agent that talk to its cloud, in this process, with machines that join as soon as they are made. */
+/** The cloud-facing parts of a cloud agent, in this process. Machines join as soon as they are created. */
 export interface AgentHere extends AsyncDisposable {
   readonly reconciler: Reconciler
-  /** Wishes for so many workers. */
+  /** Sets the desired worker count. */
   desired(count: number): void
-  /** Resolves when so many have joined. */
+  /** Resolves when `count` workers have joined. */
   joined(count: number): Promise<void>
 }
 
-/** What machines are made of. */
+/** The flavor and image to launch. */
 export interface Order {
   readonly flavor: string
   readonly image: string
@@ -38,7 +38,7 @@ export async function startAgentHere(cloud: Cloud, clock: Clock, { flavor, image
   const folder = mkdtempSync(join(tmpdir(), 'muster-agent-here-'))
   const journal = openJournal(join(folder, 'journal.db'))
   const deps = { cloud, journal, clock, random: createSeededRandom(1), log: silentLog }
-  /** The mesh tells of members a moment later. */
+  /** Reports each new member a moment later, as the mesh would. */
   const join_ = ({ after: { phase, name } }: RecordChange) => {
     const event = { type: 'joined', peer: name, address: undefined, isWorker: true } as const
     if (phase === 'booting')

@@ -10,7 +10,7 @@ import { startCoordinator } from '../../running/coordinator.ts'
 import { until } from '../../until.ts'
 import { processUsage } from '../process-usage.ts'
 
-/** Memory of an idle agent with one driver, and the most that it may be. */
+/** Memory use of an idle agent with one driver, and its limit. */
 export interface AgentMemory {
   readonly name: string
   readonly rssMiB: number
@@ -19,7 +19,7 @@ export interface AgentMemory {
 
 const IDLE_MS = 60_000
 
-/** Memory of the shipped agent with the smallest driver and with the largest. */
+/** Measures the shipped agent's memory with the smallest and the largest driver. */
 export async function agentMemory(report: (line: string) => void): Promise<readonly AgentMemory[]> {
   await using stack = new AsyncDisposableStack()
   const folder = mkdtempSync(join(tmpdir(), 'muster-agent-memory-'))
@@ -51,7 +51,7 @@ interface Measured {
   readonly coordinatorUrl: string
   readonly owner: Person
   readonly name: string
-  /** Of its configuration; the driver's name first. */
+  /** Configuration lines, starting with the driver's name. */
   readonly lines: readonly string[]
 }
 
@@ -67,8 +67,8 @@ async function measure({ program, folder, coordinatorUrl, owner, name, lines }: 
   const agent = startProgram(program, ['run', '--config', config])
   try {
     const catalog = () => owner.api.clouds.catalog(cloud.id).catch(() => undefined)
-    await until('its offer', catalog).catch((cause: unknown) => {
-      throw new Error(`the agent tells no offer:\n${agent.stderr()}`, { cause })
+    await until('the catalog', catalog).catch((cause: unknown) => {
+      throw new Error(`the agent reported no catalog:\n${agent.stderr()}`, { cause })
     })
     await systemClock.sleep(IDLE_MS)
     return processUsage(agent.pid).rssMiB

@@ -13,22 +13,22 @@ import { OPENSTACK_FLAVOR, OPENSTACK_IMAGE } from '../../clouds/fakes/openstack-
 import { OPENSTACK_CREDENTIAL, startOpenstackServer } from '../../clouds/fakes/openstack-server.ts'
 import type { Order } from './agent-here.ts'
 
-/** A cloud whose interface is played on this machine, and which counts the requests that it gets. */
+/** A cloud with a local fake API that counts its requests. */
 export interface CountedCloud extends AsyncDisposable {
   readonly name: string
   readonly cloud: Cloud
   readonly order: Order
   requests(): number
-  /** Requests without an answer yet. */
+  /** Number of requests in flight. */
   open(): number
 }
 
-/** All clouds that can be played here and have an interface that limits requests. */
+/** All clouds that have a local fake and a rate-limited API. */
 export const COUNTED_CLOUDS: readonly (() => Promise<CountedCloud>)[] = [openEc2, openOpenstack]
 
 async function openEc2(): Promise<CountedCloud> {
   const server = await startEc2Server()
-  // The played one begins each list with an empty page, as EC2 may and hardly ever does.
+  // The fake starts each listing with an empty page. EC2 may do that, but rarely does.
   const counter = countRequests(({ body = '' }) => !body.includes('NextToken=page-0'))
   const text = `region = eu-west-1\nflavors = ${EC2_TYPE} 0.0208\nsubnet = subnet-1\nsecurity_groups = sg-1`
   const settings = decodeConfigText(text, 'ec2.conf', EC2_FIELDS)

@@ -14,36 +14,42 @@ const RECORDS = 1000
 const IDLE_MINUTES = 60
 const STEP_MS = 10_000
 
-/** What a cloud agent adds to what its cloud needs: time, requests, processor and memory. */
+/** Measures a cloud agent's overhead in time, API requests, CPU and memory. */
 export const clouds: Benchmark = {
   name: 'clouds',
-  title: 'A cloud agent: machines made together, requests to the cloud, processor and memory',
+  title: 'Cloud agent overhead: bulk launches, API requests, CPU and memory',
   missing: () => undefined,
   async run({ report }) {
     const rows: BenchRow[] = []
     const targets: BenchTarget[] = []
     for (const open of COUNTED_CLOUDS) {
       await using cloud = await open()
-      report(`clouds: ${TOGETHER} machines at ${cloud.name}`)
+      report(`clouds: ${TOGETHER} machines on ${cloud.name}`)
       const made = await makeTogether(cloud)
       rows.push({ what: `${cloud.name}, ${TOGETHER} machines`, numbers: made })
-      targets.push(atMost(`${cloud.name}: seconds above the driver alone`, made['agent s'] - made['driver s'], 2))
-      targets.push(atMost(`${cloud.name}: requests for each of ${TOGETHER} machines`, made['requests each'], 4))
+      targets.push(
+        atMost(`${cloud.name}: overhead above the bare driver, in seconds`, made['agent s'] - made['driver s'], 2),
+      )
+      targets.push(atMost(`${cloud.name}: requests per machine, launching ${TOGETHER}`, made['requests each'], 4))
     }
     for (const count of [1, MANY]) {
       for (const open of COUNTED_CLOUDS) {
         await using cloud = await open()
-        report(`clouds: ${count} idle machines at ${cloud.name}`)
+        report(`clouds: ${count} idle machines on ${cloud.name}`)
         const perMinute = await watchIdle(cloud, count)
         rows.push({ what: `${cloud.name}, ${count} idle`, numbers: { 'requests a minute': perMinute } })
-        targets.push(atMost(`${cloud.name}: requests a minute with ${count} idle machines`, perMinute, 2))
+        targets.push(atMost(`${cloud.name}: requests per minute with ${count} idle machines`, perMinute, 2))
       }
     }
-    report(`clouds: ${RECORDS} places`)
+    report(`clouds: ${RECORDS} instance records`)
     const cpu = await reconcile()
-    rows.push({ what: `${RECORDS} places`, numbers: cpu })
+    rows.push({ what: `${RECORDS} instance records`, numbers: cpu })
     targets.push(
-      atMost(`processor seconds to compare ${RECORDS} machines with cloud and wishes`, cpu['compared, cpu s'], 1),
+      atMost(
+        `CPU seconds to reconcile ${RECORDS} machines with the cloud and the desired state`,
+        cpu['compared, cpu s'],
+        1,
+      ),
     )
     for (const { name, rssMiB, limit } of await agentMemory(report)) {
       rows.push({ what: `idle agent, ${name}`, numbers: { 'memory MiB': rssMiB } })
@@ -54,9 +60,9 @@ export const clouds: Benchmark = {
 }
 
 const NOTES = [
-  'interfaces of the clouds are played on this machine, and machines join as soon as they are made',
+  'the cloud APIs are local fakes, and machines join as soon as they are created',
   `idle machines are watched for ${IDLE_MINUTES} minutes of virtual time`,
-  'memory: the executables as they are shipped, a minute after their start',
+  'memory: the shipped executables, one minute after startup',
 ]
 
 function atMost(what: string, measured: number, limit: number): BenchTarget {
@@ -70,8 +76,8 @@ async function makeTogether(counted: CountedCloud) {
   await Promise.all(Array.from({ length: TOGETHER }, () => cloud.create(newOrder(order), signal)))
   const driver = (performance.now() - alone) / 1000
   await using agent = await startAgentHere(cloud, systemClock, order)
-  // What the agent asks when it starts is not for these machines.
-  await until('the offer', () => counted.open() === 0 || undefined)
+  // Exclude the requests that the agent sends at startup.
+  await until('the catalog', () => counted.open() === 0 || undefined)
   const before = counted.requests()
   const began = performance.now()
   agent.desired(TOGETHER)
@@ -80,17 +86,17 @@ async function makeTogether(counted: CountedCloud) {
   return { 'driver s': driver, 'agent s': seconds, 'requests each': (counted.requests() - before) / TOGETHER }
 }
 
-/** Requests a minute of an agent whose machines are there and work. */
+/** Returns the requests per minute of an agent whose machines are all running. */
 async function watchIdle(counted: CountedCloud, count: number): Promise<number> {
   const clock = createVirtualClock(systemClock.now())
   const starting = startAgentHere(counted.cloud, clock, counted.order)
   await clock.advance(STEP_MS)
   await using agent = await starting
-  /** Answers come in real time. */
+  /** Advances virtual time in steps, because responses arrive in real time. */
   const pass = async (minutes: number) => {
     for (let left = minutes * 60_000; left > 0; left -= STEP_MS) {
       await clock.advance(STEP_MS)
-      await until('the answers of the cloud', () => counted.open() === 0 || undefined, { everyMs: 1 })
+      await until("the cloud's responses", () => counted.open() === 0 || undefined, { everyMs: 1 })
     }
   }
   agent.desired(count)

@@ -1,7 +1,7 @@
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import Fastify from 'fastify'
 
-// A Fastify with two routes that do nothing: what the coordinator's framework alone costs. Prints its address.
+// A Fastify server with two empty routes, as a baseline for the coordinator's framework. Prints its address.
 const app = Fastify()
 app.get('/livez', () => ({ status: 'ok' }))
 app.post<{ Body: { readonly waitMs: number } }>('/wait', async (request) => {

@@ -7,7 +7,7 @@ export const Pointer = PlainPointer
 
 const validators = new WeakMap<TSchema, Validator>()
 
-/** The same checks, compiled when a schema is used first. */
+/** The same checks, with each schema compiled on first use. */
 export const Value = {
   ...PlainValue,
   Check(schema: TSchema, value: unknown): boolean {
@@ -18,8 +18,8 @@ export const Value = {
 }
 
 /**
- * Has modules that are loaded from now on check messages with compiled schemas. Compiling takes longer than a few checks, so
- * programs that get a message every few seconds do without; simulated ones get thousands in a second.
+ * Makes modules that are loaded from now on validate messages with compiled schemas. Compiling does not pay off for
+ * real programs, which receive a message every few seconds, but simulated ones receive thousands per second.
  */
 export function compileSchemas(): void {
   registerHooks({

@@ -8,11 +8,11 @@ import type { Benchmark, BenchOptions, BenchRow } from '../report.ts'
 import { median } from '../statistics.ts'
 
 const CONNECTIONS = 16
-/** Each route has its turn so many times; what the machine does beside hits all alike. */
+/** Number of rounds per route. Alternating spreads background load evenly across the routes. */
 const ROUNDS = 3
 const SESSION = 'GET /api/v2/session (session)'
 const CONTEXTS = 'GET /api/v2/contexts (session)'
-/** Least share of the requests of a bare Fastify route that these answer. */
+/** Minimum throughput of these routes, as a fraction of a bare Fastify route's. */
 const LEAST_SHARES = { [SESSION]: 0.25, [CONTEXTS]: 0.15 }
 
 interface Route {
@@ -26,10 +26,10 @@ interface Load {
   readonly p99Ms: number
 }
 
-/** Requests each second and the 99th percentile of the coordinator's routes, beside Fastify with nothing in it. */
+/** Compares the throughput and p99 latency of coordinator routes with a bare Fastify server. */
 export const coordinatorRequests: Benchmark = {
   name: 'requests',
-  title: 'Requests each second on loopback, beside a bare Fastify',
+  title: 'Requests per second on loopback, compared with bare Fastify',
   missing: () => undefined,
   async run(options) {
     const bare = startProgram(process.execPath, [fileURLToPath(new URL('./bare-fastify.ts', import.meta.url))])
@@ -45,7 +45,7 @@ export const coordinatorRequests: Benchmark = {
           const measured = rows.find(({ what }) => what === route)?.numbers['share of bare'] ?? 0
           return { goal: `${route}: at least ${least} of a bare route`, measured, isMet: measured >= least }
         }),
-        notes: [`${CONNECTIONS} connections, medians of ${ROUNDS} turns; load and server share the processors`],
+        notes: [`${CONNECTIONS} connections, medians of ${ROUNDS} rounds; load generator and server share the CPUs`],
       }
     } finally {
       await coordinator.stop()
@@ -88,7 +88,7 @@ async function measure(routes: readonly Route[], { loadSeconds, report }: BenchO
 async function load({ what, url, headers }: Route, duration: number): Promise<Load> {
   const result = await autocannon({ url, headers, duration, connections: CONNECTIONS })
   if (result.non2xx > 0 || result.errors > 0) {
-    throw new Error(`${what}: ${result.non2xx} answers were not 2xx, ${result.errors} requests failed`)
+    throw new Error(`${what}: ${result.non2xx} responses were not 2xx, ${result.errors} requests failed`)
   }
   return { perSecond: result.requests.average, p99Ms: result.latency.p99 }
 }

@@ -13,10 +13,10 @@ const SETTLE_MS = 30_000
 const WATCH_MS = 60_000
 const BYTES_PER_MIB = 2 ** 20
 
-/** Memory and processor time of a coordinator that nobody uses. */
+/** Measures the memory and CPU use of an idle coordinator. */
 export const idleCoordinator: Benchmark = {
   name: 'idle',
-  title: 'A coordinator that nobody uses, as it is shipped, beside a bare Fastify',
+  title: 'An idle coordinator executable, compared with bare Fastify',
   missing: () => undefined,
   async run({ runs, report }) {
     report('idle: building the coordinator')
@@ -32,7 +32,7 @@ export const idleCoordinator: Benchmark = {
     stack.defer(() => void bare.stop())
     await until('the bare Fastify', () => /^http:\S+/m.exec(bare.stdout())?.[0])
     await systemClock.sleep(SETTLE_MS)
-    report(`idle: watching ${coordinators.length} of them for ${WATCH_MS / 1000} s`)
+    report(`idle: watching ${coordinators.length} coordinators for ${WATCH_MS / 1000} s`)
     const before = [...coordinators, bare.pid].map((pid) => ({ pid, usage: processUsage(pid) }))
     await systemClock.sleep(WATCH_MS)
     const watched = before.map(({ pid, usage }) => shareOf(usage, processUsage(pid)))
@@ -46,11 +46,9 @@ export const idleCoordinator: Benchmark = {
       ],
       targets: [
         { goal: 'at most 100 MB', measured: idle['memory MB'], isMet: idle['memory MB'] <= 100 },
-        { goal: 'at most 0.1 % of a processor', measured: idle['processor %'], isMet: idle['processor %'] <= 0.1 },
+        { goal: 'at most 0.1 % of a core', measured: idle['processor %'], isMet: idle['processor %'] <= 0.1 },
       ],
-      notes: [
-        `medians of ${coordinators.length}, half a minute after their start; no clusters, so libp2p is not loaded`,
-      ],
+      notes: [`medians of ${coordinators.length}, 30 s after startup; there are no clusters, so libp2p is not loaded`],
     }
   },
 }

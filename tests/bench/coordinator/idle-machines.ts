@@ -25,21 +25,21 @@ import type { Benchmark, BenchResult } from '../report.ts'
 import { median } from '../statistics.ts'
 
 const MACHINES = 1000
-/** Each machine asks twice in it. */
+/** Observation window. Each machine polls twice in it. */
 const WATCH_MS = 2 * MAX_EXCHANGE_WAIT_MS
 const PLANS = 20
-/** Nobody reads a plan faster. Without a pause the agent would reach its own limit of one request a second. */
+/** Time that a user needs to read a plan. Without a pause, the agent would hit its limit of one request per second. */
 const READING_MS = 3000
 const STATUS: MachineStatus = { state: 'paired', hostname: 'vm', addresses: ['192.0.2.1'], agentVersion: '0.1.0' }
 const IDLE: MachineExchange = { status: STATUS, keyring: 0, responses: [], received: [], waitMs: MAX_EXCHANGE_WAIT_MS }
 
 /**
- * What machines cost that wait for orders, beside a bare Fastify that keeps as many requests open; and how soon a real
- * agent among them has a plan.
+ * Compares the cost of machines that long-poll for orders with a bare Fastify server that keeps as many requests open.
+ * Also measures how quickly a real agent among them returns a plan.
  */
 export const idleMachines: Benchmark = {
   name: 'machines',
-  title: `${MACHINES} idle machines at one coordinator, and the plan of a real one among them`,
+  title: `${MACHINES} idle machines on one coordinator, and plan latency for a real agent among them`,
   missing: () => (canBuildTrees() ? undefined : 'needs root and mmdebstrap'),
   async run({ runs, report }) {
     const ending = new AbortController()
@@ -71,11 +71,14 @@ export const idleMachines: Benchmark = {
           'memory MiB': usage.rssMiB,
         }))
         const perMinute = ((counts.coordinator - requested.coordinator) / MACHINES / WATCH_MS) * 60_000
-        report('machines: asking a real agent for plans')
+        report('machines: requesting plans from a real agent')
         const planMs = await timePlans(coordinator.url, runs < 10 ? 5 : PLANS)
         return resultOf(rows, perMinute, planMs)
       }
-      return await Promise.race([watch(), failed.then(() => Promise.reject(new Error('the machines ended')))])
+      return await Promise.race([
+        watch(),
+        failed.then(() => Promise.reject(new Error('the machines stopped unexpectedly'))),
+      ])
     } finally {
       ending.abort()
       await coordinator.stop()
@@ -89,7 +92,7 @@ interface Machine {
   readonly token: string
 }
 
-/** Puts machines into the store of a running coordinator: to pair so many takes longer than all else. */
+/** Inserts machines directly into a running coordinator's store, because pairing this many would dominate the run. */
 async function addMachines(folder: string, owner: Person): Promise<readonly Machine[]> {
   const { account } = await owner.api.accounts.session()
   const ids = createIds({ clock: systemClock, random: systemRandom })
@@ -117,7 +120,7 @@ async function addMachines(folder: string, owner: Person): Promise<readonly Mach
   return machines
 }
 
-/** A machine that waits for orders and gets none. */
+/** Simulates a machine that polls for orders and never receives one. */
 async function runMachine(
   baseUrl: string,
   { token, delayMs }: { readonly token: string; readonly delayMs: number },
@@ -159,9 +162,10 @@ async function untilEnd(signal: AbortSignal, task: () => Promise<void>): Promise
 }
 
 /**
- * Pairs a real agent and asks it for plans as the pages do: each order is signed and sealed, and each answer opened and checked.
+ * Pairs a real agent and requests plans as the web UI does: each order is signed and sealed, and each response is
+ * decrypted and verified.
  *
- * @returns milliseconds from asking for each plan to having it
+ * @returns the latency of each plan in milliseconds
  */
 async function timePlans(url: string, count: number): Promise<readonly number[]> {
   using tree = await copyTree()
@@ -205,14 +209,14 @@ function resultOf(
       },
     ],
     targets: [
-      { goal: 'at most 5 % of a processor', measured: processor, isMet: processor <= 5 },
-      { goal: 'at most 2 requests a minute from an idle machine', measured: perMinute, isMet: perMinute <= 2 },
+      { goal: 'at most 5 % of a core', measured: processor, isMet: processor <= 5 },
+      { goal: 'at most 2 requests per minute from an idle machine', measured: perMinute, isMet: perMinute <= 2 },
       { goal: 'each plan within 2000 ms of the click', measured: slowest, isMet: slowest <= 2000 },
     ],
     notes: [
-      'the coordinator looks for orders and writes down when each machine was last seen; the bare Fastify does nothing',
-      `the plans are of atlas-desktop.context in a Debian tree, ${READING_MS / 1000} s apart; no page is drawn`,
-      `machines and servers share the processors; load ${loadavg()[0]?.toFixed(1)} at the end`,
+      'the coordinator checks for orders and records when each machine was last seen; bare Fastify does nothing',
+      `plans are for atlas-desktop.context in a Debian tree, ${READING_MS / 1000} s apart; page rendering is not included`,
+      `machines and servers share the CPUs; load average ${loadavg()[0]?.toFixed(1)} at the end`,
     ],
   }
 }

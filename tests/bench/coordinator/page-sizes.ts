@@ -8,10 +8,10 @@ const FOLDER = join(PROJECT_ROOT, 'coordinator/web/dist/assets')
 const MARKET = ['market-page', 'entry-page', 'named-entry-page']
 const MOST_KB = 60
 
-/** What the pages of the market add to all others: the files that nobody else needs. */
+/** Measures the size of the files that only the market pages load. */
 export const pageSizes: Benchmark = {
   name: 'page-sizes',
-  title: 'Size of the pages of the market',
+  title: 'Size of the market pages',
   missing: () => (existsSync(FOLDER) ? undefined : 'the pages are not built: npm run build'),
   run: async () => {
     const files = readdirSync(FOLDER).filter((file) => file.endsWith('.js'))
@@ -33,10 +33,10 @@ export const pageSizes: Benchmark = {
   },
 }
 
-/** Files with all that they import when they are loaded. */
+/** Returns the files and all their static imports. */
 function withImports(files: readonly string[]): ReadonlySet<string> {
   const found = new Set(files)
-  // Grows while it is walked through.
+  // The set grows during iteration.
   for (const file of found) {
     const code = readFileSync(join(FOLDER, file), 'utf8')
     for (const [, imported = ''] of code.matchAll(/(?:from|import)"\.\/([\w.-]+\.js)"/g)) found.add(imported)

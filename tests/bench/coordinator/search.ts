@@ -9,16 +9,16 @@ import type { Benchmark, BenchRow, BenchTarget } from '../report.ts'
 import { quantile } from '../statistics.ts'
 
 const ENTRIES = 10_000
-/** Entries of one transaction. */
+/** Entries per transaction. */
 const BATCH = 500
-/** Real words of our field, the frequent ones first, and made-up ones behind them. */
+/** Real terms from this field, most frequent first. The vocabulary continues with generated ones. */
 const KNOWN =
   'the for with and of desktop worker batch atlas cms lhcb alice software cluster head condor slurm jupyter cvmfs squid'
 const VOCABULARY = [
   ...KNOWN.split(' '),
   ...Array.from({ length: 5000 }, (_, index) => `${index.toString(36)}w${index}`),
 ]
-/** Frequent and rare words, whole ones and beginnings, one and several. */
+/** Covers common and rare terms, whole terms and prefixes, and single and multiple terms. */
 const QUERIES = [
   'atlas',
   'condor wo',
@@ -33,10 +33,10 @@ const QUERIES = [
 ]
 const MOST_MS = { SQLite: 50, PostgreSQL: 100 }
 
-/** How long a search of a large market takes on each kind of store, and whether both find the same. */
+/** Measures search latency in a large market on each store, and checks that both return the same results. */
 export const search: Benchmark = {
   name: 'search',
-  title: `Search among ${ENTRIES} entries of the market`,
+  title: `Searching ${ENTRIES} market entries`,
   missing: () => undefined,
   async run({ runs, report }) {
     const folder = await mkdtemp(join(tmpdir(), 'muster-search-'))
@@ -74,7 +74,7 @@ export const search: Benchmark = {
 interface Measured {
   readonly rows: readonly BenchRow[]
   readonly target: BenchTarget
-  /** Ids that each query finds. */
+  /** The IDs that each query returns. */
   readonly found: ReadonlyMap<string, string>
 }
 
@@ -113,10 +113,10 @@ async function measure(
   }
 }
 
-/** The same entries in each store. */
+/** Fills a store with a deterministic set of entries. */
 async function fill(store: Store): Promise<void> {
   const random = createSeededRandom(7)
-  // Each word is about as frequent as its place in the list says, as in all languages.
+  // Term frequencies follow Zipf's law, as in natural language.
   const term = () => VOCABULARY[Math.floor(VOCABULARY.length ** random.fraction()) - 1] ?? 'the'
   const text = (count: number) => Array.from({ length: count }, term)
   const accountId = 'acc_search'

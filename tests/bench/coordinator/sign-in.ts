@@ -3,11 +3,11 @@ import { createVisitor } from '../../sso/visitor.ts'
 import { processUsage } from '../process-usage.ts'
 import type { Benchmark } from '../report.ts'
 
-/** The first ones load the library, and compile what they run. */
+/** Number of warm-up sign-ins, which load the library and trigger JIT compilation. */
 const WARM_UP = 50
 const MOST_MS = 20
 
-/** Processor time of the coordinator for one sign-in at an identity provider, from the button to the session. */
+/** Measures the coordinator's CPU time for one single sign-on, from the button to the session. */
 export const signIn: Benchmark = {
   name: 'sign-in',
   title: 'Signing in with an identity provider',
@@ -29,11 +29,11 @@ export const signIn: Benchmark = {
         name: signIn.name,
         title: signIn.title,
         rows: [
-          { what: 'the first one', numbers: { 'processor, ms': first } },
-          { what: `each of ${count} later ones`, numbers: { 'processor, ms': cpuMs } },
+          { what: 'first sign-in', numbers: { 'CPU ms': first } },
+          { what: `mean of ${count} later sign-ins`, numbers: { 'CPU ms': cpuMs } },
         ],
-        targets: [{ goal: `at most ${MOST_MS} ms of the coordinator`, measured: cpuMs, isMet: cpuMs <= MOST_MS }],
-        notes: ['the provider is another process, and is not counted'],
+        targets: [{ goal: `at most ${MOST_MS} ms of coordinator CPU time`, measured: cpuMs, isMet: cpuMs <= MOST_MS }],
+        notes: ['the provider runs in a separate process and is not counted'],
       }
     } finally {
       await world.stop()

@@ -5,42 +5,42 @@ import { until } from '../../until.ts'
 import { processUsage } from '../process-usage.ts'
 import { median } from '../statistics.ts'
 
-/** What was measured of one fleet; undefined is what could not be measured. */
+/** Measurements of one fleet. A field is undefined if it could not be measured. */
 export interface FleetFigures {
-  /** From the first start until every node has heard of every other. */
+  /** Time from the first start until every node has discovered every other. */
   readonly joinMs: number | undefined
-  /** From when the last program was up until then. */
+  /** Time from the last program being up until every node has discovered every other. */
   readonly settleMs: number | undefined
-  /** From when its origin knows it until the last of the others does. */
+  /** Time for an event to spread from its origin to the last node. */
   readonly eventMs: number | undefined
   readonly killed: Detection | undefined
   readonly unplugged: Detection | undefined
-  /** Medians of all nodes in a window in which nothing happens. */
+  /** This field and those below are medians over all nodes during an idle window. */
   readonly receivedBytesPerSecond: number | undefined
   readonly cpuPercent: number | undefined
   readonly rssMiB: number | undefined
   readonly pssMiB: number | undefined
 }
 
-/** From the end of a node until others know, in milliseconds. */
+/** Milliseconds from a node's death until other nodes detect it. */
 export interface Detection {
   readonly first: number
   readonly median: number
   readonly last: number
 }
 
-/** How long to wait and look. */
+/** Durations of the settling and measurement windows. */
 export interface FleetWindows {
   readonly quietMs: number
   readonly settleMs: number
   report(line: string): void
 }
 
-/** Nodes that start at once: each needs a processor for a while. */
+/** Number of nodes started concurrently. Each keeps a CPU busy for a while. */
 const STARTED_TOGETHER = 4
 const LIMITS = { join: 240_000, event: 60_000, death: 90_000 } as const
 
-/** Measures a fleet, one thing after the other, each with all nodes there; two of them are gone at the end. */
+/** Runs the measurements on a fleet in sequence. The last two each take down one node. */
 export async function measureFleet(
   fleet: Fleet,
   { lab, hosts }: { readonly lab: Lab; readonly hosts: readonly LabHost[] },
@@ -104,12 +104,12 @@ async function measureJoin(fleet: Fleet, hosts: readonly LabHost[], notices: rea
     const seen = firstSeen(notices, 'joined')
     return expected.every((pair) => seen.has(pair)) ? seen : undefined
   }
-  const seen = await until('all to hear of all', poll, { timeoutMs: LIMITS.join })
+  const seen = await until('all nodes to discover each other', poll, { timeoutMs: LIMITS.join })
   const last = Math.max(...expected.map((pair) => seen.get(pair) ?? 0))
   return { joinMs: last - start, settleMs: Math.max(0, last - upAt) }
 }
 
-/** When each observer has first heard of each other, by the names of both. */
+/** Returns when each observer first saw each other node, keyed by both names. */
 function firstSeen(notices: readonly FleetNotice[], type: FleetNotice['type']): ReadonlyMap<string, number> {
   const seen = new Map<string, number>()
   for (const notice of notices) {
@@ -136,7 +136,7 @@ async function measureQuiet(fleet: Fleet, hosts: readonly LabHost[], quietMs: nu
     median(after.nodes.map((node, index) => (node[key] - (before.nodes[index]?.[key] ?? 0)) / seconds))
   return {
     receivedBytesPerSecond: perSecond('bytes'),
-    // Milliseconds of a second are tenths of a percent.
+    // One millisecond per second is a tenth of a percent.
     cpuPercent: perSecond('cpuMs') / 10,
     rssMiB: median(after.nodes.map(({ rssMiB }) => rssMiB)),
     pssMiB: median(after.nodes.map(({ pssMiB }) => pssMiB)),
@@ -158,7 +158,7 @@ async function measureEvent(
     const seen = firstSeen(notices.slice(since), 'event')
     return names.every((name) => seen.has(`${name} ${about}`)) ? seen : undefined
   }
-  const seen = await until('all to hear of an event', poll, { timeoutMs: LIMITS.event })
+  const seen = await until('all nodes to receive an event', poll, { timeoutMs: LIMITS.event })
   const own = seen.get(`${origin.name} ${about}`) ?? 0
   return Math.max(...names.map((name) => (seen.get(`${name} ${about}`) ?? 0) - own))
 }
@@ -179,13 +179,13 @@ async function measureDeath(
     const times = watchers.map(({ name }) => seen.get(`${name} ${victim.name}`))
     return times.every((time) => time !== undefined) ? times : undefined
   }
-  const times = await until(`all to know that ${victim.name} is gone`, poll, { timeoutMs: LIMITS.death })
+  const times = await until(`all nodes to detect that ${victim.name} is gone`, poll, { timeoutMs: LIMITS.death })
   const delays = times.map((time) => time - at)
   return { first: Math.min(...delays), median: median(delays), last: Math.max(...delays) }
 }
 
 function end(fleet: Fleet, { name }: LabHost): void {
   const pid = fleet.pids.get(name)
-  if (pid === undefined || pid === 0) throw new Error(`${name} does not run`)
+  if (pid === undefined || pid === 0) throw new Error(`${name} is not running`)
   process.kill(pid, 'SIGKILL')
 }

@@ -10,16 +10,16 @@ import { type FleetFigures, type FleetWindows, measureFleet } from './measure-fl
 
 const CLOUD = 'a'
 const COUNTS = [10, 20, 30] as const
-/** Windows; a quick look is content with less. */
+/** Length of the idle window. Quick runs use a shorter one. */
 const QUIET_MS = { full: 30_000, quick: 20_000 } as const
 const SETTLE_MS = 10_000
-/** Runs below which only a quick look was asked for. */
+/** A run count below this means `--quick`. */
 const FULL_RUNS = 10
 
-/** Membership, events and failure detection of Muster and of serf, one after the other at each size. */
+/** Compares membership, events and failure detection in Muster and Serf at each cluster size. */
 export const meshBesideSerf: Benchmark = {
   name: 'serf',
-  title: 'A mesh of agents beside as many nodes of serf',
+  title: 'A mesh of agents, compared with the same number of Serf nodes',
   missing: () => labMissing() ?? serfMissing(),
   async run({ runs, report }) {
     const isQuick = runs < FULL_RUNS
@@ -43,12 +43,12 @@ export const meshBesideSerf: Benchmark = {
       rows,
       targets: [],
       notes: [
-        'each node is a process in a network namespace of its own, all in one segment; started four at a time; what each tells is taken when this process hears it',
-        'muster: all nodes have a fixed service, so that each follows all others, as in serf; the agents run as their executable; one coordinator more admits them',
-        'join: from the first start until each has heard of each; settle: from when the last program was up (serf: runs; muster: is a member); a part of join is to start the programs, and to authorize the agents',
-        'event: from its origin’s own notice to the last other’s: serf: a user event; muster: a service whose probe passes',
-        `bytes, CPU and memory: medians of all nodes over ${windows.quietMs / 1000} s in which nothing happens; bytes with all headers, as the network card counts them`,
-        `load of the machine before each size: ${loads.join(', ')}; a ratio is Muster’s figure by serf’s`,
+        'each node is a process in its own network namespace, all on one segment, started four at a time; events are timestamped when this process receives them',
+        'muster: every node has a fixed service, so each follows all others, as in serf; agents run as the shipped executable; an additional coordinator admits them',
+        'join: from the first start until all nodes know each other, including program startup and agent authorization; settle: from when the last program was up (serf: running; muster: a member)',
+        'event: from the origin to the last node; serf: a user event; muster: a service whose probe passes',
+        `bytes, CPU and memory: medians of all nodes over ${windows.quietMs / 1000} idle seconds; bytes are counted at the network interface, with all headers`,
+        `load average before each size: ${loads.join(', ')}; ratios are Muster divided by serf`,
       ],
     }
   },
@@ -73,16 +73,16 @@ async function inLab(
   }
 }
 
-/** A figure that is missing has no number. */
+/** A missing measurement leaves its cell empty. */
 function rowsOf(count: number, muster: FleetFigures, serf: FleetFigures): readonly BenchRow[] {
   const figures: readonly (readonly [string, (one: FleetFigures) => number | undefined])[] = [
     ['join, ms', (one) => one.joinMs],
     ['settle, ms', (one) => one.settleMs],
     ['event to all, ms', (one) => one.eventMs],
-    ['killed: first knows, ms', (one) => one.killed?.first],
+    ['killed: first, ms', (one) => one.killed?.first],
     ['killed: median, ms', (one) => one.killed?.median],
     ['killed: last, ms', (one) => one.killed?.last],
-    ['unplugged: first knows, ms', (one) => one.unplugged?.first],
+    ['unplugged: first, ms', (one) => one.unplugged?.first],
     ['unplugged: median, ms', (one) => one.unplugged?.median],
     ['unplugged: last, ms', (one) => one.unplugged?.last],
     ['idle: received bytes/s', (one) => one.receivedBytesPerSecond],

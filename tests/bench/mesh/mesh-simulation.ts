@@ -16,7 +16,7 @@ const HEAVY_LOSS = 0.25
 const BYTES_LIMIT = 300
 const REJOIN_HOURS = 26
 
-/** Fewer deaths where each takes longer to simulate; two look at each. */
+/** Larger clusters simulate fewer deaths, because each takes longer. Two members observe each death. */
 const DEATHS = [
   { members: 50, count: 100 },
   { members: 100, count: 50 },
@@ -29,7 +29,7 @@ interface Part {
   readonly targets: readonly BenchTarget[]
 }
 
-/** Everything about membership that only virtual time can measure: targets of AUTONOMY (d). */
+/** Checks the membership targets that can only be measured in virtual time. */
 export const meshSimulation: Benchmark = {
   name: 'mesh-simulation',
   title: 'The mesh in simulation: real state machines, virtual time',
@@ -62,20 +62,20 @@ function measures(isQuick: boolean): readonly (readonly [string, () => Part])[] 
       ]
     }),
     ['a new service', () => newService(isQuick ? 2 : 20)],
-    ['a split of 26 hours', rejoin],
+    ['a 26-hour partition', rejoin],
     ['a proxy that moves', proxy],
     ['5 % loss', () => loss(LOSS, isQuick ? 100 : 1_000, isQuick ? 2 : 10, 0)],
     ['25 % loss', () => loss(HEAVY_LOSS, isQuick ? 50 : 200, 1, 1)],
     ['idle bytes', () => bytes(isQuick ? [10, 100] : [10, 100, 1_000], isQuick ? 120 : 360)],
-    ['a storm of joins', () => storm(isQuick ? 100 : 500)],
+    ['a join storm', () => storm(isQuick ? 100 : 500)],
     ['speed', () => speed(isQuick ? 300 : 3_600)],
   ]
 }
 
 function notesOf({ runs }: BenchOptions): readonly string[] {
   return [
-    'virtual time: the figures are those of the model (docs/reference/mesh.md), not of this machine, except the speed',
-    ...(runs < 10 ? ['a quick look: fewer deaths and hours, and no cluster of 1000'] : []),
+    'virtual time: except for speed, results describe the model (docs/reference/mesh.md), not this machine',
+    ...(runs < 10 ? ['quick run: fewer deaths and hours, and no cluster of 1000'] : []),
   ]
 }
 
@@ -89,13 +89,13 @@ function deaths(how: 'crashed' | 'silent', members: number, count: number, p50Ms
   return {
     rows: [
       {
-        what: `${how}, known to its agent and the head, N=${members}`,
-        numbers: { samples: times.length, 'p50 ms': p50, 'p99 ms': p99, 'most ms': Math.max(...times) },
+        what: `${how}, detected by its agent and the head, N=${members}`,
+        numbers: { samples: times.length, 'p50 ms': p50, 'p99 ms': p99, 'max ms': Math.max(...times) },
       },
     ],
     targets: [
-      target(`${how}, N=${members}: known after at most ${p50Ms} ms (p50)`, p50, p50Ms),
-      target(`${how}, N=${members}: known after at most ${p99Ms} ms (p99)`, p99, p99Ms),
+      target(`${how}, N=${members}: detected within ${p50Ms} ms (p50)`, p50, p50Ms),
+      target(`${how}, N=${members}: detected within ${p99Ms} ms (p99)`, p99, p99Ms),
     ],
   }
 }
@@ -105,7 +105,7 @@ function newService(count: number): Part {
   const p99 = quantile(times, 0.99)
   const numbers = { samples: count, 'p50 ms': quantile(times, 0.5), 'p99 ms': p99 }
   return {
-    rows: [{ what: 'new service, 99 % of its cloud know it, N=200', numbers }],
+    rows: [{ what: 'new service seen by 99 % of its cloud, N=200', numbers }],
     targets: [target('new service seen by 99 % of the local members within 3000 ms', p99, 3_000)],
   }
 }
@@ -113,8 +113,8 @@ function newService(count: number): Part {
 function rejoin(): Part {
   const took = rejoinMs(REJOIN_HOURS, 3)
   return {
-    rows: [{ what: 'one group again after a split of 26 h', numbers: { ms: took } }],
-    targets: [target('one group at most 60000 ms after a split of 26 h', took, 60_000)],
+    rows: [{ what: 'rejoin after a 26 h partition', numbers: { ms: took } }],
+    targets: [target('the mesh rejoins within 60000 ms of a 26 h partition', took, 60_000)],
   }
 }
 
@@ -123,7 +123,7 @@ function proxy(): Part {
   return {
     rows: [
       {
-        what: 'proxy falls silent: left; its successor used by all',
+        what: 'proxy goes silent: workers switch away, then to its replacement',
         numbers: { 'left ms': leftMs, 'back ms': backMs },
       },
     ],
@@ -139,8 +139,8 @@ function loss(share: number, expected: number, hoursEach: number, mostPer100: nu
   const per100 = (100 * falsely) / nodeHours
   const what = `${share * 100} % loss`
   return {
-    rows: [{ what, numbers: { 'node-hours': nodeHours, 'false gone': falsely, 'per 100 node-hours': per100 } }],
-    targets: [target(`at ${what} at most ${mostPer100} false gone in 100 node-hours`, per100, mostPer100)],
+    rows: [{ what, numbers: { 'node-hours': nodeHours, 'false positives': falsely, 'per 100 node-hours': per100 } }],
+    targets: [target(`at ${what}, at most ${mostPer100} false positives per 100 node-hours`, per100, mostPer100)],
   }
 }
 
@@ -158,7 +158,7 @@ function bytes(sizes: readonly number[], seconds: number): Part {
       what: `idle worker receives, N=${one.members}`,
       numbers: { ...numbersOf(one), 'B/s with IP': one.withHeaders },
     },
-    { what: `the busiest of them, N=${one.members}`, numbers: numbersOf(one.most) },
+    { what: `busiest idle worker, N=${one.members}`, numbers: numbersOf(one.most) },
   ]
   return {
     rows: found.flatMap(rowsOf),
@@ -172,7 +172,7 @@ function storm(count: number): Part {
   const { unready } = joinStorm(84, count)
   return {
     rows: [{ what: `${count} join in 60 s: not ready 30 s later`, numbers: { members: unready.length } }],
-    targets: [target(`all of ${count} that join in 60 s are ready 30 s later`, unready.length, 0)],
+    targets: [target(`all ${count} members that join in 60 s are ready 30 s later`, unready.length, 0)],
   }
 }
 
@@ -183,12 +183,18 @@ function speed(seconds: number): Part {
   world.advance(seconds * 1_000)
   const wallSeconds = (performance.now() - start) / 1_000
   const { user, system } = process.cpuUsage(startCpu)
-  // Of the processor, as the machine may be busy with other things; the helpers that collect garbage count too.
+  // Use CPU time, because the machine may be busy. It includes the garbage collector's threads.
   const cpuSeconds = (user + system) / 1e6
   const daysPerMinute = ((seconds / 86_400) * 60) / cpuSeconds
   const numbers = { 'days/minute': daysPerMinute, 'times real time': seconds / wallSeconds }
   return {
-    rows: [{ what: 'simulator, 200 idle members, a minute of one core', numbers }],
-    targets: [{ goal: 'a day of 200 members in a minute (days)', measured: daysPerMinute, isMet: daysPerMinute >= 1 }],
+    rows: [{ what: 'simulator speed, 200 idle members, one core', numbers }],
+    targets: [
+      {
+        goal: 'at least one simulated day of 200 members per minute',
+        measured: daysPerMinute,
+        isMet: daysPerMinute >= 1,
+      },
+    ],
   }
 }

@@ -18,25 +18,25 @@ const DEFINITION: ClusterDefinition = {
   ],
   clouds: [{ name: CLOUD }],
 }
-/** What a cluster has of fixed services beside its workers: each is a publisher whom everybody follows. */
+/** Number of fixed-service machines. Every member follows their records. */
 const PROXIES = 2
-/** So many that some agent has 20 connections, for which its memory is agreed. */
+/** Enough workers for some agent to have 20 connections, which the memory target assumes. */
 const WORKERS = 30
 const AGENTS = PROXIES + WORKERS
 const STARTED_TOGETHER = 4
-/** Members compare their records often at first: after three minutes as seldom as they will. */
+/** Members sync often at first, and reach their longest interval after three minutes. */
 const SETTLE_MS = 3 * 60_000
 const WINDOW_MS = { full: 30 * 60_000, quick: 3 * 60_000 } as const
 const FULL_RUNS = 10
 const REPORT_INTERVAL_MS = 5 * 60_000
-/** What an idle agent may have of its machine. */
+/** Resource limits for an idle agent. */
 const LIMITS = { rssMB: 85, growthMB: 2, cpuPercent: 1, receivedBytesPerSecond: 300 } as const
 const MIB_IN_MB = 1.048_576
 
-/** What agents of a mesh need while nothing happens, and whether it grows. */
+/** Measures the resource use of idle mesh agents, and whether it grows. */
 export const meshSoak: Benchmark = {
   name: 'soak',
-  title: 'Agents of a mesh in which nothing happens',
+  title: 'Agents in an idle mesh',
   missing: labMissing,
   async run({ runs, minutes, report }) {
     const usualMs = runs < FULL_RUNS ? WINDOW_MS.quick : WINDOW_MS.full
@@ -61,7 +61,7 @@ export const meshSoak: Benchmark = {
   },
 }
 
-/** The fixed services, then the workers, as many at once as processors bear. */
+/** Starts the fixed services and then the workers, a few at a time. */
 async function start(lab: Lab, rig: MeshRig): Promise<ReadonlyMap<string, LabHost>> {
   const hosts = new Map<string, LabHost>()
   const add = async (name: string, service: string) => {
@@ -90,7 +90,7 @@ async function watch(
   const poll = (): ReadonlyMap<string, Sample> =>
     new Map(rig.machines.map((machine) => [machine.name, sampleOf(machine, hosts.get(machine.name))]))
   const before = poll()
-  /** Sleeps for one half of the window, and tells now and then how it goes. */
+  /** Sleeps for half of the window, and reports progress periodically. */
   const half = async (from: ReadonlyMap<string, Sample>) => {
     const steps = Math.ceil(windowMs / 2 / REPORT_INTERVAL_MS)
     let last = from
@@ -117,7 +117,7 @@ async function watch(
     ],
     targets: [
       atMost(`RSS of an agent with ${busiest.connections} connections ≤ ${rssMB} MB`, most['RSS MB at the end'], rssMB),
-      atMost(`it grows in the second half by ≤ ${growthMB} MB`, idle['growth MB, second half'], growthMB),
+      atMost(`RSS growth in the second half ≤ ${growthMB} MB`, idle['growth MB, second half'], growthMB),
       atMost(`CPU of that agent ≤ ${cpuPercent} % of a core`, most['CPU %'], cpuPercent),
       atMost(
         `an idle worker receives ≤ ${receivedBytesPerSecond} bytes/s`,
@@ -126,15 +126,15 @@ async function watch(
       ),
     ],
     notes: [
-      `${PROXIES} proxies and ${WORKERS} workers, each the shipped executable in memory (its pages are mapped as they are on ordinary disks), and a coordinator, in one segment; watched for ${windowMs / 1000} s after ${SETTLE_MS / 1000} s of rest`,
-      `the one that is shown beside the median is the agent with most connections (${busiest.connections})`,
-      'bytes are those of the network card, with all headers; RSS counts pages that all agents share, PSS divides them',
-      `load of the machine at the end: ${loadavg()[0]?.toFixed(1)}`,
+      `${PROXIES} proxies, ${WORKERS} workers and a coordinator on one segment; agents run the shipped executable from a RAM disk (its pages are mapped as on an ordinary disk); watched for ${windowMs / 1000} s after settling for ${SETTLE_MS / 1000} s`,
+      `the second row is the agent with the most connections (${busiest.connections})`,
+      'bytes are counted at the network interface, with all headers; RSS counts shared pages in full, PSS proportionally',
+      `load average at the end: ${loadavg()[0]?.toFixed(1)}`,
     ],
   }
 }
 
-/** How the workers are doing: since the last look, and at what minute. */
+/** Formats the elapsed minutes and the workers' usage since the previous sample. */
 function formatSample(
   now: ReadonlyMap<string, Sample>,
   last: ReadonlyMap<string, Sample>,
@@ -162,7 +162,7 @@ async function mostConnected(machines: readonly RigMachine[]) {
 interface Sample extends ProcessUsage {
   /** Monotonic, in milliseconds. */
   readonly at: number
-  /** Received since its card was made. */
+  /** Bytes received since the network interface was created. */
   readonly bytes: number
 }
 
@@ -185,7 +185,7 @@ const COLUMNS = [
 
 function usageOf(name: string, samples: readonly ReadonlyMap<string, Sample>[]): Usage {
   const [before, midway, after] = samples.map((poll) => poll.get(name))
-  if (before === undefined || midway === undefined || after === undefined) throw new Error(`${name} is not there`)
+  if (before === undefined || midway === undefined || after === undefined) throw new Error(`no sample for ${name}`)
   const seconds = (after.at - before.at) / 1000
   return {
     'RSS MB at first': before.rssMiB * MIB_IN_MB,

@@ -3,7 +3,7 @@ import { imageMissing, testImage } from '../../image/test-image.ts'
 import { installMissingPrograms } from '../../run/programs.ts'
 import { lxdMissing, startLxdClouds } from './lxd-clouds.ts'
 
-/** `node tests/clouds/lxd/main.ts`: two clouds to try things on, until Ctrl-C. Needs root. */
+/** `node tests/clouds/lxd/main.ts`: runs two clouds for experiments, until Ctrl-C. Needs root. */
 async function main(): Promise<number> {
   await installMissingPrograms(process.env['PATH'] ?? '', report)
   const missing = lxdMissing() ?? imageMissing()
@@ -19,9 +19,13 @@ async function main(): Promise<number> {
     for (const { name, url, credentials, fingerprint } of bed.clouds) {
       report(`\nendpoint = ${url}\nproject = ${name}\ncredentials = ${credentials}\nfingerprint = ${fingerprint}`)
     }
-    report(`\nThese addresses exist in one network only: ip netns exec ${bed.control.namespace} COMMAND`)
-    report(`What an administrator sees: LXD_DIR=${bed.folder}/lxd LXD_CONF=${bed.folder}/lxc lxc list --all-projects`)
-    report('All of it ends with Ctrl-C.')
+    report(
+      `\nThese addresses are reachable only in the control network: ip netns exec ${bed.control.namespace} COMMAND`,
+    )
+    report(
+      `List the instances as an administrator: LXD_DIR=${bed.folder}/lxd LXD_CONF=${bed.folder}/lxc lxc list --all-projects`,
+    )
+    report('Press Ctrl-C to stop everything.')
     await ended
   } finally {
     await bed.remove()

@@ -9,12 +9,12 @@ import { openstackLayers } from './tree.ts'
 const HELP = `npm run test:system -- openstack [--open | FILTER…]
 
 Starts a small OpenStack on this machine (keystone, glance, placement, neutron, and
-nova with its fake hypervisor) and tries the driver and a whole cluster on it. The
+nova with its fake hypervisor) and tests the driver and a whole cluster on it. The
 first run installs it below ~/.cache/muster (XDG_CACHE_HOME), which takes minutes;
 this machine itself is not changed. Needs root.
 
-  FILTER  parts of names of test files: driver, cluster, doctor
-  --open  no tests: it runs until Ctrl-C, and says how to get to it
+  FILTER  part of a test file name: driver, cluster, doctor
+  --open  runs no tests: prints how to connect, and stays up until Ctrl-C
 `
 const PROGRAMS = ['mmdebstrap', 'unshare', 'setpriv', 'ip']
 

@@ -7,7 +7,7 @@ import { SERVICE_URLS } from './configuration.ts'
 import { ROOT } from './namespace.ts'
 import { startServices } from './services.ts'
 
-/** `session.ts --test|--open [FILTER…]`, beside a tree (see `startBeside`): starts OpenStack, then the tests. */
+/** `session.ts --test|--open [FILTER…]`: starts OpenStack, then the tests. Launched by `startBeside`. */
 const [mode, ...filters] = process.argv.slice(2)
 const started = performance.now()
 
@@ -15,7 +15,7 @@ async function main(): Promise<number> {
   report('starting OpenStack …')
   const services = await startServices(ROOT, report)
   if (mode === '--open') {
-    report(`keystone is ${SERVICE_URLS.identity}, in a network of its own. Get into it with:`)
+    report(`keystone is at ${SERVICE_URLS.identity}, in a separate network namespace. Enter it with:`)
     report(`  nsenter --target $(pgrep --full '${import.meta.filename} --open' | tail -1) --mount --net --pid`)
     for (const [name, { password, role }] of Object.entries(PEOPLE)) {
       report(`  OS_USERNAME=${name} OS_PASSWORD=${password} OS_PROJECT_NAME=${PROJECT}  (role: ${role ?? 'none'})`)

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { pair, publish } from '../scenes.ts'
 import type { MachineCase } from './case.ts'
 
-/** For clouds that take nothing but a script; the program in it is that of the cloud-config. */
+/** Covers clouds that accept only a script as user-data. It contains the same program as the cloud-config. */
 export const bootstrapScript: MachineCase = {
   key: 'i',
-  title: 'a stock image with the generated script as user-data installs the agent, shows a PIN, and is paired by it',
+  title: 'a stock image with the generated user-data script installs the agent, shows a PIN, and can be paired',
   async run(site, report) {
     await publish(site, 'case-i', '[amiconfig]\nplugins=cernvm\n\n[cernvm]\norganisations=ALICE\n')
     const userData = await site.musterDone(['context', 'user-data', '--format', 'script'])
@@ -13,11 +13,11 @@ export const bootstrapScript: MachineCase = {
     const machine = await site.machine({ name: 'i', variant: 'stock', seed: { instanceId: 'instance-i', userData } })
     await machine.start()
     await machine.console().pin()
-    report('the agent has installed itself, and shows a PIN')
+    report('the agent is installed and shows a PIN')
     await pair(site, machine, 'case-i')
     await machine.shutDown()
     await machine.start()
     await machine.console().expect(/This machine belongs to alice/)
-    report('after a reboot it is the same machine')
+    report('the machine keeps its identity after a reboot')
   },
 }

@@ -1,14 +1,14 @@
 import type { Site } from '../site.ts'
 
-/** Told where a case is, for people who watch it. */
+/** Reports a case's progress to the user. */
 export type Progress = (line: string) => void
 
-/** One proof on real machines; the same under QEMU and in nspawn. */
+/** A test case on real machines. It runs unchanged under QEMU and in nspawn. */
 export interface MachineCase {
-  /** A letter, by which it is chosen. */
+  /** The key that selects the case on the command line. */
   readonly key: string
-  /** A sentence about what holds. */
+  /** A sentence that states what is verified. */
   readonly title: string
-  /** @throws when it does not hold; the message shows the console */
+  /** @throws if the case fails; the message includes the console output */
   run(site: Site, report: Progress): Promise<void>
 }

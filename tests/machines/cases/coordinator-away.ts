@@ -6,13 +6,13 @@ import type { MachineCase } from './case.ts'
 /** A machine that boots before its coordinator. */
 export const coordinatorAway: MachineCase = {
   key: 'f',
-  title: 'without a coordinator the console says why there is no PIN, and shows one when the coordinator is back',
+  title: 'while the coordinator is down, the console explains why there is no PIN, and shows one when it is back',
   async run(site, report) {
     await site.coordinator.stop()
     try {
       const machine = await startBaked(site, { name: 'f' })
       await machine.console().expect(/cannot get a PIN[\s\S]*refused the connection[\s\S]*login: /)
-      report('the console says why there is no PIN')
+      report('the console explains why there is no PIN')
       assert.equal(lastPin(machine.console().text()), undefined)
       await site.coordinator.start()
       await machine.console().pin()

@@ -16,8 +16,8 @@ clouds:
 `
 
 /**
- * Members listen at another port after each start. So machines that start while their coordinator is away can only find
- * each other by asking the segment.
+ * Members listen on a different port after each start, so machines that start while the coordinator is down can only
+ * find each other by multicast.
  */
 export const findEachOther: MachineCase = {
   key: 'g',
@@ -43,7 +43,7 @@ export const findEachOther: MachineCase = {
   },
 }
 
-/** A machine that joins the cluster by a section of its own, as `muster cluster authorize` prints it. */
+/** Creates a machine that joins the cluster with the section that `muster cluster authorize` prints. */
 async function authorized(site: Site, name: string): Promise<Machine> {
   const flags = ['--service', 'worker', '--cloud', 'here']
   const section = await site.musterDone(['cluster', 'authorize', 'case-g', ...flags])
@@ -52,14 +52,14 @@ async function authorized(site: Site, name: string): Promise<Machine> {
   return site.machine({ name, variant: 'baked', seed, files: { '/etc/muster/join.conf': section } })
 }
 
-/** For the documents: what a member takes of a machine of its own. */
+/** Reports a member's memory use on a dedicated machine, for the docs. */
 async function reportMemory(machine: Machine, report: (line: string) => void): Promise<void> {
   const shell = await logIn(machine.console(), ROOT.name, ROOT.password)
   for (const line of await agentMemory(shell)) report(line)
   await shell.logOut()
 }
 
-/** Each is connected with the other over the segment, as its agent says. */
+/** Waits until each agent reports a connection to the other over the segment. */
 async function allSeeEachOther([one, two]: readonly [Machine, Machine]): Promise<void> {
   for (const [machine, other] of [
     [one, two],

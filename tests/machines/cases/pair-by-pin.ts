@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { contextText, logInAsUser, pair, publish, scriptRuns, startBaked, USER } from '../scenes.ts'
 import type { MachineCase } from './case.ts'
 
-/** How many wrong PINs make a machine give its PIN up. */
+/** Number of wrong attempts after which a machine replaces its PIN. */
 const WRONG_TRIES = 3
 
-/** From an image without any user-data to a machine that its owner logs in to. */
+/** Covers the path from an image without user-data to the owner logging in. */
 export const pairByPin: MachineCase = {
   key: 'a',
-  title: 'a baked image without user-data shows a PIN above its login prompt, and is paired and configured by it',
+  title: 'a baked image without user-data shows a PIN above its login prompt, and can be paired and configured',
   async run(site, report) {
     await publish(site, 'case-a', contextText())
     const machine = await startBaked(site, { name: 'a' })
@@ -22,7 +22,7 @@ export const pairByPin: MachineCase = {
       assert.equal((await site.muster(['pair', wrong, '--context', 'case-a', '--yes'])).code, 75)
     }
     const next = await console.pin(pin)
-    report('after three wrong tries it shows another PIN')
+    report('the console shows a new PIN after three wrong attempts')
     await console.expect(new RegExp(`PIN {2}${next}[\\s\\S]*login: `))
 
     await pair(site, machine, 'case-a')

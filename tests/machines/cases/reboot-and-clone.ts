@@ -3,17 +3,17 @@ import { lastPin } from '@muster/cli/vm/console-text.ts'
 import { contextText, listed, logInAsUser, pair, publish, scriptRuns, startBaked } from '../scenes.ts'
 import type { MachineCase } from './case.ts'
 
-/** Identity is of the instance: it outlives a reboot, and no copy of the disk has it. */
+/** The identity belongs to the instance: it survives a reboot, but a disk clone does not inherit it. */
 export const rebootAndClone: MachineCase = {
   key: 'd',
-  title: 'a reboot does nothing twice and keeps the identity; a copy of the disk as another instance gets a new one',
+  title: 'a reboot repeats nothing and keeps the identity; a disk clone in another instance gets a new identity',
   async run(site, report) {
     await publish(site, 'case-d', contextText())
     const machine = await startBaked(site, { name: 'd', seed: { instanceId: 'instance-one' } })
     await pair(site, machine, 'case-d')
     const before = await listed(site)
     await machine.shutDown()
-    report('paired and switched off')
+    report('paired and shut down')
 
     await machine.start()
     await machine.console().expect(/This machine belongs to alice[\s\S]*login: /)
@@ -25,14 +25,14 @@ export const rebootAndClone: MachineCase = {
       (await listed(site)).map(({ id }) => id),
       before.map(({ id }) => id),
     )
-    report('after the reboot it is the same machine')
+    report('the machine keeps its identity after a reboot')
 
     await machine.shutDown()
     const copy = await machine.clone({ name: 'd-copy', seed: { instanceId: 'instance-two' } })
     await copy.start()
     await copy.console().pin()
     assert.doesNotMatch(copy.console().text(), /This machine belongs to alice/)
-    report('the copy asks for an owner of its own')
+    report('the clone is unpaired and shows its own PIN')
     await machine.start()
     await machine.console().expect(/This machine belongs to alice/)
   },

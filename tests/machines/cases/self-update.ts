@@ -7,22 +7,22 @@ import { ROOT, ROOT_CLOUD_CONFIG } from '../root-login.ts'
 import { startBaked } from '../scenes.ts'
 import type { MachineCase } from './case.ts'
 
-/** One of its own: other machines of the site look at the usual one. */
+/** A separate channel, because other machines in the site follow the default one. */
 const CHANNEL = 'next'
 const BROKEN_VERSION = '99.1.0'
-/** A program that says what a new version has to say, and then cannot run. */
+/** A program that passes the version check and the self-test, and then fails to run. */
 const BROKEN = `#!/bin/sh
 case $1 in --version) echo ${BROKEN_VERSION} ;; self-test) ;; *) exit 1 ;; esac
 `
-/** A line of the list of processes for each that belongs to the agent, watchers over a trial included. */
+/** Lists the agent's processes, including any that supervise a trial update. */
 const PROCESSES = "pgrep -f '/muster-agent run'"
-/** Each look is a fifth of a second; machines may be busy. */
+/** Maximum number of polls, 0.2 s apart. It is generous because machines may be busy. */
 const MAX_POLLS = 600
 
-/** The executable in the image is replaced by newer ones, good and bad. */
+/** Updates the image's executable to newer versions, both working and broken. */
 export const selfUpdate: MachineCase = {
   key: 'h',
-  title: 'a machine becomes a newer signed version, and stays it when the next one does not work and over a reboot',
+  title: 'a machine updates to a newer signed version, and keeps it after a broken update and a reboot',
   async run(site, report) {
     const newer = cachedBuild({ version: NEWER_VERSION })
     const machine = await startBaked(site, {
@@ -52,7 +52,7 @@ export const selfUpdate: MachineCase = {
     await again.logOut()
     await machine.console().expect(new RegExp(`\\* Version ${BROKEN_VERSION} was tried and rolled back`))
     await machine.console().pin(later)
-    report('a version that does not work was taken back, and the console says so')
+    report('the broken version was rolled back, and the console reports it')
 
     await machine.shutDown()
     await machine.start()
@@ -73,10 +73,13 @@ async function logInAsRoot(machine: Machine): Promise<Shell> {
   return shell
 }
 
-/** The agent runs, alone in its service, and has said so; what the image was built with is as it was. */
+/**
+ * Checks that the agent is ready and is its service's only process, and that the image's original executable is
+ * unchanged.
+ */
 async function expectAgent(shell: Shell, version: string, program?: string): Promise<void> {
   const main = '$(systemctl show -P MainPID muster-agent)'
-  // Both at the same moment: while a version is taken back, the one before it may still be there.
+  // Check both together, because the previous process may still be running during a rollback.
   const isAlone = `[ "$(${PROCESSES})" = "${main}" ]`
   const isReady = '[ "$(systemctl show -P StatusText muster-agent)" = "not paired, a PIN is on the console" ]'
   await waitFor(shell, `${isAlone} && ${isReady}`)
@@ -89,7 +92,7 @@ async function expectAgent(shell: Shell, version: string, program?: string): Pro
   assert.match(await shell.run('muster-agent verify || true'), / 2 differences\.$/)
 }
 
-/** The next version is tried, given up, told of, and not tried again. */
+/** Checks that the broken version is tried, rolled back, reported, and not tried again. */
 async function expectTakenBack(shell: Shell): Promise<void> {
   const tried = await shell.run('muster-agent update || echo "it ended with $?"')
   assert.match(tried, new RegExp(`^${BROKEN_VERSION} was tried and rolled back: it crashed\\.\\nit ended with 1$`, 'm'))

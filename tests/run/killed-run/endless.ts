@@ -2,8 +2,8 @@ import { appendFileSync } from 'node:fs'
 import { onTestFinished, test } from 'vitest'
 import { startProgram } from '../../program.ts'
 
-/** Tells the process ids of its worker and of a program of its own, and goes on until somebody ends it. */
-test('goes on', async () => {
+/** Writes the PIDs of its worker and of a child program, then runs until it is killed. */
+test('runs until it is killed', async () => {
   const program = startProgram(process.execPath, ['-e', "console.log('up'); setInterval(() => undefined, 1000)"])
   onTestFinished(async () => void (await program.stop()))
   program.child.stdout?.once('data', () => {

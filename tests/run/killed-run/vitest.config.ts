@@ -1,4 +1,4 @@
 import { defineConfig } from 'vitest/config'
 
-/** Of a run that is there to be killed: the usual run does not see its file. */
+/** Configuration for a run that exists only to be killed. The regular run does not pick up its test file. */
 export default defineConfig({ test: { include: ['endless.ts'], testTimeout: 600_000 } })

@@ -4,11 +4,11 @@ import { expect, test } from 'vitest'
 import { schedules } from './faults.ts'
 import { runSchedule } from './run-schedule.ts'
 
-/** On a busy machine simulations take their time. */
+/** Simulations are slow on a busy machine. */
 const PATIENCE = { timeout: 300_000 }
 
 /** A failure prints seed and path: `node tests/simulation/mesh/replay.ts SEED PATH` runs it again. */
-test('whatever goes wrong in whatever order, all views agree some minutes after it ended', PATIENCE, () => {
+test('after any sequence of faults, all views converge within minutes', PATIENCE, () => {
   fc.assert(
     fc.property(schedules, (schedule) => {
       expect(runSchedule(schedule).problems).toEqual([])
@@ -17,7 +17,7 @@ test('whatever goes wrong in whatever order, all views agree some minutes after 
   )
 })
 
-test('one seed gives one run, another seed another', () => {
+test('the same seed gives the same run, and a different seed a different one', () => {
   const [schedule] = fc.sample(fc.record({ seed: fc.constant(1), faults: schedules.map(({ faults }) => faults) }), {
     seed: 9,
     numRuns: 1,
@@ -28,7 +28,7 @@ test('one seed gives one run, another seed another', () => {
   expect(runSchedule({ ...schedule, seed: 2 }).traceHash).not.toBe(traceHash)
 })
 
-test('ticks that a run leaves out would have changed nothing', PATIENCE, () => {
+test('skipped ticks would not have changed anything', PATIENCE, () => {
   const checksEach = { event: (_self: string, event: MemberEvent) => event }
   for (const schedule of fc.sample(schedules, { seed: 77, numRuns: 4 })) {
     const { traceHash } = runSchedule(schedule)

@@ -2,7 +2,7 @@ import type { PeerId } from '@muster/mesh/internal/trust/membership.ts'
 import fc from 'fast-check'
 import type { World } from './world.ts'
 
-/** One thing that goes wrong. `who` counts through the machines that there are at that moment. */
+/** A single fault. `who` indexes the machines that exist at that moment. */
 export type Fault =
   | { readonly type: 'split'; readonly who: number; readonly size: number }
   | { readonly type: 'heal' }
@@ -16,19 +16,19 @@ export type Fault =
   | { readonly type: 'move'; readonly cloud: number }
   | { readonly type: 'join'; readonly cloud: number }
 
-/** A fault, so long after the one before. */
+/** A fault, with its delay after the previous one. */
 export interface TimedFault {
   readonly afterMs: number
   readonly fault: Fault
 }
 
-/** A whole run: the same one gives the same trace. */
+/** A complete run. The same schedule always gives the same trace. */
 export interface Schedule {
   readonly seed: number
   readonly faults: readonly TimedFault[]
 }
 
-/** More than members put up with. */
+/** More than members tolerate. */
 const WILD_MS = 240_000
 const who = fc.nat({ max: 63 })
 const cloud = fc.nat({ max: 1 })
@@ -57,7 +57,7 @@ export const schedules: fc.Arbitrary<Schedule> = fc.record({
   faults: fc.array(fc.record({ afterMs: fc.integer({ min: 0, max: 60_000 }), fault }), { maxLength: 12 }),
 })
 
-/** Lets it happen. */
+/** Injects a fault. */
 export function inflict(world: World, fault: Fault): void {
   switch (fault.type) {
     case 'split': {
@@ -100,7 +100,7 @@ function strike(world: World, id: PeerId, fault: Strike): void {
   }
 }
 
-/** A new machine in the place of the proxy, which is not told; or one more worker. */
+/** Starts a replacement for the proxy without notifying the old one, or starts another worker. */
 function start(world: World, fault: Extract<Fault, { type: 'move' | 'join' }>): void {
   const slot = { cloud: world.clouds[fault.cloud % world.clouds.length] ?? 'a', generation: world.nodes.size }
   if (fault.type === 'join') world.add('worker', { ...slot, service: 'worker', slot: 100 + world.nodes.size })

@@ -60,7 +60,7 @@ function send(world: World, from: PeerId, topic: Topic, signed: SignedRecord): v
   world.node(from).transport.publish(topicName(CLUSTER, topic), signed)
 }
 
-test('a record signed by another than its owner is believed only where signatures are not checked', () => {
+test('a record that its owner did not sign is accepted only if signature checks are off', () => {
   const addressAfterLie = (verify?: typeof verifySignature) => {
     const { world, idOf, signAs } = guardedWorld(92, verify)
     world.advance(30_000)

@@ -4,7 +4,9 @@ import type { PeerId } from '@muster/mesh/internal/trust/membership.ts'
 import type { SimNode } from './machine.ts'
 import type { World } from './world.ts'
 
-/** What must hold at every moment: nothing grows without bound, and gossip takes nothing away that is there. */
+/**
+ * Checks the invariants that always apply: nothing grows without bound, and gossip never removes anything that exists.
+ */
 export function problemsNow(world: World): readonly string[] {
   const problems: string[] = []
   for (const node of world.nodes.values()) {
@@ -31,7 +33,7 @@ function forgotten(world: World): readonly string[] {
   })
 }
 
-/** What must hold some time after the last fault: all views agree with what is. */
+/** Checks the invariant that applies some time after the last fault: all views match reality. */
 export function problemsAtRest(world: World): readonly string[] {
   const problems: string[] = []
   for (const self of world.nodes.values()) {
@@ -61,7 +63,7 @@ function problemsAbout(self: SimNode, other: SimNode): readonly string[] {
 function problemsOfServices(world: World, self: SimNode): readonly string[] {
   const isUp = (peer: PeerId) => world.nodes.get(peer)?.life === 'up'
   const all = [...world.nodes.values()].filter((one) => one.membership.slot.service === 'proxy')
-  // Whose place was filled anew is not used any more, even if its successor dies.
+  // A superseded member is never used again, even if its successor dies.
   const isSuperseded = ({ membership: { slot } }: SimNode) =>
     all.some(({ membership: other }) => other.slot.cloud === slot.cloud && other.slot.generation > slot.generation)
   const proxies = all.filter((one) => isUp(one.id) && !isSuperseded(one))

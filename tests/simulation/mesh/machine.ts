@@ -28,14 +28,14 @@ export interface SimNode {
   transport: Transport<MeshRequest, MeshResponse, SignedRecord>
   remembered: readonly RememberedPeer[]
   bootId: number
-  /** Of its wall clock. */
+  /** Offset of its wall clock. */
   skewMs: number
   life: 'up' | 'dead' | 'left'
-  /** It said that it leaves. */
+  /** Whether it announced that it is leaving. */
   hasLeft: boolean
-  /** Of the next tick, run or left out. */
+  /** Time of the next tick, whether it is run or skipped. */
   wakeAt: number
-  /** Of the next tick that is run: those before would change nothing unless something else happens. */
+  /** Time of the next tick that runs. Earlier ones would change nothing unless an event occurs. */
   dozesUntil: number
   readonly traffic: Traffic
 }
@@ -50,7 +50,7 @@ export interface Notice {
   >
 }
 
-/** Takes a mechanism away: an event or effect for which nothing is returned does not happen. */
+/** Disables a mechanism: an event or effect is dropped if the hook returns nothing for it. */
 export interface Tampering {
   readonly event?: (self: PeerId, event: MemberEvent) => MemberEvent | undefined
   readonly effect?: (self: PeerId, effect: MemberEffect) => MemberEffect | undefined
@@ -58,7 +58,7 @@ export interface Tampering {
   readonly dialing?: DialingOptions
 }
 
-/** Checks bytes that arrived and hands over what is good. @param topic - name of the topic; undefined for a sync */
+/** Validates received bytes and passes on valid records. @param topic - the topic's name; undefined for a sync */
 export type Validate = (
   node: SimNode,
   bytes: Uint8Array,
@@ -84,9 +84,9 @@ export interface MachineParts {
 export interface Machines {
   receive(id: PeerId, event: TransportEvent<MeshRequest, MeshResponse, SignedRecord>): void
   dispatch(id: PeerId, event: MemberEvent): void
-  /** Makes up for ticks that were left out: before something about the machine changes that is no event. */
+  /** Catches up on skipped ticks. Call it before changing the machine other than through an event. */
   rouse(id: PeerId): void
-  /** Lets a machine state what one of its role has to state. */
+  /** Makes a machine publish the records that its role requires. */
   introduce(id: PeerId): void
 }
 
@@ -124,7 +124,7 @@ export function createMachines(parts: MachineParts): Machines {
     node.dozesUntil = at
     network.timer(node.id, at - scheduler.now(), wakerOf(node))
   }
-  /** Each tick is planned by the one before it: so it comes after all that was planned before for the same moment. */
+  /** Each tick is scheduled by the previous one, so it runs after everything already scheduled for the same moment. */
   const doze = (node: SimNode, until: number) => {
     node.dozesUntil = until
     network.timer(node.id, until - TICK_MS - scheduler.now(), () => {
@@ -142,7 +142,7 @@ export function createMachines(parts: MachineParts): Machines {
     }
     if (node.wakeAt < node.dozesUntil) wakeLater(node, node.wakeAt)
   }
-  /** One for all ticks of a member: a tick that was planned for another time than the next one comes to nothing. */
+  /** One callback for all of a member's ticks. It ignores a tick whose scheduled time is no longer the next one. */
   const wakerOf = (node: SimNode) => {
     const { member } = node
     const known = wakers.get(member)
@@ -163,7 +163,7 @@ export function createMachines(parts: MachineParts): Machines {
     validate(node, bytes, topic, at, (effects) => performAll(node, effects))
     arm(node, at)
   }
-  /** Records that an exchange brought. */
+  /** Applies the records received in a sync exchange. */
   const takeBytes = (node: SimNode, list: readonly Uint8Array[]) => {
     if (list.length === 0) return
     if (validate !== undefined) {
@@ -196,7 +196,7 @@ export function createMachines(parts: MachineParts): Machines {
   }
 }
 
-/** The last tick in step with the one at `at` that comes before rest ends; until then ticks change nothing. */
+/** Returns the last tick aligned with `at` before the idle period ends. Until then, ticks change nothing. */
 function afterRest(at: number, until: number): number {
   let last = at
   while (last + TICK_MS <= until) last += TICK_MS

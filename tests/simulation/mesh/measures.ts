@@ -3,17 +3,17 @@ import { falseGone, settledWorld, timesToGone, waitFor } from './scenarios.ts'
 import { pingBytesPerSecond, pingsPerSecond, SEGMENT_BYTES } from './traffic.ts'
 import type { World } from './world.ts'
 
-/** Members that are no workers, in a cluster of two clouds. */
+/** Number of non-worker members in a two-cloud cluster. */
 const OTHERS = 6
 
 /**
- * Milliseconds until those who count on a worker, the agent of its cloud and the head, know of each of some deaths, now
- * in one cloud, now in the other. Infinity for who does not know a minute later.
+ * Returns the milliseconds until a worker's cloud agent and the head detect its death, for several deaths in
+ * alternating clouds. Infinity means not detected within a minute.
  */
 export function deathTimes(how: 'crashed' | 'silent', members: number, deaths: number): readonly number[] {
   const workersPerCloud = Math.round((members - OTHERS) / 2)
   const world = settledWorld({ seed: 101, workersPerCloud })
-  // The busy minutes of the start are not to be measured.
+  // Exclude the busy startup period from the measurement.
   world.advance(MINUTE_MS)
   return Array.from({ length: deaths }, (_, count) => {
     const cloud = count % 2 === 0 ? 'a' : 'b'
@@ -42,7 +42,9 @@ export function newServiceTimes(count: number): readonly number[] {
   })
 }
 
-/** How many were called gone who lived, under loss, in at least so many hours of one member. */
+/**
+ * Counts live members that are falsely declared gone under packet loss, over at least the given number of node-hours.
+ */
 export function falseGoneUnderLoss(
   share: number,
   nodeHours: number,
@@ -71,21 +73,21 @@ export interface Receiver {
   readonly total: number
 }
 
-/** Bytes that idle workers receive in a second; the mean where nothing else is said. */
+/** Bytes per second that idle workers receive. Values are means unless noted. */
 export interface IdleBytes {
   readonly members: number
   readonly gossip: number
   readonly sync: number
   readonly pings: number
   readonly total: number
-  /** Of the worker that receives most. */
+  /** The worker that receives the most. */
   readonly most: Receiver
   /** With the headers of IP and TCP. */
   readonly withHeaders: number
   readonly connections: number
 }
 
-/** What the workers of a cluster receive while nothing happens, once it has come up. */
+/** Measures the traffic that workers receive in an idle cluster after startup. */
 export function idleBytes(members: number, seconds: number): IdleBytes {
   const world = settledWorld({ seed: 5, workersPerCloud: Math.max(1, Math.round((members - OTHERS) / 2)) })
   world.advance(3 * MINUTE_MS)
@@ -98,7 +100,7 @@ export function idleBytes(members: number, seconds: number): IdleBytes {
     const gossip = (traffic.gossipBytes - start.gossipBytes) / seconds
     const sync = (traffic.syncBytes + traffic.requestBytes - start.syncBytes - start.requestBytes) / seconds
     const pings = pingBytesPerSecond(connections)
-    // Each message that arrives is a segment, and so is the acknowledgement of each that was sent: about as many.
+    // Each received message is one segment, and about as many acknowledgements arrive for sent messages.
     const segments = 2 * ((traffic.messages - start.messages) / seconds + pingsPerSecond(connections))
     const total = gossip + sync + pings
     return { connections, gossip, sync, pings, total, withHeaders: total + segments * SEGMENT_BYTES }

@@ -3,10 +3,10 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { rejoinMs, settledWorld as settle, sickObserver, standstill } from './scenarios.ts'
 import type { World, WorldOptions } from './world.ts'
 
-/** On a busy machine simulations take their time. */
+/** Simulations are slow on a busy machine. */
 const PATIENCE = { timeout: 300_000 }
 
-/** Shown when a test fails: the same run again is `settledWorld` with it. */
+/** Printed when a test fails. Pass it to `settledWorld` to reproduce the run. */
 let lastSeed = 0
 
 function settledWorld(options: WorldOptions): World {
@@ -30,7 +30,7 @@ function followers(cloud: string): readonly PeerId[] {
   return [`${cloud}-agent`, 'a-head']
 }
 
-/** Milliseconds from now until each follower calls the peer gone; Infinity for those that do not within a minute. */
+/** Returns the milliseconds until each follower declares the peer gone, or Infinity if it takes over a minute. */
 function timesToGone(world: World, peer: PeerId, by: readonly PeerId[]): readonly number[] {
   const start = world.now()
   world.advance(60_000)
@@ -47,7 +47,7 @@ describe('a dead member', () => {
   test.each([
     ['crashed', 2_000, 12_000],
     ['silent', 10_000, 13_000],
-  ] as const)('whose process is %s is known in time to those who count on it', (how, p50Ms, p99Ms) => {
+  ] as const)('whose process is %s is detected in time by its followers', (how, p50Ms, p99Ms) => {
     const world = settledWorld({ seed: 11, workersPerCloud: 25 })
     const times: number[] = []
     for (let victim = 0; victim < 12; victim++) {
@@ -73,8 +73,8 @@ describe('a dead member', () => {
   })
 })
 
-describe('nobody is called gone who lives', () => {
-  test('when one way of one wire is cut', () => {
+describe('no live member is declared gone', () => {
+  test('when one link is cut in one direction', () => {
     const world = settledWorld({ seed: 21, workersPerCloud: 25 })
     world.network.links.cutOneWay('a-agent', 'a-worker-0')
     world.network.links.cutOneWay('a-worker-1', 'a-worker-2')
@@ -91,7 +91,7 @@ describe('nobody is called gone who lives', () => {
     expect(goneNotices(world)).toEqual([])
   })
 
-  test('in a rolling restart of all', () => {
+  test('during a rolling restart of all members', () => {
     const world = settledWorld({ seed: 23, workersPerCloud: 20 })
     for (const id of [...world.nodes.keys()]) {
       world.restart(id)
@@ -107,7 +107,7 @@ describe('nobody is called gone who lives', () => {
   })
 })
 
-test('16 of 100 workers that stand still again and again are marked, and never leave', PATIENCE, () => {
+test('16 of 100 workers that pause repeatedly are flagged, but never leave', PATIENCE, () => {
   const world = settledWorld({ seed: 31, clouds: ['a'], workersPerCloud: 100 })
   const victims = Array.from({ length: 16 }, (_, index) => `a-worker-${index * 6}`)
   for (let round = 0; round < 3; round++) {
@@ -124,17 +124,17 @@ test('16 of 100 workers that stand still again and again are marked, and never l
   expect(victims.map((id) => world.node('a-agent').member.statusOf(id))).toEqual(victims.map(() => 'alive'))
 })
 
-describe('an observer that is sick', () => {
-  test('by a cut of all its wires calls nobody gone and says that it is sick', () => {
+describe('an unhealthy observer', () => {
+  test('with all its links cut declares nobody gone and reports that it is unhealthy', () => {
     expect(sickObserver()).toEqual([])
   })
 
-  test('by a standstill drops its verdicts', () => {
+  test('that was paused discards its verdicts', () => {
     expect(standstill()).toEqual([])
   })
 })
 
-test('two halves that were apart for 26 hours are one again within 60 s', PATIENCE, () => {
+test('two halves rejoin within 60 s of a 26-hour partition', PATIENCE, () => {
   const tookMs = rejoinMs(26, 1)
   process.stdout.write(`26 h split: one group ${tookMs} ms after the heal\n`)
   expect(tookMs).toBeLessThanOrEqual(60_000)

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import { MUTATIONS } from './mutations.ts'
 
-/** On a busy machine simulations take their time. */
+/** Simulations are slow on a busy machine. */
 const PATIENCE = { timeout: 300_000 }
 
-describe('a mesh without one of its mechanisms is found out', () => {
+describe('disabling a mesh mechanism is detected', () => {
   test.each(MUTATIONS)('without $without', PATIENCE, ({ tampering, scenario }) => {
     expect(scenario(), 'with it').toEqual([])
     expect(scenario(tampering()), 'without it').not.toEqual([])

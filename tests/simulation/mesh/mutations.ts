@@ -16,10 +16,10 @@ import {
   standstill,
 } from './scenarios.ts'
 
-/** A mechanism that is taken away, and the scenario that must fail without it. */
+/** A mechanism to disable, and the scenario that must fail without it. */
 export interface Mutation {
   readonly without: string
-  /** Made anew for each run: some count. */
+  /** Created for each run, because some keep counters. */
   readonly tampering: () => Tampering
   readonly scenario: Scenario
 }

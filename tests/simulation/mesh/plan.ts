@@ -41,7 +41,7 @@ export function planCluster(clouds: readonly string[], workers: number, idOf: Id
   ]
 }
 
-/** Coordinator and own agent; all but workers know the other agents by the definition. */
+/** Returns the coordinator and the member's own agent. Non-workers also know the other agents from the definition. */
 export function rendezvousOf(membership: Membership, clouds: readonly string[], idOf: IdOf): readonly PeerId[] {
   const agents = clouds.filter((cloud) => membership.role !== 'worker' || cloud === membership.slot.cloud)
   return ['coordinator', ...agents.map((cloud) => `${cloud}-agent`)]

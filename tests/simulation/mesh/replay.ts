@@ -3,9 +3,9 @@ import { schedules } from './faults.ts'
 import { runSchedule } from './run-schedule.ts'
 
 /**
- * `node tests/simulation/mesh/replay.ts SEED [PATH] [--runs N]`: tries the schedules that fast-check makes of a seed,
- * as the test does. With the path that a failure printed only that one; with `--runs` more of them. Prints the
- * shrunk schedule and what went wrong with it. Ends with 1 when something did.
+ * `node tests/simulation/mesh/replay.ts SEED [PATH] [--runs N]`: runs the schedules that fast-check generates from a
+ * seed, as the test does. Pass the path from a failure to run only that schedule, or `--runs` to run more. Prints the
+ * shrunk schedule and its problems, and exits with 1 if there are any.
  */
 function main(args: readonly string[]): number {
   const runsAt = args.indexOf('--runs')

@@ -3,19 +3,19 @@ import { inflict, type Schedule } from './faults.ts'
 import { problemsAtRest, problemsNow } from './invariants.ts'
 import { createWorld, type WorldOptions } from './world.ts'
 
-/** The cluster comes up before the first fault. */
+/** Time for the cluster to start before the first fault. */
 const SETTLE_MS = 30_000
-/** As long as a record of the directory lives, and a round of redialing and refreshing. */
+/** Recovery time: a directory record's TTL, plus one round of redialing and refreshing. */
 const REST_MS = DIRECTORY_REFRESH.ttlMs + 60_000
 const POLL_MS = 10_000
 
-/** What became of a run. */
+/** The outcome of a run. */
 export interface Outcome {
   readonly problems: readonly string[]
   readonly traceHash: string
 }
 
-/** Plays a schedule on a small cluster of two clouds, then ends all faults and waits until all is to be well again. */
+/** Runs a schedule on a small two-cloud cluster, then clears all faults and waits for the recovery time. */
 export function runSchedule(schedule: Schedule, options: Partial<WorldOptions> = {}): Outcome {
   const world = createWorld({ workersPerCloud: 4, ...options, seed: schedule.seed })
   const problems = new Set<string>()
@@ -36,7 +36,7 @@ export function runSchedule(schedule: Schedule, options: Partial<WorldOptions> =
   for (const node of world.nodes.values()) {
     world.skew(node.id, 0)
     if (node.life === 'up') world.thaw(node.id)
-    // Without agents and coordinator nobody who comes anew finds the others.
+    // Without the agents and the coordinator, new members cannot find the others.
     const isMeetingPoint = node.membership.role === 'cloud-agent' || node.membership.role === 'coordinator'
     if (node.life === 'dead' && isMeetingPoint) world.restart(node.id)
   }

@@ -3,10 +3,10 @@ import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { Tampering } from './machine.ts'
 import { createWorld, type World, type WorldOptions } from './world.ts'
 
-/** A run with one trouble; returns what went wrong, nothing when all went well. */
+/** A run with one fault. Returns the problems found. */
 export type Scenario = (tampering?: Tampering) => readonly string[]
 
-/** A cluster that has come up, whose notices begin now. */
+/** Returns a cluster that has finished starting, with its notices cleared. */
 export function settledWorld(options: WorldOptions): World {
   const world = createWorld(options)
   world.advance(MINUTE_MS)
@@ -14,7 +14,7 @@ export function settledWorld(options: WorldOptions): World {
   return world
 }
 
-/** Who called whom gone, of those who live. */
+/** Lists the live members that were declared gone, and by whom. */
 export function falseGone(world: World): readonly string[] {
   return world.notices.flatMap(({ observer, effect }) =>
     effect.type === 'status-changed' && effect.to === 'gone' && world.node(effect.peer).life === 'up'
@@ -27,7 +27,7 @@ function settled(seed: number, workersPerCloud: number, tampering: Tampering | u
   return settledWorld({ seed, workersPerCloud, ...(tampering === undefined ? {} : { tampering }) })
 }
 
-/** Its answers to three members are lost, to others not: it hears of the suspicion and contradicts by way of these. */
+/** A member's responses to three others are lost. It learns of the suspicion and refutes it through the rest. */
 export const halfCutMember: Scenario = (tampering) => {
   const world = settled(71, 12, tampering)
   const victim = 'a-proxy-0'
@@ -40,7 +40,7 @@ export const halfCutMember: Scenario = (tampering) => {
   return falseGone(world).filter((one) => one.startsWith('a-agent') || one.startsWith('a-head'))
 }
 
-/** Who joins knows every service within three seconds. */
+/** A new member discovers every service within three seconds. */
 export const lateJoiner: Scenario = (tampering) => {
   const world = settled(72, 6, tampering)
   const joined = world.add('worker', { cloud: 'b', service: 'worker', slot: 77, generation: 0 })
@@ -49,7 +49,7 @@ export const lateJoiner: Scenario = (tampering) => {
   return ['b-proxy-0', 'a-proxy-0'].filter((owner) => !endpoints.some((one) => one.owner === owner))
 }
 
-/** Two halves that were apart are one within a minute. */
+/** Two partitioned halves rejoin within a minute. */
 export function longSplit(hours: number, workersPerCloud: number): Scenario {
   return (tampering) => {
     const took = rejoinMs(hours, workersPerCloud, tampering)
@@ -57,7 +57,7 @@ export function longSplit(hours: number, workersPerCloud: number): Scenario {
   }
 }
 
-/** Milliseconds from the heal of a split until all who follow each other see each other; at most two minutes. */
+/** Returns the milliseconds from the end of a partition until all followers see each other, up to two minutes. */
 export function rejoinMs(hours: number, workersPerCloud: number, tampering?: Tampering): number {
   const world = settled(51, workersPerCloud, tampering)
   world.network.links.split([world.ofCloud('b')])
@@ -74,7 +74,7 @@ export function rejoinMs(hours: number, workersPerCloud: number, tampering?: Tam
   return world.now() - healedAt
 }
 
-/** Milliseconds until each of those who are to know calls the dead one gone; Infinity when not within a minute. */
+/** Returns the milliseconds until each observer declares the peer gone, or Infinity if it takes over a minute. */
 export function timesToGone(world: World, peer: PeerId, observers: readonly PeerId[]): readonly number[] {
   const start = world.now()
   const timeOf = (observer: PeerId) => {
@@ -94,7 +94,7 @@ export function timesToGone(world: World, peer: PeerId, observers: readonly Peer
   return observers.map(timeOf)
 }
 
-/** A host that falls silent is known within 13 seconds to those who count on it. */
+/** A silent host is detected by its followers within 13 seconds. */
 export const silentHost: Scenario = (tampering) => {
   const world = settled(73, 12, tampering)
   world.kill('a-worker-3', 'silent')
@@ -103,9 +103,9 @@ export const silentHost: Scenario = (tampering) => {
 }
 
 /**
- * A cluster of a few machines is cut in two while its coordinator is away: on neither side do those who serve all look
- * alive a minute later to those of the other. Each side has few who can tell, and most of whom it asks first are beyond the
- * cut. Several seeds, for whom each is connected to decides how hard it is.
+ * A small cluster is partitioned while its coordinator is down. A minute later, neither side may still see the other
+ * side's servers as alive. Each side has few witnesses, and most of the first probe proxies are across the partition.
+ * Uses several seeds, because the difficulty depends on the connection graph.
  */
 export function smallCut(workersPerCloud: number): Scenario {
   return (tampering) =>
@@ -128,7 +128,7 @@ export function smallCut(workersPerCloud: number): Scenario {
     })
 }
 
-/** An observer whose wires are all cut calls nobody gone and says that it is sick. */
+/** An observer with all its links cut declares nobody gone and reports that it is unhealthy. */
 export const sickObserver: Scenario = (tampering) => {
   const world = settled(41, 25, tampering)
   world.network.links.split([['a-agent']])
@@ -138,7 +138,7 @@ export const sickObserver: Scenario = (tampering) => {
   return [...falseGone(world).filter((one) => one.startsWith('a-agent')), ...(isReported ? [] : ['it did not say so'])]
 }
 
-/** An observer that stood still drops what it would conclude from the silence. */
+/** An observer that was paused draws no conclusions from the silence. */
 export const standstill: Scenario = (tampering) => {
   const world = settled(42, 25, tampering)
   world.freeze('a-agent')
@@ -150,7 +150,7 @@ export const standstill: Scenario = (tampering) => {
   return [...gone, ...(own.some(({ effect }) => effect.type === 'resumed') ? [] : ['it did not notice'])]
 }
 
-/** Many packets are lost for a while: nobody who lives is called gone. */
+/** No live member is declared gone during a period of heavy packet loss. */
 export function heavyLoss(share: number, minutes: number, workersPerCloud: number, seed = 22): Scenario {
   return (tampering) => {
     const world = settled(seed, workersPerCloud, tampering)
@@ -160,7 +160,7 @@ export function heavyLoss(share: number, minutes: number, workersPerCloud: numbe
   }
 }
 
-/** Machines of one cloud that start within a minute; who does not know its proxy half a minute later. */
+/** Starts machines in one cloud within a minute, and returns those that have not found their proxy 30 seconds later. */
 export function joinStorm(seed: number, count: number): { readonly world: World; readonly unready: readonly PeerId[] } {
   const world = createWorld({ seed, clouds: ['a'], workersPerCloud: count, startWithinMs: MINUTE_MS })
   world.advance(1.5 * MINUTE_MS)
@@ -172,7 +172,7 @@ export function joinStorm(seed: number, count: number): { readonly world: World;
   return { world, unready: [...world.nodes.keys()].filter((id) => !isReady(id)) }
 }
 
-/** How long the workers of a cloud hold on to a dead proxy, and how long until all use the one that takes its place. */
+/** Measures how long workers keep using a dead proxy, and how long until all use its replacement. */
 export function movedProxy(
   seed: number,
   how: 'crashed' | 'silent',
@@ -188,7 +188,7 @@ export function movedProxy(
   return { leftMs, backMs: waitFor(world, () => usersOf(moved) === workers.length) }
 }
 
-/** Milliseconds until something is so; Infinity when not within two minutes. */
+/** Returns the milliseconds until the condition is true, or Infinity if it takes over two minutes. */
 export function waitFor(world: World, isSo: () => boolean): number {
   const start = world.now()
   while (!isSo()) {

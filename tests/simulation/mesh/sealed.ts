@@ -5,24 +5,24 @@ import { peerIdOf } from '@muster/mesh/trust/peer-id.ts'
 import { CLUSTER } from './plan.ts'
 
 const SIGNATURE_BYTES = 64
-/** A certificate has about so many characters. */
+/** A placeholder with the length of a typical certificate. */
 const CERTIFICATE = 'c'.repeat(600)
 
 /** Makes records look as they do on the wire, in size and framing, without the work of signing and reading each. */
 export interface Seal {
   readonly sign: (record: MeshRecord) => SignedRecord
-  /** The record whose bytes these are; undefined for bytes that no machine has made. */
+  /** Returns the record for these bytes, or undefined if no machine produced them. */
   readonly open: (bytes: Uint8Array) => SignedRecord | undefined
   readonly certificate: string
 }
 
-/** The encoded record of a place, by the payload that is stated there until another one is. */
+/** An encoded record for one key, reused until the payload changes. */
 type Template = Pick<MeshRecord, 'owner' | 'kind' | 'subject'> & Pick<SignedRecord, 'bytes'>
 
 /**
- * Each place of each owner is encoded by the real codec once, its later records differ in their signature only. So
- * sizes and prints are real ones, and receivers know a record by its very bytes. Signatures and certificates are tried
- * by hostile.test.ts.
+ * Encodes each record key of each owner once with the real codec; later records differ only in their signature. Sizes
+ * and fingerprints are therefore realistic, and receivers identify a record by its bytes. The hostile-member tests
+ * cover signatures and certificates.
  */
 export function createSeal(): Seal {
   const templates = new WeakMap<object, Template>()

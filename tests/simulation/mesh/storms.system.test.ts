@@ -3,7 +3,7 @@ import { problemsAtRest, problemsNow } from './invariants.ts'
 import { joinStorm, movedProxy } from './scenarios.ts'
 import { createWorld } from './world.ts'
 
-/** On a busy machine simulations take their time. */
+/** Simulations are slow on a busy machine. */
 const PATIENCE = { timeout: 300_000 }
 
 test('150 machines that start within a minute are one mesh half a minute later, each with its local proxy', () => {
@@ -11,7 +11,7 @@ test('150 machines that start within a minute are one mesh half a minute later, 
   expect(unready, `seed ${world.seed}`).toEqual([])
 })
 
-test('of a mesh of which a third is replaced every minute, those that live see each other', PATIENCE, () => {
+test('live members see each other while a third of the mesh is replaced every minute', PATIENCE, () => {
   const world = createWorld({ seed: 82, workersPerCloud: 20 })
   world.advance(60_000)
   let next = 0
@@ -34,7 +34,7 @@ test('of a mesh of which a third is replaced every minute, those that live see e
 })
 
 describe('a proxy that dies and returns at another address', () => {
-  test.each(['crashed', 'silent'] as const)('(%s) is left within 15 s and used again within 60 s', (how) => {
+  test.each(['crashed', 'silent'] as const)('(%s) is abandoned within 15 s and used again within 60 s', (how) => {
     const { leftMs, backMs } = movedProxy(83, how)
     expect(leftMs).toBeLessThanOrEqual(15_000)
     expect(backMs).toBeLessThanOrEqual(60_000)

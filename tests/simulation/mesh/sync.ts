@@ -12,7 +12,7 @@ import { isSameTopic, type Topic, topicName } from '@muster/mesh/internal/record
 import type { PeerId } from '@muster/mesh/internal/trust/membership.ts'
 import { countSync, type Traffic } from './traffic.ts'
 
-/** What each side says first in `announcement`, beside its certificate and its own records. */
+/** Size of each side's `announcement`, excluding its certificate and its own records. */
 const ANNOUNCEMENT_BYTES = 24
 
 /** One side of an exchange. */
@@ -21,12 +21,12 @@ export interface SyncEnd {
   readonly topics: readonly Topic[]
   readonly traffic: Traffic
   recordsOf(topic: Topic): readonly SignedRecord[]
-  /** What it has said itself. */
+  /** The records that this side published itself. */
   own(): readonly SignedRecord[]
   take(records: readonly Uint8Array[]): void
 }
 
-/** The wire between the two, and what is written on it. */
+/** The link between the two sides, and its traffic accounting. */
 export interface SyncWire {
   readonly certificate: string
   sizeOf(message: SyncMessage): number
@@ -35,8 +35,8 @@ export interface SyncWire {
 }
 
 /**
- * Bytes of messages in their real encoding. Digests of one topic with equally many buckets differ in prints of one
- * length, so of these, and of answers that say that nothing differs, one is encoded.
+ * Computes message sizes in the real encoding. Digests with the same topic and bucket count have the same size, so only
+ * one is encoded. The same goes for responses that report no differences.
  */
 export function createSizes(): SyncWire['sizeOf'] {
   const known = new Map<string, number>()
@@ -54,8 +54,8 @@ export function createSizes(): SyncWire['sizeOf'] {
 }
 
 /**
- * An exchange as two members have it: news of both, then each topic that both follow by the protocol of
- * sync-exchange.ts. A message that is lost ends it, as a broken stream does.
+ * Simulates a sync between two members: both announce their updates, then sync each shared topic as in
+ * sync-exchange.ts. A lost message ends the exchange, as a broken stream would.
  */
 export function syncBetween(wire: SyncWire, opener: SyncEnd, other: SyncEnd): void {
   sendAnnouncement(wire, opener, other, () =>
@@ -84,7 +84,7 @@ function sendAnnouncement(wire: SyncWire, from: SyncEnd, to: SyncEnd, then: () =
   })
 }
 
-/** Sends what a step wants sent; the last message is answered from `theirs`, where the other side stands. */
+/** Sends a step's messages. The other side responds to the last one from its state, `theirs`. */
 function send(wire: SyncWire, from: SyncEnd, to: SyncEnd, step: SyncStep, theirs: SyncState, isFirst: boolean): void {
   from.take(step.records)
   for (const message of step.send) {

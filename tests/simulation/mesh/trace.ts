@@ -1,11 +1,11 @@
-/** Everything that happens, folded into one number: two runs of one seed end with the same one. */
+/** A hash of everything that happens. Two runs with the same seed produce the same hash. */
 export interface Trace {
   add(...parts: readonly (string | number)[]): void
   /** 8 hexadecimal digits. */
   hash(): string
 }
 
-/** Nothing happened yet. @see Fowler, Noll, Vo, FNV-1a, 32 bits */
+/** Creates an empty trace. @see Fowler, Noll, Vo, FNV-1a, 32 bits */
 export function createTrace(): Trace {
   let hash = 0x811c9dc5
   const fold = (text: string) => {

@@ -14,7 +14,7 @@ const GOSSIP_FIELDS_BYTES = 12
 const TOPIC_BYTES = 40
 /** A ping or a pong of the control stream: length, type and number. */
 const PING_BYTES = 6
-/** A connection costs one exchange per interval, whichever end asks. */
+/** A connection costs one ping exchange per interval, whichever end starts it. */
 const PING_INTERVAL_MS = 12_000
 /** Opening a stream: the names of multistream-select and of the protocol, the window update and the end of the stream. */
 const STREAM_BYTES = 20 + 20 + 3 * FRAME_BYTES
@@ -31,12 +31,16 @@ export interface Traffic {
   messages: number
 }
 
-/** Nothing was received. */
+/** Returns zeroed counters. */
 export function noTraffic(): Traffic {
   return { gossipBytes: 0, syncBytes: 0, requestBytes: 0, messages: 0 }
 }
 
-/** A copy of a record arrives; the first or one of the others. @param degree - neighbors that follow the topic */
+/**
+ * Counts a received copy of a record, whether the first or a duplicate.
+ *
+ * @param degree - neighbors that follow the topic
+ */
 export function countGossip(traffic: Traffic, recordBytes: number, degree: number): void {
   const outside = Math.max(0, degree - MESH) / Math.max(1, degree)
   traffic.gossipBytes += recordBytes + TOPIC_BYTES + GOSSIP_FIELDS_BYTES + FRAME_BYTES
@@ -44,7 +48,7 @@ export function countGossip(traffic: Traffic, recordBytes: number, degree: numbe
   traffic.messages += 1
 }
 
-/** A message of a sync exchange arrives. @param isFirst - the one that opens the stream, or answers on it first */
+/** Counts a received sync message. @param isFirst - whether it opens the stream or is the first response on it */
 export function countSync(traffic: Traffic, bytes: number, isFirst: boolean): void {
   traffic.syncBytes += bytes + FRAME_BYTES + (isFirst ? STREAM_BYTES : 0)
   traffic.messages += 1
@@ -54,7 +58,7 @@ const NUMBER_BYTES = 6
 const PEER_BYTES = 34
 const ADDRESS_BYTES = 36
 
-/** A request or an answer arrives. */
+/** Counts a received request or response. */
 export function countRequest(traffic: Traffic, body: MeshRequest | MeshResponse): void {
   traffic.requestBytes += FRAME_BYTES + NUMBER_BYTES + bodyBytes(body)
   traffic.messages += 1
@@ -68,7 +72,7 @@ function bodyBytes(body: MeshRequest | MeshResponse): number {
     : 2
 }
 
-/** Pings received in a second, in bytes. @param connections - how many stand */
+/** Returns the ping bytes received per second. @param connections - number of open connections */
 export function pingBytesPerSecond(connections: number): number {
   return (connections * (PING_BYTES + FRAME_BYTES) * 1_000) / PING_INTERVAL_MS
 }

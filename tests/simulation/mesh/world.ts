@@ -19,16 +19,16 @@ export type { Notice, SimNode } from './machine.ts'
 
 type Net = MemberNetwork<MeshRequest, MeshResponse, SignedRecord>
 
-/** How large the cluster is, and what is different from a real one. */
+/** The cluster's size, and how it differs from a real one. */
 export interface WorldOptions {
   readonly seed: number
   readonly clouds?: readonly string[]
   readonly workersPerCloud: number
-  /** Which of the planned members there are. @default all */
+  /** Selects which planned members start. @default all */
   readonly starts?: (membership: Membership) => boolean
-  /** Members start within so many milliseconds. @default 5000 */
+  /** Members start within this many milliseconds. @default 5000 */
   readonly startWithinMs?: number
-  /** Takes a mechanism away, to see that its absence is noticed. */
+  /** Disables a mechanism, to verify that its absence is detected. */
   readonly tampering?: Tampering
   /** How records are signed. @default `createSeal()` */
   readonly seal?: Pick<Seal, 'sign' | 'open' | 'certificate'>
@@ -47,7 +47,7 @@ export interface World {
   readonly random: Random
   now(): number
   advance(ms: number): void
-  /** Runs something when the time has come, whatever became of the machines. */
+  /** Schedules a callback that runs regardless of the state of the machines. */
   later(ms: number, run: () => void): void
   node(id: PeerId): SimNode
   ofCloud(cloud: string): readonly PeerId[]
@@ -55,9 +55,9 @@ export interface World {
   freeze(id: PeerId): void
   thaw(id: PeerId): void
   restart(id: PeerId): void
-  /** It says that it leaves, and ends. */
+  /** Makes a member announce its departure and stop. */
   leave(id: PeerId): void
-  /** Its wall clock is off by so much from now on. */
+  /** Sets a member's wall clock offset. */
   skew(id: PeerId, ms: number): void
   dispatch(id: PeerId, event: MemberEvent): void
   /** Starts another machine. @returns its identity */

@@ -37,7 +37,7 @@ function dialsOf(effects: readonly DialingEffect[]) {
   return effects.flatMap((effect) => (effect.type === 'dial' ? [effect.peer] : []))
 }
 
-test('never more than a few dials are under way, the rendezvous points first', () => {
+test('only a few dials run concurrently, starting with the rendezvous points', () => {
   const state = initialDialing(
     { self: 'me', remembered: peers(50), rendezvous: [{ peer: 'agent', addresses: ['/r'] }] },
     START,
@@ -50,7 +50,7 @@ test('never more than a few dials are under way, the rendezvous points first', (
   expect(dialsOf(effects)[0]).toBe('agent')
 })
 
-test('a peer that does not answer is dialed at growing intervals', () => {
+test('an unresponsive peer is dialed with backoff', () => {
   let state = initialDialing({ self: 'me', remembered: peers(1), rendezvous: [] }, START)
   const tries: number[] = []
   for (let at = 0; at < 20_000; at += 100) {
@@ -65,7 +65,7 @@ test('a peer that does not answer is dialed at growing intervals', () => {
   expect(waits).toEqual(waits.toSorted((left, right) => left - right))
 })
 
-test('after 26 hours apart lost peers are forgotten, and the rendezvous is still dialed every 30 s', () => {
+test('after a 26-hour partition, lost peers are forgotten and the rendezvous is still dialed every 30 s', () => {
   const start = { self: 'me', remembered: peers(1), rendezvous: [{ peer: 'agent', addresses: ['/r'] }] }
   let state = initialDialing(start, START)
   let dials = 0
@@ -101,7 +101,7 @@ test('with enough connections only lost peers are dialed', () => {
   expect(dialsOf(effects)).toEqual([])
 })
 
-test('a relayed peer is dialed at growing intervals, until there is a direct way', () => {
+test('a relayed peer is dialed with backoff until there is a direct connection', () => {
   let state = initialDialing({ self: 'me', remembered: [], rendezvous: [] }, START)
   const take = (at: number, event: DialingEvent) => {
     const step = nextDialing(state, event, START + at)
@@ -129,7 +129,7 @@ test('a relayed peer is dialed at growing intervals, until there is a direct way
   expect(back).toEqual(['far'])
 })
 
-test('the first members are named about as often as later ones', () => {
+test('peer exchange returns early members about as often as later ones', () => {
   const shared = new Map<string, number>()
   let state = initialDialing({ self: 'agent', remembered: [], rendezvous: [] }, START)
   for (let count = 0; count < 600; count++) {
@@ -146,7 +146,7 @@ test('the first members are named about as often as later ones', () => {
   expect(Math.max(...shared.values())).toBeLessThan(3 * (sum([...shared.values()]) / shared.size))
 })
 
-test('with few known peers all are named, except rendezvous points and peers without an address', () => {
+test('with few known peers, all are returned except rendezvous points and peers without an address', () => {
   const rendezvous = [{ peer: 'r', addresses: ['/r'] }]
   let state = initialDialing({ self: 'me', remembered: [], rendezvous }, START)
   for (const peer of ['p', 'q']) state = nextDialing(state, { type: 'learned', peer, addresses: ['/a'] }, START).state

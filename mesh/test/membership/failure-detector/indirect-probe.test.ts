@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { connectedTo, observer, probeOf, suspectedBy } from './observer.ts'
 
 describe('a requester of an indirect probe', () => {
-  test('gets the answer of a direct probe', () => {
+  test('gets the result of a direct probe', () => {
     const me = connectedTo('x')
     const probe = probeOf(me.at(100, { type: 'indirect-probe-requested', requester: 'v', requestId: 7, peer: 'x' }))
     expect(me.at(200, { type: 'probe-succeeded', peer: 'x', probe })).toContainEqual({
@@ -13,7 +13,7 @@ describe('a requester of an indirect probe', () => {
     })
   })
 
-  test('gets it at once when the direct probe has failed already, and counts as a confirmation', () => {
+  test('gets it immediately if the direct probe has already failed, and counts as a confirmation', () => {
     const me = connectedTo('x', 'v')
     const probe = probeOf(me.at(500, { type: 'disconnected', peer: 'x', isGraceful: false }))
     me.at(505, { type: 'probe-failed', peer: 'x', probe })
@@ -24,7 +24,7 @@ describe('a requester of an indirect probe', () => {
     expect(ended).toContainEqual({ type: 'suspect', peer: 'x', about: { bootId: 1, sequence: 0 } })
   })
 
-  test('gets it at once from one that holds a suspicion of its own, as long as that is young', () => {
+  test('gets it immediately from a node with a recent suspicion of its own', () => {
     const me = connectedTo('x', 'v')
     const probe = probeOf(me.at(500, { type: 'disconnected', peer: 'x', isGraceful: false }))
     me.at(600, { type: 'indirect-probe-result', peer: 'x', probe, isReachable: false })
@@ -46,7 +46,7 @@ describe('a requester of an indirect probe', () => {
     expect(me.status('x')).toBe('alive')
   })
 
-  test('is answered within a normal probe timeout although the member is suspected, which learns of it', () => {
+  test('gets a response within the normal probe timeout even if the member is suspected, and the member is notified', () => {
     const me = observer()
     for (const peer of ['x', 'v', 'w']) me.receive(0, peer)
     me.at(1_000, suspectedBy('w', 'x'))
@@ -54,7 +54,7 @@ describe('a requester of an indirect probe', () => {
     expect(probe).toMatchObject({ type: 'probe', timeoutMs: 1_500, suspected: { bootId: 1, sequence: 0 } })
   })
 
-  test('gets an answer about an unknown member too', () => {
+  test('also gets a response for an unknown member', () => {
     const me = observer()
     const probe = probeOf(me.at(100, { type: 'indirect-probe-requested', requester: 'v', requestId: 7, peer: 'x' }))
     expect(me.at(200, { type: 'probe-failed', peer: 'x', probe })).toEqual([

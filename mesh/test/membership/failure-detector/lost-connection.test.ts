@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { connectedTo, probeOf } from './observer.ts'
 
 describe('a lost connection', () => {
-  test('is followed at once by a direct probe and two through others', () => {
+  test('immediately triggers one direct and two indirect probes', () => {
     const me = connectedTo('x', 'r1', 'r2', 'r3')
     const effects = me.at(500, { type: 'disconnected', peer: 'x', isGraceful: false })
     expect(effects.filter(({ type }) => type === 'probe')).toHaveLength(1)
@@ -27,7 +27,7 @@ describe('a lost connection', () => {
     expect(me.status('x')).toBe('suspect')
   })
 
-  test('says nothing about the member when no proxy answers: this node may be isolated', () => {
+  test('does not count against the member when no proxy responds, because this node may be isolated', () => {
     const me = connectedTo('x', 'r1', 'r2')
     me.at(500, { type: 'disconnected', peer: 'x', isGraceful: false })
     for (let ms = 1_000; ms < 30_000; ms += 500) me.at(ms, { type: 'tick' })
@@ -35,7 +35,7 @@ describe('a lost connection', () => {
     expect(me.status('x')).toBe('alive')
   })
 
-  test('is probed again after a while, when a proxy may answer', () => {
+  test('is probed again later, when a proxy may respond', () => {
     const me = connectedTo('x', 'r')
     me.at(500, { type: 'disconnected', peer: 'x', isGraceful: false })
     for (let ms = 1_000; ms < 13_000; ms += 500) me.at(ms, { type: 'tick' })
@@ -48,7 +48,7 @@ describe('a lost connection', () => {
     expect(last).toContainEqual({ type: 'suspect', peer: 'x', about: { bootId: 1, sequence: 0 } })
   })
 
-  test('is probed again when no member confirms the suspicion, which ends when no proxy answers', () => {
+  test('is probed again when no member confirms the suspicion, which is dropped if no proxy responds', () => {
     const me = connectedTo('x', 'r')
     const first = probeOf(me.at(500, { type: 'disconnected', peer: 'x', isGraceful: false }))
     me.at(600, { type: 'indirect-probe-result', peer: 'x', probe: first, isReachable: false })
@@ -65,7 +65,7 @@ describe('a lost connection', () => {
     expect(me.status('x')).toBe('alive')
   })
 
-  test('is forgiven when one way reaches the member', () => {
+  test('is ignored when any probe reaches the member', () => {
     const me = connectedTo('x', 'r1', 'r2')
     const probe = probeOf(me.at(500, { type: 'disconnected', peer: 'x', isGraceful: false }))
     me.at(600, { type: 'probe-failed', peer: 'x', probe })

@@ -15,7 +15,7 @@ function fail(me: ReturnType<typeof observer>, ms: number, peer: PeerId, effects
 }
 
 describe('gone', () => {
-  test('needs the suspicions of two members and their time', () => {
+  test('needs suspicions from two members and their timeout', () => {
     const me = observer()
     for (const peer of ['x', 'v', 'w']) me.receive(0, peer)
     me.at(1_000, suspectedBy('v', 'x'))
@@ -27,7 +27,7 @@ describe('gone', () => {
     expect(me.status('x')).toBe('gone')
   })
 
-  test('needs an own probe when few suspect the member, which may clear it', () => {
+  test('needs a local probe when few suspect the member, which may clear it', () => {
     const me = observer()
     for (const peer of ['x', 'v', 'w']) me.receive(0, peer)
     me.at(1_000, suspectedBy('v', 'x'))
@@ -58,7 +58,7 @@ describe('gone', () => {
     expect(me.status('x')).toBe('gone')
   })
 
-  test('does not follow from one suspicion when no proxy answers, or when its records go elsewhere', () => {
+  test('does not follow from one suspicion when no proxy responds, or when its records go elsewhere', () => {
     const me = connectedTo('r')
     for (const peer of ['x', 'v']) me.receive(0, peer)
     const version = { bootId: 1, sequence: 0 }
@@ -76,7 +76,7 @@ describe('gone', () => {
     expect(me.effects.some(({ type }) => type === 'suspect')).toBe(false)
   })
 
-  test('needs no own probe when four suspect the member', () => {
+  test('needs no local probe when four suspect the member', () => {
     const me = observer()
     for (const peer of ['x', 't', 'u', 'v', 'w']) me.receive(0, peer)
     for (const from of ['t', 'u', 'v', 'w']) me.at(1_000, suspectedBy(from, 'x'))
@@ -85,7 +85,7 @@ describe('gone', () => {
     expect(me.effects.some(({ type }) => type === 'probe')).toBe(false)
   })
 
-  test('does not follow from suspicions of long ago', () => {
+  test('does not follow from stale suspicions', () => {
     const me = observer()
     for (const peer of ['x', 'v', 'w']) me.receive(0, peer)
     me.at(1_000, suspectedBy('v', 'x'))
@@ -96,7 +96,7 @@ describe('gone', () => {
     expect(me.status('x')).toBe('suspect')
   })
 
-  test('waits for the time that two suspicions leave', () => {
+  test('waits for the timeout that applies to two suspicions', () => {
     const me = observer()
     for (const peer of ['x', 'v', 'w']) me.receive(0, peer)
     me.at(1_000, suspectedBy('v', 'x'))
@@ -120,7 +120,7 @@ describe('gone', () => {
     expect(me.status('x')).toBe('gone')
   })
 
-  test('ends when something newer is heard, and the member itself hears of it and answers', () => {
+  test('is cleared by a newer record, and the member itself is notified and responds', () => {
     const me = observer()
     for (const peer of ['x', 'v', 'w']) me.receive(0, peer)
     me.at(1_000, suspectedBy('v', 'x'))
@@ -134,7 +134,7 @@ describe('gone', () => {
     ])
   })
 
-  test('is not believed by a node with a connection to the member', () => {
+  test('is ignored by a node that is connected to the member', () => {
     const me = connectedTo('x', 'v', 'w')
     me.at(1_000, suspectedBy('v', 'x'))
     me.at(1_000, suspectedBy('w', 'x'))
@@ -144,8 +144,8 @@ describe('gone', () => {
   })
 })
 
-describe('a node that was wrong', () => {
-  test('uses longer timeouts, until it was right for a while', () => {
+describe('a node that raised a false suspicion', () => {
+  test('uses longer timeouts until it has been accurate for a while', () => {
     const me = connectedTo('x', 'r1')
     const timeOf = (effects: readonly DetectorEffect[]) => effects.find((effect) => effect.type === 'probe')?.timeoutMs
     const lose = (ms: number) => me.at(ms, { type: 'disconnected', peer: 'x', isGraceful: false })
@@ -160,7 +160,7 @@ describe('a node that was wrong', () => {
     expect(timeOf(lose(3_000 + 700_001))).toBe(timeOf(first))
   })
 
-  test('is not one whose peer has started anew meanwhile', () => {
+  test('is not penalized if the peer has restarted in the meantime', () => {
     const me = connectedTo('x', 'r1')
     const first = me.at(1_000, { type: 'disconnected', peer: 'x', isGraceful: false })
     fail(me, 1_100, 'x', first)
@@ -191,7 +191,7 @@ describe('an isolated node', () => {
     expect(others.filter((peer) => me.status(peer) === 'gone')).toHaveLength(4)
   })
 
-  test('recovers when the others are heard', () => {
+  test('recovers when messages from the others arrive again', () => {
     const me = observer()
     for (const peer of others) me.receive(0, peer)
     me.at(100_000, { type: 'tick' })
@@ -200,7 +200,7 @@ describe('an isolated node', () => {
     expect(others.every((peer) => me.status(peer) === 'alive')).toBe(true)
   })
 
-  test('drops conclusions from its own pause', () => {
+  test('discards conclusions caused by its own pause', () => {
     const me = connectedTo('x', 'r1', 'r2')
     const probe = probeOf(me.at(500, { type: 'disconnected', peer: 'x', isGraceful: false }))
     const resumed = me.step(120_500, { type: 'probe-failed', peer: 'x', probe })
@@ -210,7 +210,7 @@ describe('an isolated node', () => {
   })
 })
 
-test('a member that says it leaves has left, and only a new start brings it back', () => {
+test('a member that announces its departure has left, and only a restart brings it back', () => {
   const me = observer()
   me.receive(0, 'x')
   me.at(100, { type: 'departed', peer: 'x', version: { bootId: 1, sequence: 1 } })
@@ -287,7 +287,7 @@ test('whatever happens, no member is gone by fewer than two suspicions before it
   )
 })
 
-test('a node that skips idle ticks does and sees the same as one that never does', () => {
+test('a node that skips idle ticks behaves the same as one that does not', () => {
   const quiet = fc.tuple(fc.constant({ type: 'tick' as const }), fc.constant(1_000))
   const busy = fc.tuple(anyEvent, fc.integer({ min: 0, max: 4_000 }))
   const run = fc.array(fc.oneof({ weight: 3, arbitrary: quiet }, busy), { maxLength: 250 })

@@ -15,6 +15,6 @@ test.each([
   expect(Math.round(remainingSuspicionMs(confirmations, elapsed, times))).toBe(left)
 })
 
-test('without expected confirmations it is the shortest time from the start', () => {
+test('without expected confirmations, the minimum timeout applies from the start', () => {
   expect(remainingSuspicionMs(0, 400, { ...times, expectedConfirmations: 0 })).toBe(600)
 })

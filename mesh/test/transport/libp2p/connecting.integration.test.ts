@@ -9,7 +9,7 @@ describe('two members', () => {
     expect(host.addresses()[0]).toMatch(/^\/ip4\/127\.0\.0\.1\/tcp\/\d+$/)
   })
 
-  test('connect, exchange a request and an answer, and report the disconnection', async () => {
+  test('connect, exchange a request and a response, and report the disconnection', async () => {
     const [left, right] = await startPair()
     await connect(left, right)
     left.link.transport.request(right.self, 7, { type: 'probe', suspected: undefined }, 10_000)

@@ -1,4 +1,4 @@
-// A member in a process of its own: says where it is, then does nothing. It admits everybody.
+// A member in a separate process. It prints its address, admits every peer, and otherwise does nothing.
 
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'

@@ -51,7 +51,7 @@ export async function startHost(
   return { ...host, identity: createIdentity(seed) }
 }
 
-/** Who is admitted to a cluster by the peers that look at `members`. A certificate is the peer's name. */
+/** An admission gate backed by the `members` set. A certificate is just the peer's name. */
 export interface TestGate extends AdmissionGate {
   readonly members: Set<PeerId>
   readonly received: string[]
@@ -79,14 +79,14 @@ export function gateOf(self: PeerId, members: Set<PeerId>): TestGate {
   return gate
 }
 
-/** A host in one cluster, with all it was told. */
+/** A host in one cluster, with all the events that it received. */
 export interface TestNode {
   readonly host: TestHost
   readonly self: PeerId
   readonly gate: TestGate
   readonly link: ClusterLink
   readonly events: MemberTransportEvent[]
-  /** Waits until it was told something of a type, about a peer if given. */
+  /** Waits for an event of the given type, optionally about a specific peer. */
   reported<T extends MemberTransportEvent['type']>(
     type: T,
     peer?: PeerId,
@@ -117,7 +117,7 @@ export function attach(host: TestHost, members: Set<PeerId>, cluster = CLUSTER):
   }
 }
 
-/** So many members of one cluster, not connected. */
+/** Starts `count` unconnected members of one cluster. */
 export async function startNodes(count: number, options: Partial<NetworkHostOptions> = {}): Promise<TestNode[]> {
   const members = new Set<PeerId>()
   const hosts = await Promise.all(Array.from({ length: count }, () => startHost(options)))

@@ -13,7 +13,7 @@ test('a former member is disconnected and cannot reconnect', async () => {
   const stream = await right.link.streams.open(left.self, protocol)
   await stream.receive()
   left.gate.members.delete(right.self)
-  // The two share a set of members: from here on, what the one that is parted from believes.
+  // Both nodes share one member set, so give the disconnected node its own view from here on.
   right.gate.isAdmitted = () => true
   right.gate.hello = () => ({ certificate: `certificate of ${right.self}`, definitionVersion: 1 })
   right.gate.admit = async () => undefined

@@ -8,16 +8,16 @@ const signal = new AbortController().signal
 const text = (bytes: Uint8Array) => new TextDecoder().decode(bytes)
 
 describe('an owner without any certificate', () => {
-  test('asks an agent, whose answer may be long', async () => {
+  test('sends a request to an agent, and can receive a long response', async () => {
     const [agent, owner] = [await startHost(), await startHost({ listen: [] })]
     serveOrders(agent, systemClock, async (request) => new Uint8Array(1_000_000).fill(request.length))
     const response = await createOrderClient(owner).send(agent.self, agent.addresses(), new Uint8Array(7), signal)
     expect([response.length, response.every((byte) => byte === 7)]).toEqual([1_000_000, true])
   })
 
-  test('sends no more than the limit, and is cut off when it asks too often', async () => {
+  test('cannot exceed the size limit, and is cut off after too many requests', async () => {
     const [agent, owner] = [await startHost(), await startHost({ listen: [] })]
-    // Time stands still there, so that nothing is given back.
+    // The agent's clock is frozen, so the rate limit never refills.
     serveOrders(agent, createVirtualClock(), async (request) => request)
     const client = createOrderClient(owner)
     const request = (request: Uint8Array) => client.send(agent.self, agent.addresses(), request, signal)
@@ -29,7 +29,7 @@ describe('an owner without any certificate', () => {
     expect(endpoints.slice(-5)).toEqual(['', '', '', '', ''])
   })
 
-  test('learns nothing from an agent that cannot answer, and reaches nobody with another key', async () => {
+  test('learns nothing from an agent that cannot respond, and reaches nobody with another key', async () => {
     const [agent, other, owner] = [await startHost(), await startHost(), await startHost({ listen: [] })]
     serveOrders(agent, systemClock, async () => {
       throw new Error('a secret')

@@ -1,15 +1,15 @@
 import { systemClock } from '@muster/runtime/time/clock.ts'
 
-/** How long what happens between sockets may take before the test says that it does not come true. */
+/** Timeout for a condition that depends on real sockets. */
 const TIMEOUT_MS = 120_000
-/** Between two looks. */
+/** Interval between polls. */
 const POLL_INTERVAL_MS = 20
 
 /**
- * Waits until a look finds something: for tests over real sockets only, where nothing tells.
+ * Polls until there is a result. Only for tests over real sockets, where no event can be awaited.
  *
  * @param what - ends the sentence "waited in vain for …"
- * @param look - gives what was waited for, or undefined as long as it is not there
+ * @param poll - returns the awaited value, or undefined until it is available
  */
 export async function until<T>(what: string, poll: () => T | undefined): Promise<T> {
   const deadline = systemClock.monotonic() + TIMEOUT_MS

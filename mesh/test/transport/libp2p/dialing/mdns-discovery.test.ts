@@ -7,7 +7,7 @@ import { queryPeriodically } from '../../../../src/transport/libp2p/dialing/mdns
 let ending = new AbortController()
 afterEach(() => ending.abort())
 
-/** Members of one segment; each question is answered by all others, and all hear the answers. */
+/** Members on one segment. All others respond to each query, and all receive the responses. */
 function segmentOf(count: number) {
   const clock = createVirtualClock(0)
   ending = new AbortController()
@@ -31,7 +31,7 @@ function segmentOf(count: number) {
 }
 
 describe('mDNS discovery', () => {
-  test('repeats its query while no member answers', async () => {
+  test('repeats its query while no member responds', async () => {
     const { clock, queries } = segmentOf(1)
     await clock.advance(HOUR_MS)
     expect(queries()).toBeGreaterThan(HOUR_MS / 40_000 - 2)
@@ -50,7 +50,7 @@ describe('mDNS discovery', () => {
     },
   )
 
-  test('asks once more after its start, when nobody may have listened to the answers yet', async () => {
+  test('queries once more after startup, in case nobody was listening for the first responses', async () => {
     const { clock, queries, query } = segmentOf(3)
     await query()
     await clock.advance(60_000)

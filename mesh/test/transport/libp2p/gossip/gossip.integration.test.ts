@@ -17,7 +17,7 @@ test('a message reaches ten nodes over a chain of connections, each of them once
     seen(sequence)
       .slice(1)
       .every((count) => count === 1)
-  // Streams of gossip come about after `connected`: what is said before may be lost.
+  // Gossip streams open after `connected`, so earlier messages may be lost.
   let last = 0
   await until('the mesh', () => {
     last += 1

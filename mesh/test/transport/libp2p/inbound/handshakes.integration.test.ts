@@ -7,7 +7,7 @@ import { MAX_HANDSHAKES, MAX_HANDSHAKES_PER_NETWORK } from '../../../../src/tran
 import { attach, connect as connectHosts, startHost } from '../hosts.ts'
 import { until } from '../until.ts'
 
-/** Places with connections that never say anything. */
+/** Sets up handshake slots with connections that never send anything. */
 function rig() {
   const handshakes = createHandshakes()
   const cut: string[] = []
@@ -28,7 +28,7 @@ describe('pending handshakes', () => {
     expect(cut).toEqual(['silent 0', 'silent 1', 'silent 2'])
   })
 
-  test('from many addresses leave room for new ones, and do not displace those of members', () => {
+  test('from many addresses leave capacity for new ones, and do not displace those of members', () => {
     const { handshakes, cut, begin } = rig()
     handshakes.remember(multiaddr('/ip4/192.0.2.7/tcp/4001'))
     begin('192.0.2.7', 'member')

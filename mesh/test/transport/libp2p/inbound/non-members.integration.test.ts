@@ -17,7 +17,7 @@ import { until } from '../until.ts'
 const SYNC: FrameProtocol = { name: '/muster/sync/1', maxFrameBytes: 1024, deadlineMs: 10_000, maxPerPeer: 4 }
 const JOIN: FrameProtocol = { ...SYNC, name: '/muster/join/1', isOpenToNonMembers: true }
 
-/** A libp2p node that is no part of Muster. */
+/** Starts a plain libp2p node that is not part of Muster. */
 async function startRaw() {
   const node = await createLibp2p({
     addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
@@ -35,7 +35,7 @@ async function startRaw() {
 
 type Raw = Awaited<ReturnType<typeof startRaw>>
 
-/** What comes back when bytes are sent to a protocol. */
+/** Sends bytes to a protocol and returns the response. */
 async function dispatch(raw: Raw, node: TestNode, protocol: string, bytes: Uint8Array): Promise<string> {
   const addresses = node.host.addresses().map((one) => multiaddr(`${one}/p2p/${node.self}`))
   const connection = await raw.dial(addresses)
@@ -137,7 +137,7 @@ describe('a non-member', () => {
     const connection = await raw.dial(node.host.addresses().map((one) => multiaddr(`${one}/p2p/${node.self}`)))
     for (let count = 0; count < 20; count++) connection.newStream(JOIN.name).catch(() => undefined)
     await until('its end', () => (connection.status === 'open' ? undefined : true))
-    // Another one is served all the same.
+    // Other peers are still served.
     const other = await startRaw()
     expect(await dispatch(other, node, JOIN.name, named(Uint8Array.of(1)))).toBe('0000000102')
   })

@@ -6,11 +6,11 @@ import { createKeepAlive, type KeepAlive } from '../../../../src/transport/libp2
 interface Watched {
   readonly keepAlive: KeepAlive
   readonly requested: number[]
-  /** Monotonic milliseconds at which the peer was given up. */
+  /** When the peer was declared gone, in monotonic milliseconds. */
   goneAt(): number | undefined
 }
 
-/** Both ends of a connection, or one that nobody answers. */
+/** Watches one end of a connection, whose peer may or may not respond. */
 function watch(clock: VirtualClock, seed: number, response: (number: number) => void): Watched {
   const requested: number[] = []
   let goneAt: number | undefined
@@ -44,7 +44,7 @@ describe('a silent peer', () => {
     }
   })
 
-  test('that answers is pinged by one end at a time, and both ends know the round trip', async () => {
+  test('that responds is pinged by one end at a time, and both ends know the round-trip time', async () => {
     const clock = createVirtualClock()
     const ends: Watched[] = []
     const cross = (to: number) => (number: number) => {
@@ -65,7 +65,7 @@ describe('a silent peer', () => {
     expect(total).toBeLessThan(90)
   })
 
-  test('has more time to answer on a slow connection, and is disconnected there within 24 seconds', async () => {
+  test('has more time to respond on a slow connection, and is disconnected there within 24 seconds', async () => {
     const silentFrom = 100_000
     const clock = createVirtualClock()
     const one: Watched = watch(clock, 1, (number) => {
@@ -82,7 +82,7 @@ describe('a silent peer', () => {
     expect(one.goneAt()).toBeLessThanOrEqual(silentFrom + 5_000 + 24_000)
   })
 
-  test('is measured by a late answer, while other frames arrive in time', async () => {
+  test('is measured by a late response, while other frames arrive in time', async () => {
     const clock = createVirtualClock()
     let responseMs = 30
     const one: Watched = watch(clock, 1, (number) => {

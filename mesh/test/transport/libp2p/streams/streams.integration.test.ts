@@ -5,7 +5,7 @@ import { until } from '../until.ts'
 
 const PROTOCOL: FrameProtocol = { name: '/muster/test/1', maxFrameBytes: 256 * 1024, deadlineMs: 20_000, maxPerPeer: 2 }
 
-/** Lets everything else of the process go on so many times. */
+/** Yields to the event loop `count` times. */
 async function turns(count: number): Promise<void> {
   for (let turn = 0; turn < count; turn++) await new Promise((resolve) => setImmediate(resolve))
 }
@@ -57,7 +57,7 @@ describe('frames', () => {
       await stream.send(Uint8Array.of(frame))
       await until('the next frame', () => (received.length > frame ? true : undefined))
     }
-    // Greetings and pings may fall into this time; a frame of window for each of ours would be 1200 bytes.
+    // Greetings and pings may occur in this period. A window update for each of our frames would be 1200 bytes.
     expect(right.host.traffic().sentBytes - before).toBeLessThan(600)
     await stream.close()
   })
@@ -185,7 +185,7 @@ describe('a host in two clusters', () => {
     expect(other.events.some(({ type }) => type === 'connected')).toBe(false)
     expect(foreign.events).toEqual([])
 
-    // Once it is a member there too, the connection that stands serves both.
+    // Once it is a member of both clusters, the existing connection serves both.
     foreign.gate.members.add(one.self)
     foreign.link.recheck()
     await Promise.all([other.reported('connected', two.self), foreign.reported('connected', one.self)])
