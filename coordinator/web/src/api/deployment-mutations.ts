@@ -7,7 +7,7 @@ import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.
 import { useMutation, useQueryClient } from '@tanstack/react-query'
 import type { Owner } from '../orders/owner-query.ts'
 import { api } from './api.ts'
-import { deploymentQuery } from './deployment-queries.ts'
+import { cacheDeployment } from './deployment-queries.ts'
 
 /** A plan that the user has approved. */
 interface ApprovedDeployment {
@@ -28,7 +28,7 @@ export function useStartDeployment() {
     // The mutation's variables contain plain-text contexts.
     gcTime: 0,
     onSuccess: ({ cluster, deployment }) => {
-      client.setQueryData(deploymentQuery(cluster.id).queryKey, deployment)
+      cacheDeployment(client, cluster.id, deployment)
       // Not awaited, because the approved plan would be recomputed in the meantime.
       void client.invalidateQueries({ queryKey: ['clusters'] })
     },
@@ -44,7 +44,7 @@ export function useDrainMachine(clusterId: string, machine: string) {
   const client = useQueryClient()
   return useMutation({
     mutationFn: (isDrained: boolean) => drainMachines(api, clusterId, { machines: [machine], isDrained }, {}),
-    onSuccess: (deployment) => client.setQueryData(deploymentQuery(clusterId).queryKey, deployment),
+    onSuccess: (deployment) => cacheDeployment(client, clusterId, deployment),
   })
 }
 
@@ -53,7 +53,7 @@ export function usePauseCluster(clusterId: string) {
   const client = useQueryClient()
   return useMutation({
     mutationFn: (isPaused: boolean) => reviseDeployment(api, clusterId, () => ({ isPaused }), {}),
-    onSuccess: (deployment) => client.setQueryData(deploymentQuery(clusterId).queryKey, deployment),
+    onSuccess: (deployment) => cacheDeployment(client, clusterId, deployment),
   })
 }
 
@@ -62,7 +62,7 @@ export function useReplaceMachine(clusterId: string) {
   const client = useQueryClient()
   return useMutation({
     mutationFn: (service: string) => reviseDeployment(api, clusterId, () => ({ replaced: { service } }), {}),
-    onSuccess: (deployment) => client.setQueryData(deploymentQuery(clusterId).queryKey, deployment),
+    onSuccess: (deployment) => cacheDeployment(client, clusterId, deployment),
   })
 }
 
@@ -84,6 +84,6 @@ export function useLeaveCloud(clusterId: string, definition: ClusterDefinition, 
             : { leaving: leaving.filter((name) => name !== cloud) },
         {},
       ),
-    onSuccess: (deployment) => client.setQueryData(deploymentQuery(clusterId).queryKey, deployment),
+    onSuccess: (deployment) => cacheDeployment(client, clusterId, deployment),
   })
 }

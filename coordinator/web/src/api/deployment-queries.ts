@@ -2,7 +2,7 @@ import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { DAY_MS } from '@muster/protocol/time/units.ts'
 import type { ClusterLogEntry, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
-import { queryOptions } from '@tanstack/react-query'
+import { type QueryClient, queryOptions } from '@tanstack/react-query'
 import { api } from './api.ts'
 
 /** Machines of all clusters that have any, sorted by cluster name. */
@@ -30,6 +30,13 @@ export function deploymentQuery(clusterId: string) {
     },
     refetchInterval: 15_000,
   })
+}
+
+/** Caches the result of a change. A fetch in progress is restarted, because its older response would overwrite it. */
+export function cacheDeployment(client: QueryClient, clusterId: string, deployment: Deployment | null): void {
+  const { queryKey } = deploymentQuery(clusterId)
+  client.setQueryData(queryKey, deployment)
+  if (client.isFetching({ queryKey }) > 0) void client.refetchQueries({ queryKey })
 }
 
 /** Events that agents have reported for a cluster, oldest first. A refetch loads only new entries. */

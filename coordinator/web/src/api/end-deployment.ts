@@ -1,6 +1,6 @@
 import { useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from './api.ts'
-import { deploymentQuery } from './deployment-queries.ts'
+import { cacheDeployment } from './deployment-queries.ts'
 
 /**
  * Terminates all of a cluster's machines. The argument names the clouds to abandon because their agents are permanently
@@ -11,7 +11,7 @@ export function useEndDeployment(clusterId: string) {
   return useMutation({
     mutationFn: (forgotten: readonly string[]) => api.clusters.undeploy(clusterId, forgotten),
     onSuccess: (deployment) => {
-      client.setQueryData(deploymentQuery(clusterId).queryKey, deployment)
+      cacheDeployment(client, clusterId, deployment)
       return client.invalidateQueries({ queryKey: ['clusters'] })
     },
   })
