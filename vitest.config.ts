@@ -55,7 +55,13 @@ export default defineConfig({
       // The route tests reach every query of the coordinator, so they run again on PostgreSQL.
       {
         extends: true,
-        test: { name: 'system-postgres', include: ['coordinator/test/routes/**/*.test.ts'], ...withPostgres },
+        test: {
+          name: 'system-postgres',
+          include: ['coordinator/test/routes/**/*.test.ts'],
+          ...withPostgres,
+          // The throttling tests step a virtual clock, which does not wait for a database server.
+          exclude: [...exclude, '**/accounts.integration.test.ts'],
+        },
       },
     ],
   },

@@ -105,11 +105,11 @@ export const silentHost: Scenario = (tampering) => {
 /**
  * A small cluster is partitioned while its coordinator is down. A minute later, neither side may still see the other
  * side's servers as alive. Each side has few witnesses, and most of the first probe proxies are across the partition.
- * Uses several seeds, because the difficulty depends on the connection graph.
+ * Uses many seeds, because only about one connection graph in twenty makes this hard.
  */
 export function smallCut(workersPerCloud: number): Scenario {
   return (tampering) =>
-    Array.from({ length: 24 }, (_, at) => at + 1).flatMap((seed) => {
+    Array.from({ length: 96 }, (_, at) => at + 1).flatMap((seed) => {
       const world = settled(seed, workersPerCloud, tampering)
       world.kill('coordinator', 'crashed')
       world.network.links.split([world.ofCloud('b')])
