@@ -27,8 +27,8 @@ export interface CloudOwner {
 }
 
 /**
- * The owner after a transfer. It applies only to the enrollment that it was stored for, because re-enrolling sets the
- * owner again.
+ * The owner after a transfer. The entry is valid only for the enrollment that it was stored with, because re-enrolling
+ * sets the owner again.
  */
 const TransferredOwner = Type.Object({ enrollment: Type.String(), owner: Type.String() })
 type TransferredOwner = Static<typeof TransferredOwner>

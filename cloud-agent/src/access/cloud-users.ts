@@ -23,7 +23,7 @@ export interface CloudUsers {
    *
    * @returns the reason for denial, or undefined if access is allowed
    */
-  refusalOf(owner: ClusterOwner): string | undefined
+  whyAccessDenied(owner: ClusterOwner): string | undefined
   /**
    * Returns the user that a cluster is charged to. A group counts as one user whose members share its allowance. The
    * allowance is undefined if the user has no access or the cluster is unknown.
@@ -38,21 +38,21 @@ const KEY_PREFIX = 'account of '
 /**
  * Creates the access checks for this cloud.
  *
- * @param allowed - returns the current list, which the owner may change at any time
- * @param owner - returns the account ID of the cloud's owner, who has no per-user limits
+ * @param getAllowedAccounts - returns the current list, which the owner may change at any time
+ * @param getOwnerId - returns the account ID of the cloud's owner, who has no per-user limits
  */
 export function openCloudUsers(
   getAllowedAccounts: () => readonly AllowedAccount[],
-  owner: () => string,
+  getOwnerId: () => string,
   journal: Pick<Journal, 'getEntry' | 'setEntry'>,
 ): CloudUsers {
   // Group names and account IDs are never reassigned, so they need no pinning.
   const idOf = ({ account, id }: AllowedAccount) =>
     id ?? (/^acc_|[/:]/.test(account) ? account : journal.getEntry(KEY_PREFIX + account))
   return {
-    refusalOf({ owner: id, login, groups }) {
+    whyAccessDenied({ owner: id, login, groups }) {
       const allowedAccounts = getAllowedAccounts()
-      if (id === owner() || allowedAccounts.some((item) => idOf(item) === id || groups.includes(item.account)))
+      if (id === getOwnerId() || allowedAccounts.some((item) => idOf(item) === id || groups.includes(item.account)))
         return undefined
       const entry = allowedAccounts.find(({ account }) => account === login)
       if (entry === undefined) return `the owner of this cloud has not granted access to ${login}`
@@ -63,10 +63,10 @@ export function openCloudUsers(
       return undefined
     },
     userOf({ owner: account, groups } = { owner: '', groups: [] }) {
-      if (account === owner()) return { account, allowance: NO_LIMIT }
+      if (account === getOwnerId()) return { account, allowance: NO_LIMIT }
       const allowedAccounts = getAllowedAccounts()
-      const found = allowedAccounts.find((item) => idOf(item) === account)
-      if (found !== undefined) return { account, allowance: found.allowance }
+      const allowedAccount = allowedAccounts.find((item) => idOf(item) === account)
+      if (allowedAccount !== undefined) return { account, allowance: allowedAccount.allowance }
       const group = allowedAccounts.find((item) => groups.includes(item.account))
       return { account: group?.account ?? account, allowance: group?.allowance }
     },

@@ -73,7 +73,7 @@ export function openOwnerKeyrings(
   clock: Pick<Clock, 'now'>,
   cloudOwner: () => string,
 ): OwnerKeyrings {
-  const stored = readStored(journal)
+  const stored = readStoredKeyrings(journal)
   const receivedVersions = new Map<string, number>()
   const save = (next: StoredKeyring) => {
     const { accountId } = next.keyring
@@ -150,7 +150,7 @@ export function openOwnerKeyrings(
   }
 }
 
-function readStored(journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>) {
+function readStoredKeyrings(journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>) {
   const legacyKeyring = decodeJson(Keyring, JSON.stringify(journal.getEntry(LEGACY_JOURNAL_KEY) ?? null))
   if (legacyKeyring !== undefined) {
     journal.setEntry(KEY_PREFIX + legacyKeyring.accountId, { keyring: legacyKeyring })

@@ -22,11 +22,11 @@ export interface PendingTransfer {
  * owner's clients.
  */
 export interface SignedUsers {
-  /** The users on the list. Empty once the client that signed it has been removed. */
+  /** The users on the access list. Empty once the client that signed the list has been removed. */
   all(): readonly AllowedAccount[]
   /** Version of the list in effect, or 0 if there is none. */
   version(): number
-  /** The pending ownership transfer in that list, if any. */
+  /** The pending ownership transfer in the access list that is in effect, if any. */
   pendingTransfer(): PendingTransfer | undefined
   /** The highest version received from the coordinator, trusted or not. */
   latestVersion(): number
@@ -61,7 +61,7 @@ export function openSignedUsers({ journal, keyrings, cloudId, owner, log }: Sign
   const stored = journal.getEntry(JOURNAL_KEY)
   let activeList = typeof stored === 'string' ? readList(stored) : undefined
   /** The newest list that is not trusted yet. */
-  let untrusted: { readonly list: SignedList; readonly statement: string } | undefined
+  let untrustedList: { readonly list: SignedList; readonly statement: string } | undefined
   const isTrusted = ({ by, value }: SignedList) =>
     value.accountId === owner() && value.cloudId === cloudId && knowsClient(keyrings.of(owner()), by)
   const version = () => activeList?.value.version ?? 0
@@ -73,25 +73,25 @@ export function openSignedUsers({ journal, keyrings, cloudId, owner, log }: Sign
       const { heir, version: received } = activeList !== undefined && isTrusted(activeList) ? activeList.value : {}
       return heir && received !== undefined ? { heir, version: received } : undefined
     },
-    latestVersion: () => Math.max(version(), untrusted?.list.value.version ?? 0),
+    latestVersion: () => Math.max(version(), untrustedList?.list.value.version ?? 0),
     apply(statement) {
       const list = statement === undefined ? undefined : readList(statement)
       if (statement !== undefined && list === undefined) return false
-      const received = statement === undefined || list === undefined ? untrusted : { list, statement }
+      const received = statement === undefined || list === undefined ? untrustedList : { list, statement }
       if (received === undefined || received.list.value.version <= version()) return true
       const { version: number } = received.list.value
       if (!isTrusted(received.list)) {
-        if (received !== untrusted)
+        if (received !== untrustedList)
           log.warn(
             { version: number },
             "ignoring an access list that is not signed by one of the owner's known clients",
           )
-        untrusted = received
+        untrustedList = received
         return true
       }
       journal.setEntry(JOURNAL_KEY, received.statement)
       activeList = received.list
-      untrusted = undefined
+      untrustedList = undefined
       log.info({ version: number, users: activeList.users.length }, 'applied an access list signed by the owner')
       return true
     },
@@ -118,7 +118,7 @@ export function mergeSignedUsers(
   }
 }
 
-function toAllowed({ account, id, allowance }: CloudAccess['users'][number]): AllowedAccount {
+function toAllowedAccount({ account, id, allowance }: CloudAccess['users'][number]): AllowedAccount {
   return { account, id, allowance: { ...NO_LIMIT, ...allowance }, isSigned: true }
 }
 
@@ -126,7 +126,7 @@ function toAllowed({ account, id, allowance }: CloudAccess['users'][number]): Al
 function readList(statement: string): SignedList | undefined {
   try {
     const list = readStatement('cloud-access', CloudAccess, decodeBase64url(statement))
-    return { ...list, users: list.value.users.map(toAllowed) }
+    return { ...list, users: list.value.users.map(toAllowedAccount) }
   } catch (error) {
     if (error instanceof CodedError) return undefined
     throw error

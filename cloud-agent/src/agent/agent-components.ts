@@ -20,7 +20,7 @@ import type { AgentSettings, ConfiguredDriver } from '../config/agent-settings.t
 import { handleConsoleRequest } from '../consoles/console-handler.ts'
 import { createConsoleReader } from '../consoles/read-console.ts'
 import { createReplayGuard } from '../consoles/replay-guard.ts'
-import { reportOf } from '../coordinator-sync/agent-status.ts'
+import { buildClusterReport } from '../coordinator-sync/agent-status.ts'
 import { type Deployments, openDeployments } from '../deployments/deployments.ts'
 import type { Recipient } from '../deployments/open-deployment.ts'
 import type { AgentKeys } from '../enrollment/agent-keys.ts'
@@ -39,7 +39,7 @@ import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
 import { type CoordinatorMesh, createCoordinatorMesh } from '../mesh/coordinator-addresses.ts'
 import { createPeerClient, type SendToPeer } from '../mesh/peer-agents.ts'
 import { createOrderHandler, type OrderHandler } from '../orders/order-handler.ts'
-import { openPowerSwitch, type PowerSwitch } from '../provisioning/power-switch.ts'
+import { type LaunchPolicy, openLaunchPolicy } from '../provisioning/launch-policy.ts'
 import { whySuspended } from '../provisioning/suspension.ts'
 import { createReconciler, type Reconciler } from '../reconciler/reconciler.ts'
 import { moveResponseFor } from '../scaling/move-response.ts'
@@ -65,9 +65,9 @@ export interface AgentDeps {
   openHost(relays: () => readonly string[]): Promise<NetworkHost>
 }
 
-/** The components of a running agent. They wake each other through the shared `changed` notifier. */
+/** The components of a running agent. They wake each other through the shared `changeNotifier` notifier. */
 export interface AgentComponents {
-  readonly changed: Notifier
+  readonly changeNotifier: Notifier
   readonly instanceCache: InstanceCache
   readonly events: EventLog
   readonly deployments: Deployments
@@ -75,18 +75,18 @@ export interface AgentComponents {
   readonly notices: ContextNotices
   readonly assignments: Assignments
   readonly scaling: ScalingTargets
-  readonly clusters: ClusterNodes
+  readonly clusterNodes: ClusterNodes
   readonly catalogPoller: CatalogPoller
   readonly coordinator: CoordinatorMesh
-  readonly power: PowerSwitch
+  readonly launchPolicy: LaunchPolicy
   readonly keyrings: OwnerKeyrings
   /** Undefined if `remote_users` is turned off. */
   readonly signedUsers: SignedUsers | undefined
   readonly owner: CloudOwner
   /** Handles a signed console request. Returns undefined if the request is malformed. */
   handleConsole(request: string, signal: AbortSignal): Promise<string | undefined>
-  /** Why the latest deployment was rejected, by cluster ID. */
-  readonly refusals: Map<string, string>
+  /** The rejection message for each cluster whose latest deployment was rejected, by cluster ID. */
+  readonly deploymentRejections: Map<string, string>
   readonly sendToPeer: SendToPeer
   readonly budgets: BudgetController
   readonly failoverFence: FailoverFence
@@ -99,8 +99,8 @@ export interface AgentComponents {
 /** Wires up all components from the journal, without starting them. @throws {JournalError} damaged */
 export async function createAgentComponents(deps: AgentDeps): Promise<AgentComponents> {
   const { clock, log, journal, enrollment } = deps
-  const changed = createNotifier()
-  const instanceCache = createInstanceCache(deps.cloud, changed.notify)
+  const changeNotifier = createNotifier()
+  const instanceCache = createInstanceCache(deps.cloud, changeNotifier.notify)
   const onFault = (error: unknown) => log.error({ error }, 'failed to write an event to the journal')
   const events = openEventLog(journal.events, onFault, clock.now())
   const { owner, keyrings, signedUsers, users } = openUsers(deps)
@@ -109,7 +109,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     const deployment = deployments.all().get(cluster)
     return deployment && whySuspended(deployment, service, price, components)
   }
-  const power = openPowerSwitch(journal, { ...deps.settings.limits, userOf, suspensionOf })
+  const launchPolicy = openLaunchPolicy(journal, { ...deps.settings.limits, userOf, suspensionOf })
   const agentTag = agentTagOf(enrollment.agent)
   const coordinator = createCoordinatorMesh(deps.api, journal, log)
   const scaling = openScalingTargets(journal)
@@ -124,21 +124,21 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
       if (isDeployed) scaling.retryNow(cluster)
       else scaling.forget(cluster)
       components.reconciler.dispatch({ type: isDeployed ? 'deployed' : 'terminated', cluster })
-      changed.notify()
+      changeNotifier.notify()
     },
   })
   // Saving the keyrings may have failed when these deployments arrived, for example on a full disk.
   for (const deployment of deployments.all().values()) keyrings.importFrom(deployment)
-  const base = { changed, instanceCache, events, power, users, owner, agentTag, coordinator }
+  const base = { changeNotifier, instanceCache, events, launchPolicy, users, owner, agentTag, coordinator }
   const notices = openContextNotices(journal)
-  const shared = { ...base, deployments, keyrings, signedUsers, scaling, notices, refusals: new Map() }
+  const shared = { ...base, deployments, keyrings, signedUsers, scaling, notices, deploymentRejections: new Map() }
   const { listIntervalMs, livenessTimeoutMs } = deps.settings
   const reconcilerDeps = {
     cloud: instanceCache.cloud,
     agentTag,
     listIntervalMs,
     livenessTimeoutMs,
-    limits: power.limits,
+    limits: launchPolicy.limits,
   }
   const reconciler = createReconciler({
     ...deps,
@@ -146,14 +146,14 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     hooks: createReconcilerHooks(deps, shared, () => components),
   })
   const assignments = openAssignments(deps, { ...shared, reconciler })
-  const clusters = openClusterNodes(deps, { ...shared, reconciler, assignments }, () => components)
-  const catalogPoller = openCatalogPoller(deps, { changed, instanceCache, power, reconciler })
+  const clusterNodes = openClusterNodes(deps, { ...shared, reconciler, assignments }, () => components)
+  const catalogPoller = openCatalogPoller(deps, { changeNotifier, instanceCache, launchPolicy, reconciler })
   const readConsole = createConsoleReader({ ...deps, cloud: instanceCache.cloud, state: reconciler.state })
   const keyringOf = (cluster: string) => keyrings.of(deployments.all().get(cluster)?.owner ?? '')
   const consoleDeps = { readConsole, keyringOf, requireFresh: createReplayGuard(clock) }
   const handleConsole = (request: string, signal: AbortSignal) => handleConsoleRequest(request, consoleDeps, signal)
-  const core = { ...shared, reconciler, assignments, clusters, catalogPoller, handleConsole }
-  const sendToPeer = createPeerClient(clock, clusters)
+  const core = { ...shared, reconciler, assignments, clusterNodes, catalogPoller, handleConsole }
+  const sendToPeer = createPeerClient(clock, clusterNodes)
   const budgets = createBudgetController({ ...deps, ...core, sendToPeer, deployments: deployments.all })
   const failoverFence = createFailoverFence({ ...deps, ...core, sendToPeer })
   const allButOrders = { ...core, sendToPeer, budgets, failoverFence }
@@ -180,46 +180,46 @@ function openUsers({
 function openCatalogPoller(
   deps: AgentDeps,
   {
-    changed,
+    changeNotifier,
     instanceCache,
-    power,
+    launchPolicy,
     reconciler,
-  }: Pick<AgentComponents, 'changed' | 'instanceCache' | 'power' | 'reconciler'>,
+  }: Pick<AgentComponents, 'changeNotifier' | 'instanceCache' | 'launchPolicy' | 'reconciler'>,
 ): CatalogPoller {
   return createCatalogPoller({
     ...deps,
     cloud: instanceCache.cloud,
     prices: deps.settings.prices,
-    limits: power.limits,
+    limits: launchPolicy.limits,
     records: () => reconciler.state().records.values(),
     onAccount: (account) => reconciler.dispatch({ type: 'account', account }),
     onRecovered: () => reconciler.dispatch({ type: 'retry-launches' }),
-    onChange: () => changed.notify(),
+    onChange: () => changeNotifier.notify(),
   })
 }
 
 function openAssignments(
   { journal, clock }: AgentDeps,
   {
-    changed,
+    changeNotifier,
     events,
     deployments,
     reconciler,
     notices,
     scaling,
-  }: Pick<AgentComponents, 'changed' | 'events' | 'deployments' | 'reconciler' | 'notices' | 'scaling'>,
+  }: Pick<AgentComponents, 'changeNotifier' | 'events' | 'deployments' | 'reconciler' | 'notices' | 'scaling'>,
 ): Assignments {
   return createAssignments({
     journal,
     clock,
-    changed,
+    changeNotifier,
     notices,
     state: reconciler.state,
     deploymentOf: (cluster) => deployments.all().get(cluster),
     onStatus(record, status) {
       const event = eventOfStatus(record, status)
       if (event !== undefined) events.add(event)
-      changed.notify()
+      changeNotifier.notify()
     },
     onEviction(record, eviction) {
       const event = evictionEvent(record, eviction)
@@ -238,7 +238,7 @@ function openAssignments(
       })
       if (text === undefined) return
       events.add({ cluster, at: isoTime(clock.now()), machine: machineName(slot), text, isProblem: false })
-      changed.notify()
+      changeNotifier.notify()
     },
     moveResponseFor: (record, { definition }) =>
       moveResponseFor(record, {
@@ -260,7 +260,11 @@ function recipientOf({ enrollment, keys }: AgentDeps): Recipient {
 function openOrderHandler(deps: AgentDeps, components: Omit<AgentComponents, 'orderHandler'>): OrderHandler {
   const { clock, keys, enrollment } = deps
   const now = () => clock.now()
-  const sources = { ...components, now, refusalOf: (cluster: string) => components.refusals.get(cluster) }
+  const sources = {
+    ...components,
+    now,
+    rejectionReasonOf: (cluster: string) => components.deploymentRejections.get(cluster),
+  }
   return createOrderHandler({
     ...deps,
     ...components,
@@ -274,14 +278,19 @@ function openOrderHandler(deps: AgentDeps, components: Omit<AgentComponents, 'or
       return clusterCosts(state, cluster, recordsOf(state, cluster), now())
     },
     capacityFor(deployment, service) {
-      const inputs = { state: components.reconciler.state(), limits: components.power.limits(), now: now() }
+      const inputs = { state: components.reconciler.state(), limits: components.launchPolicy.limits(), now: now() }
       const quota = components.catalogPoller.current()?.quota
       return capacityFor(deployment, service, inputs, quota && { quota, flavors: components.catalogPoller.flavors() })
     },
-    reportOf(deployment) {
+    buildClusterReport(deployment) {
       const state = components.reconciler.state()
       const clusterRecords = recordsOf(state, deployment.cluster)
-      return reportOf(deployment, clusterRecords, usageOf(state, now(), components.power.limits().userOf), sources)
+      return buildClusterReport(
+        deployment,
+        clusterRecords,
+        usageOf(state, now(), components.launchPolicy.limits().userOf),
+        sources,
+      )
     },
   })
 }

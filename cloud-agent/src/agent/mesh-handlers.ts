@@ -17,18 +17,18 @@ import type { AgentComponents, AgentDeps } from './agent-components.ts'
 /**
  * Creates the agent's mesh nodes and registers the protocol handlers on each.
  *
- * @param componentsOf - must not be called until all components exist
+ * @param getComponents - must not be called until all components exist
  */
 export function openClusterNodes(
   deps: AgentDeps,
   components: Pick<
     AgentComponents,
-    'changed' | 'events' | 'deployments' | 'coordinator' | 'reconciler' | 'assignments'
+    'changeNotifier' | 'events' | 'deployments' | 'coordinator' | 'reconciler' | 'assignments'
   >,
-  componentsOf: () => AgentComponents,
+  getComponents: () => AgentComponents,
 ): ClusterNodes {
   const { keys, enrollment } = deps
-  const { changed, deployments, reconciler, assignments, coordinator } = components
+  const { changeNotifier, deployments, reconciler, assignments, coordinator } = components
   const backups = createBackupHandler({
     ...deps,
     events: components.events,
@@ -50,7 +50,7 @@ export function openClusterNodes(
       return record !== undefined && mayJoin(record, peer)
     },
     deployments: deployments.all,
-    changed,
+    changeNotifier,
     onOpen(node) {
       const { programs, mesh } = node
       programs.serve(DEFINITION_PROTOCOL, async () =>
@@ -61,13 +61,13 @@ export function openClusterNodes(
       )
       programs.serve(BACKUP_PROTOCOL, (request, peer, signal) => backups.handle(node, request, peer, signal))
       programs.serve(AGENT_PROTOCOL, (request, peer, signal) =>
-        componentsOf().orderHandler.handlePeerRequest(mesh.cluster, request, peer, signal),
+        getComponents().orderHandler.handlePeerRequest(mesh.cluster, request, peer, signal),
       )
       programs.serve(
         SCALING_PROTOCOL,
-        scalingProtocolHandler(createScaleRequestHandler(node, { ...componentsOf(), ...deps })),
+        scalingProtocolHandler(createScaleRequestHandler(node, { ...getComponents(), ...deps })),
       )
     },
-    onMeshChange: () => changed.notify(),
+    onMeshChange: () => changeNotifier.notify(),
   })
 }

@@ -4,7 +4,7 @@ import { eventOfChange } from '../events/instance-events.ts'
 import type { InstanceRecord, Phase } from '../lifecycle/instance-record.ts'
 import { buildLaunchSpec } from '../provisioning/launch-spec.ts'
 import type { ReconcilerHooks } from '../reconciler/reconciler.ts'
-import { withRecordChange } from '../scaling/evicted-workers.ts'
+import { trackEvictions } from '../scaling/evicted-workers.ts'
 import type { AgentComponents, AgentDeps } from './agent-components.ts'
 
 /** Phases that a record enters when its machine has just consumed or freed quota. */
@@ -13,29 +13,30 @@ const QUOTA_CHANGING_PHASES: ReadonlySet<Phase> = new Set(['booting', 'gone'])
 /**
  * Connects the reconciler's callbacks to the other components.
  *
- * @param componentsOf - must not be called until all components exist
+ * @param getComponents - must not be called until all components exist
  */
 export function createReconcilerHooks(
   { clock, log, enrollment }: AgentDeps,
   {
-    changed,
+    changeNotifier,
     instanceCache,
     events,
     deployments,
     scaling,
-  }: Pick<AgentComponents, 'changed' | 'instanceCache' | 'events' | 'deployments' | 'scaling'>,
-  componentsOf: () => Pick<AgentComponents, 'clusters' | 'catalogPoller'>,
+  }: Pick<AgentComponents, 'changeNotifier' | 'instanceCache' | 'events' | 'deployments' | 'scaling'>,
+  getComponents: () => Pick<AgentComponents, 'clusterNodes' | 'catalogPoller'>,
 ): ReconcilerHooks {
   /** Notifies the mesh that a machine is gone. */
   const removeFromMesh = ({ cluster, slot, peer }: InstanceRecord) => {
-    const node = componentsOf().clusters.nodeOf(cluster)
+    const node = getComponents().clusterNodes.nodeOf(cluster)
     if (node === undefined || peer === undefined) return
     node.confirmGone(peer)
     const service = deployments
       .all()
       .get(cluster)
       ?.definition.services.find(({ name }) => name === slot.service)
-    // Expel fixed services only: service discovery would keep returning this machine until its mesh records expire.
+    // Expel machines of fixed services only. Otherwise service discovery would keep returning the deleted machine until
+    // its mesh records expire.
     if (service === undefined || service.kind === 'scalable') return
     node
       .expel(peer)
@@ -45,30 +46,32 @@ export function createReconcilerHooks(
   }
   return {
     launchSpecFor(record) {
-      const { clusters } = componentsOf()
-      const node = clusters.nodeOf(record.cluster)
+      const { clusterNodes } = getComponents()
+      const node = clusterNodes.nodeOf(record.cluster)
       const endpoint = node && {
         node,
         coordinator: enrollment.agent.coordinator,
-        addresses: clusters.addresses(),
+        addresses: clusterNodes.addresses(),
         maxUserDataBytes: instanceCache.cloud.traits.maxUserDataBytes,
       }
       return buildLaunchSpec(record, deployments.all().get(record.cluster), endpoint)
     },
     // Machines long-poll for their assignment, so waking those requests is enough.
-    notifyMachine: () => changed.notify(),
+    notifyMachine: () => changeNotifier.notify(),
     onChange(change) {
       const event = eventOfChange(change, clock.now())
       if (event !== undefined) events.add(event)
       const { before, after } = change
       const { services = [], clouds = [] } = deployments.all().get(after.cluster)?.definition ?? {}
-      scaling.changeEvicted(after.cluster, (evicted) => withRecordChange(evicted, change, { services, clouds }))
+      scaling.updateEvictedWorkers(after.cluster, (evictedWorkers) =>
+        trackEvictions(evictedWorkers, change, { services, clouds }),
+      )
       scaling.fizzles.observe(change, services, clock.now())
       scaling.deletedMachineAddresses.observe(change, services)
       if (after.phase === 'gone') removeFromMesh(after)
       if (after.phase !== before?.phase && QUOTA_CHANGING_PHASES.has(after.phase))
-        componentsOf().catalogPoller.refresh()
-      changed.notify()
+        getComponents().catalogPoller.refresh()
+      changeNotifier.notify()
     },
     onOrphans(cluster, instances) {
       const text = `Deleting machines that belong to none of the cluster's services: ${instances.join(', ')}`
@@ -85,7 +88,7 @@ export function createReconcilerHooks(
         details: lines,
         isProblem: true,
       })
-      changed.notify()
+      changeNotifier.notify()
     },
   }
 }

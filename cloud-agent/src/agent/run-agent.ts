@@ -13,12 +13,12 @@ import { collectStatus } from '../coordinator-sync/agent-status.ts'
 import { applyResponse } from '../coordinator-sync/apply-response.ts'
 import { createDuplicateAgentDetector } from '../coordinator-sync/duplicate-agent.ts'
 import { createSyncService } from '../coordinator-sync/sync-service.ts'
-import { type Enrollment, readEnrollment, replaced, writeEnrollment } from '../enrollment/enrollment.ts'
+import { agentReplacedError, type Enrollment, readEnrollment, writeEnrollment } from '../enrollment/enrollment.ts'
 import { createFailoverController } from '../failover/failover-controller.ts'
 import { mayExist } from '../lifecycle/instance-record.ts'
 import { createOrderService } from '../orders/order-service.ts'
 import { createClusterController } from '../provisioning/cluster-controller.ts'
-import { createRemoteReadiness } from '../provisioning/remote-readiness.ts'
+import { createRemoteReadinessPoller } from '../provisioning/remote-readiness-poller.ts'
 import { type AgentComponents, type AgentDeps, createAgentComponents } from './agent-components.ts'
 
 /** Shutdown timeout for each service. Cloud calls that are cut short are recovered on the next start. */
@@ -39,28 +39,37 @@ export interface RunOptions {
 export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions): Promise<void> {
   const { clock, log } = deps
   const components = await createAgentComponents(deps)
-  const { clusters, reconciler, catalogPoller, changed } = components
+  const { clusterNodes, reconciler, catalogPoller, changeNotifier } = components
   const connection = { isConnected: false }
-  const remoteReadiness = createRemoteReadiness({ ...components, clock, deployments: components.deployments.all })
+  const remoteReadinessPoller = createRemoteReadinessPoller({
+    ...components,
+    clock,
+    deployments: components.deployments.all,
+  })
   const services: readonly Service[] = [
     createAgentControl({
       ...deps,
       stateFolder: deps.settings.stateFolder,
-      machines: (abort) => machinesOf(components, abort),
+      machines: (requestSignal) => fetchMachineList(components, requestSignal),
       retryNow() {
         reconciler.dispatch({ type: 'retry-launches' })
         catalogPoller.refresh()
       },
     }),
     // The mesh must start before the reconciler, because every launch needs a join token.
-    clusters.service,
+    clusterNodes.service,
     reconciler.service,
     catalogPoller.service,
-    remoteReadiness.service,
+    remoteReadinessPoller.service,
     components.failoverFence.service,
-    createFailoverController({ ...components, clock, identity: deps.keys.identity, limits: components.power.limits }),
+    createFailoverController({
+      ...components,
+      clock,
+      identity: deps.keys.identity,
+      limits: components.launchPolicy.limits,
+    }),
     components.budgets.service,
-    createClusterController({ ...components, clock, remoteReadiness }),
+    createClusterController({ ...components, clock, remoteReadinessPoller }),
     createOrderService({ ...components, clock }),
     ...createSyncServices(deps, components, connection),
     createNotifyService({
@@ -68,13 +77,13 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
       notifier: createSystemdNotifier({ log, environment: notify }),
       environment: notify,
       status: () => statusLine(components, connection.isConnected),
-      changed: changed.next,
+      changed: changeNotifier.next,
     }),
   ]
   await runServices(services, { signal, stopTimeoutMs: STOP_TIMEOUT_MS, clock, log })
 }
 
-async function machinesOf({ reconciler, instanceCache, agentTag }: AgentComponents, signal: AbortSignal) {
+async function fetchMachineList({ reconciler, instanceCache, agentTag }: AgentComponents, signal: AbortSignal) {
   const instances = await instanceCache.cloud.list(signal)
   return listMachines(reconciler.state(), instances, agentTag)
 }
@@ -85,17 +94,17 @@ function createSyncServices(
   connection: { isConnected: boolean },
 ): readonly Service[] {
   const { clock, settings, api } = deps
-  const { deployments, events, changed, power, coordinator, refusals } = components
+  const { deployments, events, changeNotifier, launchPolicy, coordinator, deploymentRejections } = components
   const now = () => clock.now()
   const runId = encodeBase64url(deps.random.bytes(RUN_ID_BYTES))
-  const checkForDuplicate = createDuplicateAgentGuard(runId, deps, components)
+  const updateDuplicateAlarm = createDuplicateAlarmUpdater(runId, deps, components)
   const sources = {
     ...components,
     driver: settings.driver.name,
-    run: runId,
+    runId,
     defaultImage: settings.defaultImage,
     deployments: deployments.all,
-    refusalOf: (cluster: string) => refusals.get(cluster),
+    rejectionReasonOf: (cluster: string) => deploymentRejections.get(cluster),
     now,
   }
   let { enrollment } = deps
@@ -105,59 +114,62 @@ function createSyncServices(
     ...deps,
     api: authenticatedApi,
     status: () => collectStatus(sources),
-    changed,
+    changeNotifier,
     async apply(response, signal) {
       consoleRequests.apply(response.consoleRequests ?? [])
       await coordinator.refresh(signal)
-      power.set(response.isEnabled)
-      if (components.notices.apply(response.notices ?? [])) changed.notify()
-      const mayPollSoon = checkForDuplicate(response.formerRun)
-      return (await applyResponse(response, { ...components, log: deps.log, now })) && mayPollSoon
+      launchPolicy.setEnabled(response.isEnabled)
+      if (components.notices.apply(response.notices ?? [])) changeNotifier.notify()
+      const shouldDelayPoll = updateDuplicateAlarm(response.formerRun)
+      return (await applyResponse(response, { ...components, log: deps.log, now })) && !shouldDelayPoll
     },
     onEventsAcknowledged: events.confirm,
     async onTokenRejected() {
-      enrollment = await renewedEnrollment(settings.stateFolder, enrollment)
+      enrollment = await reloadEnrollmentOrThrow(settings.stateFolder, enrollment)
     },
     onConnectionChange(isConnected) {
       if (connection.isConnected === isConnected) return
       connection.isConnected = isConnected
-      changed.notify()
+      changeNotifier.notify()
     },
   })
   return [consoleRequests.service, syncService]
 }
 
 /**
- * Suspends launches while another agent uses the same key. The returned function reports whether the next poll may
- * follow immediately.
+ * Creates a function that raises or clears the duplicate-agent alarm, which suspends launches while another agent uses
+ * the same key. The function returns true if the next poll should be delayed.
  */
-function createDuplicateAgentGuard(runId: string, { clock, log }: AgentDeps, { reconciler }: AgentComponents) {
+function createDuplicateAlarmUpdater(runId: string, { clock, log }: AgentDeps, { reconciler }: AgentComponents) {
   const detectDuplicate = createDuplicateAgentDetector(runId)
-  return (formerRun: string | undefined): boolean => {
+  return (previousRunId: string | undefined): boolean => {
     const hadDuplicate = reconciler.state().alarm?.reason === 'other-agent'
-    const hasDuplicate = detectDuplicate(formerRun, clock.now())
+    const hasDuplicate = detectDuplicate(previousRunId, clock.now())
     if (hasDuplicate !== hadDuplicate) reconciler.dispatch({ type: 'duplicate-agent', isPresent: hasDuplicate })
     if (hasDuplicate && !hadDuplicate) log.error({}, 'another agent is using the same key; launches are suspended')
     // The two agents cancel each other's long polls, so both slow down once the problem has been reported.
-    return !(hasDuplicate && hadDuplicate)
+    return hasDuplicate && hadDuplicate
   }
 }
 
 /**
- * Reloads the enrollment, in case the agent was re-enrolled while running.
+ * Reloads the enrollment from disk after the coordinator has rejected the token, in case the agent was re-enrolled
+ * while running.
  *
- * @throws {AgentError} replaced - it was not re-enrolled
+ * @throws {AgentError} replaced - the agent has no new token for this cloud, so the cloud was removed or has a
+ * different agent
  */
-async function renewedEnrollment(stateFolder: string, current: Enrollment): Promise<Enrollment> {
+async function reloadEnrollmentOrThrow(stateFolder: string, current: Enrollment): Promise<Enrollment> {
   const latest = (await readEnrollment(stateFolder)) ?? current
   if (latest.agent.token !== current.agent.token && latest.agent.cloudId === current.agent.cloudId) return latest
-  // Persist this. Otherwise a restarted agent could delete its successor's machines before it reaches the coordinator.
+  // Persist that this agent was replaced. Otherwise, after a restart, it could delete its successor's machines before
+  // it reaches the coordinator.
   if (latest.agent.token === current.agent.token) await writeEnrollment(stateFolder, { ...latest, isReplaced: true })
-  throw replaced(current)
+  throw agentReplacedError(current)
 }
 
-function statusLine({ reconciler, deployments, power }: AgentComponents, isConnected: boolean): string {
+function statusLine({ reconciler, deployments, launchPolicy }: AgentComponents, isConnected: boolean): string {
   const machines = [...reconciler.state().records.values()].filter(mayExist).length
   const connection = isConnected ? '' : '; coordinator unreachable'
-  return `${machines} machines in ${deployments.all().size} clusters${power.isOn() ? '' : '; disabled'}${connection}`
+  return `${machines} machines in ${deployments.all().size} clusters${launchPolicy.isEnabled() ? '' : '; disabled'}${connection}`
 }

@@ -36,7 +36,7 @@ export interface AssignmentsDeps {
   readonly journal: Parameters<typeof openMachineStatuses>[0]
   readonly notices: Pick<ContextNotices, 'of' | 'all'>
   /** Fires when the state, the deployments or the notices change. */
-  readonly changed: Notifier
+  readonly changeNotifier: Notifier
   state(): Pick<AgentState, 'records'>
   deploymentOf(cluster: string): Deployment | undefined
   /** Called when a machine reports a new context state. */
@@ -56,9 +56,9 @@ const UNKNOWN_MEMBER_TIMEOUT_MS = 10_000
 
 /** Creates the assignment handler, which derives assignments from the agent's state and deployments. */
 export function createAssignments(deps: AssignmentsDeps): Assignments {
-  const { clock, changed } = deps
+  const { clock, changeNotifier } = deps
   const statuses = openMachineStatuses(deps.journal)
-  let known = new WeakMap<Deployment, Map<string, ServiceAssignment>>()
+  let assignmentCache = new WeakMap<Deployment, Map<string, ServiceAssignment>>()
   let cachedNotices = deps.notices.all()
 
   let index = indexMembers(deps.state())
@@ -70,34 +70,34 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     return index.members.get(`${cluster} ${peer}`)
   }
 
-  /** Cached per service, because thousands of machines may be polling. */
-  const serviceOf = (deployment: Deployment, service: string) => {
-    if (cachedNotices !== deps.notices.all()) known = new WeakMap()
+  /** Returns a service's assignment. It is cached, because thousands of machines may be polling. */
+  const cachedAssignmentOf = (deployment: Deployment, service: string) => {
+    if (cachedNotices !== deps.notices.all()) assignmentCache = new WeakMap()
     cachedNotices = deps.notices.all()
-    const services = known.get(deployment) ?? new Map<string, ServiceAssignment>()
-    known.set(deployment, services)
-    const found = services.get(service) ?? serviceAssignment(deployment, service, deps.notices)
-    services.set(service, found)
-    return found
+    const services = assignmentCache.get(deployment) ?? new Map<string, ServiceAssignment>()
+    assignmentCache.set(deployment, services)
+    const assignment = services.get(service) ?? serviceAssignment(deployment, service, deps.notices)
+    services.set(service, assignment)
+    return assignment
   }
 
   const assignmentOf = (cluster: string, peer: PeerId): Assignment | undefined => {
     const record = recordOf(cluster, peer)
     const deployment = deps.deploymentOf(cluster)
     if (record === undefined || deployment === undefined) return undefined
-    const { working, draining } = serviceOf(deployment, record.slot.service)
+    const { working, draining } = cachedAssignmentOf(deployment, record.slot.service)
     return isWorking(record) ? working : draining
   }
 
-  /** Returns undefined while the machine is up to date. */
+  /** Returns the update to send to a machine, or undefined while the machine is up to date. */
   const updatesOf = (cluster: string, peer: PeerId, request: AssignmentRequest): AssignmentResponse | undefined => {
     const assignment = assignmentOf(cluster, peer)
     const isNew = assignment?.digest !== request.received
-    const known = request.moveStatus
-    if (assignment === undefined || known === undefined) return isNew ? assignment : undefined
+    const knownMoveStatus = request.moveStatus
+    if (assignment === undefined || knownMoveStatus === undefined) return isNew ? assignment : undefined
     const [record, deployment] = [recordOf(cluster, peer), deps.deploymentOf(cluster)]
     const moveStatus = record && deployment && deps.moveResponseFor(record, deployment)
-    if (!isNew && moveStatus?.state === known?.state) return undefined
+    if (!isNew && moveStatus?.state === knownMoveStatus?.state) return undefined
     return moveStatus === undefined ? assignment : { ...assignment, moveStatus }
   }
 
@@ -105,7 +105,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const record = recordOf(cluster, peer)
     const deployment = deps.deploymentOf(cluster)
     if (record === undefined || deployment === undefined) return
-    const { working, draining } = serviceOf(deployment, record.slot.service)
+    const { working, draining } = cachedAssignmentOf(deployment, record.slot.service)
     const isCurrent = request.received === working.digest || request.received === draining.digest
     const context = isCurrent ? contextStatus(working, request) : statuses.of(record.name)?.context
     const status = { at: clock.now(), context, summary: request.summary }
@@ -120,7 +120,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const record = recordOf(cluster, peer)
     const deployment = deps.deploymentOf(cluster)
     if (!request.isDrained || record === undefined || deployment === undefined || isWorking(record)) return undefined
-    return request.received === serviceOf(deployment, record.slot.service).draining.digest ? record : undefined
+    return request.received === cachedAssignmentOf(deployment, record.slot.service).draining.digest ? record : undefined
   }
 
   return {
@@ -131,13 +131,13 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
       const timeoutMs = assignmentOf(cluster, peer) === undefined ? UNKNOWN_MEMBER_TIMEOUT_MS : request.waitMs
       recordStatus(cluster, peer, request)
       const deadline = timeoutSignal(clock, timeoutMs, signal)
-      let reported: InstanceRecord | undefined
+      let reportedRecord: InstanceRecord | undefined
       while (updatesOf(cluster, peer, request) === undefined && !deadline.signal.aborted) {
-        const next = changed.next(deadline.signal).catch(() => undefined)
+        const next = changeNotifier.next(deadline.signal).catch(() => undefined)
         const drained = drainedRecord(cluster, peer, request)
         // The machine may be selected for termination long after its poll began.
-        if (drained !== undefined && drained !== reported) deps.onDrained(drained)
-        reported = drained
+        if (drained !== undefined && drained !== reportedRecord) deps.onDrained(drained)
+        reportedRecord = drained
         await next
       }
       deadline.cancel()

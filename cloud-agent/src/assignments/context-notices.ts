@@ -26,9 +26,9 @@ export function openContextNotices(journal: Pick<Journal, 'getEntry' | 'setEntry
     decodeJson(StoredNotices, JSON.stringify(journal.getEntry(JOURNAL_KEY) ?? [])) ?? []
   return {
     of(id, version) {
-      const found = notices.find((item) => item.id === id && item.version === version)
-      if (found === undefined) return undefined
-      const { id: _id, version: _version, ...notice } = found
+      const storedNotice = notices.find((item) => item.id === id && item.version === version)
+      if (storedNotice === undefined) return undefined
+      const { id: _id, version: _version, ...notice } = storedNotice
       return notice
     },
     all: () => notices,

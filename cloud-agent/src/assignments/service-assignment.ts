@@ -22,14 +22,14 @@ export function serviceAssignment(
   notices: Pick<ContextNotices, 'of'>,
 ): ServiceAssignment {
   const service = definition.services.find((item) => item.name === name)
-  const found = bundle?.contexts.find(({ reference }) => reference === service?.context)
+  const bundledContext = bundle?.contexts.find(({ reference }) => reference === service?.context)
   if (bundle === undefined) return withVariants({ secrets: {} })
   const seed = new Secret(bundle.seed)
-  // The slash makes this name invalid in a context, so no context can obtain the backup key.
+  // Secret names in a context cannot contain a slash, so no context can obtain the backup key.
   const backupKey = clusterSecret(seed, `keep/${name}`).reveal()
   const keep = service?.keep === undefined ? {} : { keep: { folders: service.keep, key: backupKey } }
-  if (found === undefined) return withVariants({ secrets: {}, ...keep })
-  const { reference: _, ...template } = found
+  if (bundledContext === undefined) return withVariants({ secrets: {}, ...keep })
+  const { reference: _, ...template } = bundledContext
   // The owner's client has already validated the placeholders.
   const context = { ...template, text: renderServiceContext(template.text, service ?? {}).text ?? template.text }
   const secrets = secretNamesIn(context.text).map((item) => [item, clusterSecret(seed, item).reveal()] as const)

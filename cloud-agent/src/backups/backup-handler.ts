@@ -90,8 +90,8 @@ export function createBackupHandler(deps: BackupHandlerDeps): BackupHandler {
   /** Returns the intact backups that the caller has not excluded. Corrupt ones are deleted and reported. */
   const usableBackups = async ({ deployment, slot, except }: BackupQuery): Promise<readonly Backup[]> => {
     const store = storeOf(deployment, slot)
-    const damaged = await mutex(store.removeDamaged)
-    for (const { takenAt } of damaged) {
+    const damagedBackups = await mutex(store.removeDamaged)
+    for (const { takenAt } of damagedBackups) {
       log.error({ cluster: deployment.cluster, slot, takenAt }, 'deleted a corrupt backup')
       emitEvent(deployment, slot, `lost its backup from ${takenAt}, which was corrupted on the agent's disk`, true)
     }
@@ -133,12 +133,12 @@ export function createBackupHandler(deps: BackupHandlerDeps): BackupHandler {
     return { type: 'newest', copy: backup, isWaiting: false }
   }
 
-  const store = async (deployment: Deployment, request: StoreRequest): Promise<BackupResponse> => {
+  const storeChunk = async (deployment: Deployment, request: StoreRequest): Promise<BackupResponse> => {
     const { copy: backup, offset, piece: chunk } = request
     const { slot } = backup
     const slotStore = storeOf(deployment, slot)
     const [newest] = await slotStore.backups()
-    if (newest !== undefined && newest.slot.generation > slot.generation) throw refused('The machine was replaced')
+    if (newest !== undefined && newest.slot.generation > slot.generation) throw refusedError('The machine was replaced')
     if (newest === undefined) await requireFreeSlot(backupsFolder(deployment), slotFolderName(deployment, slot))
     const next = await mutex(() => slotStore.add(backup, offset, Buffer.from(chunk, 'base64url')))
     return { type: 'store', offset: next }
@@ -156,13 +156,13 @@ export function createBackupHandler(deps: BackupHandlerDeps): BackupHandler {
     }
     const slot = request.type === 'store' ? request.copy.slot : request.slot
     if (callerSlot !== undefined && !isSameSlot(callerSlot, slot))
-      throw refused('A machine can only access the backups of its own slot')
-    if (request.type === 'store') return await store(deployment, request)
+      throw refusedError('A machine can only access the backups of its own slot')
+    if (request.type === 'store') return await storeChunk(deployment, request)
     if (request.type === 'newest') {
       const query = { deployment, slot, except: request.except }
       return callerSlot === undefined ? await newestLocalBackup(query) : await newestAcrossClouds(query, node, signal)
     }
-    return await read(storeOf(deployment, slot), request)
+    return await readChunk(storeOf(deployment, slot), request)
   }
 
   return {
@@ -177,19 +177,19 @@ export function createBackupHandler(deps: BackupHandlerDeps): BackupHandler {
 
 /** @throws {MeshError} refused - the peer is neither a peer agent nor a machine of a service with `keep` */
 function callerOf({ mesh }: MeshNode, deployment: Deployment | undefined, peer: string): Caller {
-  if (deployment === undefined) throw refused('This cluster is not deployed to this agent')
+  if (deployment === undefined) throw refusedError('This cluster is not deployed to this agent')
   if (peerAgentsOf(deployment).some((item) => item.peer === peer)) return { deployment, slot: undefined }
   const slot = mesh.members().find((member) => member.peer === peer)?.slot
   const service = deployment.definition.services.find(({ name }) => name === slot?.service)
   if (slot === undefined || service?.keep === undefined)
-    throw refused('Only machines of a service with "keep" can use backups')
+    throw refusedError('Only machines of a service with "keep" can use backups')
   return { deployment, slot }
 }
 
 /** Folder name for a slot's backups. It omits the cloud for a singleton, so that backups follow it across clouds. */
 function slotFolderName({ definition }: Deployment, { service, cloud, slot }: ClusterSlot): string {
-  const found = definition.services.find(({ name }) => name === service)
-  const isSingleton = found?.kind === 'singleton' && (found.count ?? 1) === 1
+  const serviceDefinition = definition.services.find(({ name }) => name === service)
+  const isSingleton = serviceDefinition?.kind === 'singleton' && (serviceDefinition.count ?? 1) === 1
   return isSingleton ? `${service}.${slot}` : `${service}.${cloud}.${slot}`
 }
 
@@ -198,12 +198,12 @@ function isSameSlot(left: ClusterSlot, right: ClusterSlot): boolean {
   return isSameNumber && left.generation === right.generation
 }
 
-async function read(
+async function readChunk(
   store: BackupStore,
   { digest, offset }: Extract<BackupRequest, { readonly type: 'read' }>,
 ): Promise<BackupResponse> {
   const chunk = await store.read(digest, offset)
-  if (chunk === undefined) throw refused('Backup not found')
+  if (chunk === undefined) throw refusedError('Backup not found')
   return { type: 'read', piece: Buffer.from(chunk).toString('base64url') }
 }
 
@@ -216,14 +216,14 @@ async function storeCompleteBackup(store: BackupStore, backup: Backup, sealed: U
 /**
  * Enforces `MAX_SLOTS`.
  *
- * @param key - name of the slot's folder, which already exists if its first upload has started
+ * @param slotFolder - name of the slot's folder, which already exists if its first upload has started
  * @throws {MeshError} refused
  */
-async function requireFreeSlot(folder: string, key: string): Promise<void> {
-  const otherSlots = (await readdir(folder).catch(() => [])).filter((name) => name !== key)
-  if (otherSlots.length >= MAX_SLOTS) throw refused('The cluster has backups for too many slots')
+async function requireFreeSlot(folder: string, slotFolder: string): Promise<void> {
+  const otherSlots = (await readdir(folder).catch(() => [])).filter((name) => name !== slotFolder)
+  if (otherSlots.length >= MAX_SLOTS) throw refusedError('The cluster has backups for too many slots')
 }
 
-function refused(message: string): MeshError {
+function refusedError(message: string): MeshError {
   return new MeshError('refused', message)
 }

@@ -51,8 +51,8 @@ export function openBackupStore(folder: string): BackupStore {
   }
 
   /** Also removes partial files left behind by a crash. */
-  const keepOnly = async (kept: readonly Backup[]) => {
-    const isKept = (name: string) => kept.some(({ digest }) => name.startsWith(digest))
+  const keepOnly = async (retainedBackups: readonly Backup[]) => {
+    const isKept = (name: string) => retainedBackups.some(({ digest }) => name.startsWith(digest))
     for (const old of await backups()) if (!isKept(old.digest)) await deleteBackup(old)
     for (const name of await namesIn(folder)) if (!isKept(name)) await rm(join(folder, name), { force: true })
   }
@@ -76,9 +76,9 @@ export function openBackupStore(folder: string): BackupStore {
     async removeDamaged() {
       const all = await backups()
       const digests = await Promise.all(all.map(({ digest }) => digestOf(pathOf(digest))))
-      const damaged = all.filter(({ digest }, index) => digests[index] !== digest)
-      for (const backup of damaged) await deleteBackup(backup)
-      return damaged
+      const damagedBackups = all.filter(({ digest }, index) => digests[index] !== digest)
+      for (const backup of damagedBackups) await deleteBackup(backup)
+      return damagedBackups
     },
     async add(backup, offset, chunk) {
       await openPrivateFolder(folder)

@@ -59,7 +59,7 @@ export async function findNewestBackup(
       client.read(peer, slot, backup, deadline),
     )
     if (sealed !== undefined) return { copy: backup, sealed, unreachableClouds }
-    // This agent may have the only backup, so it is worth waiting for.
+    // That peer agent may have the only backup, so report its cloud as unreachable to make the machine wait for it.
     unreachableClouds.push(cloud)
   }
   return { copy: local, unreachableClouds }

@@ -26,7 +26,7 @@ import type { Reconciler } from '../reconciler/reconciler.ts'
 export interface BudgetController {
   readonly service: Service
   /** Why the budget blocks further workers at this price, or undefined if it does not. */
-  refusalOf(deployment: Deployment, price: Price | undefined): string | undefined
+  whyOverBudget(deployment: Deployment, price: Price | undefined): string | undefined
 }
 
 /** Dependencies of `createBudgetController`. */
@@ -70,7 +70,8 @@ export function createBudgetController(deps: BudgetControllerDeps): BudgetContro
   /**
    * Fetches the costs from the peer agents.
    *
-   * @returns whether this agent should emit budget events. Only the first reachable agent in definition order does
+   * @returns whether this agent should emit budget events, which is the job of the first reachable agent in the
+   * definition
    */
   const fetchPeerCosts = async (deployment: Deployment, since: string, signal: AbortSignal): Promise<boolean> => {
     const { cluster, definition, cloud } = deployment
@@ -95,7 +96,7 @@ export function createBudgetController(deps: BudgetControllerDeps): BudgetContro
     const before = (journal.getEntry(KEY_PREFIX + cluster) ?? 'open') as BudgetLevel
     if (level === before) return
     journal.setEntry(KEY_PREFIX + cluster, level)
-    // A reset at the start of a new period is only worth an event if launches were blocked.
+    // Emit an event for the budget's reset at the start of a new period only if launches were blocked.
     if (level === 'open' && before === 'near') return
     const text =
       level === 'spent' || before !== 'spent' ? formatBudgetStatus(budget, used, now) : 'Worker launches have resumed'
@@ -117,7 +118,7 @@ export function createBudgetController(deps: BudgetControllerDeps): BudgetContro
   }
 
   return {
-    refusalOf(deployment, price) {
+    whyOverBudget(deployment, price) {
       const { budget } = deployment.definition
       if (budget === undefined) return undefined
       const now = clock.now()

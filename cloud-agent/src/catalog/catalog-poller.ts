@@ -50,7 +50,7 @@ export interface CatalogPollerDeps {
   readonly clock: Clock
   readonly log: Log
   onAccount(account: CloudAccount): void
-  /** Called when polling recovers after a failure. The same fix may also have unblocked launches. */
+  /** Called when polling recovers after a failure. Whatever fixed the polling may also have unblocked launches. */
   onRecovered(): void
   onChange(): void
 }

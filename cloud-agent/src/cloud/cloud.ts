@@ -11,7 +11,7 @@ import type { CloudErrorCode } from './cloud-error.ts'
  */
 export interface Cloud {
   readonly traits: CloudTraits
-  /** Identifies the account that the credentials belong to. The agent stops launching if it changes. */
+  /** Identifies the account that the credentials belong to. The agent stops launching if the account changes. */
   account(signal: AbortSignal): Promise<CloudAccount>
   /** Returns the available flavors and images, and the remaining quota. */
   catalog(signal: AbortSignal): Promise<CloudCatalog>
@@ -71,7 +71,10 @@ export interface CloudAccount {
 export interface InstanceTags {
   /** `muster-` plus 20 characters. Serves as host name, tag and idempotency token; see `instance-name.ts`. */
   readonly name: string
-  /** The owning agent, so that several agents can share an account. At most 32 letters and digits. */
+  /**
+   * Tag of the agent that owns the resource, so that several agents can share an account. At most 32 letters and
+   * digits.
+   */
   readonly agent: string
 }
 

@@ -10,8 +10,8 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 export interface ConsoleRequests {
   readonly service: Service
   /**
-   * Starts handling the requests that are not already in flight. The coordinator redelivers each until it has a
-   * response.
+   * Starts handling the requests that are not already in flight. The coordinator redelivers each request until it gets
+   * a response.
    */
   apply(consoleRequests: readonly PendingConsoleRequest[]): void
 }

@@ -26,11 +26,11 @@ export const ListedMachine = Type.Object({
 })
 export type ListedMachine = Static<typeof ListedMachine>
 
-/** Joins the journal's records with the cloud's instances. @param agent - this agent's tag */
+/** Joins the journal's records with the cloud's instances. @param agentTag - this agent's tag */
 export function listMachines(
   { records, managedClusterTags }: Pick<AgentState, 'records' | 'managedClusterTags'>,
   instances: readonly Instance[],
-  agent: string,
+  agentTag: string,
 ): readonly ListedMachine[] {
   const allRecords = [...records.values()]
   const recorded = allRecords.map((record): ListedMachine => {
@@ -49,9 +49,9 @@ export function listMachines(
   const recordedIds = new Set(allRecords.map(({ instance }) => instance))
   const names = new Set(allRecords.map(({ name }) => name))
   const unrecorded = instances.flatMap(({ id, tags, state, addresses }): ListedMachine[] => {
-    if (tags === undefined || recordedIds.has(id) || (tags.agent === agent && names.has(tags.name))) return []
+    if (tags === undefined || recordedIds.has(id) || (tags.agent === agentTag && names.has(tags.name))) return []
     const isClusterManaged = managedClusterTags.has(parseInstanceName(tags.name)?.clusterTag ?? '')
-    const kind = tags.agent !== agent ? 'foreign' : isClusterManaged ? 'surplus' : 'former'
+    const kind = tags.agent !== agentTag ? 'foreign' : isClusterManaged ? 'surplus' : 'former'
     return [{ kind, name: tags.name, instance: id, state, addresses: [...addresses] }]
   })
   return [...recorded.toSorted(byMachine), ...unrecorded.toSorted(byMachine)]

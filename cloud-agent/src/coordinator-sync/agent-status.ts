@@ -33,11 +33,11 @@ import { scalingTargetReport } from './scaling-report.ts'
 export interface StatusSources {
   readonly driver: string
   /** Random ID of this run of the agent; see `CloudReport`. */
-  readonly run: string
+  readonly runId: string
   readonly defaultImage: string | undefined
   readonly reconciler: Pick<Reconciler, 'state'>
   readonly instanceCache: InstanceCache
-  readonly clusters: Pick<ClusterNodes, 'addresses' | 'problemOf' | 'nodeOf'>
+  readonly clusterNodes: Pick<ClusterNodes, 'addresses' | 'problemOf' | 'nodeOf'>
   readonly assignments: Pick<Assignments, 'statusOf'>
   readonly catalogPoller: Pick<CatalogPoller, 'current' | 'problem'>
   readonly events: Pick<EventLog, 'pending'>
@@ -47,9 +47,9 @@ export interface StatusSources {
   readonly scaling: Pick<ScalingTargets, 'of'>
   deployments(): ReadonlyMap<string, Deployment>
   /** Why the cluster's latest deployment was rejected, if it was. */
-  refusalOf(cluster: string): string | undefined
+  rejectionReasonOf(cluster: string): string | undefined
   /** Whether the owner has enabled launches in this cloud, and the owner's limits. */
-  readonly power: { isOn(): boolean; limits(): CloudLimits }
+  readonly launchPolicy: { isEnabled(): boolean; limits(): CloudLimits }
   readonly users: Pick<CloudUsers, 'report'>
   /** Epoch milliseconds. */
   now(): number
@@ -59,13 +59,13 @@ const MAX_ADDRESSES = 8
 
 /** Collects the agent's full current status for the coordinator. */
 export function collectStatus(sources: StatusSources): AgentStatus {
-  const { reconciler, instanceCache, catalogPoller, defaultImage, power } = sources
+  const { reconciler, instanceCache, catalogPoller, defaultImage, launchPolicy } = sources
   const deployments = [...sources.deployments().values()]
   const catalog = catalogPoller.current()
   const { maxUserDataBytes, hasSpot } = instanceCache.cloud.traits
   const state = reconciler.state()
   const { records } = state
-  const limits = power.limits()
+  const limits = launchPolicy.limits()
   const inputs = { defaultImage, maxUserDataBytes, hasSpot }
   const now = sources.now()
   const usage = usageOf(state, now, limits.userOf)
@@ -75,7 +75,7 @@ export function collectStatus(sources: StatusSources): AgentStatus {
     report: cloudReport(sources),
     catalog: catalog && toWireCatalog(catalog, inputs),
     clusters: deployments.map((deployment) =>
-      reportOf(deployment, byCluster.get(deployment.cluster) ?? [], usage, sources),
+      buildClusterReport(deployment, byCluster.get(deployment.cluster) ?? [], usage, sources),
     ),
     costs: deployments.flatMap(({ cluster }) =>
       clusterCosts(state, cluster, byCluster.get(cluster) ?? [], reportedUntil(now)).map((day) => ({
@@ -84,7 +84,7 @@ export function collectStatus(sources: StatusSources): AgentStatus {
       })),
     ),
     events: [...sources.events.pending()],
-    isEnabled: sources.power.isOn(),
+    isEnabled: sources.launchPolicy.isEnabled(),
     received: deployments.map(({ cluster, revision }) => ({ cluster, revision })),
     amendments: deployments.flatMap(({ amendment }) => amendment?.signed ?? []).slice(0, MAX_AMENDMENTS),
     failovers: deployments
@@ -98,20 +98,20 @@ export function collectStatus(sources: StatusSources): AgentStatus {
 }
 
 function cloudReport(sources: StatusSources): CloudReport {
-  const { driver, run, clusters, reconciler, catalogPoller, users, signedUsers, power, now } = sources
+  const { driver, runId, clusterNodes, reconciler, catalogPoller, users, signedUsers, launchPolicy, now } = sources
   const state = reconciler.state()
   const { account } = state
   return {
     driver,
     program: PROGRAM,
-    run,
-    addresses: clusters.addresses().slice(0, MAX_ADDRESSES),
+    run: runId,
+    addresses: clusterNodes.addresses().slice(0, MAX_ADDRESSES),
     ...(account === undefined
       ? {}
       : { account: { id: account.id, ...(account.region === undefined ? {} : { region: account.region }) } }),
     problems: cloudProblems(state, catalogPoller.problem()),
     machines: [...state.records.values()].filter(mayExist).length,
-    users: users.report(state, now(), power.limits().userOf),
+    users: users.report(state, now(), launchPolicy.limits().userOf),
     ...(signedUsers === undefined ? {} : { access: signedUsers.version() }),
   }
 }
@@ -123,9 +123,9 @@ export type ReportSources = Pick<
   | 'instanceCache'
   | 'scaling'
   | 'assignments'
-  | 'clusters'
-  | 'refusalOf'
-  | 'power'
+  | 'clusterNodes'
+  | 'rejectionReasonOf'
+  | 'launchPolicy'
   | 'catalogPoller'
   | 'now'
 >
@@ -136,18 +136,18 @@ export type ReportSources = Pick<
  * @param records - the cluster's records
  * @param usage - usage of the whole cloud
  */
-export function reportOf(
+export function buildClusterReport(
   deployment: Deployment,
   records: readonly InstanceRecord[],
   usage: Usage,
   sources: ReportSources,
 ): ClusterReport {
-  const { reconciler, instanceCache, assignments, clusters, scaling } = sources
+  const { reconciler, instanceCache, assignments, clusterNodes, scaling } = sources
   const { cluster, revision } = deployment
   const state = reconciler.state()
-  const limits = sources.power.limits()
+  const limits = sources.launchPolicy.limits()
   const contextOf = (record: string) => assignments.statusOf(record)?.context
-  const mesh = clusters.nodeOf(cluster)?.mesh
+  const mesh = clusterNodes.nodeOf(cluster)?.mesh
   const inputs: MachineLookups = {
     instance: instanceCache.instance,
     contextOf,
@@ -155,7 +155,9 @@ export function reportOf(
     whyPending: (record) => whyPending(state, usage, record, { limits, now: sources.now() }),
   }
   const problem =
-    sources.refusalOf(cluster) ?? clusters.problemOf(cluster) ?? whyOverSpendingLimit(limits, usage, cluster)
+    sources.rejectionReasonOf(cluster) ??
+    clusterNodes.problemOf(cluster) ??
+    whyOverSpendingLimit(limits, usage, cluster)
   const latestTargets = isAutoscaled(deployment) ? scaling.of(cluster) : undefined
   const needed = latestTargets?.targets.map((target) =>
     scalingTargetReport(deployment, target, sources.catalogPoller.current()?.flavors ?? [], limits),

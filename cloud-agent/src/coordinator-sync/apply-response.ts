@@ -17,8 +17,8 @@ export interface ResponseTargets {
   readonly keyrings: Pick<OwnerKeyrings, 'apply' | 'prune' | 'adopt'>
   readonly signedUsers: Pick<SignedUsers, 'apply' | 'pendingTransfer'> | undefined
   readonly owner: Pick<CloudOwner, 'applyTransfer'>
-  /** Why the latest deployment was rejected, by cluster ID. */
-  readonly refusals: Map<string, string>
+  /** The rejection message for each cluster whose latest deployment was rejected, by cluster ID. */
+  readonly deploymentRejections: Map<string, string>
   readonly log: Log
   now(): number
 }
@@ -29,24 +29,24 @@ export interface ResponseTargets {
  * @returns whether all of it was applied
  */
 export async function applyResponse(response: AgentExchangeResponse, targets: ResponseTargets): Promise<boolean> {
-  const { deployments, reconciler, events, refusals, keyrings, signedUsers } = targets
+  const { deployments, reconciler, events, deploymentRejections, keyrings, signedUsers } = targets
   const isOwnerVerified = applyOwnership(response, targets)
   const isAccessListValid = signedUsers?.apply(response.access) ?? true
   let isApplied = isOwnerVerified && isAccessListValid
   for (const request of response.deployments) {
-    const refusal = await deployments.accept(request)
-    isApplied &&= refusal === undefined
-    const text = refusal === undefined ? undefined : `Revision ${request.revision} was rejected: ${refusal.message}`
-    if (text === undefined) refusals.delete(request.cluster)
-    else if (refusals.get(request.cluster) !== text) {
-      refusals.set(request.cluster, text)
+    const rejection = await deployments.accept(request)
+    isApplied &&= rejection === undefined
+    const text = rejection === undefined ? undefined : `Revision ${request.revision} was rejected: ${rejection.message}`
+    if (text === undefined) deploymentRejections.delete(request.cluster)
+    else if (deploymentRejections.get(request.cluster) !== text) {
+      deploymentRejections.set(request.cluster, text)
       events.add({ cluster: request.cluster, at: isoTime(targets.now()), text, isProblem: true })
     }
   }
   for (const cluster of response.ended) {
     const hasRecords = recordsOf(reconciler.state(), cluster).length > 0
-    // Keep the deployment while machines remain. Terminating them requires a signed deployment, so they would leak
-    // without it.
+    // Keep the deployment while machines remain. Terminating machines requires a signed deployment, so they would
+    // otherwise leak.
     isApplied &&= !hasRecords
     if (!hasRecords) deployments.forget(cluster)
   }
@@ -56,15 +56,15 @@ export async function applyResponse(response: AgentExchangeResponse, targets: Re
 
 /** Applies newer keyrings and any ownership transfer. @returns false if the transfer could not be verified */
 function applyOwnership(
-  { newOwner, keyrings: newer = [] }: AgentExchangeResponse,
+  { newOwner, keyrings: newerKeyrings = [] }: AgentExchangeResponse,
   { keyrings, signedUsers, owner, log }: ResponseTargets,
 ): boolean {
   const applyTransfer = () =>
     newOwner === undefined || signedUsers === undefined || owner.applyTransfer(newOwner, { keyrings, signedUsers })
-  // Try both before and after the keyring update, because the update may remove or add the client that signed the
-  // transfer.
+  // Try the transfer both before and after the keyring update, because the update may remove or add the client that
+  // signed the transfer.
   const isTransferApplied = applyTransfer()
-  keyrings.apply(newer)
+  keyrings.apply(newerKeyrings)
   if (isTransferApplied || applyTransfer()) return true
   log.error(
     {},

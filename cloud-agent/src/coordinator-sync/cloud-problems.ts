@@ -32,7 +32,7 @@ export function cloudProblems(
   catalog: CatalogProblem | undefined,
 ): CloudProblem[] {
   const { alarm, backoffs } = state
-  const found = [
+  const problems = [
     ...(alarm === undefined ? [] : [{ code: alarm.reason, since: alarm.since, ...ALARMS[alarm.reason] }]),
     ...orphanProblems(state),
     ...(catalog === undefined ? [] : [catalog]),
@@ -43,7 +43,7 @@ export function cloudProblems(
       message: scope === 'cloud' || scope === 'quota' ? message : `${scope}: ${message}`,
     })),
   ]
-  return found
+  return problems
     .toSorted((left, right) => left.since - right.since)
     .slice(0, MAX_PROBLEMS)
     .map(

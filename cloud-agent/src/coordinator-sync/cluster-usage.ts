@@ -12,7 +12,7 @@ const MAX_REPORT_AGE_MS = 120_000
 /**
  * Summarizes a cluster's demand, machine counts and hourly cost in this cloud.
  *
- * @param known - the head's latest targets, if the cluster has a queue
+ * @param latestTargets - the head's latest targets, if the cluster has a queue
  */
 export function clusterUsage(
   deployment: Deployment,

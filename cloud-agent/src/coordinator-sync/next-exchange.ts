@@ -18,7 +18,7 @@ export interface AcknowledgedStatus {
   readonly report: string
   readonly catalog: string
   readonly clusters: ReadonlyMap<string, string>
-  /** Keyed by `CLUSTER DAY`. */
+  /** Daily costs, keyed by cluster ID and day, separated by a space. */
   readonly costs: ReadonlyMap<string, string>
   /** Amendments and failovers. */
   readonly changes: string
@@ -105,8 +105,8 @@ function changedDays(all: readonly ClusterDayCosts[], acknowledged: Acknowledged
     key: `${item.cluster} ${item.day}`,
     text: JSON.stringify(item.services),
   }))
-  const changed = texts.filter(({ key, text }) => acknowledged.get(key) !== text)
-  const sent = new Set(changed.slice(0, MAX_REPORTED_DAYS))
+  const changedCosts = texts.filter(({ key, text }) => acknowledged.get(key) !== text)
+  const sent = new Set(changedCosts.slice(0, MAX_REPORTED_DAYS))
   const baseline = texts.flatMap((item) => {
     const text = sent.has(item) ? item.text : acknowledged.get(item.key)
     return text === undefined ? [] : [[item.key, text] as const]

@@ -27,7 +27,7 @@ export interface SyncDeps {
   readonly api: () => Pick<CloudsApi, 'exchange'>
   readonly status: () => AgentStatus
   /** Fires when the status may have changed. */
-  readonly changed: Notifier
+  readonly changeNotifier: Notifier
   /** Applies a response. @returns whether all of it was applied; if not, the next request is delayed */
   readonly apply: (response: AgentExchangeResponse, signal: AbortSignal) => Promise<boolean>
   /** Called when the coordinator has stored all events up to this number. */
@@ -57,7 +57,7 @@ const MAX_COOLDOWN_MS = 60_000
  * deployments. A local change interrupts the poll. The rest of the agent keeps working while the coordinator is down.
  */
 export function createSyncService(deps: SyncDeps): Service {
-  const { clock, random, log, changed } = deps
+  const { clock, random, log, changeNotifier } = deps
   const pace = createPace(clock, RATE_LIMIT)
   let acknowledged: AcknowledgedStatus = NOTHING_ACKNOWLEDGED
   let failures = 0
@@ -85,7 +85,7 @@ export function createSyncService(deps: SyncDeps): Service {
   /** Waits until the coordinator responds or the local status changes. */
   const longPoll = async (next: NextExchange, signal: AbortSignal) => {
     const nextChange = async (pollSignal: AbortSignal) => {
-      await changed.next(pollSignal)
+      await changeNotifier.next(pollSignal)
       await clock.sleep(DEBOUNCE_MS, pollSignal)
     }
     const isOver = () => nextExchange(deps.status(), acknowledged).hasChanged

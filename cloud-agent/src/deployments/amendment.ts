@@ -1,4 +1,4 @@
-import { machinesAfter } from '@muster/clusters/operations/replacements.ts'
+import { machinesAfterAmendment } from '@muster/clusters/operations/replacements.ts'
 import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { readStatement } from '@muster/protocol/orders/statement.ts'
 import { Amendment } from '@muster/protocol/wire/clusters/cluster-orders.ts'
@@ -41,7 +41,7 @@ export function amendDeployment(deployment: Deployment, verified: VerifiedAmendm
   if (change.type === 'end') return { ...deployment, isTerminating: true, amendment: verified }
   const { drained, isPaused = deployment.isPaused, leaving: evacuatingClouds, destination: preferredCloud } = change
   const migration = evacuatingClouds === undefined ? {} : { evacuatingClouds, preferredCloud }
-  const machines = machinesAfter(deployment, verified.content)
+  const machines = machinesAfterAmendment(deployment, verified.content)
   return { ...deployment, machines, drained, isPaused, ...migration, amendment: verified }
 }
 

@@ -53,7 +53,7 @@ export interface Deployments {
   /** Deletes everything stored for a cluster that has fully terminated. */
   forget(cluster: string): void
   /** Number of deployments rejected since the agent started. */
-  refusals(): number
+  rejectionCount(): number
 }
 
 /** Dependencies of `openDeployments`. */
@@ -61,7 +61,7 @@ export interface DeploymentsDeps {
   readonly journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>
   readonly recipient: Recipient
   /** Access control: returns why a new cluster's owner may not use this cloud, or undefined if access is allowed. */
-  readonly users: { refusalOf(deployment: Deployment): string | undefined }
+  readonly users: { whyAccessDenied(deployment: Deployment): string | undefined }
   readonly log: Log
   /** Called when a deployment is accepted, changed or deleted. */
   onChange(cluster: string): void
@@ -79,11 +79,11 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
   /** The deployments as signed by the coordinator. */
   const signed = new Map<string, Deployment>()
   const effective = new Map<string, Deployment>()
-  let refusals = 0
+  let rejectionCount = 0
   const store = (deployment: Deployment, changes: DeploymentChanges) => {
-    const changed = effectiveDeployment(deployment, changes)
+    const updatedDeployment = effectiveDeployment(deployment, changes)
     signed.set(deployment.cluster, deployment)
-    effective.set(deployment.cluster, changed)
+    effective.set(deployment.cluster, updatedDeployment)
   }
   const failoversOf = (cluster: string) => effective.get(cluster)?.failovers ?? []
   const stored = (name: string) => decodeJson(DeploymentRequest, JSON.stringify(journal.getEntry(name) ?? null))
@@ -102,8 +102,8 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
   const openAllowed = async (request: DeploymentRequest) => {
     const opened = await tryOpen(request, recipient)
     if (opened instanceof CodedError || opened.isTerminating || signed.has(opened.cluster)) return opened
-    const refusal = deps.users.refusalOf(opened)
-    return refusal === undefined ? opened : new DeploymentError('not-allowed', refusal)
+    const denialReason = deps.users.whyAccessDenied(opened)
+    return denialReason === undefined ? opened : new DeploymentError('not-allowed', denialReason)
   }
 
   return {
@@ -114,7 +114,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
       if (request.revision <= revisionOf()) return undefined
       const opened = await openAllowed(request)
       if (opened instanceof CodedError) {
-        refusals += 1
+        rejectionCount += 1
         log.error({ cluster: request.cluster, revision: request.revision, error: opened }, 'rejected a deployment')
         return opened
       }
@@ -176,7 +176,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
       signed.delete(cluster)
       if (effective.delete(cluster)) deps.onChange(cluster)
     },
-    refusals: () => refusals,
+    rejectionCount: () => rejectionCount,
   }
 }
 

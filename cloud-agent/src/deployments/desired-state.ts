@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { movedGeneration } from '@muster/clusters/failover/failovers.ts'
+import { lastMoveGeneration } from '@muster/clusters/failover/failovers.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { instanceName } from '../cloud/instance-name.ts'
@@ -64,7 +64,7 @@ function hasMoved(deployment: Deployment, service: string): boolean {
  * previous cloud is unreachable.
  */
 export function lastUsedGeneration(deployment: Deployment, service: string): number {
-  return Math.max(movedGeneration(deployment.machines, service), lastFailoverGeneration(deployment, service))
+  return Math.max(lastMoveGeneration(deployment.machines, service), lastFailoverGeneration(deployment, service))
 }
 
 /** How many machines of a service are desired in other clouds but not ready yet. */

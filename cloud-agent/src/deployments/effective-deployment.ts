@@ -1,4 +1,4 @@
-import { applyFailovers, generationOfMove } from '@muster/clusters/failover/failovers.ts'
+import { applyFailovers, baseGenerationOfRevision } from '@muster/clusters/failover/failovers.ts'
 import type { Failover } from '@muster/protocol/wire/clusters/deployments.ts'
 import { amendDeployment, type VerifiedAmendment } from './amendment.ts'
 import type { Deployment } from './open-deployment.ts'
@@ -22,9 +22,9 @@ export interface DeploymentChanges {
  * @throws {DeployError} count-refused - the definition does not allow the amendment
  */
 export function effectiveDeployment(signed: Deployment, { amendment, failovers }: DeploymentChanges): Deployment {
-  // Earlier failovers are applied before the amendment, because an owner who replaced a lost machine had already seen
-  // them.
-  const precedesAmendment = ({ generation }: Failover) => generation < generationOfMove(signed.revision + 1)
+  // Earlier failovers are applied before the amendment, because the owner already knew about them when replacing a lost
+  // machine.
+  const precedesAmendment = ({ generation }: Failover) => generation < baseGenerationOfRevision(signed.revision + 1)
   const failedOver = { ...signed, failovers, machines: applyFailovers(signed, failovers.filter(precedesAmendment)) }
   const amended = amendment === undefined ? failedOver : amendDeployment(failedOver, amendment)
   const later = failovers.filter((item) => !precedesAmendment(item))

@@ -135,7 +135,7 @@ async function openBundle(
   const bundle = decodeJson(ContextBundle, await openSealed(sealingSecret, sealed))
   if (bundle === undefined)
     throw new DeploymentError('sealed', 'The contexts are in a format that this version does not support')
-  // Sealing does not authenticate, so the bundle could belong to a different cluster.
+  // Encryption does not authenticate the sender, so the bundle could belong to a different cluster.
   if (bundle.cluster !== cluster) throw forged('the cluster ID in its contexts')
   return bundle
 }

@@ -13,8 +13,8 @@ export const Enrollment = Type.Object({
   /** Peer ID of the key that was enrolled. Missing in files from earlier versions. */
   peer: Type.Optional(Type.String()),
   /**
-   * Set once the coordinator reports that the cloud was removed or has a new agent. Two agents would delete each
-   * other's machines.
+   * Set once the coordinator reports that the cloud was removed or has a new agent. This agent then refuses to run,
+   * because two agents would delete each other's machines.
    */
   isReplaced: Type.Boolean(),
 })
@@ -56,12 +56,12 @@ export async function requireEnrollment(stateFolder: string): Promise<Enrollment
       hint: 'Get a token with "muster cloud add NAME", then run "muster-cloud-agent enroll" on this host.',
     })
   }
-  if (enrollment.isReplaced) throw replaced(enrollment)
+  if (enrollment.isReplaced) throw agentReplacedError(enrollment)
   return enrollment
 }
 
-/** The error for an agent that has been replaced, or whose cloud was removed. */
-export function replaced({ agent, coordinatorUrl }: Enrollment): AgentError {
+/** Builds the error for an agent that has been replaced, or whose cloud was removed. */
+export function agentReplacedError({ agent, coordinatorUrl }: Enrollment): AgentError {
   return new AgentError('replaced', `${coordinatorUrl} no longer recognizes this agent for ${agent.name}`, {
     hint: 'The cloud was removed or has a different agent. To use this agent instead, enroll it again with a new token.',
   })

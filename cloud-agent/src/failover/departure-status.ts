@@ -17,11 +17,11 @@ export function departureStatus(
   const { cluster } = deployment
   const hasSameRevision = deployment.revision === revision && amendmentNumberOf(deployment) >= amendment
   const isUpToDate = deployment.revision > revision || hasSameRevision
-  // Do not confirm while there is a later failover that the caller does not know about.
+  // Do not confirm the departure while there is a later failover that the caller does not know about.
   const hasUnknownFailover = deployment.failovers.some(
     (item) => item.service === service && item.generation > generation,
   )
-  // Nothing is certain before the first poll, or while a previous agent's machines exist.
+  // The departure cannot be confirmed before the first poll of the cloud, or while a previous agent's machines exist.
   const hasOrphans = mayHaveOrphans(state, cluster)
   const hasRecord = recordsOf(state, cluster).some(({ slot }) => slot.service === service)
   const isDesired = (machinesHere(deployment, service)?.count ?? 0) > 0

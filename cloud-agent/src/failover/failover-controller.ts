@@ -20,7 +20,7 @@ import { canPreempt, whyUnschedulable } from './singleton-capacity.ts'
 export interface FailoverControllerDeps {
   readonly clock: Clock
   /** Fires when deployments or instance records change. */
-  readonly changed: Notifier
+  readonly changeNotifier: Notifier
   readonly identity: Identity
   readonly reconciler: Pick<Reconciler, 'state'>
   readonly deployments: Pick<Deployments, 'all' | 'rawRequestOf' | 'failover'>
@@ -40,22 +40,23 @@ const MIN_INTERVAL_MS = 2_000
  * one. Also sends every failover to the peer agents until each has acknowledged it.
  */
 export function createFailoverController(deps: FailoverControllerDeps): Service {
-  const { clock, changed, reconciler, deployments, events } = deps
+  const { clock, changeNotifier, reconciler, deployments, events } = deps
   /** When each service became unschedulable here. */
   const unschedulableSince = new Map<string, number>()
   /** Signatures of the failovers that each peer agent has acknowledged, by cluster and peer. */
-  const acknowledged = new Map<string, ReadonlySet<string>>()
+  const acknowledgedFailovers = new Map<string, ReadonlySet<string>>()
 
-  const forgetEnded = () => {
-    for (const cache of [unschedulableSince, acknowledged]) {
+  const forgetTerminatedClusters = () => {
+    for (const cache of [unschedulableSince, acknowledgedFailovers]) {
       for (const key of cache.keys()) if (!deployments.all().has(key.split(' ')[0] ?? '')) cache.delete(key)
     }
   }
 
   const currentInputs = () => ({ state: reconciler.state(), limits: deps.limits(), now: clock.now() })
-  const reasonOf = (deployment: Deployment, service: string) => whyUnschedulable(deployment, service, currentInputs())
+  const unschedulableReasonOf = (deployment: Deployment, service: string) =>
+    whyUnschedulable(deployment, service, currentInputs())
 
-  const isDue = ({ cluster }: Deployment, service: string, reason: string | undefined) => {
+  const isFailoverDue = ({ cluster }: Deployment, service: string, reason: string | undefined) => {
     const key = `${cluster} ${service}`
     if (reason === undefined) return unschedulableSince.delete(key) && false
     const startedAt = unschedulableSince.get(key) ?? clock.now()
@@ -67,9 +68,10 @@ export function createFailoverController(deps: FailoverControllerDeps): Service 
    * Starts the failover after checking again that it is needed. While the target was being chosen, capacity may have
    * freed up or the deployment may have changed.
    */
-  const failover = (deployment: Deployment, service: string, cloud: string) => {
+  const startFailover = (deployment: Deployment, service: string, cloud: string) => {
     const { cluster } = deployment
-    const reason = deployments.all().get(cluster) === deployment ? reasonOf(deployment, service) : undefined
+    const reason =
+      deployments.all().get(cluster) === deployment ? unschedulableReasonOf(deployment, service) : undefined
     if (reason === undefined) return
     const lastGeneration = Math.max(
       lastUsedGeneration(deployment, service),
@@ -96,10 +98,10 @@ export function createFailoverController(deps: FailoverControllerDeps): Service 
     return canPreempt(deployment, service, currentInputs()) ? undefined : preemptingCloud
   }
 
-  const announce = async ({ cluster, failovers }: Deployment, peerAgent: PeerAgent, signal: AbortSignal) => {
+  const announceFailovers = async ({ cluster, failovers }: Deployment, peerAgent: PeerAgent, signal: AbortSignal) => {
     const key = `${cluster} ${peerAgent.peer}`
     const ackedSignatures = new Set(
-      failovers.map(({ signature }) => signature).filter((item) => acknowledged.get(key)?.has(item)),
+      failovers.map(({ signature }) => signature).filter((item) => acknowledgedFailovers.get(key)?.has(item)),
     )
     for (const item of failovers) {
       if (ackedSignatures.has(item.signature)) continue
@@ -107,19 +109,21 @@ export function createFailoverController(deps: FailoverControllerDeps): Service 
       if (response?.isFollowed !== true) break
       ackedSignatures.add(item.signature)
     }
-    if (ackedSignatures.size === 0) acknowledged.delete(key)
-    else acknowledged.set(key, ackedSignatures)
+    if (ackedSignatures.size === 0) acknowledgedFailovers.delete(key)
+    else acknowledgedFailovers.set(key, ackedSignatures)
   }
 
   const poll = async (deployment: Deployment, signal: AbortSignal) => {
     for (const { name } of deployment.definition.services) {
-      if (!isDue(deployment, name, reasonOf(deployment, name))) continue
+      if (!isFailoverDue(deployment, name, unschedulableReasonOf(deployment, name))) continue
       if (deployment.failovers.length >= MAX_FAILOVERS) continue
       const cloud = await findTargetCloud(deployment, name, signal)
-      if (cloud !== undefined) failover(deployment, name, cloud)
+      if (cloud !== undefined) startFailover(deployment, name, cloud)
     }
-    const latest = deployments.all().get(deployment.cluster) ?? deployment
-    await Promise.all(peerAgentsOf(latest).map((peerAgent) => announce(latest, peerAgent, signal)))
+    const latestDeployment = deployments.all().get(deployment.cluster) ?? deployment
+    await Promise.all(
+      peerAgentsOf(latestDeployment).map((peerAgent) => announceFailovers(latestDeployment, peerAgent, signal)),
+    )
   }
 
   return {
@@ -128,10 +132,10 @@ export function createFailoverController(deps: FailoverControllerDeps): Service 
       ready()
       const runOnce = async () => {
         for (const deployment of [...deployments.all().values()]) await poll(deployment, signal)
-        forgetEnded()
+        forgetTerminatedClusters()
         await clock.sleep(MIN_INTERVAL_MS, signal)
       }
-      await runOnNotify(runOnce, { notifier: changed, intervalMs: POLL_INTERVAL_MS, clock, signal })
+      await runOnNotify(runOnce, { notifier: changeNotifier, intervalMs: POLL_INTERVAL_MS, clock, signal })
     },
   }
 }

@@ -14,8 +14,8 @@ import { type PeerAgent, peerAgentsOf, requestAfterSync, type SendToPeer } from 
 import { previousLocations } from './previous-locations.ts'
 
 /**
- * Prevents a singleton from running twice after it moves to this cloud. It launches only once the previous cloud's
- * agent, or the owner, has confirmed that the old machine is gone.
+ * Prevents a singleton from running twice after it moves to this cloud. The singleton launches only once the previous
+ * cloud's agent, or the owner, has confirmed that the old machine is gone.
  */
 export interface FailoverFence {
   readonly service: Service
@@ -27,7 +27,7 @@ export interface FailoverFence {
 export interface FailoverFenceDeps {
   readonly clock: Clock
   /** Fires when deployments or instance records change. */
-  readonly changed: Notifier
+  readonly changeNotifier: Notifier
   readonly journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>
   readonly deployments: Pick<Deployments, 'all' | 'rawRequestOf'>
   readonly events: Pick<EventLog, 'add'>
@@ -44,7 +44,7 @@ const KEY_PREFIX = 'left '
 /** Creates the fence. Confirmations are stored in the journal, with the revision that they apply to. */
 export function createFailoverFence({
   clock,
-  changed,
+  changeNotifier,
   journal,
   deployments,
   events,
@@ -74,7 +74,8 @@ export function createFailoverFence({
   const checkPreviousCloud = async (deployment: Deployment, previous: DeployedMachines, signal: AbortSignal) => {
     const { cluster, revision } = deployment
     const peerAgent = peerAgentsOf(deployment).find((item) => item.cloud === previous.cloud)
-    // Only an agent that has this deployment can confirm. An agent with an older one might relaunch the machine.
+    // Only an agent that has this deployment can confirm that the machine is gone. An agent with an older deployment
+    // might relaunch the machine.
     const response = peerAgent && (await requestDeparture(deployment, peerAgent, previous.service, signal))
     if (response === undefined) {
       if (previous.isLost !== true) reportUnreachable(deployment, previous)
@@ -84,7 +85,7 @@ export function createFailoverFence({
     // A newer revision may have moved the service back in the meantime.
     if (!response.isLeft || deployments.all().get(cluster)?.revision !== revision) return
     journal.setEntry(KEY_PREFIX + cluster, { ...confirmationsOf(cluster), [locationKey(previous)]: revision })
-    changed.notify()
+    changeNotifier.notify()
   }
 
   const requestDeparture = (deployment: Deployment, peerAgent: PeerAgent, service: string, signal: AbortSignal) => {
@@ -122,7 +123,7 @@ export function createFailoverFence({
           }
           await clock.sleep(MIN_INTERVAL_MS, signal)
         }
-        await runOnNotify(runOnce, { notifier: changed, intervalMs: POLL_INTERVAL_MS, clock, signal })
+        await runOnNotify(runOnce, { notifier: changeNotifier, intervalMs: POLL_INTERVAL_MS, clock, signal })
       },
     },
   }

@@ -1,4 +1,4 @@
-import { isSingleInstance } from '@muster/clusters/failover/single-instance.ts'
+import { isSingletonService } from '@muster/clusters/failover/singletons.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 
@@ -10,6 +10,6 @@ export function previousLocations(
   const serviceDefinition = definition.services.find(({ name }) => name === service)
   const serviceEntries = machines.filter((item) => item.service === service)
   const isHere = serviceEntries.some((item) => item.cloud === cloud && item.count > 0)
-  if (serviceDefinition === undefined || !isSingleInstance(serviceDefinition) || !isHere) return []
+  if (serviceDefinition === undefined || !isSingletonService(serviceDefinition) || !isHere) return []
   return serviceEntries.filter((item) => item.cloud !== cloud && item.leftIn !== undefined)
 }

@@ -1,4 +1,4 @@
-import { isSingleInstance } from '@muster/clusters/failover/single-instance.ts'
+import { isSingletonService } from '@muster/clusters/failover/singletons.ts'
 import type { Quota } from '../cloud/cloud.ts'
 import { clusterTag } from '../cloud/instance-name.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
@@ -31,7 +31,7 @@ export function whyUnschedulable(
   const { state, limits, now } = inputs
   const serviceDefinition = definition.services.find(({ name }) => name === service)
   const isDesired = (machinesHere(deployment, service)?.count ?? 0) > 0
-  if (serviceDefinition === undefined || !isSingleInstance(serviceDefinition) || !isDesired || isTerminating)
+  if (serviceDefinition === undefined || !isSingletonService(serviceDefinition) || !isDesired || isTerminating)
     return undefined
   if (state.alarm !== undefined || limits.suspensionOf(cluster, service, undefined) !== undefined) return undefined
   const clusterRecords = recordsOf(state, cluster)
@@ -42,7 +42,7 @@ export function whyUnschedulable(
     return undefined
   }
   const usage = usageOf(state, now, limits.userOf)
-  // The blocked launch may be that of a dependency.
+  // The singleton also cannot start if the launch of one of its dependencies is blocked.
   const requiredServices = new Set([service, ...(serviceDefinition.dependsOn ?? [])])
   return clusterRecords
     .filter(({ slot, phase }) => phase === 'pending' && requiredServices.has(slot.service))

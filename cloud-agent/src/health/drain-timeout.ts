@@ -11,9 +11,9 @@ const DEFAULT_DRAIN_SECONDS = 24 * 3600
 export interface DrainInputs {
   /** Undefined if the service's settings are no longer known. */
   readonly service: Pick<ClusterService, 'drainSeconds'> | undefined
-  /** When the machine last polled, or undefined if it has not since the agent started. */
+  /** When the machine last polled, or undefined if it has not polled since the agent started. */
   readonly lastSeenAt: number | undefined
-  /** When the agent started. Earlier polls could not have been seen. */
+  /** When the agent started. The agent has no record of polls before that time. */
   readonly agentStartedAt: number
   readonly now: number
 }

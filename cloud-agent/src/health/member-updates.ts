@@ -20,7 +20,7 @@ export interface MemberUpdates {
  * Compares a cluster's mesh members with its instance records.
  *
  * @param records - the cluster's records
- * @param silent - records that were already unreachable at the last check
+ * @param unreachableSince - records that were already unreachable at the last check
  * @param isWorker - whether a service is scalable
  */
 export function memberUpdates(
@@ -34,14 +34,14 @@ export function memberUpdates(
   const statusOf = ({ peer = '' }: InstanceRecord) => statuses.get(peer)
   // An agent that sees no other member, not even the coordinator, is itself partitioned.
   const isPartitioned = members.every(({ isSelf, status }) => isSelf || status !== 'alive')
-  const notAlive = records.filter((record) => record.phase === 'joined' && statusOf(record) !== 'alive')
+  const notAliveRecords = records.filter((record) => record.phase === 'joined' && statusOf(record) !== 'alive')
   const isSuspected = (record: InstanceRecord) => isPartitioned || statusOf(record) === 'suspect'
   return {
     updates: members.flatMap((member) =>
       updatesOf(member, bySlot.get(keyOf(member.slot)), { unreachableSince, isWorker }),
     ),
-    unreachable: notAlive.filter((record) => !isSuspected(record)).map(({ name }) => name),
-    suspected: notAlive.filter(isSuspected).map(({ name }) => name),
+    unreachable: notAliveRecords.filter((record) => !isSuspected(record)).map(({ name }) => name),
+    suspected: notAliveRecords.filter(isSuspected).map(({ name }) => name),
   }
 }
 

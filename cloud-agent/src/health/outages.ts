@@ -27,7 +27,7 @@ export function outageOf(
   { unreachableSince, mesh, contextOf }: OutageInputs,
 ): string | undefined {
   if (unreachableSince.has(record.name)) return 'it is unreachable'
-  // Its context may not have started the service yet.
+  // While the context is being applied, the service may not have started yet.
   if (!isWorking(record) || contextOf(record.name)?.state === 'applying') return undefined
   const endpoint = mesh?.resolve(record.slot.service).find(({ owner }) => owner === record.peer)
   return endpoint?.health === 'failing' ? 'its service is failing its probe' : undefined

@@ -47,8 +47,8 @@ function isAlive({ status }: Pick<Endpoint, 'status'>): boolean {
 /** Readiness of a cluster's services, as seen from this cloud. */
 export interface ClusterReadiness {
   isReady(service: string): boolean
-  /** Whether every fixed service with machines in this cloud is ready. */
-  areFixedReady(): boolean
+  /** Whether every fixed service that has machines in this cloud is ready. */
+  areFixedServicesReady(): boolean
 }
 
 /**
@@ -78,6 +78,6 @@ export function clusterReadiness(
   const isReady = (service: string) => isServiceReady(deployment, service, inputs)
   const { cloud, definition, machines } = deployment
   const isHere = (service: string) => machines.some((item) => item.service === service && item.cloud === cloud)
-  const fixed = definition.services.filter(({ name, kind }) => kind !== 'scalable' && isHere(name))
-  return { isReady, areFixedReady: () => fixed.every(({ name }) => isReady(name)) }
+  const fixedServices = definition.services.filter(({ name, kind }) => kind !== 'scalable' && isHere(name))
+  return { isReady, areFixedServicesReady: () => fixedServices.every(({ name }) => isReady(name)) }
 }

@@ -86,7 +86,7 @@ export type StateEvent =
   | ({ readonly type: 'unreachable' } & UnreachableReport)
   /** Additional idle time of a cluster's workers, by service. */
   | { readonly type: 'idle'; readonly cluster: string; readonly idleMs: ReadonlyMap<string, number> }
-  /** Clears the backoffs that wait for an operator, who may have fixed their cause. */
+  /** Clears the backoffs for errors that an operator has to fix, because the cause may have been fixed. */
   | { readonly type: 'retry-launches' }
   /** A timer tick. */
   | { readonly type: 'tick' }
@@ -269,7 +269,10 @@ function isOverSpendingLimit(state: AgentState, cluster: string, { limits, now }
   return whyOverSpendingLimit(limits, usageOf(state, now, limits.userOf), cluster) !== undefined
 }
 
-/** Scales the workers to zero. They can be relaunched next month, but data on fixed machines would be lost. */
+/**
+ * Scales only the workers to zero. Workers can be relaunched next month, whereas deleting fixed machines would lose
+ * their data.
+ */
 function withoutWorkers(desired: DesiredState): DesiredState {
   return { ...desired, services: desired.services.map((item) => (item.isFixed ? item : { ...item, count: 0 })) }
 }

@@ -3,7 +3,7 @@ import type { AgentState, StateEffect, StateInputs, StateStep } from './agent-st
 
 /**
  * An alarm requires more than this many missing machines, and more than `ALARM_FRACTION` of all machines. Below that,
- * each one is checked individually.
+ * each missing machine is checked individually.
  */
 const ALARM_MIN_COUNT = 3
 const ALARM_FRACTION = 0.45

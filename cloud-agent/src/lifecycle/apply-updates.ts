@@ -58,8 +58,8 @@ function updateBackoffs(
   const { termination } = after
   if (before.termination !== undefined || termination === undefined) return backoffs
   const code = termination.reason === 'not-joined' ? 'not-joined' : termination.code
-  // No backoff if a machine failed or was evicted after joining. That does not predict the next launch, which is needed
-  // immediately.
+  // Do not back off if a machine failed or was evicted after joining. That does not mean that the next launch will
+  // fail, and the replacement is needed immediately.
   const wasEvicted = code === 'capacity' && isSpot(before)
   if (before.peer !== undefined && (code === 'unavailable' || wasEvicted)) return backoffs
   return code === undefined

@@ -14,8 +14,8 @@ import type { CloudErrorCode } from '../cloud/cloud-error.ts'
 export type BackoffScope = 'cloud' | 'quota' | `flavor ${string}` | `spot ${string}` | `service ${string}`
 
 /**
- * A circuit breaker for one scope. Nothing launches before `until`; after that, one machine at a time until one
- * succeeds.
+ * A circuit breaker for one scope. Nothing launches before `until`. After that, machines launch one at a time until a
+ * launch succeeds.
  */
 export interface Backoff {
   /** Time of the first consecutive failure. All times are epoch milliseconds. */
@@ -156,7 +156,10 @@ export function clearAuthBackoffs(backoffs: Backoffs): Backoffs {
 /** Failures that usually need an operator to fix credentials, a quota, an image or a firewall. */
 const NEEDS_OPERATOR: ReadonlySet<Backoff['code']> = new Set(['auth', 'denied', 'quota', 'invalid', 'not-joined'])
 
-/** Clears the backoffs that wait for an operator, after a sign that the cause may have been fixed. */
+/**
+ * Clears the backoffs for errors that an operator has to fix. Called when there is a sign that the cause has been
+ * fixed.
+ */
 export function clearOperatorBackoffs(backoffs: Backoffs): Backoffs {
   return withoutBackoffs(backoffs, (_, { code }) => NEEDS_OPERATOR.has(code))
 }

@@ -61,7 +61,7 @@ export function applyUnreachableReport(state: AgentState, report: UnreachableRep
     exceedsAlarmThreshold(identified.filter(countsTowardAlarm).length, identified.length),
     now,
   )
-  // Restart the timers after an alarm, because it clears before the last machines have reconnected.
+  // Restart the timers after an alarm, because the alarm clears before the last machines have reconnected.
   const timerStartOf = (name: string) => (wasPartitioned ? now : (state.unreachableSince.get(name) ?? 0))
   const unreachableSince = new Map(
     Array.from(report.unreachableSince, ([name, since]) => [name, Math.max(since, timerStartOf(name))]),

@@ -199,7 +199,7 @@ function onInstanceFound(record: InstanceRecord, inputs: RecordInputs): RecordSt
 }
 
 function onRefused(record: InstanceRecord, failure: InstanceFailure, inputs: RecordInputs): RecordStep {
-  // Ignore a rejected retry: the cause may be the instance that the first attempt created.
+  // Ignore a rejected retry, because the instance that the first attempt created may be what caused the rejection.
   if (record.phase !== 'requested') return stay(record)
   const termination = record.termination ?? terminationOf('refused', failure)
   return enter({ ...record, termination }, 'deleting', inputs, ['release'])

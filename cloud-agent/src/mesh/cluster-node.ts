@@ -68,7 +68,7 @@ export async function openClusterNode(deployment: MeshDocuments, deps: ClusterNo
     rendezvous: [{ peer: coordinator, addresses: deps.coordinatorAddresses() }],
     program: PROGRAM,
     userAddress: () => undefined,
-    // The agent consumes no services, so it leaves health probes to the machines that do.
+    // The agent uses none of the cluster's services, so it leaves health probes to the machines that use them.
     performProbe: async () => true,
     issuer: {
       approve: async ({ slot, peer }) => (deps.mayJoin(cluster, slot, peer) ? undefined : 'not-approved'),

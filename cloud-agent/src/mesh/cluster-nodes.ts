@@ -29,7 +29,7 @@ export interface ClusterNodesDeps extends Omit<ClusterNodeDeps, 'host'> {
   relays(): readonly string[]
   deployments(): ReadonlyMap<string, Deployment>
   /** Fires when the deployments change. */
-  readonly changed: Notifier
+  readonly changeNotifier: Notifier
   /** Called when a node has been opened, before it admits any machine. */
   onOpen(node: MeshNode): void
   /** Called when a node's members, services or phase change. */
@@ -41,7 +41,7 @@ const RESYNC_INTERVAL_MS = 15_000
 
 /** Creates a service that runs one mesh node for every deployed cluster. */
 export function createClusterNodes(deps: ClusterNodesDeps): ClusterNodes {
-  const { log, changed, clock } = deps
+  const { log, changeNotifier, clock } = deps
   const nodes = new Map<string, ClusterNode>()
   const problems = new Map<string, string>()
   /** Terminated clusters whose files have not been fully deleted yet. */
@@ -111,7 +111,7 @@ export function createClusterNodes(deps: ClusterNodesDeps): ClusterNodes {
             await reconcileNodes(network)
             ready()
           }
-          await runOnNotify(runOnce, { notifier: changed, intervalMs: RESYNC_INTERVAL_MS, clock, signal })
+          await runOnNotify(runOnce, { notifier: changeNotifier, intervalMs: RESYNC_INTERVAL_MS, clock, signal })
         } finally {
           await Promise.all(Array.from(nodes.values(), ({ close }) => close()))
           host = undefined

@@ -3,7 +3,10 @@ import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Journal } from '../journal/journal.ts'
 
-/** Mesh addresses of the coordinator. Members can find each other without them if necessary. */
+/**
+ * Mesh addresses of the coordinator. They are optional, because members can also find each other without the
+ * coordinator.
+ */
 export interface CoordinatorMesh {
   /** The coordinator's multiaddrs. Until the first refresh, these are the ones stored by the previous run. */
   addresses(): readonly string[]
@@ -29,7 +32,7 @@ export function createCoordinatorMesh(
       try {
         const { mesh } = await api.meta({ signal })
         addresses = mesh?.addresses ?? []
-        // The coordinator opens its mesh port only once it has a cluster.
+        // Fetch again if the list is empty, because the coordinator opens its mesh port only once it has a cluster.
         isFetched = addresses.length > 0
         journal.setEntry(JOURNAL_KEY, addresses)
       } catch (error) {

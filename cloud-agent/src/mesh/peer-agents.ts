@@ -41,7 +41,7 @@ export function peerAgentsOf({ definition, cloud: localCloud }: Deployment): rea
 }
 
 /** Creates a client that reaches peer agents through the cluster's mesh. */
-export function createPeerClient(clock: Clock, clusters: Pick<ClusterNodes, 'nodeOf'>): SendToPeer {
+export function createPeerClient(clock: Clock, clusterNodes: Pick<ClusterNodes, 'nodeOf'>): SendToPeer {
   return async <Request extends PeerRequest>(
     cluster: string,
     { peer }: PeerAgent,
@@ -51,7 +51,7 @@ export function createPeerClient(clock: Clock, clusters: Pick<ClusterNodes, 'nod
     const deadline = timeoutSignal(clock, request.type === 'console' ? CONSOLE_TIMEOUT_MS : REQUEST_TIMEOUT_MS, signal)
     try {
       const body = encodeJson(request)
-      const bytes = await clusters.nodeOf(cluster)?.programs.send(peer, AGENT_PROTOCOL, body, deadline.signal)
+      const bytes = await clusterNodes.nodeOf(cluster)?.programs.send(peer, AGENT_PROTOCOL, body, deadline.signal)
       const response = bytes && decodeJson(PeerResponse, bytes)
       const isExpectedType = (item: PeerResponse): item is Extract<PeerResponse, { readonly type: Request['type'] }> =>
         item.type === request.type

@@ -66,7 +66,10 @@ function decodeOrder(bytes: Uint8Array): Statement<ClusterOrder> {
   }
 }
 
-/** Also rejects orders that expire too far in the future, because they could be withheld and used later. */
+/**
+ * Rejects expired orders. Also rejects orders that expire too far in the future, because they could be withheld and
+ * used later.
+ */
 function requireValidExpiry({ expiresAt }: ClusterOrder, now: number): void {
   const remaining = Date.parse(expiresAt) - now
   if (remaining > 0 && remaining <= MAX_ORDER_TTL_MS) return

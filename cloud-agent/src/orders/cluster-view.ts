@@ -19,7 +19,7 @@ export interface ViewSources {
   readonly coordinator: string
   readonly sendToPeer: SendToPeer
   /** Builds the report for a cluster in this cloud. */
-  reportOf(deployment: Deployment): ClusterReport
+  buildClusterReport(deployment: Deployment): ClusterReport
   /** A cluster's daily costs in this cloud. */
   costsOf(cluster: string): readonly DayCosts[]
   /** Epoch milliseconds. */
@@ -36,8 +36,8 @@ export function reportKey(cluster: string, { peer }: PeerAgent): string {
 }
 
 /** Reports this cloud's share of a cluster, in the same format that the coordinator uses. */
-export function localCloudReport(deployment: Deployment, { reportOf, now }: ViewSources): DeployedCloud {
-  const { cluster: _cluster, ...report } = reportOf(deployment)
+export function localCloudReport(deployment: Deployment, { buildClusterReport, now }: ViewSources): DeployedCloud {
+  const { cluster: _cluster, ...report } = buildClusterReport(deployment)
   // On the wire, `ending` is the progress of a termination: `waiting` while machines remain, then `gone`.
   const terminationProgress = report.machines.length === 0 ? 'gone' : 'waiting'
   return {
@@ -104,7 +104,7 @@ async function peerCloudReport(
   peerReports.set(key, response)
   const [oldest] = peerReports.keys()
   if (peerReports.size > MAX_CACHED_REPORTS && oldest !== undefined) peerReports.delete(oldest)
-  // Omit the revision if the peer has a different amendment, because it is not up to date.
+  // Omit the revision if the peer has a different amendment, because the peer is then not up to date.
   const { revision, ...cloud } = response.cloud
   const isUpToDate = response.amendment === amendmentNumberOf(deployment) && revision !== undefined
   return { ...cloud, name, isOnline: latest !== undefined, ...(isUpToDate ? { revision } : {}) }

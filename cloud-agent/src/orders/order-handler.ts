@@ -29,7 +29,7 @@ export interface OrderHandler {
   /** Handles a request from a cluster member. @throws {RefusedOrder} unless the member is a peer agent */
   handlePeerRequest(cluster: string, request: Uint8Array, peer: string, signal: AbortSignal): Promise<Uint8Array>
   /** Number of orders rejected since the agent started, by reason. */
-  refusals(): ReadonlyMap<OrderRefusal, number>
+  rejectionCounts(): ReadonlyMap<OrderRefusal, number>
 }
 
 /** Dependencies of `createOrderHandler`. */
@@ -49,14 +49,14 @@ const LOG_RATE = { perSecond: 0.1, burst: 10 } as const
 /** Creates the handler and loads the sequence numbers of past orders from the journal. */
 export function createOrderHandler(deps: OrderHandlerDeps): OrderHandler {
   const { clock, log, deployments } = deps
-  const numbers = openSequenceNumbers(deps)
-  const refusals = new Map<OrderRefusal, number>()
+  const sequenceNumbers = openSequenceNumbers(deps)
+  const rejectionCounts = new Map<OrderRefusal, number>()
   const mayLog = createRateLimit(clock, LOG_RATE)
 
   const execute = async (order: CheckedOrder, signal: AbortSignal): Promise<ClusterOrderResponse> => {
     const { deployment, by } = order
     const { request, number } = order.value
-    numbers.use(by, number, request.type === 'amend')
+    sequenceNumbers.record(by, number, request.type === 'amend')
     if (request.type === 'events') {
       return { type: 'events', events: await collectEvents(deployment, request.after, deps, signal) }
     }
@@ -65,36 +65,36 @@ export function createOrderHandler(deps: OrderHandlerDeps): OrderHandler {
     }
     if (request.type === 'console') return await forwardConsoleRequest(deployment, request, deps, signal)
     if (request.type === 'amend') amend(deployment, by, request, deps)
-    const latest = () => deployments.all().get(deployment.cluster) ?? deployment
-    const view = await viewCluster(latest(), deps, signal)
-    const isOutdated = await catchUp(latest(), deps, signal)
-    return { type: 'view', view: isOutdated ? await viewCluster(latest(), deps, signal) : view }
+    const latestDeployment = () => deployments.all().get(deployment.cluster) ?? deployment
+    const view = await viewCluster(latestDeployment(), deps, signal)
+    const wasOutdated = await fetchNewerDeployment(latestDeployment(), deps, signal)
+    return { type: 'view', view: wasOutdated ? await viewCluster(latestDeployment(), deps, signal) : view }
   }
 
-  const refuse = (error: unknown): ClusterOrderResponse => {
-    const refusal = refusalOf(error)
-    const count = (refusals.get(refusal.code) ?? 0) + 1
-    refusals.set(refusal.code, count)
-    if (mayLog()) log.warn({ code: refusal.code, count, error }, 'rejected an order')
-    const { code, message, hint } = refusal
+  const toRejectionResponse = (error: unknown): ClusterOrderResponse => {
+    const rejection = toOrderError(error)
+    const count = (rejectionCounts.get(rejection.code) ?? 0) + 1
+    rejectionCounts.set(rejection.code, count)
+    if (mayLog()) log.warn({ code: rejection.code, count, error }, 'rejected an order')
+    const { code, message, hint } = rejection
     return { type: 'refused', code, message, ...(hint === undefined ? {} : { hint }) }
   }
 
   return {
-    refusals: () => refusals,
+    rejectionCounts: () => rejectionCounts,
     async handle(bytes, signal) {
       const inputs = {
         self: deps.self,
         keyringOf: deps.keyrings.of,
         deployments: deployments.all().values(),
-        lastSequenceOf: numbers.last,
+        lastSequenceOf: sequenceNumbers.lastOf,
         now: clock.now(),
       }
       try {
         return encode(await execute(checkOrder(bytes, inputs), signal))
       } catch (error) {
         signal.throwIfAborted()
-        return encode(refuse(error))
+        return encode(toRejectionResponse(error))
       }
     },
     async handlePeerRequest(cluster, request, peer, signal) {
@@ -118,7 +118,11 @@ export function createOrderHandler(deps: OrderHandlerDeps): OrderHandler {
  *
  * @returns whether the deployment changed
  */
-async function catchUp(deployment: Deployment, deps: OrderHandlerDeps, signal: AbortSignal): Promise<boolean> {
+async function fetchNewerDeployment(
+  deployment: Deployment,
+  deps: OrderHandlerDeps,
+  signal: AbortSignal,
+): Promise<boolean> {
   const { cluster, revision } = deployment
   for (const peerAgent of peerAgentsOf(deployment)) {
     if ((deps.peerReports.get(reportKey(cluster, peerAgent))?.cloud.revision ?? 0) <= revision) continue
@@ -128,7 +132,11 @@ async function catchUp(deployment: Deployment, deps: OrderHandlerDeps, signal: A
   return deps.deployments.all().get(cluster)?.revision !== revision
 }
 
-/** @throws {RefusedOrder} protocol, agent-silent */
+/**
+ * Forwards a console request to the agent of the machine's cloud.
+ *
+ * @throws {RefusedOrder} protocol, agent-silent
+ */
 async function forwardConsoleRequest(
   deployment: Deployment,
   { cloud, request }: Extract<ClusterRequest, { readonly type: 'console' }>,
@@ -149,7 +157,9 @@ async function forwardConsoleRequest(
 }
 
 /**
- * @throws {RefusedOrder} forged, changed, ending; {DeployError} count-refused; also if the journal cannot be written
+ * Verifies and applies the owner's amendment, and records an event for it.
+ *
+ * @throws {RefusedOrder} forged, changed, ending; {DeployError} count-refused; any error from writing the journal
  */
 function amend(
   before: Deployment,
@@ -168,13 +178,13 @@ function amend(
       hint: 'Try again.',
     })
   }
-  const latest = deps.deployments.all().get(cluster) ?? before
+  const latestDeployment = deps.deployments.all().get(cluster) ?? before
   const clientName = deps.keyrings.of(before.owner)?.clients.find(({ signing }) => signing === by)?.name ?? 'The owner'
   const at = isoTime(deps.clock.now())
-  deps.events.add({ cluster, at, text: formatChange(clientName, before, latest), isProblem: false })
+  deps.events.add({ cluster, at, text: formatChange(clientName, before, latestDeployment), isProblem: false })
 }
 
-function refusalOf(error: unknown): CodedError<OrderRefusal> {
+function toOrderError(error: unknown): CodedError<OrderRefusal> {
   if (error instanceof RefusedOrder) return error
   if (error instanceof DeployError) {
     return new RefusedOrder('count-refused', error.message, error.hint === undefined ? {} : { hint: error.hint })
@@ -185,21 +195,22 @@ function refusalOf(error: unknown): CodedError<OrderRefusal> {
   return new RefusedOrder('unavailable', 'The agent could not store the order', { cause: error, hint })
 }
 
-const NUMBERS = 'order numbers'
+const JOURNAL_KEY = 'order numbers'
 
 /**
  * Tracks each client's last sequence number. Read-only orders are not persisted, because replaying them is harmless.
  */
 function openSequenceNumbers({ journal, keyrings }: Pick<OrderHandlerDeps, 'journal' | 'keyrings'>) {
-  const stored = journal.getEntry(NUMBERS)
-  const numbers = new Map(Object.entries((stored ?? {}) as Readonly<Record<string, number>>))
+  const stored = journal.getEntry(JOURNAL_KEY)
+  const sequenceNumbers = new Map(Object.entries((stored ?? {}) as Readonly<Record<string, number>>))
   return {
-    last: (client: string) => numbers.get(client) ?? 0,
-    use(client: string, number: number, shouldPersist: boolean) {
+    lastOf: (client: string) => sequenceNumbers.get(client) ?? 0,
+    record(client: string, number: number, shouldPersist: boolean) {
       // Drop removed clients, or the map would grow without bound.
-      for (const previous of [...numbers.keys()].filter((item) => !keyrings.knows(item))) numbers.delete(previous)
-      if (shouldPersist) journal.setEntry(NUMBERS, Object.fromEntries([...numbers, [client, number]]))
-      numbers.set(client, number)
+      for (const previous of [...sequenceNumbers.keys()].filter((item) => !keyrings.knows(item)))
+        sequenceNumbers.delete(previous)
+      if (shouldPersist) journal.setEntry(JOURNAL_KEY, Object.fromEntries([...sequenceNumbers, [client, number]]))
+      sequenceNumbers.set(client, number)
     },
   }
 }

@@ -13,8 +13,8 @@ import type { OrderHandler } from './order-handler.ts'
 export interface OrderServiceDeps {
   readonly clock: Clock
   /** Fires when the deployments change. */
-  readonly changed: Notifier
-  readonly clusters: Pick<ClusterNodes, 'network'>
+  readonly changeNotifier: Notifier
+  readonly clusterNodes: Pick<ClusterNodes, 'network'>
   readonly deployments: Pick<Deployments, 'all' | 'rawRequestOf'>
   readonly orderHandler: Pick<OrderHandler, 'handle'>
   readonly sendToPeer: SendToPeer
@@ -26,8 +26,8 @@ const RETRY_INTERVAL_MS = 15_000
 /** Listens for `--via` orders, and forwards the resulting amendments to the peer agents until each has applied them. */
 export function createOrderService({
   clock,
-  changed,
-  clusters,
+  changeNotifier,
+  clusterNodes,
   deployments,
   orderHandler,
   sendToPeer,
@@ -36,19 +36,22 @@ export function createOrderService({
    * The last amendment sent to each peer agent, with its send time and whether it was applied. Keyed by cluster and
    * peer.
    */
-  const sent = new Map<string, { readonly signed: string; readonly isFollowed: boolean; readonly at: number }>()
+  const sentAmendments = new Map<
+    string,
+    { readonly signed: string; readonly isFollowed: boolean; readonly at: number }
+  >()
 
   const forward = async ({ cluster, revision, amendment }: Deployment, peerAgent: PeerAgent, signal: AbortSignal) => {
     const key = `${cluster} ${peerAgent.peer}`
-    const last = sent.get(key)
+    const lastSent = sentAmendments.get(key)
     if (amendment === undefined) {
-      sent.delete(key)
+      sentAmendments.delete(key)
       return
     }
     const { signed } = amendment
     const now = clock.monotonic()
-    if (last?.signed === signed && (last.isFollowed || now - last.at < RETRY_INTERVAL_MS)) return
-    sent.set(key, { signed, isFollowed: false, at: now })
+    if (lastSent?.signed === signed && (lastSent.isFollowed || now - lastSent.at < RETRY_INTERVAL_MS)) return
+    sentAmendments.set(key, { signed, isFollowed: false, at: now })
     const send = () => sendToPeer(cluster, peerAgent, { type: 'amendment', signed }, signal)
     let response = await send()
     const deploymentRequest =
@@ -57,22 +60,22 @@ export function createOrderService({
       await sendToPeer(cluster, peerAgent, { type: 'deployment', order: deploymentRequest }, signal)
       response = await send()
     }
-    sent.set(key, { signed, isFollowed: response?.isFollowed === true, at: now })
+    sentAmendments.set(key, { signed, isFollowed: response?.isFollowed === true, at: now })
   }
 
   return {
     name: 'orders',
     async run({ signal, ready }) {
-      const network = clusters.network()
+      const network = clusterNodes.network()
       if (network !== undefined) serveOrders(network, clock, (order) => orderHandler.handle(order, signal))
       ready()
       const runOnce = async () => {
-        const all = [...deployments.all().values()]
+        const allDeployments = [...deployments.all().values()]
         await Promise.all(
-          all.flatMap((item) => peerAgentsOf(item).map((peerAgent) => forward(item, peerAgent, signal))),
+          allDeployments.flatMap((item) => peerAgentsOf(item).map((peerAgent) => forward(item, peerAgent, signal))),
         )
       }
-      await runOnNotify(runOnce, { notifier: changed, intervalMs: RETRY_INTERVAL_MS, clock, signal })
+      await runOnNotify(runOnce, { notifier: changeNotifier, intervalMs: RETRY_INTERVAL_MS, clock, signal })
     },
   }
 }

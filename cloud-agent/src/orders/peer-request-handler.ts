@@ -28,7 +28,7 @@ export async function handlePeerRequest(
   signal: AbortSignal,
 ): Promise<PeerResponse> {
   const { cluster } = deployment
-  const latest = () => deps.deployments.all().get(cluster) ?? deployment
+  const latestDeployment = () => deps.deployments.all().get(cluster) ?? deployment
   switch (request.type) {
     case 'report':
       return { type: 'report', cloud: localCloudReport(deployment, deps), amendment: amendmentNumberOf(deployment) }
@@ -45,7 +45,7 @@ export async function handlePeerRequest(
       const isSignedByOwner =
         verified.content.cluster === cluster && knowsClient(deps.keyrings.of(deployment.owner), verified.by)
       if (isSignedByOwner) deps.deployments.amend(verified)
-      const { amendment, revision } = latest()
+      const { amendment, revision } = latestDeployment()
       return { type: 'amendment', isFollowed: amendment?.signed === verified.signed, revision }
     }
     case 'newest': {
@@ -53,10 +53,10 @@ export async function handlePeerRequest(
       return { type: 'newest', ...(deploymentRequest === undefined ? {} : { order: deploymentRequest }) }
     }
     case 'left':
-      return departureStatus(latest(), request, deps.state())
+      return departureStatus(latestDeployment(), request, deps.state())
     case 'capacity': {
-      const isFollowed = latest().revision >= request.revision
-      const capacity = isFollowed ? deps.capacityFor(latest(), request.service) : 'none'
+      const isFollowed = latestDeployment().revision >= request.revision
+      const capacity = isFollowed ? deps.capacityFor(latestDeployment(), request.service) : 'none'
       return {
         type: 'capacity',
         isFollowed,
@@ -68,6 +68,6 @@ export async function handlePeerRequest(
       return { type: 'failover', isFollowed: deps.deployments.failover(cluster, request.failover) }
     case 'deployment':
       if (request.order.cluster === cluster) await deps.deployments.accept(request.order, 'agent')
-      return { type: 'deployment', revision: latest().revision }
+      return { type: 'deployment', revision: latestDeployment().revision }
   }
 }

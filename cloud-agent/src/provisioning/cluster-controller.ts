@@ -25,27 +25,27 @@ import type { Reconciler } from '../reconciler/reconciler.ts'
 import { deploymentInPhase } from '../scaling/overflow-cloud.ts'
 import { type ScalingTargets, scaleDesiredState } from '../scaling/scaling-targets.ts'
 import { scaleVacuumServices } from '../scaling/vacuum-controller.ts'
-import type { RemoteReadiness } from './remote-readiness.ts'
+import type { RemoteReadinessPoller } from './remote-readiness-poller.ts'
 
 /** Dependencies of `createClusterController`. */
 export interface ClusterControllerDeps {
   readonly clock: Clock
   /** Fires when members, deployments, instance records or the catalog change. */
-  readonly changed: Notifier
+  readonly changeNotifier: Notifier
   readonly reconciler: Pick<Reconciler, 'dispatch' | 'state' | 'isLost'>
-  readonly clusters: Pick<ClusterNodes, 'nodeOf'>
+  readonly clusterNodes: Pick<ClusterNodes, 'nodeOf'>
   readonly assignments: Pick<Assignments, 'statusOf'>
   readonly catalogPoller: Pick<CatalogPoller, 'flavors' | 'current'>
   readonly instanceCache: Pick<InstanceCache, 'cloud'>
   readonly events: Pick<EventLog, 'add'>
   readonly scaling: Pick<ScalingTargets, 'of' | 'apply' | 'fizzles' | 'moveRequests'>
-  readonly remoteReadiness: Pick<RemoteReadiness, 'count'>
+  readonly remoteReadinessPoller: Pick<RemoteReadinessPoller, 'readyCount'>
   readonly deployments: Pick<Deployments, 'all' | 'terminateExpired'>
 }
 
 /** Resync interval when nothing changes, so that timeouts and end times are still noticed. */
 const RESYNC_INTERVAL_MS = 10_000
-/** Delay that batches bursts of changes. Each booting machine causes several. */
+/** Delay that batches bursts of changes. Each booting machine causes several changes. */
 const DEBOUNCE_MS = 100
 
 /**
@@ -53,7 +53,7 @@ const DEBOUNCE_MS = 100
  * every cluster, and terminations for drains that have timed out.
  */
 export function createClusterController(deps: ClusterControllerDeps): Service {
-  const { clock, changed, reconciler } = deps
+  const { clock, changeNotifier, reconciler } = deps
   const watchUnreachable = createUnreachableWatch()
   const watchDependencies = createDependencyWatch()
   const watchOutages = createOutageWatch()
@@ -64,7 +64,7 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
     const { records, unreachableSince } = reconciler.state()
     const byCluster = Map.groupBy(records.values(), ({ cluster }) => cluster)
     const memberships = deployments.flatMap(({ cluster, definition }) => {
-      const node = deps.clusters.nodeOf(cluster)
+      const node = deps.clusterNodes.nodeOf(cluster)
       // Without a mesh node every machine would look unreachable.
       if (node === undefined) return []
       const isWorker = (service: string) =>
@@ -80,27 +80,31 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
     reconciler.dispatch({ type: 'unreachable', ...watchUnreachable({ unreachable, suspected }, clock.now()) })
   }
 
-  const syncCluster = (planned: Deployment) => {
-    const { cluster, isTerminating } = planned
-    const deployment = deploymentInPhase(planned, deps.scaling.of(cluster))
-    const node = deps.clusters.nodeOf(cluster)
+  const syncCluster = (storedDeployment: Deployment) => {
+    const { cluster, isTerminating } = storedDeployment
+    const deployment = deploymentInPhase(storedDeployment, deps.scaling.of(cluster))
+    const node = deps.clusterNodes.nodeOf(cluster)
     // Without a mesh node no machine could join, so launch nothing. A terminating cluster can still scale down.
     if (node === undefined && !isTerminating) return
     const readiness = clusterReadiness(deployment, node, { state: reconciler.state(), assignments: deps.assignments })
-    const available = { flavors: deps.catalogPoller.flavors(), hasSpot: deps.instanceCache.cloud.traits.hasSpot }
-    const desired = desiredStateOf(deployment, available, (service, cloud) =>
-      deps.remoteReadiness.count(cluster, service, cloud),
+    const cloudCapabilities = {
+      flavors: deps.catalogPoller.flavors(),
+      hasSpot: deps.instanceCache.cloud.traits.hasSpot,
+    }
+    const desired = desiredStateOf(deployment, cloudCapabilities, (service, cloud) =>
+      deps.remoteReadinessPoller.readyCount(cluster, service, cloud),
     )
     if (!isTerminating) scaleVacuumServices(deployment, deps)
     const targets = isTerminating || !isAutoscaled(deployment) ? undefined : deps.scaling.of(cluster)
-    const scaled = scaleDesiredState(desired, targets, recordsOf(reconciler.state(), cluster), clock.now())
-    // Only a head can choose another cloud. Without one, a worker that requests a move is replaced here.
+    const scaledState = scaleDesiredState(desired, targets, recordsOf(reconciler.state(), cluster), clock.now())
+    // Only a head can choose another cloud. In a cluster without a head, a worker that requests a move is replaced in
+    // this cloud.
     const replacements = isAutoscaled(deployment) ? {} : { replacementRequested: deps.scaling.moveRequests.of(cluster) }
-    reconciler.dispatch({ type: 'desired-state', desired: { ...scaled, ...replacements }, readiness })
-    if (!isTerminating) reportBlocked(deployment, readiness)
+    reconciler.dispatch({ type: 'desired-state', desired: { ...scaledState, ...replacements }, readiness })
+    if (!isTerminating) reportBlockedServices(deployment, readiness)
   }
 
-  const reportBlocked = (deployment: Deployment, { isReady }: ClusterReadiness) => {
+  const reportBlockedServices = (deployment: Deployment, { isReady }: ClusterReadiness) => {
     const { cluster } = deployment
     const clusterRecords = recordsOf(reconciler.state(), cluster)
     for (const text of watchDependencies(deployment, isReady, clusterRecords, clock.now())) {
@@ -112,7 +116,7 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
     const { records, unreachableSince } = reconciler.state()
     const contextOf = (record: string) => deps.assignments.statusOf(record)?.context
     const outageFor = (record: InstanceRecord) =>
-      outageOf(record, { unreachableSince, mesh: deps.clusters.nodeOf(record.cluster)?.mesh, contextOf })
+      outageOf(record, { unreachableSince, mesh: deps.clusterNodes.nodeOf(record.cluster)?.mesh, contextOf })
     for (const { record, ...message } of watchOutages(records.values(), outageFor, clock.now())) {
       deps.events.add({
         cluster: record.cluster,
@@ -166,7 +170,7 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
         ready()
         await clock.sleep(DEBOUNCE_MS, signal)
       }
-      await runOnNotify(runOnce, { notifier: changed, intervalMs: RESYNC_INTERVAL_MS, clock, signal })
+      await runOnNotify(runOnce, { notifier: changeNotifier, intervalMs: RESYNC_INTERVAL_MS, clock, signal })
     },
   }
 }

@@ -1,4 +1,4 @@
-import { isSingleInstance } from '@muster/clusters/failover/single-instance.ts'
+import { isSingletonService } from '@muster/clusters/failover/singletons.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { BudgetController } from '../budget/budget-controller.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
@@ -7,7 +7,7 @@ import type { FailoverFence } from '../failover/failover-fence.ts'
 
 /** The controllers that can suspend launches. */
 export interface SuspensionSources {
-  readonly budgets: Pick<BudgetController, 'refusalOf'>
+  readonly budgets: Pick<BudgetController, 'whyOverBudget'>
   readonly failoverFence: Pick<FailoverFence, 'whySuspended'>
 }
 
@@ -27,8 +27,8 @@ export function whySuspended(
   if (fenceReason !== undefined) return fenceReason
   const service = deployment.definition.services.find((item) => item.name === name)
   // A pending record may linger briefly after the service has failed over.
-  if (service !== undefined && isSingleInstance(service) && machinesHere(deployment, name)?.count === 0) {
+  if (service !== undefined && isSingletonService(service) && machinesHere(deployment, name)?.count === 0) {
     return 'it has moved to another cloud'
   }
-  return service?.kind === 'scalable' ? budgets.refusalOf(deployment, price) : undefined
+  return service?.kind === 'scalable' ? budgets.whyOverBudget(deployment, price) : undefined
 }

@@ -1,4 +1,4 @@
-import { type Boot, bootTimeoutMs, withBoot } from '@muster/clusters/autoscaler/boot-timeout.ts'
+import { addBootSample, type Boot, bootTimeoutMs } from '@muster/clusters/autoscaler/boot-timeout.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { RecordChange } from '../lifecycle/agent-state.ts'
 
@@ -22,7 +22,7 @@ export function createBootTimes(journal: Pick<Journal, 'getEntry' | 'setEntry'>)
       // Skip adopted machines, which joined long ago.
       const wasMember = before === undefined || before.phase === 'joined' || before.phase === 'draining'
       if (after.phase !== 'joined' || after.requestedAt === undefined || wasMember) return
-      boots = withBoot(boots, { sequence: after.requestedAt, ms: now - after.requestedAt })
+      boots = addBootSample(boots, { sequence: after.requestedAt, ms: now - after.requestedAt })
       const times = boots.map(({ ms }) => ms)
       const next = bootTimeoutMs(times)
       // Write only when the timeout changes, because thousands of machines may join within minutes.

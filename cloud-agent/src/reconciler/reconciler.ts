@@ -69,7 +69,7 @@ const ACCOUNT_TRIES = 3
 export function createReconciler(deps: ReconcilerDeps): Reconciler {
   const { journal, clock, random, log, hooks } = deps
   const bootTimes = createBootTimes(journal)
-  const changed = createNotifier()
+  const changeNotifier = createNotifier()
   let state = journal.load()
   /** The persisted state. It lags behind `state` only after a failed write. */
   let saved = state
@@ -111,7 +111,7 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
 
   const dispatch = (event: StateEvent) => {
     advance(event)
-    changed.notify()
+    changeNotifier.notify()
   }
 
   const reserve = (record: InstanceRecord, reservation: Reservation) => {
@@ -146,7 +146,7 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
     for (;;) {
       advance({ type: 'tick' })
       const pause = timeoutSignal(clock, waitMs(state, clock.now()), signal)
-      await changed.next(pause.signal).catch(() => undefined)
+      await changeNotifier.next(pause.signal).catch(() => undefined)
       pause.cancel()
       signal.throwIfAborted()
     }

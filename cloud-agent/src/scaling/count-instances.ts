@@ -8,7 +8,7 @@ import { effectiveTargetCount, type ScalingTargets } from './scaling-targets.ts'
 export interface CountInputs {
   readonly deployment: Deployment
   readonly targets: Pick<ScalingTargets, 'of'>
-  /** Whether every fixed service with machines in this cloud is ready. */
+  /** Whether every fixed service that has machines in this cloud is ready. */
   readonly isReady: boolean
   /** Whether a machine has been unreachable for so long that it may be replaced. */
   isLost(record: InstanceRecord): boolean
@@ -19,7 +19,7 @@ export interface CountInputs {
 export function countInstances(
   service: string,
   records: readonly InstanceRecord[],
-  isRefused: (record: InstanceRecord) => boolean,
+  isBlocked: (record: InstanceRecord) => boolean,
   context: CountInputs,
 ): Pick<ScaleState, 'live' | 'provisioning' | 'draining' | 'drained' | 'allowed'> {
   const active = records.filter(isActive)
@@ -27,15 +27,15 @@ export function countInstances(
   const desired = countDesired(service, active.length, context)
   const joined = reachable.filter(({ phase }) => phase === 'joined')
   const working = joined.filter(isWorking).length
-  const refused = active.filter((record) => !mayExist(record) && isRefused(record)).length
+  const blockedCount = active.filter((record) => !mayExist(record) && isBlocked(record)).length
   // Only joined machines can be lost, so this covers every record that has not joined.
   const unjoined = reachable.length - joined.length
   return {
     live: working - Math.min(working, countSurplus(service, joined.length, context)),
-    provisioning: unjoined - refused + (context.isReady ? Math.max(0, desired - reachable.length) : 0),
+    provisioning: unjoined - blockedCount + (context.isReady ? Math.max(0, desired - reachable.length) : 0),
     draining: records.filter(({ phase }) => phase === 'draining').length,
     drained: joined.length - working,
-    allowed: Math.max(desired, active.length - refused),
+    allowed: Math.max(desired, active.length - blockedCount),
   }
 }
 

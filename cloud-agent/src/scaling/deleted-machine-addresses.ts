@@ -10,7 +10,7 @@ import type { RecordChange } from '../lifecycle/agent-state.ts'
  * still have jobs on machines that were lost before it started.
  */
 export interface DeletedMachineAddresses {
-  /** The addresses, oldest first. A newer machine may have reused one. */
+  /** The addresses, oldest first. A newer machine may have reused one of them. */
   of(cluster: string): readonly string[]
   /** Stores the address when a record reaches `gone`. @param services - the services of the record's cluster */
   observe(change: RecordChange, services: readonly ClusterService[]): void
@@ -32,8 +32,8 @@ export function openDeletedMachineAddresses(
     of: addressesOf,
     observe({ after: { cluster, phase, address } }, services) {
       if (phase !== 'gone' || address === undefined || findQueueService(services) === undefined) return
-      const others = addressesOf(cluster).filter((item) => item !== address)
-      const addresses = [...others, address].slice(-MAX_ADDRESSES)
+      const otherAddresses = addressesOf(cluster).filter((item) => item !== address)
+      const addresses = [...otherAddresses, address].slice(-MAX_ADDRESSES)
       cache.set(KEY_PREFIX + cluster, addresses)
       journal.setEntry(KEY_PREFIX + cluster, addresses)
     },

@@ -19,46 +19,48 @@ export const EvictedWorker = Type.Object({
 export type EvictedWorker = Static<typeof EvictedWorker>
 
 /** Updates the evicted workers after a record change. Returns the same array if the change is irrelevant. */
-export function withRecordChange(
-  evicted: readonly EvictedWorker[],
+export function trackEvictions(
+  evictedWorkers: readonly EvictedWorker[],
   { before, after }: RecordChange,
   { services, clouds }: Pick<ClusterDefinition, 'services' | 'clouds'>,
 ): readonly EvictedWorker[] {
-  const existing = evicted.find(({ record }) => record === after.name)
+  const existing = evictedWorkers.find(({ record }) => record === after.name)
   // Count each machine once, so that a flapping notice cannot lower the desired count repeatedly.
   if (existing !== undefined) {
     const isWithdrawn = existing.state === 'new' && after.phase === 'joined'
-    return isWithdrawn ? evicted.map((item) => (item === existing ? { ...item, state: 'settled' } : item)) : evicted
+    return isWithdrawn
+      ? evictedWorkers.map((item) => (item === existing ? { ...item, state: 'settled' } : item))
+      : evictedWorkers
   }
-  if (before?.phase !== 'joined' || after.termination?.reason !== 'evicted' || !isSpot(after)) return evicted
+  if (before?.phase !== 'joined' || after.termination?.reason !== 'evicted' || !isSpot(after)) return evictedWorkers
   const { service } = after.slot
   const spot = services.find(({ name }) => name === service)?.spot
   const hasOtherCloud = clouds.some(({ name, max }) => name !== after.slot.cloud && max !== 0)
   if (spot === undefined || spot.fallback === true || !hasOtherCloud || findQueueService(services) === undefined)
-    return evicted
-  return [...evicted, { record: after.name, service, state: 'new' }]
+    return evictedWorkers
+  return [...evictedWorkers, { record: after.name, service, state: 'new' }]
 }
 
 /**
  * Settles the reported evictions once the head has sent targets based on them, and drops those whose record is gone.
  */
-export function afterHeadRequest(
-  evicted: readonly EvictedWorker[],
+export function settleReportedEvictions(
+  evictedWorkers: readonly EvictedWorker[],
   records: readonly InstanceRecord[],
 ): EvictedWorker[] {
-  return evicted.flatMap((item): EvictedWorker[] => {
+  return evictedWorkers.flatMap((item): EvictedWorker[] => {
     if (item.state === 'new') return [item]
     return records.some(({ name }) => name === item.record) ? [{ ...item, state: 'settled' }] : []
   })
 }
 
 /** Marks new evictions as reported after a response. Returns the same array if there were none. */
-export function afterHeadResponse(evicted: readonly EvictedWorker[]): readonly EvictedWorker[] {
-  if (!evicted.some(({ state }) => state === 'new')) return evicted
-  return evicted.map((item) => (item.state === 'new' ? { ...item, state: 'reported' } : item))
+export function flagEvictionsAsReported(evictedWorkers: readonly EvictedWorker[]): readonly EvictedWorker[] {
+  if (!evictedWorkers.some(({ state }) => state === 'new')) return evictedWorkers
+  return evictedWorkers.map((item) => (item.state === 'new' ? { ...item, state: 'reported' } : item))
 }
 
 /** Counts a service's evicted workers for which the head has yet to choose a replacement cloud. */
-export function countUnreplaced(evicted: readonly EvictedWorker[] | undefined, service: string): number {
-  return evicted?.filter((item) => item.service === service && item.state !== 'settled').length ?? 0
+export function countUnreplaced(evictedWorkers: readonly EvictedWorker[] | undefined, service: string): number {
+  return evictedWorkers?.filter((item) => item.service === service && item.state !== 'settled').length ?? 0
 }

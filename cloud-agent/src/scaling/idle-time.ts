@@ -11,7 +11,7 @@ const MAX_GAP_MS = 120_000
  * @param report - called periodically with the milliseconds since the last call
  * @returns a function to call with each update from the head
  */
-export function createIdleTime(
+export function createIdleTimeTracker(
   report: (idleMs: ReadonlyMap<string, number>) => void,
 ): (latest: Pick<StoredTargets, 'at' | 'loads'> | undefined) => void {
   const idleMs = new Map<string, number>()

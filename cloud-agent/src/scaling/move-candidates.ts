@@ -17,13 +17,13 @@ export interface MoveCandidateInputs {
 }
 
 /**
- * Minimum age before a machine may move for a better price. A younger one has not paid off its boot time, and prices
- * may swing back.
+ * Minimum age before a machine may move for a better price. A younger machine has not yet recouped the cost of booting,
+ * and prices may swing back.
  */
 const MIN_AGE_FOR_PRICE_MOVE_MS = 3_600_000
 
 /**
- * Reports which workers of a service could move and how many are moving. Usually empty.
+ * Reports which workers of a service could move and how many are moving. The result is usually empty.
  *
  * @param records - all of the service's records
  */
@@ -45,9 +45,11 @@ export function moveCandidates(
     (item) => (item.phase === 'draining' && item.termination?.reason === 'moved') || isSelected(item),
   ).length
   const unreplaced = countUnreplaced(storedTargets?.evicted, name)
-  const isAged = ({ requestedAt, since }: InstanceRecord) => now - (requestedAt ?? since) > MIN_AGE_FOR_PRICE_MOVE_MS
+  const isOldEnoughToMove = ({ requestedAt, since }: InstanceRecord) =>
+    now - (requestedAt ?? since) > MIN_AGE_FOR_PRICE_MOVE_MS
   return {
-    ...(moveForPrice === true && price !== undefined && { currency: price.currency, aged: movableSlots(isAged) }),
+    ...(moveForPrice === true &&
+      price !== undefined && { currency: price.currency, aged: movableSlots(isOldEnoughToMove) }),
     ...(requestingSlots.length > 0 && { moveRequested: requestingSlots }),
     ...(moving > 0 && { moving }),
     ...(spot !== undefined && (unreplaced > 0 || isEvicting(records, now)) && { isEvicting: true }),

@@ -53,11 +53,14 @@ type StoredMoves = Static<typeof StoredMoves>
 
 const KEY_PREFIX = 'moves '
 const NO_MOVES: StoredMoves = { moveRequests: [], accepted: [] }
-/** Maximum number of requests per machine. Even a withdrawn request may have launched a replacement. */
+/**
+ * Maximum number of move requests per machine. They are limited because even a withdrawn request may have launched a
+ * replacement.
+ */
 const MAX_REQUESTS_PER_MACHINE = 3
 /**
- * Lower bound of the daily limit on accepted requests per service. The limit is the service's machine count here if
- * that is higher. Without it, a broken context could make every new machine request a move.
+ * Minimum of the daily limit on accepted requests per service. If the service has more machines in this cloud, the
+ * limit is its machine count. Without a limit, a broken context could make every new machine request a move.
  */
 const MIN_DAILY_LIMIT = 5
 const DEFERRAL_REASON = 'too many workers of its service in this cloud have requested a move in the last 24 hours'
@@ -84,9 +87,11 @@ export function openMoveRequests(
         machines: records.filter((item) => item.slot.service === service && isActive(item)).length,
       })
       if (next.state === before?.state) return undefined
-      const others = moveRequests.filter((item) => item !== before && records.some(({ name }) => name === item.record))
+      const otherRequests = moveRequests.filter(
+        (item) => item !== before && records.some(({ name }) => name === item.record),
+      )
       const after = {
-        moveRequests: [...others, { record: record.name, ...next }],
+        moveRequests: [...otherRequests, { record: record.name, ...next }],
         accepted: next.state === 'accepted' ? [...recent, { service, at: inputs.now }] : recent,
       }
       cache.set(KEY_PREFIX + record.cluster, after)
@@ -120,12 +125,14 @@ function decide(
     machines,
   }: Record<'accepted' | 'machines', number> & { readonly service: ClusterService | undefined },
 ): Omit<StoredRequest, 'record'> & { readonly text: string } {
-  const previous = before?.times ?? 0
-  if (moveRequest === undefined) return { times: previous, state: 'withdrawn', text: 'withdrew its move request' }
-  const times = before?.state === 'deferred' ? previous : previous + 1
+  const previousRequestCount = before?.times ?? 0
+  if (moveRequest === undefined)
+    return { times: previousRequestCount, state: 'withdrawn', text: 'withdrew its move request' }
+  const times = before?.state === 'deferred' ? previousRequestCount : previousRequestCount + 1
   const requestText = `requested a move${moveRequest.reason ? ` ("${printable(moveRequest.reason)}")` : ''}`
-  const refusal = whyRefused(service, times)
-  if (refusal !== undefined) return { times, state: 'refused', text: `${requestText}, which was denied: ${refusal}` }
+  const denialReason = whyRefused(service, times)
+  if (denialReason !== undefined)
+    return { times, state: 'refused', text: `${requestText}, which was denied: ${denialReason}` }
   if (accepted < Math.max(MIN_DAILY_LIMIT, machines)) return { times, state: 'accepted', text: requestText }
   const text = `${requestText}, which was deferred: its service has made ${accepted} such requests here in 24 hours. Check why its workers keep requesting moves`
   return { times, state: 'deferred', text }

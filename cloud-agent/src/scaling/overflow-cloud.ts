@@ -7,7 +7,7 @@ import type { StoredTargets } from './scaling-targets.ts'
  * Returns this cloud's phase if it is an overflow cloud, or undefined otherwise. A cluster uses an overflow cloud only
  * while its other clouds are full.
  *
- * @param stored - the head's latest targets
+ * @param stored - the latest scaling targets from the head
  */
 export function overflowPhaseOf(deployment: Deployment, stored: StoredTargets | undefined): CloudPhase | undefined {
   if (deployment.isTerminating || !isOverflowCloud(deployment, deployment.cloud)) return undefined
@@ -15,7 +15,8 @@ export function overflowPhaseOf(deployment: Deployment, stored: StoredTargets | 
 }
 
 /**
- * Adjusts the fixed services in a deployment to this overflow cloud's phase, so that they run only while it is in use.
+ * Adjusts the fixed services in a deployment to this overflow cloud's phase, so that they run only while the cloud is
+ * in use.
  */
 export function deploymentInPhase(deployment: Deployment, stored: StoredTargets | undefined): Deployment {
   const phase = overflowPhaseOf(deployment, stored)

@@ -32,8 +32,8 @@ import { type Usage, usageOf } from '../lifecycle/usage.ts'
 import { whyPending } from '../lifecycle/why-pending.ts'
 import type { Reconciler } from '../reconciler/reconciler.ts'
 import { type CountInputs, countInstances, countWithoutRecord } from './count-instances.ts'
-import { afterHeadRequest, afterHeadResponse } from './evicted-workers.ts'
-import { createIdleTime } from './idle-time.ts'
+import { flagEvictionsAsReported, settleReportedEvictions } from './evicted-workers.ts'
+import { createIdleTimeTracker } from './idle-time.ts'
 import { maxInstancesOf, quotaOfUser } from './max-instances.ts'
 import { moveCandidates } from './move-candidates.ts'
 import { deploymentInPhase, overflowPhaseOf } from './overflow-cloud.ts'
@@ -61,7 +61,7 @@ export interface ScaleContext extends CountInputs {
   /** Called with an event message when the targets change. */
   onTargets(text: string, isProblem: boolean): void
   /** Called when the caller is not allowed to set targets. */
-  onRefused(code: RejectionReason, peer: PeerId): void
+  onRejected(code: RejectionReason, peer: PeerId): void
 }
 
 /** Dependencies of `createScaleRequestHandler`. */
@@ -74,9 +74,9 @@ export interface ScaleHandlerDeps {
   readonly scaling: ScalingTargets
   readonly catalogPoller: Pick<CatalogPoller, 'current'>
   readonly assignments: Pick<Assignments, 'statusOf'>
-  readonly power: { limits(): CloudLimits }
+  readonly launchPolicy: { limits(): CloudLimits }
   readonly events: Pick<EventLog, 'add'>
-  readonly changed: Notifier
+  readonly changeNotifier: Notifier
 }
 
 /**
@@ -87,25 +87,25 @@ export interface ScaleHandlerDeps {
 export type ScaleRequestHandler = (request: ScaleRequest, peer: PeerId) => ScaleResponse
 
 /**
- * Upper bound for the first sequence number. It is random on each start, so that requests from before a restart are
- * stale.
+ * Upper bound for the first sequence number. The first number is random on each start, so that requests from before a
+ * restart are detected as stale.
  */
 const MAX_INITIAL_SEQUENCE = 2 ** 32
 
 /** Creates the scale request handler for the cluster of this mesh node. */
 export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps): ScaleRequestHandler {
-  const { clock, reconciler, deployments, scaling, catalogPoller, power, events, changed } = deps
+  const { clock, reconciler, deployments, scaling, catalogPoller, launchPolicy, events, changeNotifier } = deps
   const { cluster } = node.mesh
   let number = deps.random.integer(MAX_INITIAL_SEQUENCE)
-  const countIdle = createIdleTime((idleMs) => reconciler.dispatch({ type: 'idle', cluster, idleMs }))
-  const onRefused = createRejectionLog(cluster, deps)
+  const trackIdleTime = createIdleTimeTracker((idleMs) => reconciler.dispatch({ type: 'idle', cluster, idleMs }))
+  const onRejected = createRejectionLog(cluster, deps)
   return (request, peer) => {
     const deployment = deployments.all().get(cluster)
     if (deployment === undefined) throw new MeshError('refused', 'This cluster has no machines here')
     const inPhase = deploymentInPhase(deployment, scaling.of(cluster))
     const now = clock.now()
     const state = reconciler.state()
-    const limits = power.limits()
+    const limits = launchPolicy.limits()
     const usage = lazyUsage(state, now, limits)
     const response = handleScaleRequest(request, peer, {
       deployment,
@@ -115,7 +115,7 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
       records: recordsOf(state, cluster),
       catalog: catalogPoller.current(),
       userQuota: quotaOfUser(limits.userOf(cluster), usage),
-      isReady: clusterReadiness(inPhase, node, { ...deps, state }).areFixedReady(),
+      isReady: clusterReadiness(inPhase, node, { ...deps, state }).areFixedServicesReady(),
       isLost: reconciler.isLost,
       bootTimeoutMs: reconciler.bootTimeoutMs(),
       whyPending: (record) => whyPending(state, usage(), record, { limits, now }),
@@ -126,16 +126,16 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
         return backoffOf(state.backoffs, { service: serviceKey(cluster, service), flavor }, usage().inFlightScopes, now)
       },
       now,
-      onRefused,
+      onRejected,
       onTargets(text, isProblem) {
         events.add({ cluster, at: isoTime(now), text, isProblem })
-        changed.notify()
+        changeNotifier.notify()
       },
     })
     number += 1
-    countIdle(scaling.of(cluster))
+    trackIdleTime(scaling.of(cluster))
     // Wake the long polls of workers that are waiting for the outcome of a move request.
-    if (scaling.of(cluster)?.targets.some(({ requests }) => requests !== undefined) === true) changed.notify()
+    if (scaling.of(cluster)?.targets.some(({ requests }) => requests !== undefined) === true) changeNotifier.notify()
     return response
   }
 }
@@ -150,10 +150,10 @@ function lazyUsage(state: AgentState, now: number, { userOf }: CloudLimits): () 
 }
 
 /**
- * How long a launch must be blocked before that is reported to the head, unless the cloud is full. Shorter waits are
- * just rate limiting.
+ * How long a launch must be blocked before that is reported to the head. Shorter waits are just rate limiting. A full
+ * cloud is reported immediately.
  */
-const REFUSED_AFTER_MS = 30_000
+const BLOCKED_REPORT_DELAY_MS = 30_000
 
 /**
  * Stores the head's scaling targets, and responds with the state of each scalable service in this cloud.
@@ -167,20 +167,20 @@ export function handleScaleRequest(request: ScaleRequest, peer: PeerId, context:
   const before = targets.of(deployment.cluster)
   // Accept targets only if they are based on our last response. Otherwise the head decided on stale counts.
   const isCurrent = request.number === context.number
-  const received = isCurrent ? targetsOf(request, generation, context) : undefined
-  if (received !== undefined && targets.apply(deployment.cluster, received)) {
-    const changes = received.targets.flatMap((target) => formatChange(target, before?.targets ?? []))
+  const receivedTargets = isCurrent ? targetsOf(request, generation, context) : undefined
+  if (receivedTargets !== undefined && targets.apply(deployment.cluster, receivedTargets)) {
+    const changes = receivedTargets.targets.flatMap((target) => formatChange(target, before?.targets ?? []))
     for (const text of changes) context.onTargets(text, false)
     if (problem !== undefined && problem !== before?.problem) context.onTargets(problem, true)
     const previous = overflowPhaseOf(deployment, before)
     if (phase !== undefined && previous !== undefined && phase.why !== previous.why) {
       context.onTargets(phase.why, phase.failures > previous.failures)
     }
-  } else if (received !== undefined) context.onRefused('older-generation', peer)
-  const gone = request.unreachable === undefined ? [] : filterDeletedAddresses(request.unreachable, context)
+  } else if (receivedTargets !== undefined) context.onRejected('older-generation', peer)
+  const deletedAddresses = request.unreachable === undefined ? [] : filterDeletedAddresses(request.unreachable, context)
   const response = responseOf(context)
-  targets.changeEvicted(deployment.cluster, afterHeadResponse)
-  return gone.length === 0 ? response : { ...response, gone }
+  targets.updateEvictedWorkers(deployment.cluster, flagEvictionsAsReported)
+  return deletedAddresses.length === 0 ? response : { ...response, gone: deletedAddresses }
 }
 
 /** Extracts the targets to store from a request. Returns undefined for a read-only request. */
@@ -193,7 +193,7 @@ function targetsOf(request: ScaleRequest, generation: number, context: ScaleCont
   if (problem !== undefined && problem !== '') stored.problem = problem
   if (phase !== undefined) stored.phase = phase
   if (loads !== undefined) stored.loads = loads
-  if (evicted !== undefined) stored.evicted = afterHeadRequest(evicted, context.records)
+  if (evicted !== undefined) stored.evicted = settleReportedEvictions(evicted, context.records)
   return stored
 }
 
@@ -202,20 +202,20 @@ function filterDeletedAddresses(
   addresses: readonly string[],
   { deployment, targets, records }: ScaleContext,
 ): string[] {
-  const taken = new Set(records.map(({ address }) => address))
-  const gone = new Set(targets.deletedMachineAddresses.of(deployment.cluster))
-  return addresses.filter((address) => gone.has(address) && !taken.has(address))
+  const addressesInUse = new Set(records.map(({ address }) => address))
+  const deletedAddresses = new Set(targets.deletedMachineAddresses.of(deployment.cluster))
+  return addresses.filter((address) => deletedAddresses.has(address) && !addressesInUse.has(address))
 }
 
 /** @throws {MeshError} refused */
-function generationOfHead({ deployment, members, onRefused }: ScaleContext, peer: PeerId): number {
+function generationOfHead({ deployment, members, onRejected }: ScaleContext, peer: PeerId): number {
   const head = members.find((member) => member.peer === peer)
   const queueService = findQueueService(deployment.definition.services)
   const heads = members.filter(({ slot }) => slot.service === queueService?.name)
-  const latest = Math.max(...heads.map(({ slot }) => slot.generation))
-  const hasQueue = head !== undefined && head.slot.service === queueService?.name
-  if (!hasQueue || head.slot.generation < latest) {
-    onRefused(hasQueue ? 'former-head' : 'not-head', peer)
+  const latestGeneration = Math.max(...heads.map(({ slot }) => slot.generation))
+  const runsQueue = head !== undefined && head.slot.service === queueService?.name
+  if (!runsQueue || head.slot.generation < latestGeneration) {
+    onRejected(runsQueue ? 'former-head' : 'not-head', peer)
     throw new MeshError('refused', "Only the cluster's head may set scaling targets")
   }
   return head.slot.generation
@@ -258,42 +258,42 @@ function stateOf(
   const { name: service, spot } = serviceDefinition
   const backoff = context.backoffOf(service)
   const isCloudFull = backoff !== undefined && isFull(backoff)
-  const isRefused = (since: number) => isCloudFull || now - since > REFUSED_AFTER_MS
+  const isBlocked = (since: number) => isCloudFull || now - since > BLOCKED_REPORT_DELAY_MS
   const pending = serviceRecords.filter(
-    (record) => record.phase === 'pending' && isActive(record) && isRefused(record.since),
+    (record) => record.phase === 'pending' && isActive(record) && isBlocked(record.since),
   )
-  const refusals = pending.map((record) => context.whyPending(record))
-  const refused = new Set(pending.filter((_, index) => refusals[index] !== undefined))
+  const pendingReasons = pending.map((record) => context.whyPending(record))
+  const blockedRecords = new Set(pending.filter((_, index) => pendingReasons[index] !== undefined))
   const flavor = machinesHere(deployment, service)?.flavor
   const catalogFlavor = catalog?.flavors.find(({ id }) => id === flavor)
   const price = meanPrice(catalogFlavor, spot)
-  const refusal =
+  const blockedReason =
     context.whySuspended(service, price) ??
-    (backoff !== undefined && isRefused(backoff.since) ? `${backoff.code}: ${backoff.message}` : undefined) ??
-    refusals.find((message) => message !== undefined) ??
+    (backoff !== undefined && isBlocked(backoff.since) ? `${backoff.code}: ${backoff.message}` : undefined) ??
+    pendingReasons.find((message) => message !== undefined) ??
     (flavor === undefined ? 'the deployment has no flavor and image for this service in this cloud' : undefined)
   const [stored, moveRequests] = [targets.of(deployment.cluster), targets.moveRequests.of(deployment.cluster)]
   const { live, provisioning, draining, drained, allowed } = countInstances(
     service,
     serviceRecords,
-    (record) => refused.has(record),
+    (record) => blockedRecords.has(record),
     context,
   )
-  const moving = moveCandidates(serviceDefinition, serviceRecords, {
+  const moveFields = moveCandidates(serviceDefinition, serviceRecords, {
     storedTargets: stored,
     moveRequests,
     price,
     isLost,
     now,
   })
-  const state: ScaleState = { service, live, provisioning, draining, drained, allowed, ...moving }
+  const state: ScaleState = { service, live, provisioning, draining, drained, allowed, ...moveFields }
   Object.assign(
     state,
     maxInstancesOf(serviceRecords, { quotas: [catalog?.quota, userQuota], flavor: catalogFlavor, isFull: isCloudFull }),
   )
   if (price !== undefined) state.price = price.amount
   if (catalogFlavor !== undefined) state.memoryMiB = Math.floor(catalogFlavor.memoryMiB)
-  if (refusal !== undefined) state.refusal = refusal.slice(0, MAX_MESSAGE_LENGTH)
+  if (blockedReason !== undefined) state.refusal = blockedReason.slice(0, MAX_MESSAGE_LENGTH)
   return state
 }
 

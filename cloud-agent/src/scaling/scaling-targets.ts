@@ -29,15 +29,15 @@ export type StoredTargets = Static<typeof StoredTargetsSchema>
 export interface ScalingTargets {
   of(cluster: string): StoredTargets | undefined
   /** Stores new targets. @returns false if they come from a head that has been replaced */
-  apply(cluster: string, received: StoredTargets): boolean
+  apply(cluster: string, receivedTargets: StoredTargets): boolean
   /** Updates a cluster's evicted workers. Does nothing if the cluster has no targets yet. */
-  changeEvicted(cluster: string, change: (evicted: readonly EvictedWorker[]) => readonly EvictedWorker[]): void
+  updateEvictedWorkers(cluster: string, update: (evicted: readonly EvictedWorker[]) => readonly EvictedWorker[]): void
   /** Resets fizzles and overflow failures after a new deployment, so that this cloud is retried immediately. */
   retryNow(cluster: string): void
   forget(cluster: string): void
-  /** Used by vacuum clusters. */
+  /** The last fizzle of each vacuum service. */
   readonly fizzles: Fizzles
-  /** Used by clusters with a queue. */
+  /** Addresses of deleted machines. They are recorded only for clusters with a queue. */
   readonly deletedMachineAddresses: DeletedMachineAddresses
   readonly moveRequests: MoveRequests
 }
@@ -62,9 +62,9 @@ export function openScalingTargets(
     deletedMachineAddresses,
     moveRequests,
     of: (cluster) => byCluster.get(cluster),
-    apply(cluster, received) {
+    apply(cluster, receivedTargets) {
       const before = byCluster.get(cluster)
-      if (before !== undefined && received.generation < before.generation) return false
+      if (before !== undefined && receivedTargets.generation < before.generation) return false
       // Skip the write if the targets are unchanged, since the request is then only a heartbeat.
       const persistedFields = (item?: StoredTargets) => [
         item?.targets,
@@ -73,18 +73,18 @@ export function openScalingTargets(
         item?.allowances,
         item?.evicted,
       ]
-      if (!isSameJson(persistedFields(before), persistedFields(received)))
-        journal.setEntry(KEY_PREFIX + cluster, received)
-      byCluster.set(cluster, received)
+      if (!isSameJson(persistedFields(before), persistedFields(receivedTargets)))
+        journal.setEntry(KEY_PREFIX + cluster, receivedTargets)
+      byCluster.set(cluster, receivedTargets)
       return true
     },
-    changeEvicted(cluster, change) {
+    updateEvictedWorkers(cluster, update) {
       const before = byCluster.get(cluster)
       if (before === undefined) return
       const { evicted = [] } = before
-      const changed = change(evicted)
-      if (changed === evicted) return
-      const next = { ...before, evicted: [...changed] }
+      const updatedWorkers = update(evicted)
+      if (updatedWorkers === evicted) return
+      const next = { ...before, evicted: [...updatedWorkers] }
       byCluster.set(cluster, next)
       journal.setEntry(KEY_PREFIX + cluster, next)
     },
@@ -123,9 +123,9 @@ export function scaleDesiredState(
   const services = desired.services.map((service) => {
     const target = stored.targets.find((item) => item.service === service.service)
     if (service.isFixed || target === undefined) return service
-    const present = active.filter(({ slot }) => slot.service === service.service)
-    const cordoned = present.filter(({ name }) => desired.cordoned.has(name))
-    const count = Math.max(effectiveTargetCount(stored, target, present.length, now), cordoned.length)
+    const serviceRecords = active.filter(({ slot }) => slot.service === service.service)
+    const cordonedRecords = serviceRecords.filter(({ name }) => desired.cordoned.has(name))
+    const count = Math.max(effectiveTargetCount(stored, target, serviceRecords.length, now), cordonedRecords.length)
     return {
       ...service,
       count,
@@ -140,16 +140,16 @@ export function scaleDesiredState(
 /**
  * The desired count of a service according to the latest targets.
  *
- * @param present - number of machines that are running or launching
+ * @param activeCount - number of machines that are running or launching
  */
 export function effectiveTargetCount(
   { at, evicted }: StoredTargets,
   target: ScaleTarget,
-  present: number,
+  activeCount: number,
   now: number,
 ): number {
   const count = Math.max(0, target.count - countUnreplaced(evicted, target.service))
-  return isFresh(at, now) ? count : Math.min(count, present)
+  return isFresh(at, now) ? count : Math.min(count, activeCount)
 }
 
 /** Whether targets received at this time are recent enough to trigger a scale-up. */

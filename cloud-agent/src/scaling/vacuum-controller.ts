@@ -31,7 +31,7 @@ export function scaleVacuumServices(deployment: Deployment, deps: VacuumControll
   if (services.length === 0) return
   const { clock, reconciler, scaling, events } = deps
   const names = new Set(services.map(({ name }) => name))
-  terminateStopped(recordsOf(reconciler.state(), cluster), names, reconciler)
+  terminateStoppedMachines(recordsOf(reconciler.state(), cluster), names, reconciler)
   const now = clock.now()
   const before = scaling.of(cluster)
   const targets = services.map((service) => targetOf(service, deployment, deps))
@@ -47,7 +47,7 @@ export function scaleVacuumServices(deployment: Deployment, deps: VacuumControll
 /**
  * Terminates stopped machines immediately. Vacuum workers power off when they find no work, and are never restarted.
  */
-function terminateStopped(
+function terminateStoppedMachines(
   records: readonly InstanceRecord[],
   services: ReadonlySet<string>,
   reconciler: Pick<Reconciler, 'dispatch'>,
@@ -68,12 +68,12 @@ function targetOf(service: ClusterService, deployment: Deployment, deps: VacuumC
     return { service: name, count: 0, idle: [], why: ['the owner is moving workers out of this cloud'] }
   const now = deps.clock.now()
   const state = deps.reconciler.state()
-  const all = recordsOf(state, cluster).filter((record) => !deps.reconciler.isLost(record))
-  const otherMachineCount = all.filter((record) => record.slot.service !== name && isActive(record)).length
-  const allowed = (definition.clouds.find((item) => item.name === cloud)?.max ?? Infinity) - otherMachineCount
+  const liveRecords = recordsOf(state, cluster).filter((record) => !deps.reconciler.isLost(record))
+  const otherMachineCount = liveRecords.filter((record) => record.slot.service !== name && isActive(record)).length
+  const remainingCapacity = (definition.clouds.find((item) => item.name === cloud)?.max ?? Infinity) - otherMachineCount
   const { count, why } = decideVacuum({
-    records: all.filter((record) => record.slot.service === name),
-    maxCount: Math.max(0, Math.min(allowed, shareOf(service, deployment))),
+    records: liveRecords.filter((record) => record.slot.service === name),
+    maxCount: Math.max(0, Math.min(remainingCapacity, shareOf(service, deployment))),
     quota: deps.catalogPoller.current()?.quota.instances,
     fizzleMs: fizzleMsOf(service),
     fizzle: deps.scaling.fizzles.of(cluster, name),
@@ -90,8 +90,8 @@ export function shareOf(
   const eligibleClouds = definition.clouds.filter((item) => item.max !== 0 && !evacuatingClouds.includes(item.name))
   const weightOf = (clouds: typeof eligibleClouds) => clouds.reduce((sum, { weight = 1 }) => sum + weight, 0)
   const index = eligibleClouds.findIndex(({ name }) => name === cloud)
-  const all = weightOf(eligibleClouds)
-  if (index < 0 || all === 0) return 0
-  const cumulativeShare = (end: number) => Math.ceil((max * weightOf(eligibleClouds.slice(0, end))) / all)
+  const totalWeight = weightOf(eligibleClouds)
+  if (index < 0 || totalWeight === 0) return 0
+  const cumulativeShare = (end: number) => Math.ceil((max * weightOf(eligibleClouds.slice(0, end))) / totalWeight)
   return cumulativeShare(index + 1) - cumulativeShare(index)
 }

@@ -46,7 +46,7 @@ export function decideVacuum(input: VacuumInput): VacuumDecision {
   const { records, maxCount, quota, fizzleMs, fizzle, now } = input
   const active = records.filter(isActive)
   const working = active.filter(({ phase, since }) => phase === 'joined' && now - since >= fizzleMs)
-  const probing = active.length - working.length
+  const probingCount = active.length - working.length
   const launchesPerMinute = Math.max(1, Math.floor(maxCount * LAUNCH_FRACTION_PER_MINUTE))
   const ceiling = Math.min(maxCount, active.filter(({ phase }) => phase !== 'pending').length + (quota ?? Infinity))
   const launchesLeft = launchesPerMinute - records.filter((record) => isRecentLaunch(record, now)).length
@@ -62,7 +62,7 @@ export function decideVacuum(input: VacuumInput): VacuumDecision {
     const fizzleText = `a machine exited after ${formatDuration(fizzle.livedMs)} without finding work`
     if (now - fizzle.at < fizzleMs)
       return scaleUpBy(0, `${fizzleText}; pausing launches for ${formatDuration(fizzleMs)}`)
-    return scaleUpBy(probing === 0 ? 1 : 0, `${fizzleText}; launching one machine to check for new work`)
+    return scaleUpBy(probingCount === 0 ? 1 : 0, `${fizzleText}; launching one machine to check for new work`)
   }
   const fizzleDuration = formatDuration(fizzleMs)
   if (working.length > 0)
@@ -71,7 +71,7 @@ export function decideVacuum(input: VacuumInput): VacuumDecision {
       `work is available: ${formatCount(working.length, 'machine')} stayed busy for ${fizzleDuration}`,
     )
   return scaleUpBy(
-    launchesPerMinute - probing,
+    launchesPerMinute - probingCount,
     `the first machines are checking for work; more launch once one stays busy for ${fizzleDuration}`,
   )
 }

@@ -113,7 +113,7 @@ test('an agent that was offline accepts its new owner even if the client that si
         deployments: { accept: async () => undefined, all: () => new Map(), forget: () => undefined },
         reconciler: { state: () => EMPTY_STATE },
         events: { add: () => undefined },
-        refusals: new Map(),
+        deploymentRejections: new Map(),
         log: silentLog,
         now: () => 0,
       },

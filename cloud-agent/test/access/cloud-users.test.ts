@@ -25,15 +25,15 @@ function open(text: string, entries = new Map<string, unknown>(), signed: readon
 
 test('by default, only the owner can use a cloud', () => {
   const users = open('')
-  expect(users.refusalOf(OWNER)).toBeUndefined()
+  expect(users.whyAccessDenied(OWNER)).toBeUndefined()
   expect(users.userOf(OWNER).allowance).toEqual(NO_LIMIT)
-  expect(users.refusalOf(ALICE)).toBe('the owner of this cloud has not granted access to alice')
+  expect(users.whyAccessDenied(ALICE)).toBe('the owner of this cloud has not granted access to alice')
   expect(users.userOf(ALICE).allowance).toBeUndefined()
 })
 
 test('other users are allowed by name or ID, each with their own limits', () => {
   const users = open(`users = alice, ${CAROL.owner}\n[user.alice]\nmax_machines = 5\nmax_money_per_month = 200 EUR`)
-  expect([users.refusalOf(ALICE), users.refusalOf(CAROL)]).toEqual([undefined, undefined])
+  expect([users.whyAccessDenied(ALICE), users.whyAccessDenied(CAROL)]).toEqual([undefined, undefined])
   const moneyPerMonth = { amount: 200, currency: 'EUR' }
   expect(users.userOf(ALICE).allowance).toEqual({ ...NO_LIMIT, machines: 5, moneyPerMonth })
   expect(users.userOf(CAROL).allowance).toEqual(NO_LIMIT)
@@ -41,10 +41,10 @@ test('other users are allowed by name or ID, each with their own limits', () => 
 
 test('a login name stays bound to the first account that used it, even if another account takes the name', () => {
   const entries = new Map()
-  open('users = alice', entries).refusalOf(ALICE)
+  open('users = alice', entries).whyAccessDenied(ALICE)
   const users = open('users = alice', entries)
   const heir = { owner: 'acc_heir', login: 'alice', groups: [] }
-  expect(users.refusalOf(heir)).toContain("the cloud's owner can allow acc_heir")
+  expect(users.whyAccessDenied(heir)).toContain("the cloud's owner can allow acc_heir")
   expect([users.userOf(heir).allowance, users.userOf(ALICE).allowance]).toEqual([undefined, NO_LIMIT])
 })
 
@@ -55,10 +55,10 @@ test('users on the signed access list are also allowed, and the config file take
     { account: 'carol', id: CAROL.owner, allowance, isSigned: true },
   ] as const
   const users = open('users = alice\n[user.alice]\nmax_machines = 5', new Map(), signed)
-  expect([users.refusalOf(ALICE), users.refusalOf(CAROL)]).toEqual([undefined, undefined])
+  expect([users.whyAccessDenied(ALICE), users.whyAccessDenied(CAROL)]).toEqual([undefined, undefined])
   expect([users.userOf(ALICE).allowance?.machines, users.userOf(CAROL).allowance?.machines]).toEqual([5, 50])
   // Another account has taken her login name.
-  expect(users.refusalOf({ ...CAROL, owner: 'acc_heir' })).toContain("the cloud's owner can allow acc_heir")
+  expect(users.whyAccessDenied({ ...CAROL, owner: 'acc_heir' })).toContain("the cloud's owner can allow acc_heir")
   const report = users.report({ records: new Map(), spending: new Map() }, NOW, () => ({ account: '', allowance }))
   expect(report.map(({ account, isSigned }) => [account, isSigned])).toEqual([
     ['alice', undefined],
@@ -71,18 +71,18 @@ test("group members share the group's limits unless they have their own", () => 
     'users = alice, bob/pool, cern:atlas users\n[user.bob/pool]\nmax_machines = 5\n[user.cern:atlas users]\nmax_cpus = 8'
   const users = open(text)
   const groups = ['bob/pool', 'other/pool']
-  expect(users.refusalOf({ ...CAROL, groups: ['other/pool'] })).toBeDefined()
-  expect(users.refusalOf({ ...CAROL, groups })).toBeUndefined()
+  expect(users.whyAccessDenied({ ...CAROL, groups: ['other/pool'] })).toBeDefined()
+  expect(users.whyAccessDenied({ ...CAROL, groups })).toBeUndefined()
   expect(users.userOf({ ...CAROL, groups })).toEqual({ account: 'bob/pool', allowance: { ...NO_LIMIT, machines: 5 } })
   const ofAtlas = users.userOf({ ...CAROL, groups: ['cern:atlas users'] })
   expect(ofAtlas).toEqual({ account: 'cern:atlas users', allowance: { ...NO_LIMIT, cpus: 8 } })
-  users.refusalOf(ALICE)
+  users.whyAccessDenied(ALICE)
   expect(users.userOf({ ...ALICE, groups })).toEqual({ account: ALICE.owner, allowance: NO_LIMIT })
 })
 
 test("the cloud's owner sees each user's usage, updated in ten-minute steps", () => {
   const users = open('users = alice, dave')
-  users.refusalOf(ALICE)
+  users.whyAccessDenied(ALICE)
   const price = { amount: 0.5, currency: 'EUR' }
   const record = sampleRecord({
     phase: 'joined',

@@ -29,13 +29,13 @@ const entries = new Map<string, unknown>()
 const setEntry = (name: string, value: unknown) => void entries.set(name, value)
 const deleteEntry = (name: string) => void entries.delete(name)
 const clock = createVirtualClock()
-const changed = createNotifier()
+const changeNotifier = createNotifier()
 const notices = openContextNotices({ getEntry: () => undefined, setEntry: () => undefined })
 const create = () =>
   createAssignments({
     journal: { getEntry: (name) => entries.get(name), entryKeys: () => [...entries.keys()], setEntry, deleteEntry },
     clock,
-    changed,
+    changeNotifier,
     notices,
     state: () => ({ records }),
     deploymentOf: (cluster) => (cluster === CLUSTER ? deployment : undefined),
@@ -56,7 +56,7 @@ beforeEach(() => {
 
 function setRecords(...all: readonly InstanceRecord[]): void {
   records = new Map(all.map((record) => [record.name, record]))
-  changed.notify()
+  changeNotifier.notify()
 }
 const forever = new AbortController().signal
 const send = (peer: string, request: Partial<AssignmentRequest>, signal = forever) => {
@@ -202,7 +202,7 @@ test('a worker receives each new status of its move request once, and an older w
   const waiting = fetchAssignment('peer-2', { received: holding, move: {}, moveStatus, waitMs: 50_000 })
   await clock.advance(1000)
   moveStatus = { state: 'replacing' }
-  changed.notify()
+  changeNotifier.notify()
   expect((await waiting).moveStatus).toEqual({ state: 'replacing' })
   await clock.advance(50_000)
   expect(await older).toHaveLength(0)

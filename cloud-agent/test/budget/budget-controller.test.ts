@@ -54,7 +54,7 @@ function start(change: Partial<Deployment> = {}, entries = createMemoryEntries()
     deployments: () => new Map([[deployment.cluster, deployment]]),
   })
   void watch.service.run({ signal: stop.signal, ready: () => undefined })
-  return () => watch.refusalOf(deployment, undefined)
+  return () => watch.whyOverBudget(deployment, undefined)
 }
 
 test('counts machines in all clouds, warns, and resumes worker launches the next day', async () => {

@@ -18,7 +18,7 @@ test('an unsigned "ended" message deletes no machines, and a cluster without mac
       deleteEntry: (name) => void entries.delete(name),
     },
     recipient: parties.recipient,
-    users: { refusalOf: () => undefined },
+    users: { whyAccessDenied: () => undefined },
     log: silentLog,
     onChange: () => undefined,
   })
@@ -31,7 +31,7 @@ test('an unsigned "ended" message deletes no machines, and a cluster without mac
     keyrings: { apply: () => undefined, prune: () => undefined, adopt: () => undefined },
     owner: { applyTransfer: () => false },
     signedUsers: undefined,
-    refusals: new Map(),
+    deploymentRejections: new Map(),
     log: silentLog,
     now: () => 0,
   }

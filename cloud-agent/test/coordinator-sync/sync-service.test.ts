@@ -20,7 +20,7 @@ function startExchange(exchange: () => Promise<AgentExchangeResponse>, onTokenRe
     log: silentLog,
     api: () => ({ exchange }),
     status: () => STATUS,
-    changed: createNotifier(),
+    changeNotifier: createNotifier(),
     apply: async () => true,
     onEventsAcknowledged: () => undefined,
     onTokenRejected,
@@ -66,7 +66,7 @@ test("resends events while the coordinator's disk is full, and still applies the
       },
     }),
     status: () => ({ ...STATUS, events }),
-    changed: createNotifier(),
+    changeNotifier: createNotifier(),
     apply: async ({ isEnabled }) => taken.push(isEnabled) > 0,
     onEventsAcknowledged(number) {
       events = events.filter((one) => one.number > number)

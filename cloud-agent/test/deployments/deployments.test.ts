@@ -23,7 +23,7 @@ test('keeps the newest deployment across restarts, never rolls back, and counts 
     openDeployments({
       journal,
       recipient: parties.recipient,
-      users: { refusalOf: () => undefined },
+      users: { whyAccessDenied: () => undefined },
       log: silentLog,
       onChange: (cluster) => changes.push(cluster),
     })
@@ -33,7 +33,7 @@ test('keeps the newest deployment across restarts, never rolls back, and counts 
   expect(await deployments.accept(second)).toBeUndefined()
   expect(await deployments.accept(first)).toBeUndefined()
   expect(await deployments.accept({ ...first, revision: 9 })).toMatchObject({ code: 'forged' })
-  expect([deployments.all().get(CLUSTER)?.revision, deployments.refusals(), changes]).toEqual([2, 1, [CLUSTER]])
+  expect([deployments.all().get(CLUSTER)?.revision, deployments.rejectionCount(), changes]).toEqual([2, 1, [CLUSTER]])
 
   journal.close()
   journal = openJournal(path)
@@ -54,7 +54,7 @@ test('ignores a stored deployment that was tampered with', async () => {
       deleteEntry: () => undefined,
     },
     recipient: parties.recipient,
-    users: { refusalOf: () => undefined },
+    users: { whyAccessDenied: () => undefined },
     log: silentLog,
     onChange: () => undefined,
   })
@@ -67,7 +67,7 @@ test('terminates a cluster at its end time without the coordinator, until it is 
   const deployments = await openDeployments({
     journal: createMemoryEntries(),
     recipient: parties.recipient,
-    users: { refusalOf: () => undefined },
+    users: { whyAccessDenied: () => undefined },
     log: silentLog,
     onChange: (cluster) => changes.push(cluster),
   })
@@ -87,7 +87,7 @@ test('terminates a cluster at its end time without the coordinator, until it is 
 test('machines of a removed service keep its drain timeout across later revisions and restarts', async () => {
   const parties = await drawParties()
   const deps = {
-    ...{ journal: createMemoryEntries(), recipient: parties.recipient, users: { refusalOf: () => undefined } },
+    ...{ journal: createMemoryEntries(), recipient: parties.recipient, users: { whyAccessDenied: () => undefined } },
     ...{ log: silentLog, onChange: () => undefined },
   }
   let deployments = await openDeployments(deps)

@@ -1,5 +1,5 @@
-import { currentMachines } from '@muster/clusters/failover/failovers.ts'
-import { withFormerClouds } from '@muster/clusters/failover/single-instance.ts'
+import { machinesAfterFailovers } from '@muster/clusters/failover/failovers.ts'
+import { recordVacatedClouds } from '@muster/clusters/failover/singletons.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { signDefinition } from '@muster/mesh/trust/definition.ts'
 import { signDeployment } from '@muster/mesh/trust/deployment.ts'
@@ -49,10 +49,10 @@ async function createWorld() {
 
   const createAgent = async (cloud: string, index: number) => {
     const identity = identityOf(index)
-    const [journal, changed] = [createMemoryEntries(), createNotifier()]
+    const [journal, changeNotifier] = [createMemoryEntries(), createNotifier()]
     const recipient = { coordinator: coordinator.peer, self: identity.peer, sealingSecret: new Secret('') }
-    const users = { refusalOf: () => undefined }
-    const open = () => openDeployments({ journal, recipient, users, log: silentLog, onChange: changed.notify })
+    const users = { whyAccessDenied: () => undefined }
+    const open = () => openDeployments({ journal, recipient, users, log: silentLog, onChange: changeNotifier.notify })
     let record: InstanceRecord | undefined
     let last = 0
     let running: Awaited<ReturnType<typeof run>>
@@ -67,14 +67,16 @@ async function createWorld() {
     })
     const verified = () => {
       const found = deployment()
-      return found && whySuspended(found, 'head', undefined, { ...running, budgets: { refusalOf: () => undefined } })
+      return (
+        found && whySuspended(found, 'head', undefined, { ...running, budgets: { whyOverBudget: () => undefined } })
+      )
     }
     const limits = () => ({ ...DEFAULT_LIMITS, machines: closed.has(cloud) ? 0 : 1, suspensionOf: verified })
     const run = async () => {
       const stop = new AbortController()
       const deployments: Deployments = await open()
       const reported = { add: ({ text }: { readonly text: string }) => void events.push(`${cloud}: ${text}`) }
-      const shared = { clock, changed, sendToPeer, journal, deployments, events: reported }
+      const shared = { clock, changeNotifier, sendToPeer, journal, deployments, events: reported }
       const failoverFence = createFailoverFence(shared)
       const fullCloud = createFailoverController({ ...shared, identity, reconciler: { state }, limits })
       for (const service of [failoverFence.service, fullCloud]) {
@@ -101,7 +103,7 @@ async function createWorld() {
         else if (record === undefined) {
           last = Math.max(last, lastUsedGeneration(found, 'head')) + 1
           record = sampleRecord({ slot: { service: 'head', cloud, generation: last } })
-          changed.notify()
+          changeNotifier.notify()
         } else if (
           record.phase === 'pending' &&
           verified() === undefined &&
@@ -115,7 +117,7 @@ async function createWorld() {
       /** The cloud reports that the machine is gone. */
       lose() {
         record = undefined
-        changed.notify()
+        changeNotifier.notify()
       },
       async restart() {
         running.stop()
@@ -167,12 +169,12 @@ async function createWorld() {
   const world = {
     ...{ clock, silent, closed, crowded, events, agents, generations },
     heads: () => CLOUDS.filter((cloud) => agents.get(cloud)?.hasHead()),
-    deploy: (cloud: string) => publish(withFormerClouds({ ...newest, definition }, machinesFor(cloud))),
+    deploy: (cloud: string) => publish(recordVacatedClouds({ ...newest, definition }, machinesFor(cloud))),
     receive: (cloud: string) => newest.order && agents.get(cloud)?.accept(newest.order),
     /** An agent reports its failovers to the coordinator. */
     async report(cloud: string) {
       const known = agents.get(cloud)?.deployment()?.failovers ?? []
-      const machines = currentMachines({ ...newest, definition }, known)
+      const machines = machinesAfterFailovers({ ...newest, definition }, known)
       if (machines !== newest.machines) await publish(machines)
     },
     async later(ms = 15_000) {

@@ -1,4 +1,4 @@
-import { replaceLostMachine, withFormerClouds } from '@muster/clusters/failover/single-instance.ts'
+import { recordVacatedClouds, replaceLostMachine } from '@muster/clusters/failover/singletons.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
@@ -33,7 +33,7 @@ function createWorld() {
 
   const createAgent = (cloud: string) => {
     const entries = new Map<string, unknown>()
-    const changed = createNotifier()
+    const changeNotifier = createNotifier()
     let deployment: Deployment | undefined
     let record: InstanceRecord | undefined
     const state = () => ({ orphans: new Map(), records: new Map(record === undefined ? [] : [[record.name, record]]) })
@@ -42,12 +42,12 @@ function createWorld() {
       const order = orders.get(revision)
       if (order === undefined || order.revision <= (deployment?.revision ?? 0)) return
       deployment = { ...order, cloud }
-      changed.notify()
+      changeNotifier.notify()
     }
     const run = () => {
       const stop = new AbortController()
       const failoverFence = createFailoverFence({
-        ...{ clock, changed, sendToPeer },
+        ...{ clock, changeNotifier, sendToPeer },
         journal: {
           getEntry: (name) => entries.get(name),
           entryKeys: () => [...entries.keys()],
@@ -100,7 +100,7 @@ function createWorld() {
     CLOUDS.map((name) => ({ service: 'head', cloud: name, count: name === cloud ? 1 : 0, flavor: 'f', image: 'i' }))
   return {
     ...{ clock, silent, full, events, agents },
-    deploy: (cloud: string) => publish(withFormerClouds(newest, machinesFor(cloud))),
+    deploy: (cloud: string) => publish(recordVacatedClouds(newest, machinesFor(cloud))),
     replace: () => publish(replaceLostMachine(newest, { service: 'head' })),
     receive: (cloud: string) => agents.get(cloud)?.apply(newest.revision),
     heads: () => CLOUDS.filter((cloud) => agents.get(cloud)?.hasHead()),

@@ -21,7 +21,7 @@ async function startClusters(folder: string, stack: AsyncDisposableStack) {
   const identity = createIdentity(seed)
   const clock = createVirtualClock()
   const random = createSeededRandom(1)
-  const changed = createNotifier()
+  const changeNotifier = createNotifier()
   const errors = new Set<(message: string) => void>()
   const log = {
     ...silentLog,
@@ -44,7 +44,7 @@ async function startClusters(folder: string, stack: AsyncDisposableStack) {
     relays: () => [],
     openHost: async () => createSimulatedHosts(clock, random).start(identity.peer),
     deployments: () => deployments,
-    changed,
+    changeNotifier,
     onOpen: ({ mesh }) => opened.push(mesh.cluster),
     onMeshChange: () => undefined,
   })
@@ -59,7 +59,7 @@ async function startClusters(folder: string, stack: AsyncDisposableStack) {
     })
     return ready.promise
   }
-  return { clusters, deployments, changed, clock, opened, nextError, begin }
+  return { clusters, deployments, changeNotifier, clock, opened, nextError, begin }
 }
 
 function temporaryFolder(stack: AsyncDisposableStack): string {
@@ -82,7 +82,7 @@ test('a cluster whose mesh cannot be opened admits no one and reports why', asyn
 test("failing to delete a terminated cluster's files is retried and stops nothing else", async () => {
   await using stack = new AsyncDisposableStack()
   const folder = temporaryFolder(stack)
-  const { clusters, deployments, changed, begin, nextError } = await startClusters(folder, stack)
+  const { clusters, deployments, changeNotifier, begin, nextError } = await startClusters(folder, stack)
   await begin()
   expect(clusters.nodeOf(CLUSTER)).toBeDefined()
   // Paths below a regular file cannot be accessed.
@@ -90,7 +90,7 @@ test("failing to delete a terminated cluster's files is retried and stops nothin
   writeFileSync(join(folder, 'mesh'), '')
   deployments.clear()
   const complaint = nextError()
-  changed.notify()
+  changeNotifier.notify()
   expect(await complaint).toContain("failed to delete the cluster's files")
   expect([clusters.nodeOf(CLUSTER), clusters.problemOf(CLUSTER)]).toEqual([
     undefined,

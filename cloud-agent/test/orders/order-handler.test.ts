@@ -94,7 +94,7 @@ describe('an order', () => {
     }
     expect(await sendToPeer(signStatement('order', order, world.client.signer))).toMatchObject(refused('forged'))
     expect(await sendToPeer(new Uint8Array(3))).toMatchObject(refused('protocol'))
-    expect(world.here.orderHandler.refusals().get('forged')).toBeGreaterThan(10)
+    expect(world.here.orderHandler.rejectionCounts().get('forged')).toBeGreaterThan(10)
   })
 
   test('cannot be replayed, even after the agent restarts', async () => {
@@ -118,7 +118,7 @@ describe('an order', () => {
   ])('is refused when it is %s', async (_, code, change) => {
     const world = await start()
     expect((await send(world, world.here, change(world))).response).toMatchObject(refused(code))
-    expect(world.here.orderHandler.refusals()).toEqual(new Map([[code, 1]]))
+    expect(world.here.orderHandler.rejectionCounts()).toEqual(new Map([[code, 1]]))
   })
 
   test('from a stranger or a removed client is refused without revealing anything about the cluster', async () => {

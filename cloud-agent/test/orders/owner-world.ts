@@ -74,7 +74,7 @@ export async function createOwnerWorld() {
   }
 
   const openAgent = async (parties: typeof here, entries: Map<string, unknown>): Promise<TestAgent> => {
-    const changed = createNotifier()
+    const changeNotifier = createNotifier()
     const journal = {
       entryKeys: (prefix: string) => [...entries.keys()].filter((name) => name.startsWith(prefix)),
       getEntry: (name: string) => entries.get(name),
@@ -84,8 +84,8 @@ export async function createOwnerWorld() {
     const recipient = { ...parties.recipient, coordinator: coordinator.recipient.coordinator }
     const keyrings = openOwnerKeyrings(journal, clock, () => OWNER)
     const deployments = await openDeployments({
-      ...{ journal, recipient, log: silentLog, onChange: changed.notify },
-      users: { refusalOf: () => undefined },
+      ...{ journal, recipient, log: silentLog, onChange: changeNotifier.notify },
+      users: { whyAccessDenied: () => undefined },
     })
     // These tests do not read events after a restart.
     const noStore = {
@@ -108,12 +108,12 @@ export async function createOwnerWorld() {
       handleConsole: async (request) => `${request}-of-${self.slice(-4)}`,
       capacityFor: () => 'none',
       costsOf: () => [{ day: '2026-01-30', services: [] }, TODAY],
-      reportOf: ({ cluster, revision }) => ({ cluster, revision, machines: [] }),
+      buildClusterReport: ({ cluster, revision }) => ({ cluster, revision, machines: [] }),
     })
     const service = createOrderService({
       clock,
-      changed,
-      clusters: { network: () => undefined },
+      changeNotifier,
+      clusterNodes: { network: () => undefined },
       deployments,
       orderHandler,
       sendToPeer,

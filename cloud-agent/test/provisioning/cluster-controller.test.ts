@@ -75,12 +75,12 @@ function startAgent() {
   const resolve = () => [{ owner: records()[0]?.name, health: first.health }]
   const node = { mesh: { members, resolve }, publish: () => undefined } as unknown as MeshNode
   const controller = createClusterController({
-    ...{ ...parts, clock, changed: createNotifier() },
-    clusters: { nodeOf: () => node },
+    ...{ ...parts, clock, changeNotifier: createNotifier() },
+    clusterNodes: { nodeOf: () => node },
     assignments: { statusOf: () => ({ at: clock.now(), context: undefined, summary: undefined }) },
     catalogPoller: { flavors: () => [SAMPLE_SIZE], current: () => undefined },
     events: { add: (event) => void events.push(event) },
-    remoteReadiness: { count: () => 0 },
+    remoteReadinessPoller: { readyCount: () => 0 },
     deployments: { all: () => new Map([['clu_1', deploymentOf(desired.workers)]]), terminateExpired: () => [] },
   })
   const stop = new AbortController()

@@ -1,8 +1,8 @@
 import {
-  afterHeadRequest,
-  afterHeadResponse,
   countUnreplaced,
-  withRecordChange,
+  flagEvictionsAsReported,
+  settleReportedEvictions,
+  trackEvictions,
 } from '@muster/cloud-agent/scaling/evicted-workers.ts'
 import { effectiveTargetCount } from '@muster/cloud-agent/scaling/scaling-targets.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -19,23 +19,23 @@ const DEFINITION: ClusterDefinition = {
 }
 const before = sampleRecord({ phase: 'joined', capacityType: 'spot' })
 const after = { ...before, phase: 'draining', termination: terminationOf('evicted') } as const
-const EVICTED = withRecordChange([], { before, after }, DEFINITION)
+const EVICTED = trackEvictions([], { before, after }, DEFINITION)
 
 test('a request from the head settles only the evictions that were reported to it', () => {
-  expect(countUnreplaced(afterHeadRequest(EVICTED, []), 'worker')).toBe(1)
-  expect(countUnreplaced(afterHeadResponse(EVICTED), 'worker')).toBe(1)
-  expect(countUnreplaced(afterHeadRequest(afterHeadResponse(EVICTED), [after]), 'worker')).toBe(0)
-  expect(afterHeadRequest(afterHeadResponse(EVICTED), [])).toEqual([])
+  expect(countUnreplaced(settleReportedEvictions(EVICTED, []), 'worker')).toBe(1)
+  expect(countUnreplaced(flagEvictionsAsReported(EVICTED), 'worker')).toBe(1)
+  expect(countUnreplaced(settleReportedEvictions(flagEvictionsAsReported(EVICTED), [after]), 'worker')).toBe(0)
+  expect(settleReportedEvictions(flagEvictionsAsReported(EVICTED), [])).toEqual([])
 })
 
 test('a withdrawn notice needs no replacement, and a second notice is handled locally', () => {
-  const withdrawn = withRecordChange(EVICTED, { before: after, after: before }, DEFINITION)
+  const withdrawn = trackEvictions(EVICTED, { before: after, after: before }, DEFINITION)
   expect(countUnreplaced(withdrawn, 'worker')).toBe(0)
-  expect(countUnreplaced(withRecordChange(withdrawn, { before, after }, DEFINITION), 'worker')).toBe(0)
+  expect(countUnreplaced(trackEvictions(withdrawn, { before, after }, DEFINITION), 'worker')).toBe(0)
 })
 
 test('without a queue, evictions do not wait for a head', () => {
-  expect(withRecordChange([], { before, after }, { ...DEFINITION, services: DEFINITION.services.slice(1) })).toEqual([])
+  expect(trackEvictions([], { before, after }, { ...DEFINITION, services: DEFINITION.services.slice(1) })).toEqual([])
 })
 
 test('an evicted worker is not replaced while the head is unreachable, because demand is unknown', () => {

@@ -1,11 +1,11 @@
-import { createIdleTime } from '@muster/cloud-agent/scaling/idle-time.ts'
+import { createIdleTimeTracker } from '@muster/cloud-agent/scaling/idle-time.ts'
 import { expect, test } from 'vitest'
 
 const MINUTE = 60_000
 
 test("sums the workers' idle time and reports it every five minutes", () => {
   const reported: [string, number][][] = []
-  const receive = createIdleTime((idleMs) => void reported.push([...idleMs]))
+  const receive = createIdleTimeTracker((idleMs) => void reported.push([...idleMs]))
   const report = (minute: number, unused: number) =>
     receive({ at: minute * MINUTE, loads: [{ service: 'worker', waiting: 0, unused }] })
   for (const minute of [0, 1, 2, 2]) report(minute, 3)

@@ -33,7 +33,7 @@ function startAgent() {
   const scaling = openScalingTargets(createMemoryEntries())
   const node = { mesh: { cluster, members: () => members, resolve: () => [] } } as unknown as MeshNode
   const response = createScaleRequestHandler(node, {
-    ...{ clock, scaling, random: createSeededRandom(1), changed: createNotifier() },
+    ...{ clock, scaling, random: createSeededRandom(1), changeNotifier: createNotifier() },
     log: createLog({ level: 'warn', format: 'json', destination: { write: (line) => lines.push(JSON.parse(line)) } }),
     reconciler: {
       state: () => EMPTY_STATE,
@@ -44,7 +44,7 @@ function startAgent() {
     deployments: { all: () => new Map([[cluster, DEPLOYMENT]]) },
     catalogPoller: { current: () => undefined },
     assignments: { statusOf: () => undefined },
-    power: { limits: () => DEFAULT_LIMITS },
+    launchPolicy: { limits: () => DEFAULT_LIMITS },
     events: { add: () => undefined },
   })
   const demand = (peer: string, count: number) =>

@@ -57,7 +57,7 @@ function send(peer: string, request: ScaleRequest, change: Partial<ScaleContext>
     backoffOf: () => undefined,
     now: NOW,
     onTargets: (text) => void received.push(text),
-    onRefused: () => undefined,
+    onRejected: () => undefined,
     ...change,
   })
 }

@@ -7,7 +7,7 @@ import type { DesiredState, ServiceSpec } from '@muster/cloud-agent/lifecycle/di
 import type { InstanceRecord } from '@muster/cloud-agent/lifecycle/instance-record.ts'
 import { DEFAULT_LIMITS } from '@muster/cloud-agent/lifecycle/limits.ts'
 import { DEFAULT_LIVENESS_TIMEOUT_MS, isLost } from '@muster/cloud-agent/lifecycle/liveness.ts'
-import { withRecordChange } from '@muster/cloud-agent/scaling/evicted-workers.ts'
+import { trackEvictions } from '@muster/cloud-agent/scaling/evicted-workers.ts'
 import { deploymentInPhase } from '@muster/cloud-agent/scaling/overflow-cloud.ts'
 import {
   createScaleRequestHandler,
@@ -99,7 +99,7 @@ export function createSite(options: SiteOptions): Site {
   world.onChange = (change) => {
     const { scaling } = agent
     const before = scaling.of(CLUSTER)
-    scaling.changeEvicted(CLUSTER, (evicted) => withRecordChange(evicted, change, definition))
+    scaling.updateEvictedWorkers(CLUSTER, (evicted) => trackEvictions(evicted, change, definition))
     scaling.deletedMachineAddresses.observe(change, definition.services)
     if (scaling.of(CLUSTER) !== before) world.specs = agent.specs()
   }
@@ -205,9 +205,9 @@ function startAgent(
       scaling,
       catalogPoller: { current: catalog },
       assignments: { statusOf: () => undefined },
-      power: { limits: () => DEFAULT_LIMITS },
+      launchPolicy: { limits: () => DEFAULT_LIMITS },
       events: { add: () => undefined },
-      changed: createNotifier(),
+      changeNotifier: createNotifier(),
     }),
     isReady: (service: string) =>
       isServiceReady(present(), service, { members: visible(), resolve: () => [], isContextPending: () => false }),

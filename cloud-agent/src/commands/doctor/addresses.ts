@@ -5,7 +5,10 @@ import type { CheckResult } from './check.ts'
 const WILDCARD = /^\/ip[46]\/(0\.0\.0\.0|::)\//
 const LOOPBACK = /^\/ip4\/127\.|^\/ip6\/::1\//
 
-/** Checks that the agent has an address that machines can reach. They receive its addresses at launch. */
+/**
+ * Checks that the agent has an address that machines can reach. Each machine gets the agent's addresses in its
+ * user-data.
+ */
 export async function checkAddresses({ listen, announce, driver }: AgentSettings): Promise<CheckResult> {
   const name = 'addresses'
   const advertised = announce.length > 0 ? announce : listen.flatMap(expandWildcard)

@@ -41,8 +41,8 @@ export async function checkMachine(settings: AgentSettings, io: AgentIo, timeout
   const driver = requireDriver(settings)
   const cloud = await driver.open(driver.settings, { clock: systemClock, environment: io.environment, stateFolder })
   // Use a separate tag, so that the real agent does not treat the test machine as an orphan.
-  const agent = `doctor${agentTagOf(enrollment.agent)}`
-  await deleteLeftoverMachines(cloud, agent, io)
+  const agentTag = `doctor${agentTagOf(enrollment.agent)}`
+  await deleteLeftoverMachines(cloud, agentTag, io)
   const { flavor, image } = chooseMachine(await cloud.catalog(io.signal), settings.defaultImage)
   await using stack = new AsyncDisposableStack()
   const folder = await mkdtemp(join(settings.stateFolder, 'doctor-'))
@@ -50,13 +50,20 @@ export async function checkMachine(settings: AgentSettings, io: AgentIo, timeout
   const host = stack.adopt(await openHost(settings, keys, silentLog), (open) => open.stop())
   const cluster = stack.use(await openTemporaryCluster(host, keys, { flavor: flavor.id, image: image.id, folder }))
   io.errors.write(`launching a test machine: flavor ${flavor.name}, image ${image.name}\n`)
-  const outcome = await runTestMachine(cloud, cluster, { name: cluster.record.name, agent }, { io, timeoutMs })
+  const outcome = await runTestMachine(
+    cloud,
+    cluster,
+    { name: cluster.record.name, agent: agentTag },
+    { io, timeoutMs },
+  )
   return toCheckResult({ ...outcome, addresses: host.addresses() })
 }
 
 /** Deletes test machines left behind by an interrupted `doctor`. */
-async function deleteLeftoverMachines(cloud: Cloud, agent: string, { signal }: AgentIo): Promise<void> {
-  const leftovers = (await cloud.list(signal)).flatMap(({ id, tags }) => (tags?.agent === agent ? [{ id, tags }] : []))
+async function deleteLeftoverMachines(cloud: Cloud, agentTag: string, { signal }: AgentIo): Promise<void> {
+  const leftovers = (await cloud.list(signal)).flatMap(({ id, tags }) =>
+    tags?.agent === agentTag ? [{ id, tags }] : [],
+  )
   for (const { id, tags } of leftovers) {
     await cloud.delete(id, signal)
     await cloud.release(tags, undefined, signal)
@@ -108,7 +115,11 @@ function hasJoinedOrFailed(cluster: TemporaryCluster, instance: Instance | undef
   return cluster.progress() === 'joined' || instance?.state === 'failed'
 }
 
-/** Ignores Ctrl-C, because a leaked machine costs money. @throws {CloudError} the machine may still exist */
+/**
+ * Deletes the test machine. Ignores Ctrl-C, because a leaked machine costs money.
+ *
+ * @throws {CloudError} if the deletion fails, in which case the machine may still exist
+ */
 async function deleteMachine(cloud: Cloud, tags: InstanceTags, reservation: Reservation | undefined): Promise<void> {
   const signal = AbortSignal.timeout(DELETE_TIMEOUT_MS)
   for (;;) {

@@ -25,7 +25,7 @@ export interface TemporaryClusterOptions {
   readonly folder: string
 }
 
-/** Cluster ID shared by all temporary clusters. Their coordinator keys and generations differ. */
+/** Cluster ID shared by all temporary clusters. Each temporary cluster has its own coordinator key and generation. */
 const CLUSTER = 'clu_00000000000000000000000000'
 const SERVICE = 'trial'
 const CLOUD = 'here'

@@ -14,17 +14,17 @@ import type { Reconciler } from '../reconciler/reconciler.ts'
  * Counts ready machines in other clouds. Workers are not visible across clouds in the mesh, so the counts come from
  * peer agents.
  */
-export interface RemoteReadiness {
+export interface RemoteReadinessPoller {
   readonly service: Service
-  /** Returns 0 until the cloud's agent has responded. */
-  count(cluster: string, service: string, cloud: string): number
+  /** The number of ready machines of a service in another cloud, or 0 until that cloud's agent has responded. */
+  readyCount(cluster: string, service: string, cloud: string): number
 }
 
-/** Dependencies of `createRemoteReadiness`. */
-export interface RemoteReadinessDeps {
+/** Dependencies of `createRemoteReadinessPoller`. */
+export interface RemoteReadinessPollerDeps {
   readonly clock: Clock
   /** Fires when deployments or instance records change. */
-  readonly changed: Notifier
+  readonly changeNotifier: Notifier
   readonly reconciler: Pick<Reconciler, 'state'>
   readonly sendToPeer: SendToPeer
   deployments(): ReadonlyMap<string, Deployment>
@@ -34,18 +34,21 @@ const POLL_INTERVAL_MS = 10_000
 /** Minimum interval between passes, which limits requests to peer agents. */
 const MIN_INTERVAL_MS = 3_000
 
-/** Polls the peer agents, but only while machines here are waiting for their replacements in other clouds. */
-export function createRemoteReadiness({
+/**
+ * Creates the poller. It polls the peer agents only while machines here are waiting for their replacements in other
+ * clouds.
+ */
+export function createRemoteReadinessPoller({
   clock,
-  changed,
+  changeNotifier,
   reconciler,
   sendToPeer,
   deployments,
-}: RemoteReadinessDeps): RemoteReadiness {
+}: RemoteReadinessPollerDeps): RemoteReadinessPoller {
   const readyCounts = new Map<string, number>()
 
   const awaitsReplacements = (deployment: Deployment) => {
-    // Autoscaled workers are not moved this way. New ones launch wherever there is capacity.
+    // Autoscaled workers do not wait for replacements, because new workers launch wherever there is capacity.
     if (deployment.isTerminating || isAutoscaled(deployment)) return false
     const clusterRecords = recordsOf(reconciler.state(), deployment.cluster)
     return deployment.definition.services.some(({ name, kind }) => {
@@ -70,7 +73,7 @@ export function createRemoteReadiness({
   }
 
   return {
-    count: (cluster, service, cloud) => readyCounts.get(keyOf(cluster, service, cloud)) ?? 0,
+    readyCount: (cluster, service, cloud) => readyCounts.get(keyOf(cluster, service, cloud)) ?? 0,
     service: {
       name: 'remote readiness',
       async run({ signal, ready: signalReady }) {
@@ -80,10 +83,10 @@ export function createRemoteReadiness({
           if (waitingDeployments.length === 0) return readyCounts.clear()
           const before = JSON.stringify([...readyCounts])
           for (const deployment of waitingDeployments) await poll(deployment, signal)
-          if (JSON.stringify([...readyCounts]) !== before) changed.notify()
+          if (JSON.stringify([...readyCounts]) !== before) changeNotifier.notify()
           await clock.sleep(MIN_INTERVAL_MS, signal)
         }
-        await runOnNotify(runOnce, { notifier: changed, intervalMs: POLL_INTERVAL_MS, clock, signal })
+        await runOnNotify(runOnce, { notifier: changeNotifier, intervalMs: POLL_INTERVAL_MS, clock, signal })
       },
     },
   }

@@ -1,0 +1,26 @@
+import type { Journal } from '../journal/journal.ts'
+import type { CloudLimits } from '../lifecycle/limits.ts'
+
+/**
+ * The cloud's enabled flag and limits, which together control new launches. The owner sets the flag with `muster cloud
+ * enable` and `muster cloud disable`.
+ */
+export interface LaunchPolicy {
+  isEnabled(): boolean
+  setEnabled(isEnabled: boolean): void
+  /** The owner's limits. While the cloud is disabled, the machine limit is 0. */
+  limits(): CloudLimits
+}
+
+/** Loads the enabled flag from the journal. @param limits - the limits that apply while the cloud is enabled */
+export function openLaunchPolicy(journal: Pick<Journal, 'getEntry' | 'setEntry'>, limits: CloudLimits): LaunchPolicy {
+  let isEnabled = journal.getEntry('is on') !== false
+  return {
+    isEnabled: () => isEnabled,
+    setEnabled(next) {
+      if (next !== isEnabled) journal.setEntry('is on', next)
+      isEnabled = next
+    },
+    limits: () => (isEnabled ? limits : { ...limits, machines: 0 }),
+  }
+}
