@@ -32,7 +32,11 @@ export async function readShipped(name: ShippedFile): Promise<Uint8Array> {
   // Undefined in a plain bundle, which has neither embedded assets nor a checkout.
   const here: string | undefined = import.meta.dirname
   if (here !== undefined) return new Uint8Array(await readFile(join(here, '../files', name)))
-  throw new ImageError('no-agent', 'This build does not include the files to install', {
-    hint: 'Use the standalone executable or a source checkout.',
-  })
+  throw new ImageError(
+    'no-agent',
+    'This build of Muster does not include the agent files that are installed into images',
+    {
+      hint: 'Use the standalone executable or a source checkout.',
+    },
+  )
 }

@@ -25,9 +25,10 @@ export interface JobAssignment {
 
 /**
  * Assigns each job to the service with the smallest machines that can run it. A service that can run the job in more
- * clouds wins over a smaller one; otherwise the job would wait whenever those few clouds are full.
+ * clouds is preferred even if its machines are larger. Otherwise the job would wait whenever the smaller service's few
+ * clouds are full.
  *
- * @param shapes - may be empty unless a job `hasConstraints`
+ * @param shapes - only needed if `hasConstraints` is true for some job
  */
 export function assignJobs(
   waiting: readonly WaitingJobs[],
@@ -76,8 +77,9 @@ export function canRun(shape: WorkerShape, jobs: WaitingJobs): boolean {
 }
 
 /**
- * The largest number of workers that any one service can have with these shapes: as defined (`maxCount`), or given
- * current capacity (`maxCountNow`).
+ * The largest number of workers that any one service can have with these shapes.
+ *
+ * @param limit - `maxCount` for the definition's limit, or `maxCountNow` for the clouds' current capacity
  */
 export function maxConcurrentWorkers(shapes: readonly WorkerShape[], limit: 'maxCount' | 'maxCountNow'): number {
   const sums = Array.from(
@@ -106,7 +108,8 @@ function assignByShape(waiting: WaitingJobs, shapes: readonly WorkerShape[]): As
     )
   if (best === undefined) return undefined
   const [service, group] = best
-  // Plan with the largest shape. In clouds with smaller workers, more are launched once those fill up.
+  // Plan with the largest shape. If a cloud has smaller workers, later decisions launch more once those workers are
+  // full.
   const maxMemoryMiB = Math.max(...group.map((shape) => shape.memoryMiB ?? Number.POSITIVE_INFINITY))
   const slotsByMemory = memoryMiB === 0 ? 0 : service.slots / Math.floor(maxMemoryMiB / memoryMiB)
   const isEverywhere = group.length === shapes.filter((shape) => shape.service === service).length

@@ -16,7 +16,7 @@ import {
   type BlackHoleState,
   blackHolesAmong,
   blockBlackHoleLaunches,
-  limitTrials,
+  limitToTrialWorker,
   NO_BLACK_HOLES,
   nextBlackHoles,
 } from './black-holes.ts'
@@ -50,8 +50,8 @@ export interface QueueWorker extends WorkerId {
   readonly usedMemoryMiB?: number | undefined
   readonly features?: readonly string[] | undefined
   /**
-   * Number of jobs that recently finished on this worker. `failed` is how many of them failed within seconds. Both are
-   * undefined if the queue does not report them.
+   * `ended` is the number of jobs that recently finished on this worker, and `failed` is how many of those jobs failed
+   * within seconds. Both are undefined if the queue does not report them.
    */
   readonly ended?: number | undefined
   readonly failed?: number | undefined
@@ -73,18 +73,18 @@ export interface QueueSnapshot {
 export interface CloudSnapshot {
   readonly at: number
   readonly response: ScaleResponse
-  /** Targets sent since that response. The agent may or may not have received them. */
+  /** Targets sent to the agent since that response. The agent may or may not have received them. */
   readonly sentTargets?: readonly ScaleTarget[] | undefined
 }
 
 /**
- * State that the autoscaler carries between decisions. It is not persisted; after a restart, idle machines simply stay
- * a little longer.
+ * State that the autoscaler carries between decisions. It is not persisted, so a restart resets the idle timers and
+ * idle machines run a little longer.
  */
 export interface AutoscalerState {
   /** When each worker became idle, keyed by `SERVICE CLOUD SLOT`. */
   readonly idleSince: ReadonlyMap<string, number>
-  /** When each member was first seen missing from the queue, with the same keys. */
+  /** When each cluster member was first seen to be missing from the queue, keyed like `idleSince`. */
   readonly unlistedSince: ReadonlyMap<string, number>
   /** Workers removed within the last minute. */
   readonly recentlyRemoved: readonly { readonly service: string; readonly at: number }[]
@@ -129,6 +129,7 @@ export interface ScalingDecision {
   /** Demand by service name; empty while the queue is not responding. */
   readonly queues: ReadonlyMap<string, QueueView>
   readonly state: AutoscalerState
+  /** Milliseconds until the next decision. */
   readonly nextMs: number
   /**
    * How long the head can skip contacting the agents, unless a new queue snapshot changes the decision. 0 while workers
@@ -138,8 +139,8 @@ export interface ScalingDecision {
 }
 
 /**
- * Polling interval of a quiet cluster. The head learns about a migration from the agents, so this bounds how long users
- * wait for one to start.
+ * Polling interval while no jobs are pending and no machines are changing. The head learns about a migration by polling
+ * the agents, so this is also the longest delay before a migration starts.
  */
 const QUIET_INTERVAL_MS = 30_000
 /** A member that has not registered with the queue for this long is deleted. */
@@ -168,14 +169,14 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
   const view = { now, services, queues, clouds }
   const migration = decideMigrations(view, workers, withCloudMinimums(view, decideRestrictedScaleUp), state.surges)
   const { drainingMigrations, waiting, surges } = migration
-  const scaleUp = { ...migration.scaleUp, requests: limitTrials(migration.scaleUp.requests, blackHoles) }
+  const scaleUp = { ...migration.scaleUp, requests: limitToTrialWorker(migration.scaleUp.requests, blackHoles) }
   const workersWithoutJobs = workers.filter(({ usedSlots }) => usedSlots === 0)
   const idleSince = trackSince(workersWithoutJobs, state.idleSince, now)
   const removedLastMinute = state.recentlyRemoved.filter(({ at }) => now - at < MINUTE_MS)
   // Do not scale down a service that is growing or migrating: migrations rely on the free job slots of the other
   // workers.
   const servicesInDemand = new Set([...scaleUp.requests, ...drainingMigrations].map(({ service }) => service))
-  const idleToRemove = services.flatMap((service) =>
+  const idleWorkersToRemove = services.flatMap((service) =>
     servicesInDemand.has(service.name)
       ? []
       : idleWorkers(service, {
@@ -186,13 +187,13 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
           now,
         }),
   )
-  const toRemove = [...new Set([...blackHolesAmong(workers, blackHoles), ...idleToRemove])]
+  const toRemove = [...new Set([...blackHolesAmong(workers, blackHoles), ...idleWorkersToRemove])]
   const responsiveClouds = clouds.filter(({ name }) => acceptsTargets(input.clouds.get(name), now))
   const removals = { toRemove, unregistered, drainingMigrations, waiting, notes }
   const targets = new Map(
     responsiveClouds.map((cloud) => [
       cloud.name,
-      services.map((service) => targetOf(service, cloud, scaleUp, removals)),
+      services.map((service) => scaleTargetOf(service, cloud, scaleUp, removals)),
     ]),
   )
   const growingClouds = new Set(scaleUp.requests.map(({ cloud }) => cloud))
@@ -209,7 +210,7 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
     responsiveClouds.some(hasRejectedLaunches) ? SHORT_DECISION_INTERVAL_MS : Infinity,
   )
   const quietMs = Math.min(untilDueMs, isQuiet(queue, clouds) ? QUIET_INTERVAL_MS : scaleUp.nextMs)
-  const recentlyRemoved = [...removedLastMinute, ...idleToRemove.map(({ service }) => ({ service, at: now }))]
+  const recentlyRemoved = [...removedLastMinute, ...idleWorkersToRemove.map(({ service }) => ({ service, at: now }))]
   return {
     targets,
     phases: phaseDecision.phases,
@@ -231,8 +232,8 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
 }
 
 /**
- * Whether launches that a cloud rejected still count against `max`. The current decision cancels them, so the next
- * decision can launch elsewhere.
+ * Whether launches that a cloud rejected still count against `max`. The current decision cancels those launches, so the
+ * next decision can launch the machines in another cloud.
  */
 function hasRejectedLaunches({ services }: CloudView): boolean {
   return services
@@ -255,7 +256,7 @@ function isChanging({ isLost, isLeaving, overflow, services }: CloudView): boole
   return hasMachinesInTransition || isLost === true || isLeaving === true || overflow?.phase.state === 'opening'
 }
 
-function targetOf(
+function scaleTargetOf(
   { name: service }: ScalableService,
   cloud: CloudView,
   { requests, removals: busyRemovals, reasons }: ScaleUp,
@@ -275,11 +276,13 @@ function targetOf(
   const isMatchingRequest = (request: ScalingRequest) => request.service === service && request.cloud === cloud.name
   const isMatchingWorker = (worker: WorkerId) => worker.service === service && worker.cloud === cloud.name
   // Unregistered machines are not counted as live, so removing them does not lower the count.
-  const migrating = drainingMigrations.filter(isMatchingWorker)
-  const [removed, unregisteredInCloud] = [
+  const migratingWorkers = drainingMigrations.filter(isMatchingWorker)
+  const [removedWorkers, unregisteredInCloud] = [
     [
-      ...toRemove.filter((worker) => isMatchingWorker(worker) && !migrating.some(({ slot }) => slot === worker.slot)),
-      ...migrating,
+      ...toRemove.filter(
+        (worker) => isMatchingWorker(worker) && !migratingWorkers.some(({ slot }) => slot === worker.slot),
+      ),
+      ...migratingWorkers,
     ],
     unregistered.filter(isMatchingWorker),
   ]
@@ -296,11 +299,14 @@ function targetOf(
         provisioning +
         drained +
         sumOf(requests.filter(isMatchingRequest)) -
-        Math.max(removed.length, sumOf(busyRemovals.filter(isMatchingRequest))),
+        Math.max(removedWorkers.length, sumOf(busyRemovals.filter(isMatchingRequest))),
     ),
-    idle: [...removed, ...unregisteredInCloud].map(({ slot }) => slot),
-    ...(migrating[0] && {
-      moves: { slots: migrating.map(({ slot }) => slot), why: migrating[0].why.slice(0, MAX_REASON_LENGTH) },
+    idle: [...removedWorkers, ...unregisteredInCloud].map(({ slot }) => slot),
+    ...(migratingWorkers[0] && {
+      moves: {
+        slots: migratingWorkers.map(({ slot }) => slot),
+        why: migratingWorkers[0].why.slice(0, MAX_REASON_LENGTH),
+      },
     }),
     ...migrationStatus(waiting.filter(isMatchingWorker)),
     why: [need, ...messages, ...notes, ...obstacles]

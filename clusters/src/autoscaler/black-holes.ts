@@ -16,11 +16,14 @@ export const NO_BLACK_HOLES: BlackHoleState = { seenSince: new Map(), found: [] 
 
 /** A new worker is a black hole once this many jobs have finished on it and all of them failed within seconds. */
 const MIN_FAILED_JOBS = 3
-/** Only workers younger than this can be black holes. Older ones have already run jobs, so the jobs are at fault. */
+/**
+ * Only workers younger than this can be black holes. An older worker has already run jobs successfully, so new failures
+ * are blamed on the jobs.
+ */
 const NEW_WORKER_MS = 3_600_000
 /** After this many black holes, launches of the service are suspended in that cloud. */
 const MAX_BLACK_HOLES = 5
-/** Cooldown before one trial worker is launched. */
+/** How long launches stay suspended. Afterward, a single trial worker is launched to test whether jobs still fail. */
 const COOLDOWN_MS = 1_800_000
 const HISTORY_TTL_MS = 6 * 3_600_000
 
@@ -67,9 +70,9 @@ export function blockBlackHoleLaunches(cloud: CloudView, state: BlackHoleState, 
   if (state.found.length === 0) return cloud
   const services = Array.from(cloud.services, ([service, counts]) => {
     const holes = state.found.filter((hole) => isSameServiceAndCloud(hole, { service, cloud: cloud.name }))
-    const refusal = counts.refusal ?? refusalFor(holes, counts.provisioning > 0 || hasTrial(state, holes), now)
-    // During the cooldown, ignore machines that are still provisioning: they would fail jobs too, and counting them
-    // would delay launches in other clouds.
+    const refusal = counts.refusal ?? refusalFor(holes, counts.provisioning > 0 || trialWorkerExists(state, holes), now)
+    // During the cooldown, ignore machines that are still provisioning. They are expected to fail jobs too, and
+    // counting them would delay launches in other clouds.
     const provisioning = cooldownLeftMs(holes, now) > 0 ? 0 : counts.provisioning
     return [service, { ...counts, provisioning, ...(refusal === undefined ? {} : { refusal }) }] as const
   })
@@ -77,7 +80,10 @@ export function blockBlackHoleLaunches(cloud: CloudView, state: BlackHoleState, 
 }
 
 /** Limits scale-up to one trial worker in clouds with too many black holes. */
-export function limitTrials(requests: readonly ScalingRequest[], { found }: BlackHoleState): readonly ScalingRequest[] {
+export function limitToTrialWorker(
+  requests: readonly ScalingRequest[],
+  { found }: BlackHoleState,
+): readonly ScalingRequest[] {
   return requests.map((request) =>
     found.filter((hole) => isSameServiceAndCloud(hole, request)).length >= MAX_BLACK_HOLES
       ? { ...request, count: 1 }
@@ -101,8 +107,11 @@ function cooldownLeftMs(holes: BlackHoleState['found'], now: number): number {
   return holes.length < MAX_BLACK_HOLES ? 0 : lastDetectedAt(holes) + COOLDOWN_MS - now
 }
 
-/** Whether a trial worker exists: one that appeared after the last black hole and has no verdict yet. */
-function hasTrial({ seenSince }: BlackHoleState, holes: BlackHoleState['found']): boolean {
+/**
+ * Whether a trial worker exists: a worker that appeared after the last black hole and is not yet known to be healthy or
+ * broken.
+ */
+function trialWorkerExists({ seenSince }: BlackHoleState, holes: BlackHoleState['found']): boolean {
   const [first] = holes
   if (first === undefined) return false
   const prefix = `${first.service} ${first.cloud} `

@@ -15,10 +15,10 @@ export interface Boot {
 }
 
 /**
- * Adds a sample and keeps those of the most recently requested machines. Keeping the most recently joined ones instead
- * would favor the slowest of each burst.
+ * Adds a boot time sample, and keeps only the samples of the most recently requested machines. Keeping the most
+ * recently joined machines instead would overrepresent the slowest machines of each burst.
  */
-export function withBoot(boots: readonly Boot[], boot: Boot): readonly Boot[] {
+export function addBootSample(boots: readonly Boot[], boot: Boot): readonly Boot[] {
   return [...boots, boot].sort((left, right) => left.sequence - right.sequence).slice(-MAX_BOOTS)
 }
 

@@ -14,14 +14,17 @@ interface Ceiling {
 }
 
 /**
- * Ceilings keyed by `SERVICE CLOUD`. A cloud stops reporting the rejection once workers are removed. The ceiling is
- * kept longer, so that the same failing launch is not retried immediately.
+ * Capacity ceilings keyed by `SERVICE CLOUD`. A cloud stops reporting a rejection once workers are removed. The ceiling
+ * outlives the rejection; otherwise the same failing launch would be retried immediately.
  */
 export type Ceilings = ReadonlyMap<string, Ceiling>
 
 type CeilingInput = Pick<AutoscalerInput, 'now' | 'definition' | 'clouds'>
 
-/** How long a ceiling is kept. Many clouds do not report when capacity frees up, so they have to be retried. */
+/**
+ * How long a ceiling is kept. Many clouds do not report when capacity frees up, so the only way to find out is to
+ * launch again.
+ */
 const RETRY_AFTER_MS = 3_600_000
 
 /** Records a ceiling for each full cloud, and drops ceilings that have expired or that the cloud has since exceeded. */
@@ -78,7 +81,8 @@ function maxCountNow(
 ): number {
   if (isLeaving === true) return live
   const currentCount = live + provisioning
-  // Ignore the ceiling while the cloud still has that many workers and is not rejecting: trying one more costs nothing.
+  // Ignore the ceiling if the cloud is at the ceiling but is not currently rejecting launches: trying one more launch
+  // costs nothing.
   const isCapped = ceiling !== undefined && (countWhenFull !== undefined || currentCount + drained < ceiling.machines)
   const cloudLimit = (isCapped ? Math.min(maxCount, ceiling.machines) : maxCount) - drained
   const definitionLimit = currentCount + max - machines

@@ -16,18 +16,18 @@ export function cancelDrains(
   const requests: ScalingRequest[] = []
   for (const cloud of clouds.filter(isUsable).toSorted(cheapestFirst(service))) {
     const { draining, moving = 0, isEvicting } = serviceIn(service, cloud)
-    const resumable = isEvicting === true ? 0 : Math.min(draining - moving, count - sumOf(requests))
-    if (resumable > 0) requests.push({ service: service.name, cloud: cloud.name, count: resumable })
+    const resumableCount = isEvicting === true ? 0 : Math.min(draining - moving, count - sumOf(requests))
+    if (resumableCount > 0) requests.push({ service: service.name, cloud: cloud.name, count: resumableCount })
   }
   return requests
 }
 
 /**
  * Distributes new machines over the clouds: by weight, as the planner does, or by price first if the service has
- * `moveForPrice`. A cloud that is reclaiming spot instances is the last resort. The destination of a migration comes
- * first, and nothing is launched elsewhere while it is opening.
+ * `moveForPrice`. A cloud that is reclaiming spot instances is the last resort. The destination cloud of a migration
+ * comes first, and while that cloud is opening, nothing is launched elsewhere.
  *
- * @param capacities - free machine count by cloud name; reduced by the machines that are requested
+ * @param capacities - free machine count by cloud name; this function subtracts the machines that it requests
  */
 export function requestLaunches(
   service: ScalableService,
@@ -36,7 +36,7 @@ export function requestLaunches(
   count: number,
 ): readonly ScalingRequest[] {
   if (count <= 0 || clouds.some((cloud) => isPendingDestination(service.name, cloud))) return []
-  const usable = clouds
+  const usableClouds = clouds
     .filter((cloud) => isUsable(cloud) && serviceIn(service, cloud).refusal === undefined)
     .toSorted(cheapestFirst(service))
   const isByPrice = service.movesForPrice === true && currenciesOf(service, clouds).length === 1
@@ -48,7 +48,7 @@ export function requestLaunches(
     return cloud.weight === 0 ? Number.MAX_VALUE : price
   }
   const requests: ScalingRequest[] = []
-  for (const [, sameRankClouds] of [...Map.groupBy(usable, rankOf)].toSorted(([left], [right]) => left - right)) {
+  for (const [, sameRankClouds] of [...Map.groupBy(usableClouds, rankOf)].toSorted(([left], [right]) => left - right)) {
     requests.push(...spread(service, sameRankClouds, capacities, count - sumOf(requests)))
   }
   return requests
@@ -75,7 +75,7 @@ function spread(
     const { live, provisioning } = serviceIn(service, cloud)
     return { cloud: cloud.name, count: live + provisioning, before: live + provisioning }
   })
-  const quotaIn = (cloud: string) => capacities.get(cloud) ?? 0
+  const capacityIn = (cloud: string) => capacities.get(cloud) ?? 0
   const target = {
     service: service.name,
     kind: 'scalable',
@@ -86,8 +86,8 @@ function spread(
     target,
     allocations,
     clouds,
-    ({ cloud }) => quotaIn(cloud) >= 1,
-    ({ cloud }) => capacities.set(cloud, quotaIn(cloud) - 1),
+    ({ cloud }) => capacityIn(cloud) >= 1,
+    ({ cloud }) => capacities.set(cloud, capacityIn(cloud) - 1),
   )
   return allocations.flatMap(({ cloud, count: after, before }) =>
     after === before ? [] : [{ service: service.name, cloud, count: after - before }],

@@ -2,13 +2,13 @@ import { formatPrice } from '../costs/format-costs.ts'
 import type { ScalableService } from '../definition/scalable-services.ts'
 import type { QueueWorker } from './autoscaler.ts'
 import { cheapestFirst, currenciesOf } from './choose-clouds.ts'
-import { aboveMinimums } from './cloud-minimums.ts'
+import { removableAboveMinimums } from './cloud-minimums.ts'
 import { disruptionBudget } from './scale-up.ts'
 import { type CloudView, countAcross, isUsable, serviceIn } from './scaling-view.ts'
 
 /** Workers of one service that should migrate now, all for the same reason. */
 export interface Migrations {
-  /** Least busy first. */
+  /** The workers to migrate, least busy first. */
   readonly workers: readonly QueueWorker[]
   /** Candidate clouds for the replacements, in groups by preference. The first group with capacity is used. */
   readonly destinations: readonly (readonly CloudView[])[]
@@ -24,8 +24,8 @@ export interface Migrations {
 const MIN_SAVING = 0.2
 
 /**
- * Selects the workers to migrate next: first those that requested it, otherwise those in an expensive cloud. Selects
- * none while the owner is evacuating a cloud, which takes priority.
+ * Selects the workers to migrate next: those that requested a migration or, if there are none, those in an expensive
+ * cloud. Selects no workers while the owner is evacuating a cloud, because the evacuation takes priority.
  *
  * @param workers - the queue's workers, of all services
  * @param requiredClouds - clouds that pending jobs are restricted to; a worker that left such a cloud to save money
@@ -47,7 +47,7 @@ export function chooseMigrations(
   return { ...migrations, workers: leastBusyFirst.slice(0, disruptionBudget(service, clouds)) }
 }
 
-/** Reasons why `moveForPrice` is set but has no effect; empty if it works. */
+/** Reasons why `moveForPrice` is set but has no effect; empty if the setting is off or effective. */
 export function priceObstacles(service: ScalableService, clouds: readonly CloudView[]): readonly string[] {
   const currencies = service.movesForPrice === true ? currenciesOf(service, clouds) : []
   if (currencies.length < 2) return []
@@ -80,7 +80,7 @@ function choosePriceMigrations(
   if (service.movesForPrice !== true) return undefined
   const [currency, ...otherCurrencies] = currenciesOf(service, clouds)
   if (currency === undefined || otherCurrencies.length > 0) return undefined
-  const priced = clouds
+  const pricedClouds = clouds
     .filter((cloud) => serviceIn(service, cloud).currency === currency)
     .toSorted(cheapestFirst(service))
   const priceOf = (cloud: CloudView) => serviceIn(service, cloud).price ?? 0
@@ -89,23 +89,23 @@ function choosePriceMigrations(
   // Idle workers are about to be removed anyway, so they migrate only if `min` keeps them running.
   const isAtMinimum =
     service.min > 0 && countAcross(service, clouds, 'live') <= service.min + disruptionBudget(service, clouds)
-  for (const expensive of priced.filter(({ isDestination }) => isDestination !== true).toReversed()) {
-    const cheaper = priced.filter(
-      (cloud) => canReceiveWorkers(cloud) && priceOf(cloud) < priceOf(expensive) * (1 - MIN_SAVING),
+  for (const expensiveCloud of pricedClouds.filter(({ isDestination }) => isDestination !== true).toReversed()) {
+    const cheaperClouds = pricedClouds.filter(
+      (cloud) => canReceiveWorkers(cloud) && priceOf(cloud) < priceOf(expensiveCloud) * (1 - MIN_SAVING),
     )
-    const [cheapest] = cheaper
-    if (cheapest === undefined) return undefined
-    const aged = workersInSlots(service, expensive, serviceIn(service, expensive).aged, allWorkers)
-    const workers = aboveMinimums(
+    const [cheapestCloud] = cheaperClouds
+    if (cheapestCloud === undefined) return undefined
+    const agedWorkers = workersInSlots(service, expensiveCloud, serviceIn(service, expensiveCloud).aged, allWorkers)
+    const workers = removableAboveMinimums(
       service,
-      [expensive],
-      aged.filter(({ usedSlots }) => isAtMinimum || usedSlots > 0),
+      [expensiveCloud],
+      agedWorkers.filter(({ usedSlots }) => isAtMinimum || usedSlots > 0),
     )
     if (workers.length === 0) continue
     const costIn = (cloud: CloudView) => `${formatPrice({ amount: priceOf(cloud), currency })} in ${cloud.name}`
-    const savingPercent = Math.round(100 * (1 - priceOf(cheapest) / priceOf(expensive)))
-    const why = `for price: an hour costs ${costIn(expensive)} and ${costIn(cheapest)}, ${savingPercent} % less`
-    return { workers, destinations: [cheaper], isUrgent: false, why }
+    const savingPercent = Math.round(100 * (1 - priceOf(cheapestCloud) / priceOf(expensiveCloud)))
+    const why = `for price: an hour costs ${costIn(expensiveCloud)} and ${costIn(cheapestCloud)}, ${savingPercent} % less`
+    return { workers, destinations: [cheaperClouds], isUrgent: false, why }
   }
   return undefined
 }

@@ -90,7 +90,7 @@ function scaleUpToMinimum(service: ScalableService, cloud: CloudView, allowed: n
 }
 
 /** Filters removal candidates so that every cloud keeps its `min`. Earlier candidates are removed first. */
-export function aboveMinimums<Worker extends { readonly cloud: string }>(
+export function removableAboveMinimums<Worker extends { readonly cloud: string }>(
   service: ScalableService,
   clouds: readonly CloudView[],
   workers: readonly Worker[],

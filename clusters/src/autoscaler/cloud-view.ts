@@ -14,24 +14,25 @@ const OPEN_AFTER_SECONDS = 120
 const CLOSE_AFTER_SECONDS = 900
 
 /**
- * Whether targets can be sent to an agent now. Each response from an agent can be used for one set of targets, and only
- * while it is fresh.
+ * Whether targets can be sent to an agent now: its latest response must be recent, and no targets may have been sent
+ * since that response.
  */
 export function acceptsTargets(snapshot: CloudSnapshot | undefined, now: number): boolean {
   return snapshot !== undefined && snapshot.sentTargets === undefined && now - snapshot.at < UNRESPONSIVE_AFTER_MS
 }
 
 /**
- * Adds the clouds that this head has never reached, using the allowances that the previous head left with the other
- * agents. An agent that was offline may have outdated numbers, so the highest count wins.
+ * Adds snapshots for the clouds that this head has never reached. They are inferred from the allowances (upper bounds
+ * on machine counts) that the previous head sent to the other agents. An agent that was offline may have outdated
+ * allowances, so the highest count is used.
  */
 export function withUnreachedClouds(input: AutoscalerInput): AutoscalerInput {
   const { startedAt, clouds } = input
   const allowances = [...clouds.values()].flatMap(({ response }) => response.allowances ?? [])
-  const unreached = allowances.filter(({ cloud }) => !clouds.has(cloud))
-  if (unreached.length === 0) return input
+  const unreachedAllowances = allowances.filter(({ cloud }) => !clouds.has(cloud))
+  if (unreachedAllowances.length === 0) return input
   const inferredSnapshots = Array.from(
-    Map.groupBy(unreached, ({ cloud }) => cloud),
+    Map.groupBy(unreachedAllowances, ({ cloud }) => cloud),
     ([name, cloudAllowances]): [string, CloudSnapshot] => {
       const sent = Array.from(
         Map.groupBy(cloudAllowances, ({ service }) => service),
@@ -73,23 +74,25 @@ export function buildCloudView(
     machines,
     services,
   } = snapshot.response
-  const unresponsive = acceptsTargets(snapshot, now) ? {} : { refusal: 'its agent is not responding', unreplaced: 0 }
+  const unresponsiveFields = acceptsTargets(snapshot, now)
+    ? {}
+    : { refusal: 'its agent is not responding', unreplaced: 0 }
   const isLost = now - snapshot.at >= LOST_AFTER_MS
-  const byName = services.map((counts) => {
+  const serviceEntries = services.map((counts) => {
     const { service, live, provisioning } = counts
     const countOf = (workers: readonly WorkerId[]) =>
       workers.filter((worker) => worker.service === service && worker.cloud === name).length
     const sent = snapshot.sentTargets?.find((target) => target.service === service)?.count ?? 0
     const allowed = Math.max(counts.allowed, sent)
     // Removing a lost cloud from the cluster (`max: 0`) declares its machines gone.
-    if (isLost) return [service, { ...NO_MACHINES, allowed: max === 0 ? 0 : allowed, ...unresponsive }] as const
-    const joined = Math.max(live, sent - provisioning - counts.drained)
-    const registered = queue === undefined ? joined : Math.min(joined, countOf(queue.workers))
-    const starting = provisioning + Math.max(0, joined - registered - countOf(unregistered))
+    if (isLost) return [service, { ...NO_MACHINES, allowed: max === 0 ? 0 : allowed, ...unresponsiveFields }] as const
+    const joinedCount = Math.max(live, sent - provisioning - counts.drained)
+    const registeredCount = queue === undefined ? joinedCount : Math.min(joinedCount, countOf(queue.workers))
+    const startingCount = provisioning + Math.max(0, joinedCount - registeredCount - countOf(unregistered))
     // In a cloud that is being evacuated, provisioning machines add no capacity.
     return [
       service,
-      { ...counts, live: registered, provisioning: isLeaving ? 0 : starting, allowed, ...unresponsive },
+      { ...counts, live: registeredCount, provisioning: isLeaving ? 0 : startingCount, allowed, ...unresponsiveFields },
     ] as const
   })
   const freeCapacity = Math.max(0, Math.min(quota, max - machines))
@@ -106,7 +109,7 @@ export function buildCloudView(
       quota: freeCapacity,
       minimum,
       overflow,
-      services: new Map(byName),
+      services: new Map(serviceEntries),
     },
   ]
 }
@@ -127,7 +130,8 @@ function overflowSettings(
   return {
     phase,
     perCloudMachines: perCloudServices.reduce((sum, { count = 1 }) => sum + count, 0),
-    // Allow one boot per service, since they may depend on each other, plus one for a replacement.
+    // Allow one boot timeout per service, since the services may depend on each other, plus one more to replace a
+    // failed machine.
     startTimeoutMs: (perCloudServices.length + 1) * bootTimeoutMs,
     openAfterMs: isDestination === true || min > 0 ? 0 : openAfterSeconds * 1000,
     closeAfterMs: isLeaving === true ? 0 : closeAfterSeconds * 1000,

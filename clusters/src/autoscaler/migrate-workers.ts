@@ -14,7 +14,7 @@ export interface DrainingMigration extends QueueWorker {
   readonly why: string
 }
 
-/** A worker that requested a migration and keeps working until others can absorb its load. */
+/** A worker that requested a migration and keeps running jobs until other workers can absorb its load. */
 export interface PendingMigration extends QueueWorker {
   /** Whether some cloud has capacity for its replacement. */
   readonly hasCapacity: boolean
@@ -45,8 +45,8 @@ interface MigrationInput {
 
 /**
  * Migrates individual workers, launching the replacement first. A worker starts draining once the other workers have
- * enough free job slots for its jobs and all pending jobs, or once the service has `max` machines without it. Until
- * then, replacements are launched, even above `max`.
+ * enough free job slots for its jobs and all pending jobs, or once the service has `max` machines besides that worker.
+ * Until then, replacements are launched, even above `max`.
  *
  * @param scaleUp - the scale-up without migrations; pending jobs get capacity first
  * @param previousSurges - the surges of the previous decision
@@ -99,7 +99,7 @@ function applyMigrations(
     return addReason(decision, service, `waiting for ${draining} to drain before more move ${why}`, [])
   }
   const freeSlotCount = freeSlots(input, migrations)
-  const drainable = workers.filter((_, index) => canDrain(workers.slice(0, index + 1), input, freeSlotCount))
+  const drainableWorkers = workers.filter((_, index) => canDrain(workers.slice(0, index + 1), input, freeSlotCount))
   const desired = countReplacements(workers, input, freeSlotCount)
   const capacities = new Map(decision.scaleUp.capacities)
   const requests: ScalingRequest[] = []
@@ -109,7 +109,7 @@ function applyMigrations(
   const shortages = isUrgent && shortfall > 0 ? [{ service: service.name, count: shortfall, isUrgent }] : []
   const { scaleUp, drainingMigrations, waiting, surges } = decision
   const provisioning = countAcross(service, clouds, 'provisioning') + input.requested + sumOf(requests)
-  const pendingWorkers = isUrgent && provisioning + shortfall > 0 ? workers.slice(drainable.length) : []
+  const pendingWorkers = isUrgent && provisioning + shortfall > 0 ? workers.slice(drainableWorkers.length) : []
   const hasCapacity = (index: number) => provisioning > 0 && index < pendingWorkers.length - shortfall
   const next = {
     scaleUp: {
@@ -118,7 +118,7 @@ function applyMigrations(
       requests: [...scaleUp.requests, ...requests],
       shortages: [...scaleUp.shortages, ...shortages],
     },
-    drainingMigrations: [...drainingMigrations, ...drainable.map((worker) => ({ ...worker, why }))],
+    drainingMigrations: [...drainingMigrations, ...drainableWorkers.map((worker) => ({ ...worker, why }))],
     waiting: [...waiting, ...pendingWorkers.map((worker, index) => ({ ...worker, hasCapacity: hasCapacity(index) }))],
     surges,
   }
@@ -138,30 +138,34 @@ function freeSlots({ service, workers }: MigrationInput, migrations: Migrations)
 }
 
 function canDrain(
-  migrating: readonly QueueWorker[],
+  migratingWorkers: readonly QueueWorker[],
   { service, clouds, waiting }: MigrationInput,
   freeSlotCount: number,
 ): boolean {
-  const remainingCount = countAcross(service, clouds, 'live') - migrating.length
+  const remainingCount = countAcross(service, clouds, 'live') - migratingWorkers.length
   return (
     remainingCount + countUnusable(service, clouds) >= service.max ||
-    (remainingCount >= service.min && waiting + usedSlots(migrating) <= freeSlotCount)
+    (remainingCount >= service.min && waiting + usedSlots(migratingWorkers) <= freeSlotCount)
   )
 }
 
 /** How many replacements to launch, in addition to the machines already provisioning. */
-function countReplacements(migrating: readonly QueueWorker[], input: MigrationInput, freeSlotCount: number): number {
+function countReplacements(
+  migratingWorkers: readonly QueueWorker[],
+  input: MigrationInput,
+  freeSlotCount: number,
+): number {
   const { service, clouds, waiting, requested } = input
-  const forJobs = Math.ceil((waiting + usedSlots(migrating) - freeSlotCount) / service.slots)
-  const forMin = service.min - countAcross(service, clouds, 'live') + migrating.length
-  const desired = Math.max(forJobs, forMin) - countAcross(service, clouds, 'provisioning') - requested
-  const allowed = service.max + migrating.length - countAcross(service, clouds, 'allowed') - requested
-  return Math.max(0, Math.min(desired, allowed, migrating.length))
+  const neededForJobs = Math.ceil((waiting + usedSlots(migratingWorkers) - freeSlotCount) / service.slots)
+  const neededForMin = service.min - countAcross(service, clouds, 'live') + migratingWorkers.length
+  const desired = Math.max(neededForJobs, neededForMin) - countAcross(service, clouds, 'provisioning') - requested
+  const allowed = service.max + migratingWorkers.length - countAcross(service, clouds, 'allowed') - requested
+  return Math.max(0, Math.min(desired, allowed, migratingWorkers.length))
 }
 
 /**
- * Removes surge machines above `max` whose migration was canceled. While no jobs are pending, the normal idle timeout
- * removes them instead.
+ * Removes machines that were launched above `max` for a migration that has since been canceled. If no jobs are pending,
+ * those machines are left to the normal idle timeout.
  *
  * @param migratingCount - number of workers that still have to migrate
  */
@@ -194,8 +198,8 @@ function limitSurge(
 
 /** Machines that count against `max` but accept no jobs. */
 function countUnusable(service: ScalableService, clouds: readonly CloudView[]): number {
-  const lost = clouds.filter(({ isLost }) => isLost === true)
-  return countAcross(service, clouds, 'drained') + countAcross(service, lost, 'allowed')
+  const lostClouds = clouds.filter(({ isLost }) => isLost === true)
+  return countAcross(service, clouds, 'drained') + countAcross(service, lostClouds, 'allowed')
 }
 
 function usedSlots(workers: readonly QueueWorker[]): number {

@@ -10,7 +10,8 @@ export interface Shortage {
   readonly service: string
   readonly count: number
   /**
-   * True if the service cannot make progress without them, for example because it has no machines or fewer than `min`.
+   * True if the service cannot make progress without these machines, for example because it has none at all or fewer
+   * than `min`.
    */
   readonly isUrgent: boolean
   /** The only clouds in which these machines would help; undefined for any cloud. */
@@ -40,23 +41,23 @@ export interface PhaseInput {
 export interface PhaseDecision {
   readonly phases: ReadonlyMap<string, CloudPhase>
   readonly state: PhaseState
-  /** Time until the shortage has lasted long enough to open a cloud; infinite if no cloud is waiting for that. */
+  /** Time until the shortage has lasted long enough to open a cloud; infinite if no such timer is running. */
   readonly untilOpenMs: number
 }
 
-/** An overflow cloud. */
-type ClosableCloud = CloudView & { readonly overflow: OverflowCloud }
+/** The view of a cloud that is known to be an overflow cloud. */
+type OverflowCloudView = CloudView & { readonly overflow: OverflowCloud }
 
 export const INITIAL_PHASE_STATE: PhaseState = { shortage: undefined, emptySince: new Map() }
 
 /**
- * Smallest shortage that opens a cloud. Its per-cloud services cost machines too, which is not worth it for a single
- * worker.
+ * Smallest shortage, in machines, that opens an overflow cloud. Opening a cloud also launches its per-cloud services,
+ * which is too expensive for a single worker.
  */
 const MIN_SHORTAGE = 2
 /**
- * A shortage that reappears within this time counts as continuous. Agents need this long to discover that a cloud is
- * full, and meanwhile its machines appear to be provisioning.
+ * A shortage that reappears within this time counts as continuous. An agent needs this long to discover that its cloud
+ * is full, and until then the requested machines appear to be provisioning, which hides the shortage.
  */
 const SHORTAGE_GAP_MS = 60_000
 /** A cloud that has been opening for this long may never become ready, so it no longer blocks opening another cloud. */
@@ -66,9 +67,9 @@ const FIRST_RETRY_MS = 600_000
 const MAX_RETRY_MS = 6 * 3_600_000
 
 /**
- * Decides which overflow clouds to open and close. A cloud is opened after a sustained capacity shortage in the others.
- * It is closed after it has had no workers for a while, or if its fixed services do not become ready. Only one cloud
- * opens at a time, unless its opening is overdue.
+ * Decides which overflow clouds to open and close. A cloud is opened after a sustained capacity shortage in the other
+ * clouds. It is closed after it has had no workers for a while, or if its fixed services do not become ready. Only one
+ * cloud opens at a time, unless that cloud takes longer than `OPENING_OVERDUE_MS`.
  */
 export function decidePhases(input: PhaseInput, state: PhaseState): PhaseDecision {
   const { now, clouds } = input
@@ -95,10 +96,15 @@ export function decidePhases(input: PhaseInput, state: PhaseState): PhaseDecisio
   )
   const shortage = isOpening ? undefined : shortageAt(now, shortages.length > 0, state.shortage)
   if (shortage?.seenAt === now) {
-    const opened = cloudToOpen(overflowClouds, shortages, now, shortage.since)
-    if (opened !== undefined) {
-      const reason = `opened ${opened.name}: ${formatOpenReason(opened, shortages, input, now - shortage.since)}`
-      phases.set(opened.name, { state: 'opening', since: now, failures: opened.overflow.phase.failures, why: reason })
+    const openedCloud = cloudToOpen(overflowClouds, shortages, now, shortage.since)
+    if (openedCloud !== undefined) {
+      const reason = `opened ${openedCloud.name}: ${formatOpenReason(openedCloud, shortages, input, now - shortage.since)}`
+      phases.set(openedCloud.name, {
+        state: 'opening',
+        since: now,
+        failures: openedCloud.overflow.phase.failures,
+        why: reason,
+      })
     }
   }
   const waits =
@@ -107,14 +113,14 @@ export function decidePhases(input: PhaseInput, state: PhaseState): PhaseDecisio
 }
 
 function nextPhase(
-  cloud: ClosableCloud,
+  cloud: OverflowCloudView,
   emptySince: number | undefined,
   hasShortage: boolean,
   now: number,
 ): CloudPhase {
   const { name, isReady, overflow } = cloud
   const { phase, startTimeoutMs, closeAfterMs } = overflow
-  // A closed cloud can have workers if it hosted the head until now.
+  // A closed cloud can have workers if the head has just moved out of that cloud.
   const isClosedWithWorkers = phase.state === 'closed' && workersIn(cloud) > 0
   if (isClosedWithWorkers) return { state: 'open', since: now, failures: 0, why: `opened ${name}: it has workers` }
   if (phase.state === 'opening') {
@@ -143,11 +149,11 @@ function shortageAt(now: number, hasShortage: boolean, previous: PhaseState['sho
  * destination, lowest price, highest weight.
  */
 function cloudToOpen(
-  overflowClouds: readonly ClosableCloud[],
+  overflowClouds: readonly OverflowCloudView[],
   shortages: readonly Shortage[],
   now: number,
   since: number,
-): ClosableCloud | undefined {
+): OverflowCloudView | undefined {
   const pricesIn = (cloud: CloudView) =>
     shortagesFor(cloud, shortages).flatMap(({ service }) => {
       const counts = cloud.services.get(service)
@@ -184,19 +190,19 @@ function retryMs({ failures }: CloudPhase): number {
 }
 
 function formatOpenReason(
-  opened: CloudView,
+  openedCloud: CloudView,
   shortages: readonly Shortage[],
   { clouds }: PhaseInput,
   ms: number,
 ): string {
-  if (opened.isDestination === true) return 'the workers were moved to this cloud'
-  if (opened.minimum !== undefined) return `its "min" is ${formatCount(opened.minimum.count, 'worker')}`
+  if (openedCloud.isDestination === true) return 'the workers were moved to this cloud'
+  if (openedCloud.minimum !== undefined) return `its "min" is ${formatCount(openedCloud.minimum.count, 'worker')}`
   const count = shortages.reduce((sum, shortage) => sum + shortage.count, 0)
   const cloudsInUse = clouds.filter(({ overflow }) => overflow?.phase.state !== 'closed').map(({ name }) => name)
   return `no capacity for ${formatCount(count, 'machine')} in ${cloudsInUse.join(', ')} for ${formatDuration(ms)}`
 }
 
-function isOverflow(cloud: CloudView): cloud is ClosableCloud {
+function isOverflow(cloud: CloudView): cloud is OverflowCloudView {
   return cloud.overflow !== undefined
 }
 

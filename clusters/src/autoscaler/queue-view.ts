@@ -9,7 +9,7 @@ export function buildQueueView(
   { readAt, workers }: QueueSnapshot,
 ): QueueView {
   const serviceJobs = assigned.filter((jobs) => jobs.service.name === service)
-  const available = workers
+  const availableWorkers = workers
     .filter((worker) => worker.service === service && worker.slots > worker.usedSlots)
     .map((worker) => ({ worker, free: worker.slots - worker.usedSlots }))
   const unrestrictedJobs = serviceJobs.filter(({ clouds }) => clouds === undefined)
@@ -25,7 +25,7 @@ export function buildQueueView(
     const waiting = slotsOf(jobs)
     const fits = hasMemoryFor(jobs)
     let free = 0
-    for (const entry of available.filter(({ worker }) => clouds.includes(worker.cloud) && fits(worker))) {
+    for (const entry of availableWorkers.filter(({ worker }) => clouds.includes(worker.cloud) && fits(worker))) {
       const reservedSlots = Math.min(entry.free, waiting - free)
       entry.free -= reservedSlots
       free += reservedSlots
@@ -33,7 +33,7 @@ export function buildQueueView(
     return { clouds, waiting, free }
   })
   const fits = hasMemoryFor(unrestrictedJobs)
-  const free = available.reduce((sum, entry) => sum + (fits(entry.worker) ? entry.free : 0), 0)
+  const free = availableWorkers.reduce((sum, entry) => sum + (fits(entry.worker) ? entry.free : 0), 0)
   return {
     readAt,
     waiting: slotsOf(unrestrictedJobs),
@@ -44,8 +44,8 @@ export function buildQueueView(
 }
 
 /**
- * Returns a test for whether a worker has enough free memory for the smallest of these jobs. Otherwise its free job
- * slots are unusable.
+ * Returns a predicate: whether a worker has enough free memory for the smallest of these jobs. If it does not, its free
+ * job slots are unusable.
  */
 function hasMemoryFor(jobs: readonly AssignedJobs[]): (worker: QueueWorker) => boolean {
   const minMemoryMiB = jobs.reduce((lowest, { memoryMiB }) => Math.min(lowest, memoryMiB), jobs[0]?.memoryMiB ?? 0)

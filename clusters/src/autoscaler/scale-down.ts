@@ -1,12 +1,12 @@
 import type { ScalableService } from '../definition/scalable-services.ts'
 import type { AutoscalerState, QueueWorker } from './autoscaler.ts'
-import { aboveMinimums } from './cloud-minimums.ts'
+import { removableAboveMinimums } from './cloud-minimums.ts'
 import type { CloudView } from './scaling-view.ts'
 import { workerKey } from './worker-id.ts'
 
 /**
- * At most this many idle workers are removed per minute, or half of all workers if that is more. This keeps one bad
- * queue report from emptying a cluster.
+ * At most this many idle workers are removed per minute, or half of all workers if that is more. The limit keeps one
+ * bad queue report from emptying a cluster.
  */
 const MIN_SCALE_DOWN_LIMIT = 32
 const SCALE_DOWN_FRACTION = 0.5
@@ -48,7 +48,7 @@ export function idleWorkers(
     const since = worker.service === name ? idleSince.get(workerKey(worker)) : undefined
     return since !== undefined && (now - since >= idleMs || evacuatingClouds.has(worker.cloud))
   })
-  const idle = aboveMinimums(service, clouds, candidates)
+  const idle = removableAboveMinimums(service, clouds, candidates)
   const live = clouds.reduce((sum, cloud) => sum + (cloud.services.get(name)?.live ?? 0), 0)
   const removedLastMinute = recentlyRemoved.filter((removal) => removal.service === name).length
   return idle.slice(0, decideScaleDown({ live, min, idle: idle.length, removedLastMinute }))

@@ -26,7 +26,7 @@ interface RestrictedScaleUp extends ScaleUpReason {
 
 /**
  * Decides the scale-up for jobs that are restricted to certain clouds, then for all other jobs. Machines for restricted
- * jobs are launched only in those clouds: elsewhere they would sit idle, be removed and be launched again.
+ * jobs are launched only in those clouds. Otherwise they would sit idle, be removed and be launched again.
  */
 export function decideRestrictedScaleUp(view: ScalingView): ScaleUp {
   if (!view.queues.values().some(({ restricted = [] }) => restricted.length > 0)) return decideScaleUp(view)
@@ -50,15 +50,15 @@ export function decideRestrictedScaleUp(view: ScalingView): ScaleUp {
     }
     queues.set(service.name, { ...queue, requested })
   }
-  const unrestricted = decideScaleUp({ ...view, queues, clouds })
+  const unrestrictedScaleUp = decideScaleUp({ ...view, queues, clouds })
   return {
-    ...unrestricted,
-    requests: [...results.flatMap(({ requests }) => requests), ...unrestricted.requests],
-    reasons: unrestricted.reasons.map((reason) =>
+    ...unrestrictedScaleUp,
+    requests: [...results.flatMap(({ requests }) => requests), ...unrestrictedScaleUp.requests],
+    reasons: unrestrictedScaleUp.reasons.map((reason) =>
       joinReasons(results, reason, queues.get(reason.service)?.waiting !== 0),
     ),
-    shortages: [...results.flatMap(({ shortages }) => shortages), ...unrestricted.shortages],
-    nextMs: results.some(({ isLimited }) => isLimited) ? SHORT_DECISION_INTERVAL_MS : unrestricted.nextMs,
+    shortages: [...results.flatMap(({ shortages }) => shortages), ...unrestrictedScaleUp.shortages],
+    nextMs: results.some(({ isLimited }) => isLimited) ? SHORT_DECISION_INTERVAL_MS : unrestrictedScaleUp.nextMs,
   }
 }
 
@@ -95,12 +95,12 @@ function scaleUpForJobs(
     requests: [...resumed, ...started],
     shortages: canOpen ? [{ service: service.name, count: shortfall, isUrgent, clouds: jobs.clouds }] : [],
     isLimited: Math.min(desired, allowed) > limit,
-    clouds: allClouds.map((cloud) => withReserved(cloud, service, { alreadyProvisioning, resumed, started })),
+    clouds: allClouds.map((cloud) => reserveMachines(cloud, service, { alreadyProvisioning, resumed, started })),
   }
 }
 
 /** Reserves machines in a cloud for one group of jobs, so that other jobs see them as busy. */
-function withReserved(
+function reserveMachines(
   cloud: CloudView,
   service: ScalableService,
   reserved: Record<'alreadyProvisioning' | 'resumed' | 'started', readonly ScalingRequest[]>,
@@ -126,17 +126,17 @@ function withReserved(
 
 function joinReasons(
   results: readonly ScaleUpReason[],
-  unrestricted: ScaleUpReason,
+  unrestrictedScaleUp: ScaleUpReason,
   hasOtherPendingJobs: boolean,
 ): ScaleUpReason {
-  const serviceResults = results.filter(({ service }) => service === unrestricted.service)
-  if (serviceResults.length === 0) return unrestricted
+  const serviceResults = results.filter(({ service }) => service === unrestrictedScaleUp.service)
+  if (serviceResults.length === 0) return unrestrictedScaleUp
   return {
-    service: unrestricted.service,
+    service: unrestrictedScaleUp.service,
     need: [
       ...serviceResults.map(({ need }) => need),
-      ...(hasOtherPendingJobs ? [`other ${unrestricted.need}`] : []),
+      ...(hasOtherPendingJobs ? [`other ${unrestrictedScaleUp.need}`] : []),
     ].join('; '),
-    obstacles: [...new Set([...serviceResults, unrestricted].flatMap(({ obstacles }) => obstacles))],
+    obstacles: [...new Set([...serviceResults, unrestrictedScaleUp].flatMap(({ obstacles }) => obstacles))],
   }
 }

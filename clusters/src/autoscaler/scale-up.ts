@@ -67,7 +67,7 @@ interface Demand {
   readonly message: string
   /** What keeps the count below the queue's demand. */
   readonly obstacles: readonly string[]
-  /** True if the batch limit applied; the rest follow with the next decision. */
+  /** True if the batch limit reduced the count. The remaining machines are requested in the next decision. */
   readonly isLimited: boolean
 }
 
@@ -96,23 +96,23 @@ function scaleUpService(
 ) {
   const queue = queues.get(service.name)
   const evacuableCount = isFresh(queue, now) ? countEvacuable(service, clouds) : 0
-  const need = computeDemand(service, clouds, queue, now, evacuableCount)
+  const demand = computeDemand(service, clouds, queue, now, evacuableCount)
   // Evacuate workers only once no replacement is still needed or provisioning.
-  const canEvacuate = need.count === 0 && countAcross(service, clouds, 'provisioning') === 0
-  const resumed = cancelDrains(service, clouds, need.count)
-  const started = requestLaunches(service, clouds, capacities, need.count - sumOf(resumed))
-  const shortfall = need.count - sumOf(resumed) - sumOf(started)
+  const canEvacuate = demand.count === 0 && countAcross(service, clouds, 'provisioning') === 0
+  const resumed = cancelDrains(service, clouds, demand.count)
+  const started = requestLaunches(service, clouds, capacities, demand.count - sumOf(resumed))
+  const shortfall = demand.count - sumOf(resumed) - sumOf(started)
   const capacityObstacles = shortfall > 0 ? obstaclesIn(service, clouds) : []
   const currentCount =
-    countAcross(service, clouds, 'live') + countAcross(service, clouds, 'provisioning') + need.count - shortfall
+    countAcross(service, clouds, 'live') + countAcross(service, clouds, 'provisioning') + demand.count - shortfall
   const isUrgent =
     evacuableCount > 0 || currentCount < Math.max(1, service.min) || (shortfall > 0 && queue?.hasParallelJobs === true)
   return {
     requests: [...resumed, ...started],
     removals: canEvacuate ? requestEvacuations(service, clouds, evacuableCount) : [],
-    reason: { service: service.name, need: need.message, obstacles: [...capacityObstacles, ...need.obstacles] },
+    reason: { service: service.name, need: demand.message, obstacles: [...capacityObstacles, ...demand.obstacles] },
     shortage: { service: service.name, count: shortfall, isUrgent },
-    isLimited: need.isLimited,
+    isLimited: demand.isLimited,
   }
 }
 
@@ -137,16 +137,16 @@ function computeDemand(
       isLimited: false,
     }
   }
-  const unserved = Math.max(0, queue.waiting - queue.free)
+  const unservedSlots = Math.max(0, queue.waiting - queue.free)
   // Launch at least one machine into an empty cluster: the queue may still report free job slots on machines that were
   // just deleted.
   const firstMachineCount = queue.waiting > 0 && currentCount === 0 ? 1 : 0
-  // Replace evicted machines early. Their jobs are still running, and would have to wait for a boot once they are
-  // requeued.
-  const evicted = countAcross(service, clouds, 'unreplaced')
-  const desired = Math.max(minCount, firstMachineCount, Math.ceil(unserved / slots) - provisioning, evicted)
+  // Replace evicted machines while their jobs are still running. Otherwise the jobs would have to wait for a machine to
+  // boot after they are requeued.
+  const evictedCount = countAcross(service, clouds, 'unreplaced')
+  const desired = Math.max(minCount, firstMachineCount, Math.ceil(unservedSlots / slots) - provisioning, evictedCount)
   const { requested = 0 } = queue
-  const limit = Math.max(MIN_BATCH_LIMIT, currentCount - requested, evicted)
+  const limit = Math.max(MIN_BATCH_LIMIT, currentCount - requested, evictedCount)
   const batchHeadroom = Math.max(0, limit - requested)
   const allowed = Math.max(0, max + evacuableCount - countAcross(service, clouds, 'allowed'))
   const isLimited = Math.min(desired, allowed) > batchHeadroom
@@ -170,8 +170,8 @@ function formatDemand({ waiting, free }: QueueView, provisioning: number, isRefu
 }
 
 /**
- * Whether provisioning machines are in a cloud that is rejecting launches. They count for a while but may never be
- * created.
+ * Whether any provisioning machines are in a cloud that is rejecting launches. Such machines are counted for a while
+ * but may never be created.
  */
 function isRejectingLaunches(service: ScalableService, clouds: readonly CloudView[]): boolean {
   return clouds

@@ -4,7 +4,10 @@ import type { ScalableService } from '../definition/scalable-services.ts'
 /** Pending jobs that are restricted to certain clouds. */
 export interface RestrictedJobs {
   readonly clouds: readonly string[]
-  /** Job slots that these jobs require. `free` is how many of those slots are available in these clouds. */
+  /**
+   * `waiting` is the number of job slots that these jobs require. `free` is how many of those slots are available in
+   * these clouds.
+   */
   readonly waiting: number
   readonly free: number
 }
@@ -27,13 +30,16 @@ export interface QueueView {
   readonly requested?: number
 }
 
-/** Machine counts and status of one service in one cloud. */
+/**
+ * Machine counts and status of one service in one cloud. `live` counts the workers that are registered with the queue.
+ * The inherited fields come from the agent; see `ScaleState`.
+ */
 export interface ServiceInCloud
   extends Pick<ScaleState, 'currency' | 'aged' | 'moveRequested' | 'moving' | 'isEvicting' | 'unreplaced'> {
   readonly live: number
   /**
-   * Requested, being created or booting. A machine counts here until it has joined or is confirmed gone, however long
-   * that takes.
+   * Machines that are requested, being created or booting. A machine is counted until it has joined or is confirmed
+   * gone, however long that takes.
    */
   readonly provisioning: number
   /** Machines that are finishing their jobs before deletion. The drain can be canceled unless they are migrating. */
@@ -56,8 +62,8 @@ export interface ServiceInCloud
 export const NO_MACHINES: ServiceInCloud = { live: 0, provisioning: 0, draining: 0, drained: 0, allowed: 0 }
 
 /**
- * An overflow cloud: one that is used only while the others lack capacity, because per-cloud services must run there
- * before any worker.
+ * An overflow cloud: a cloud that is used only while the other clouds lack capacity, because using it means running the
+ * per-cloud services there too.
  */
 export interface OverflowCloud {
   readonly phase: CloudPhase
@@ -74,7 +80,10 @@ export interface CloudView {
   readonly name: string
   /** True if the fixed services are ready, so workers can be launched. */
   readonly isReady: boolean
-  /** Relative share of the workers. A cloud with weight 0 only gets what the others cannot hold. */
+  /**
+   * Relative share of the workers. A cloud with weight 0 only gets the workers that the other clouds have no capacity
+   * for.
+   */
   readonly weight: number
   /** How many more machines the quota and the definition allow. */
   readonly quota: number
@@ -130,8 +139,8 @@ export function isUsable({ isReady, isLeaving, overflow }: CloudView): boolean {
 }
 
 /**
- * Whether launches should wait for this cloud: it is the migration destination, it still has to open, and nothing
- * suggests that it will fail.
+ * Whether launches should wait for this cloud: it is the migration destination, it is not open yet, and it has had no
+ * failures or rejected launches.
  */
 export function isPendingDestination(service: string, cloud: CloudView): boolean {
   const { isDestination, overflow, quota, services } = cloud

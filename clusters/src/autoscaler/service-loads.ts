@@ -1,7 +1,10 @@
 import type { ServiceLoad } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { QueueSnapshot, ScalingDecision } from './autoscaler.ts'
 
-/** The load of each service: idle workers in one cloud, and pending job slots cluster-wide. */
+/**
+ * The load of each service: `unused` is the number of idle workers in this cloud, and `waiting` is the number of job
+ * slots that pending jobs require cluster-wide.
+ */
 export function serviceLoads(
   { queues }: Pick<ScalingDecision, 'queues'>,
   { workers }: QueueSnapshot,

@@ -22,9 +22,9 @@ export function formatUnschedulableJobs(
 ): readonly string[] {
   const { slots, memory, machines, quota, features } = Object.groupBy(unschedulable, (jobs) => {
     if (serviceForJob(services, jobs.slots) === undefined) return 'slots'
-    const fitting = shapesFor(jobs, shapes)
-    if (fitting.length > 0)
-      return maxConcurrentWorkers(fitting, 'maxCount') < (jobs.machines ?? 1) ? 'machines' : 'quota'
+    const fittingShapes = shapesFor(jobs, shapes)
+    if (fittingShapes.length > 0)
+      return maxConcurrentWorkers(fittingShapes, 'maxCount') < (jobs.machines ?? 1) ? 'machines' : 'quota'
     return shapes.some((shape) => isLargeEnough(shape, jobs)) ? 'features' : 'memory'
   })
   const count = reportedByQueue + countOf(features ?? [])

@@ -31,8 +31,8 @@ interface ObservedShape {
 }
 
 /**
- * Observed shapes keyed by `SERVICE CLOUD`. They outlive the workers; otherwise a job that those workers cannot run
- * would relaunch them over and over.
+ * Observed shapes keyed by `SERVICE CLOUD`. A shape is kept after its workers are gone. Otherwise a job that those
+ * workers cannot run would cause them to be launched over and over.
  */
 export type ObservedShapes = ReadonlyMap<string, ObservedShape>
 
@@ -41,8 +41,8 @@ type ShapeInput = Pick<AutoscalerInput, 'definition' | 'clouds'>
 /** Fraction of a flavor's memory that is available to jobs. The kernel uses some, and Slurm gets 90% of the rest. */
 const MEMORY_FOR_JOBS = 0.85
 /**
- * After this long without workers, an observed shape is reset to at least the expected resources. The workers that
- * reported less may simply have been broken.
+ * After this long without workers, an observed shape is reset to at least the expected resources, because the workers
+ * that reported fewer resources may have been broken.
  */
 const RETRY_AFTER_MS = 3_600_000
 
@@ -72,9 +72,11 @@ export function nextObservedShapes(
   workers: readonly QueueWorker[],
   input: ShapeInput & Pick<AutoscalerInput, 'now'>,
 ): ObservedShapes {
-  const reporting = workers.filter(({ memoryMiB, features }) => memoryMiB !== undefined || features !== undefined)
-  if (reporting.length === 0 && previous.size === 0) return previous
-  const workersByKey = Map.groupBy(reporting, ({ service, cloud }) => `${service} ${cloud}`)
+  const reportingWorkers = workers.filter(
+    ({ memoryMiB, features }) => memoryMiB !== undefined || features !== undefined,
+  )
+  if (reportingWorkers.length === 0 && previous.size === 0) return previous
+  const workersByKey = Map.groupBy(reportingWorkers, ({ service, cloud }) => `${service} ${cloud}`)
   const keys = new Set([...previous.keys(), ...workersByKey.keys()])
   return new Map(
     Array.from(keys, (key) => {
@@ -95,21 +97,21 @@ export function nextObservedShapes(
 function nextObservedShape(
   previous: ObservedShape | undefined,
   workers: readonly QueueWorker[],
-  declared: WorkerResources,
+  declaredResources: WorkerResources,
   now: number,
 ): ObservedShape {
-  const expected = JSON.stringify(declared)
+  const expected = JSON.stringify(declaredResources)
   const slots = workers.map(({ slot }) => slot)
   if (previous !== undefined && previous.expected !== expected) return { expected, olderSlots: slots, seen: undefined }
   const olderSlots = previous?.olderSlots.filter((slot) => slots.includes(slot)) ?? []
   const newerWorkers = workers.filter(({ slot }) => !olderSlots.includes(slot))
   if (newerWorkers.length > 0) {
     const previousResources = previous?.emptySince === undefined ? previous?.seen : undefined
-    return { expected, olderSlots, seen: predictResources(newerWorkers, declared, previousResources) }
+    return { expected, olderSlots, seen: predictResources(newerWorkers, declaredResources, previousResources) }
   }
   const { seen, emptySince = now } = previous ?? {}
   const isExpired = seen !== undefined && now - emptySince >= RETRY_AFTER_MS
-  return { expected, olderSlots, emptySince, seen: isExpired ? maxResources(declared, seen) : seen }
+  return { expected, olderSlots, emptySince, seen: isExpired ? maxResources(declaredResources, seen) : seen }
 }
 
 /**
@@ -120,25 +122,28 @@ function nextObservedShape(
  */
 function predictResources(
   workers: readonly QueueWorker[],
-  declared: WorkerResources,
+  declaredResources: WorkerResources,
   previousResources: WorkerResources | undefined,
 ): WorkerResources {
   const sizes = workers.flatMap(({ memoryMiB }) => memoryMiB ?? [])
-  const featureLists = workers.map(({ features = declared.features }) => features)
+  const featureLists = workers.map(({ features = declaredResources.features }) => features)
   const isOnEveryWorker = (feature: string) =>
     [...featureLists, previousResources?.features ?? [feature]].every((featureList) => featureList.includes(feature))
   return {
-    memoryMiB: sizes.length === 0 ? declared.memoryMiB : Math.max(...sizes),
+    memoryMiB: sizes.length === 0 ? declaredResources.memoryMiB : Math.max(...sizes),
     features: [...new Set(featureLists.flat())]
-      .filter((feature) => declared.features.includes(feature) || isOnEveryWorker(feature))
+      .filter((feature) => declaredResources.features.includes(feature) || isOnEveryWorker(feature))
       .sort(),
   }
 }
 
-function maxResources(declared: WorkerResources, seen: WorkerResources): WorkerResources {
+function maxResources(declaredResources: WorkerResources, seen: WorkerResources): WorkerResources {
   return {
-    memoryMiB: declared.memoryMiB === undefined ? undefined : Math.max(declared.memoryMiB, seen.memoryMiB ?? 0),
-    features: [...new Set([...declared.features, ...seen.features])].sort(),
+    memoryMiB:
+      declaredResources.memoryMiB === undefined
+        ? undefined
+        : Math.max(declaredResources.memoryMiB, seen.memoryMiB ?? 0),
+    features: [...new Set([...declaredResources.features, ...seen.features])].sort(),
   }
 }
 

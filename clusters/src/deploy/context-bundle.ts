@@ -48,8 +48,8 @@ export async function pinContexts(
 /** Options for looking up a definition's contexts. */
 export interface ContextLookupOptions extends CallOptions {
   /**
-   * The deployed definition. Its contexts are not looked up again: the agents already have them, and they may since
-   * have been withdrawn or deleted.
+   * The deployed definition. Its contexts are not looked up again, because the agents already have them and they may
+   * have been withdrawn or deleted in the meantime.
    */
   readonly running: ClusterDefinition | undefined
 }

@@ -6,7 +6,8 @@ import type { ContextBundle } from '@muster/protocol/wire/clusters/deployments.t
 import { DeployError } from '../planning/deploy-error.ts'
 
 /**
- * Checks that every service and port that the contexts refer to exists. Otherwise a machine would wait for it forever.
+ * Checks that every service and port that the contexts refer to exists. Otherwise a machine would wait forever for the
+ * missing service or port.
  *
  * @throws {DeployError} unknown-service
  */
@@ -16,12 +17,12 @@ export function requireKnownReferences(
 ): void {
   for (const { reference, text } of contexts) {
     for (const [service, port] of referencesIn(text)) {
-      const found = services.find(({ name }) => name === service)
-      const ports = (found?.provides ?? []).map(({ name }) => name)
-      if (found !== undefined && (port === 'address' || ports.includes(port))) continue
-      const missing = found === undefined ? `no service "${service}"` : `no port "${port}" on "${service}"`
-      const names = found === undefined ? services.map(({ name }) => name) : ['address', ...ports]
-      const suggestion = didYouMean(found === undefined ? service : port, names)
+      const definedService = services.find(({ name }) => name === service)
+      const ports = (definedService?.provides ?? []).map(({ name }) => name)
+      if (definedService !== undefined && (port === 'address' || ports.includes(port))) continue
+      const missing = definedService === undefined ? `no service "${service}"` : `no port "${port}" on "${service}"`
+      const names = definedService === undefined ? services.map(({ name }) => name) : ['address', ...ports]
+      const suggestion = didYouMean(definedService === undefined ? service : port, names)
       throw new DeployError(
         'unknown-service',
         `${reference} uses {{service.${service}.${port}}}, but there is ${missing}`,

@@ -13,7 +13,7 @@ import { replaceClouds, resolveCloud, withAgents, withRemovedClouds } from '../d
 import { DeployError } from '../planning/deploy-error.ts'
 import { type DeploymentStep, deploymentSteps } from '../planning/deployment-steps.ts'
 import { fetchCatalogs } from '../planning/fetch-catalogs.ts'
-import { type CountOverride, withCounts } from '../planning/machine-targets.ts'
+import { applyCountOverrides, type CountOverride } from '../planning/machine-targets.ts'
 import { type DeploymentPlan, planDeployment, type RunningCluster } from '../planning/plan-deployment.ts'
 import { type BundleContents, pinContexts, sealBundle } from './context-bundle.ts'
 import { isPastEndTime } from './end-time.ts'
@@ -61,10 +61,10 @@ export interface DraftOptions extends CallOptions {
  */
 export async function draftDeployment(
   api: ApiClient,
-  { name, definition: desired, on, counts = [] }: DeploymentInput,
+  { name, definition: inputDefinition, on, counts = [] }: DeploymentInput,
   { now, ...options }: DraftOptions,
 ): Promise<DeploymentDraft> {
-  requireFutureEnd(desired, now)
+  requireFutureEnd(inputDefinition, now)
   const clouds = await allItems((page) => api.clouds.list(page), options)
   requireClouds(on ?? [], clouds)
   const [existingCluster] = (await api.clusters.list({ ...options, name })).items
@@ -75,10 +75,17 @@ export async function draftDeployment(
     })
   }
   const running = runningCluster(existingCluster, deployment)
-  const placed = on === undefined ? desired : replaceClouds(desired, on)
+  const withRequestedClouds = on === undefined ? inputDefinition : replaceClouds(inputDefinition, on)
   const previousClouds = existingCluster?.definition.clouds ?? []
-  const chosen = withRemovedClouds(withCounts(placed, counts), running?.machines ?? [], previousClouds)
-  const definition = await pinContexts(api, withAgents(chosen, clouds), { ...options, running: running?.definition })
+  const withOverrides = withRemovedClouds(
+    applyCountOverrides(withRequestedClouds, counts),
+    running?.machines ?? [],
+    previousClouds,
+  )
+  const definition = await pinContexts(api, withAgents(withOverrides, clouds), {
+    ...options,
+    running: running?.definition,
+  })
   const userDataBytes = joinSectionBytes(definition)
   const catalogs = await fetchCatalogs(api.clouds, definition.clouds, clouds, { ...options, userDataBytes })
   const plan = planDeployment(definition, catalogs, { running, counts })
@@ -94,7 +101,7 @@ export function requireDeployable({ plan, sealingKeys }: DeploymentDraft): void 
   if (plan.missing.length > 0) {
     const missing = plan.missing.map(({ service, count }) => `${count} of ${service}`).join(', ')
     throw new DeployError('machines-missing', `Not enough capacity; missing machines: ${missing}`, {
-      hint: `${reasonsOf(plan)}Choose other clouds with --on, or change the definition.`,
+      hint: `${formatShortfallReasons(plan)}Choose other clouds with --on, or change the definition.`,
     })
   }
   if (sealingKeys.length > 0) return
@@ -104,7 +111,7 @@ export function requireDeployable({ plan, sealingKeys }: DeploymentDraft): void 
 }
 
 /** Formats each cloud's reason for not providing the missing machines. */
-function reasonsOf({ machines, missing }: DeploymentPlan): string {
+function formatShortfallReasons({ machines, missing }: DeploymentPlan): string {
   const shortEntries = machines.filter(({ service }) => missing.some((shortfall) => shortfall.service === service))
   const reasons = shortEntries.flatMap(({ cloud, reason }) => (reason === undefined ? [] : [`${cloud}: ${reason}. `]))
   return [...new Set(reasons)].slice(0, MAX_REASONS).join('')
@@ -114,15 +121,15 @@ function reasonsOf({ machines, missing }: DeploymentPlan): string {
 export interface SealedContents {
   /** If undefined, the previously sealed contexts and secrets are kept. */
   readonly contents: BundleContents | undefined
-  /** Sealing keys of the owner's clients, so that they can update the cluster later. */
+  /** Sealing keys of the owner's clients, so that those clients can decrypt the bundle and update the cluster later. */
   readonly clients: readonly string[]
 }
 
 /**
- * Applies a draft: saves the definition if it changed, then submits the desired machines. The cloud agents reconcile
- * them from there.
+ * Applies a draft: saves the definition if it changed, then submits the desired machines. The cloud agents then create
+ * and delete machines to match.
  *
- * @throws {ApiError} deployment-changed, precondition-failed - a concurrent change won
+ * @throws {ApiError} deployment-changed, precondition-failed - the cluster was changed concurrently
  * @throws {OrderError} too-large - thrown before anything is changed
  */
 export async function startDeployment(
@@ -179,7 +186,8 @@ export async function findDeployment(
   try {
     return await api.clusters.deployment(clusterId, options)
   } catch (error) {
-    // Check the status rather than the code: a coordinator without deployment support has no such route.
+    // Check the HTTP status rather than the error code: a coordinator without deployment support lacks this route and
+    // returns a generic 404.
     if (error instanceof ApiError && error.status === 404) return undefined
     throw error
   }
@@ -204,14 +212,17 @@ function requireFutureEnd(definition: ClusterDefinition, now: number): void {
 
 function requireClouds(names: readonly string[], availableClouds: readonly Cloud[]): void {
   const references = availableClouds.map(referenceOf)
-  const unknown = names.find((name) => !references.includes(name))
-  if (unknown === undefined) return
-  throw new DeployError('unknown-cloud', `You have no cloud "${unknown}"`, {
+  const unknownName = names.find((name) => !references.includes(name))
+  if (unknownName === undefined) return
+  throw new DeployError('unknown-cloud', `You have no cloud "${unknownName}"`, {
     hint: availableClouds.length === 0 ? 'Add one: muster cloud add NAME' : `You have ${references.join(', ')}.`,
   })
 }
 
-/** Includes entries with a count of 0, so that agents know which flavor and image to use when they scale up. */
+/**
+ * Converts a plan to a deployment's machine entries. Includes entries with a count of 0, so that agents know which
+ * flavor and image to use when they scale up.
+ */
 function deployedMachines({ machines }: DeploymentPlan): readonly DeployedMachines[] {
   return machines.flatMap(({ service, cloud, count, flavor, image }) =>
     flavor === undefined || image === undefined ? [] : [{ service, cloud, count, flavor: flavor.id, image: image.id }],

@@ -17,8 +17,8 @@ export async function deployedDefinition(
 }
 
 /**
- * The most recently deployed version. Scaling and migration start from it, so they never deploy a version that was only
- * saved.
+ * The most recently deployed version of the definition. Scaling and migration start from this version, so they never
+ * deploy changes that were saved but not yet deployed.
  */
 export async function definitionToRevise(
   api: ApiClient,
@@ -31,8 +31,8 @@ export async function definitionToRevise(
 }
 
 /**
- * Diffs a draft against the running definition. This shows changes that affect no machine immediately, such as limits,
- * weights, budget and end time.
+ * Diffs a draft against the running definition. The diff includes changes that affect no machine immediately, such as
+ * limits, weights, budget and end time.
  */
 export async function definitionChanges(
   api: ApiClient,

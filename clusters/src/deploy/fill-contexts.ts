@@ -16,8 +16,8 @@ export function renderServiceContext(
   text: string,
   { parameters = {} }: Pick<ClusterService, 'parameters'>,
 ): RenderedContext {
-  const given = new Map(Object.entries(parameters).map(([name, value]) => [name, formatValue(value)]))
-  return renderContext(text, { given, kept: generatedSecrets(text) })
+  const parameterValues = new Map(Object.entries(parameters).map(([name, value]) => [name, formatValue(value)]))
+  return renderContext(text, { given: parameterValues, kept: generatedSecrets(text) })
 }
 
 /**

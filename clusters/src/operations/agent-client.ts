@@ -22,7 +22,7 @@ export interface AgentClient {
   /**
    * Returns the events of all clouds in chronological order.
    *
-   * @param after - the last known event number of each cloud
+   * @param after - for each cloud, the sequence number of the last event that the caller already has
    */
   events(after: Readonly<Record<string, number>>): Promise<readonly ClusterLogEntry[]>
   /** Returns machine time and cost by cloud and day, oldest first. @param since - a day in UTC */
@@ -30,11 +30,12 @@ export interface AgentClient {
   /** Requests a machine's console output; see `requestConsole`. @returns the sealed response */
   console(request: ConsoleRequest): Promise<string>
   /**
-   * Amends the deployment that `seen` shows.
+   * Amends the deployment.
    *
-   * @throws {OrderError} refused - also if the cluster has changed since then
+   * @param view - the result of `show` that the change is based on
+   * @throws {OrderError} refused - for example, if the cluster has changed since `view` was fetched
    */
-  amend(seen: ClusterView, change: Amendment['change']): Promise<ClusterView>
+  amend(view: ClusterView, change: Amendment['change']): Promise<ClusterView>
 }
 
 /** Dependencies of `createAgentClient`. */
@@ -53,7 +54,7 @@ export interface AgentClientDeps {
   now(): number
 }
 
-/** How long an order is valid. It allows for clock skew and transit time. */
+/** How long an order is valid. Long enough to allow for clock skew and transit time. */
 const ORDER_TTL_MS = 5 * 60_000
 
 /** Creates a client for one cloud agent. Nothing is sent before the first call. */
@@ -72,8 +73,8 @@ export function createAgentClient({ signer, account, agent, cluster, send, now }
   }
 
   /**
-   * Retries once if a concurrent command of this client used the sequence number first. A rejected order has no effect,
-   * so this is safe.
+   * Retries once if a concurrent command of this client used the same sequence number first. Retrying is safe because a
+   * rejected order has no effect.
    */
   const sendWithRetry = async (request: ClusterRequest) => {
     const response = await sendRequest(request)
@@ -101,13 +102,13 @@ export function createAgentClient({ signer, account, agent, cluster, send, now }
       if (response.type === 'console') return response.response
       throw unexpectedResponse(response)
     },
-    async amend({ id, deployment, amendment: seen, replacements }, request) {
+    async amend({ id, deployment, amendment: lastAmendmentNumber, replacements }, request) {
       const { revision } = deployment
       const change =
         request.type === 'end' || replacements === undefined ? request : { ...request, replacedBefore: replacements }
-      const amendment: Amendment = { cluster: id, revision, number: Math.max(seen + 1, now()), change }
-      const signed = encodeBase64url(signStatement('amendment', amendment, signer))
-      const response = await sendWithRetry({ type: 'amend', after: seen, amendment: signed })
+      const amendment: Amendment = { cluster: id, revision, number: Math.max(lastAmendmentNumber + 1, now()), change }
+      const signedStatement = encodeBase64url(signStatement('amendment', amendment, signer))
+      const response = await sendWithRetry({ type: 'amend', after: lastAmendmentNumber, amendment: signedStatement })
       if (response.type === 'view') return response.view
       throw unexpectedResponse(response)
     },

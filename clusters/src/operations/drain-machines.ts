@@ -29,16 +29,16 @@ export interface DrainRequest {
 export function findMachine({ clouds }: Pick<Deployment, 'clouds'>, reference: string): FoundMachine {
   const [name = '', cloudName] = reference.split('@')
   const allMachines = clouds.flatMap((cloud) => cloud.machines.map((machine) => ({ cloud, machine })))
-  const found = allMachines.filter(
+  const matches = allMachines.filter(
     ({ cloud, machine }) => machineName(machine) === name && (cloudName === undefined || cloud.name === cloudName),
   )
-  const cloudNames = [...new Set(found.map(({ cloud }) => cloud.name))]
+  const cloudNames = [...new Set(matches.map(({ cloud }) => cloud.name))]
   if (cloudNames.length > 1) {
     throw new DeployError('ambiguous-machine', `Several clouds have a machine named "${name}"`, {
       hint: `Use ${cloudNames.map((cloud) => `${name}@${cloud}`).join(' or ')}.`,
     })
   }
-  const [newest] = found.toSorted((left, right) => right.machine.generation - left.machine.generation)
+  const [newest] = matches.toSorted((left, right) => right.machine.generation - left.machine.generation)
   if (newest !== undefined) return newest
   const names = allMachines.map(
     ({ cloud, machine }) => machineName(machine) + (cloudName === undefined ? '' : `@${cloud.name}`),
@@ -60,7 +60,12 @@ export async function drainMachines(
   request: DrainRequest,
   options: CallOptions,
 ): Promise<Deployment> {
-  return await reviseDeployment(api, clusterId, (current) => ({ drained: drainedAfter(current, request) }), options)
+  return await reviseDeployment(
+    api,
+    clusterId,
+    (current) => ({ drained: drainedMachinesAfter(current, request) }),
+    options,
+  )
 }
 
 /**
@@ -68,10 +73,12 @@ export async function drainMachines(
  *
  * @throws {DeployError} no-such-machine, ambiguous-machine, cluster-ending, machine-leaving
  */
-export function drainedAfter(deployment: Deployment, { machines, isDrained }: DrainRequest): ClusterSlot[] {
+export function drainedMachinesAfter(deployment: Deployment, { machines, isDrained }: DrainRequest): ClusterSlot[] {
   const slots = machines.map((name) => slotOf(deployment, name))
-  const otherDrained = (deployment.drained ?? []).filter((drained) => !slots.some((slot) => isSameSlot(drained, slot)))
-  return isDrained ? [...otherDrained, ...slots] : otherDrained
+  const otherDrainedSlots = (deployment.drained ?? []).filter(
+    (drainedSlot) => !slots.some((slot) => isSameSlot(drainedSlot, slot)),
+  )
+  return isDrained ? [...otherDrainedSlots, ...slots] : otherDrainedSlots
 }
 
 function slotOf(deployment: Deployment, name: string): ClusterSlot {

@@ -3,7 +3,7 @@ import type { ClusterCloud, ClusterDefinition } from '@muster/protocol/wire/clus
 import type { DeployedMachines, LeavingClouds } from '@muster/protocol/wire/clusters/deployments.ts'
 import { findQueueService } from '../definition/scalable-services.ts'
 import { DeployError } from '../planning/deploy-error.ts'
-import { type CountOverride, isUsed } from '../planning/machine-targets.ts'
+import { type CountOverride, isCloudEnabled } from '../planning/machine-targets.ts'
 
 /** A request to migrate all workers out of one cloud. */
 export interface MoveWorkersRequest {
@@ -26,7 +26,7 @@ export interface ManualMovePlan {
   readonly counts: readonly CountOverride[]
 }
 
-/** The deployment fields that migrate autoscaled workers. */
+/** The deployment fields to set in order to migrate autoscaled workers. `leaving` lists the clouds being evacuated. */
 export interface MigrationPlan {
   readonly leaving: LeavingClouds
   /** The cloud in which new workers launch first. */
@@ -56,7 +56,7 @@ export function planMigration(
   evacuatingClouds: Readonly<LeavingClouds>,
   { from, to }: MoveWorkersRequest,
 ): MigrationPlan {
-  const destination = nameOf(clouds, to)
+  const destination = cloudNameOf(clouds, to)
   if (destination !== undefined) requireCloud(clouds, destination)
   requireValidSource(clouds, from, to)
   const leaving = [...new Set([...evacuatingClouds, from])].filter((name) => name !== destination)
@@ -66,16 +66,16 @@ export function planMigration(
 
 /** Whether any usable cloud remains if these clouds are evacuated. */
 export function hasRemainingCloud(clouds: readonly ClusterCloud[], leaving: Readonly<LeavingClouds>): boolean {
-  return clouds.some((cloud) => isUsed(cloud) && !leaving.includes(cloud.name))
+  return clouds.some((cloud) => isCloudEnabled(cloud) && !leaving.includes(cloud.name))
 }
 
-/** Removes a cloud from the list of those being evacuated. @throws {DeployError} unknown-cloud */
+/** Removes a cloud from the list of clouds being evacuated. @throws {DeployError} unknown-cloud */
 export function cancelEvacuation(
   { clouds }: ClusterDefinition,
   evacuatingClouds: Readonly<LeavingClouds>,
   to: string,
 ): LeavingClouds {
-  const name = nameOf(clouds, to) ?? to
+  const name = cloudNameOf(clouds, to) ?? to
   requireCloud(clouds, name)
   return evacuatingClouds.filter((cloud) => cloud !== name)
 }
@@ -83,34 +83,34 @@ export function cancelEvacuation(
 /**
  * Plans the migration of manually scaled workers.
  *
- * @param keepsFixed - keep the cloud's fixed services running, so the cloud stays in the definition
+ * @param keepsFixedServices - keep the source cloud's fixed services running, so that cloud stays in the definition
  * @throws {DeployError} unknown-cloud, last-cloud
  */
 export function planManualMove(
   cluster: MovingCluster,
   { from, to }: MoveWorkersRequest,
-  keepsFixed = false,
+  keepsFixedServices = false,
 ): ManualMovePlan {
   const { definition, machines } = cluster
   const { clouds, services } = definition
   requireValidSource(clouds, from, to)
-  const otherClouds = clouds.filter((cloud) => isUsed(cloud) && cloud.name !== from)
-  const [heaviest] = otherClouds.toSorted((left, right) => (right.weight ?? 1) - (left.weight ?? 1))
-  const isEmptied = !keepsFixed && pinnedServices(cluster, from).length === 0
-  const target = to ?? (isEmptied ? undefined : heaviest && referenceOf(heaviest))
+  const otherClouds = clouds.filter((cloud) => isCloudEnabled(cloud) && cloud.name !== from)
+  const [highestWeightCloud] = otherClouds.toSorted((left, right) => (right.weight ?? 1) - (left.weight ?? 1))
+  const isSourceRemoved = !keepsFixedServices && pinnedServices(cluster, from).length === 0
+  const target = to ?? (isSourceRemoved ? undefined : highestWeightCloud && referenceOf(highestWeightCloud))
   if (otherClouds.length === 0 && target === undefined) throw noRemainingCloudError(from)
   const remainingClouds = clouds
-    .filter((cloud) => isUsed(cloud) && (cloud.name !== from || !isEmptied))
+    .filter((cloud) => isCloudEnabled(cloud) && (cloud.name !== from || !isSourceRemoved))
     .map(referenceOf)
   const on = [...new Set([...remainingClouds, ...(target === undefined ? [] : [target])])]
-  const targetName = nameOf(clouds, target)
+  const targetName = cloudNameOf(clouds, target)
   if (targetName === undefined) return { on, counts: [] }
   const countIn = (service: string, cloud: string) =>
     machines.find((entry) => entry.service === service && entry.cloud === cloud)?.count ?? 0
   const counts = services
     .filter(({ name, kind }) => kind === 'scalable' && countIn(name, from) > 0)
     .flatMap(({ name: service }) => [
-      ...(isEmptied ? [] : [{ service, cloud: from, count: 0 }]),
+      ...(isSourceRemoved ? [] : [{ service, cloud: from, count: 0 }]),
       { service, cloud: targetName, count: countIn(service, targetName) + countIn(service, from) },
     ])
   return { on, counts }
@@ -120,15 +120,18 @@ function referenceOf({ name, cloud = name }: ClusterCloud): string {
   return cloud
 }
 
-/** Resolves a cloud reference to its name in the definition. A cloud that is not in it yet keeps its own name. */
-function nameOf(clouds: readonly ClusterCloud[], reference: string | undefined): string | undefined {
-  const defined = clouds.find((cloud) => referenceOf(cloud) === reference || cloud.name === reference)
-  return defined?.name ?? reference?.split('/').at(-1)
+/**
+ * Resolves a cloud reference to the cloud's name in the definition. If the definition does not list the cloud yet,
+ * returns the reference without its `OWNER/` prefix.
+ */
+function cloudNameOf(clouds: readonly ClusterCloud[], reference: string | undefined): string | undefined {
+  const definedCloud = clouds.find((cloud) => referenceOf(cloud) === reference || cloud.name === reference)
+  return definedCloud?.name ?? reference?.split('/').at(-1)
 }
 
 function requireValidSource(clouds: readonly ClusterCloud[], from: string, to: string | undefined): void {
   requireCloud(clouds, from)
-  if (nameOf(clouds, to) === from) throw noRemainingCloudError(from)
+  if (cloudNameOf(clouds, to) === from) throw noRemainingCloudError(from)
 }
 
 function requireCloud(clouds: readonly ClusterCloud[], name: string): void {

@@ -25,7 +25,7 @@ export interface ConsoleOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** How long a console query is valid. It is below the agents' maximum, to allow for clock skew. */
+/** How long a console query is valid. Shorter than the maximum that agents accept, to allow for clock skew. */
 const QUERY_TTL_MS = 45_000
 
 /**
@@ -46,7 +46,7 @@ export async function readConsole(
 }
 
 /**
- * Like `readConsole`, over any transport to the agent of the machine's cloud.
+ * Like `readConsole`, but the caller provides the transport to the cloud agent.
  *
  * @param send - delivers the request and returns the sealed response
  * @throws {DeployError} no-such-machine, ambiguous-machine; {ConsoleError}; {OrderError}; or whatever `send` throws
@@ -65,29 +65,32 @@ export async function requestConsole(
     sealing: party.keys.sealing,
     expiresAt: new Date(now + QUERY_TTL_MS).toISOString(),
   }
-  const signed = encodeBase64url(signStatement('console', query, party.signer))
-  const sealed = await send({ cloud: cloud.name, request: signed })
-  const response = decodeJson(ConsoleResponse, await openSealed(party.identity, sealed))
+  const signedStatement = encodeBase64url(signStatement('console', query, party.signer))
+  const sealedResponse = await send({ cloud: cloud.name, request: signedStatement })
+  const response = decodeJson(ConsoleResponse, await openSealed(party.identity, sealedResponse))
   if (response === undefined) {
     throw new OrderError('protocol', 'The cloud agent sent a response that this version does not understand', {
       hint: 'Update the agent or this client, whichever is older.',
     })
   }
-  if (response.type === 'console') return plainLines(response.text)
+  if (response.type === 'console') return stripControlSequences(response.text)
   const { code, message, hint } = response
   throw new ConsoleError(code, message, hint === undefined ? {} : { hint })
 }
 
 const ESCAPE = String.fromCharCode(27)
 /** Matches ECMA-48 escape sequences that set colors, move the cursor or set the window title, longest form first. */
-const SEQUENCES = new RegExp(`${ESCAPE}(?:\\[[0-?]*[ -/]*[@-~]|\\][^\\p{Cc}]*(?:\\p{Cc}\\\\?)?|[ -/]*[0-~])`, 'gu')
+const ESCAPE_SEQUENCES = new RegExp(
+  `${ESCAPE}(?:\\[[0-?]*[ -/]*[@-~]|\\][^\\p{Cc}]*(?:\\p{Cc}\\\\?)?|[ -/]*[0-~])`,
+  'gu',
+)
 
 /**
  * Strips escape sequences and control characters. Console output is untrusted and could otherwise control the user's
  * terminal.
  */
-export function plainLines(text: string): string {
-  return text.replaceAll(SEQUENCES, '').replaceAll(/[^\P{Cc}\n\t]|[\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, '')
+export function stripControlSequences(text: string): string {
+  return text.replaceAll(ESCAPE_SEQUENCES, '').replaceAll(/[^\P{Cc}\n\t]|[\p{Zl}\p{Zp}\p{Bidi_Control}]/gu, '')
 }
 
 /** A cloud agent declined to return console output. Exit code 1 (`unknown-client`: 77; 75 if a retry may help). */

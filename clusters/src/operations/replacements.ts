@@ -1,12 +1,12 @@
 import type { Amendment, RequestedReplacement } from '@muster/protocol/wire/clusters/cluster-orders.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
-import { replaceLostMachine } from '../failover/single-instance.ts'
+import { replaceLostMachine } from '../failover/singletons.ts'
 import { amendMachines } from './amend-machines.ts'
 
 /*
- * Each amendment supersedes the previous amendment, so it must repeat all earlier replacements. Otherwise the head
- * would return to a cloud that its owner has declared lost.
+ * Each amendment supersedes the previous one, so each must repeat all earlier replacements of lost machines (in
+ * `replacedBefore`). Otherwise the head would return to a cloud where the owner has declared it lost.
  */
 
 /** All replacements requested for a revision, up to and including this amendment, oldest first. */
@@ -19,22 +19,22 @@ export function replacementsOf({ number, change }: Pick<Amendment, 'number' | 'c
 /**
  * Applies an amendment's counts and replacements to a deployment's machines.
  *
- * @param applied - number of an earlier amendment that the deployment already includes
+ * @param lastAppliedNumber - sequence number of the last amendment that the deployment already includes
  * @throws {DeployError} unknown-service, count-refused, machines-missing
  */
-export function machinesAfter(
+export function machinesAfterAmendment(
   deployed: {
     readonly revision: number
     readonly definition: ClusterDefinition
     readonly machines: readonly DeployedMachines[]
   },
   amendment: Pick<Amendment, 'number' | 'change'>,
-  applied = 0,
+  lastAppliedNumber = 0,
 ): readonly DeployedMachines[] {
   const { change } = amendment
   if (change.type === 'end') return deployed.machines
   return replacementsOf(amendment)
-    .filter(({ number }) => number > applied)
+    .filter(({ number }) => number > lastAppliedNumber)
     .reduce(
       (machines, replacement) => replaceLostMachine({ ...deployed, machines }, replacement),
       amendMachines(deployed, change.machines),

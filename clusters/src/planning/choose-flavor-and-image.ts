@@ -35,17 +35,17 @@ function chooseFlavor(
   const { cpus = 1, tags = [] } = spec
   const memoryMiB = Math.max(spec.memoryMiB ?? 0, image.minMemoryMiB ?? 0)
   const diskGiB = Math.max(spec.diskGiB ?? 0, image.minDiskGiB ?? 0)
-  const tagged = flavors.filter((flavor) => tags.every((tag) => flavor.tags.includes(tag)))
-  if (tagged.length === 0)
+  const taggedFlavors = flavors.filter((flavor) => tags.every((tag) => flavor.tags.includes(tag)))
+  if (taggedFlavors.length === 0)
     return tags.length === 0 ? 'its catalog has no flavors' : `no flavor has the tags ${tags.join(', ')}`
   const isLargeEnough = (flavor: CatalogFlavor) =>
     flavor.cpus >= cpus && flavor.memoryMiB >= memoryMiB && (flavor.diskGiB ?? Number.POSITIVE_INFINITY) >= diskGiB
-  const sufficient = tagged.filter(isLargeEnough)
-  const currencies = new Set(sufficient.map(({ price }) => price?.currency))
+  const largeEnoughFlavors = taggedFlavors.filter(isLargeEnough)
+  const currencies = new Set(largeEnoughFlavors.map(({ price }) => price?.currency))
   // Sort by price only if all candidates are priced in the same currency. Otherwise the comparison would not be
   // transitive.
   const isPriced = currencies.size === 1 && !currencies.has(undefined)
-  const [best] = sufficient.toSorted(
+  const [best] = largeEnoughFlavors.toSorted(
     (left, right) => (isPriced ? priceOf(left) - priceOf(right) : 0) || bySize(left, right),
   )
   if (best !== undefined) return best
@@ -79,15 +79,15 @@ function chooseImage(
   }
   const { cernvm, tags = [] } = spec
   if (cernvm === undefined && tags.length === 0) {
-    const chosen = images.find(({ id }) => id === defaultImage) ?? (images.length === 1 ? images[0] : undefined)
-    return chosen ?? 'it has no default image; set one under "image.names"'
+    const fallbackImage = images.find(({ id }) => id === defaultImage) ?? (images.length === 1 ? images[0] : undefined)
+    return fallbackImage ?? 'it has no default image; set one under "image.names"'
   }
-  const found = images
+  const matchingImages = images
     .filter((image) => tags.every((tag) => image.tags.includes(tag)))
     .filter((image) => cernvm === undefined || isVersion(cernvmVersionOf(image), cernvm))
     .toSorted((left, right) => compareVersions(cernvmVersionOf(right), cernvmVersionOf(left)))
   const expected = [...(cernvm === undefined ? [] : [`CernVM ${cernvm}`]), ...tags].join(', ')
-  return found[0] ?? `no image matches: ${expected}`
+  return matchingImages[0] ?? `no image matches: ${expected}`
 }
 
 /** Reads the CernVM version from an image's `cernvm=4.6` tag or from its name, such as `CernVM 4.6.1 (x86_64)`. */

@@ -32,16 +32,18 @@ interface NextCluster {
 /** Diffs the running machines against the next deployment, in the order of the next definition. */
 export function deploymentSteps(before: RunningCluster | undefined, after: NextCluster): readonly DeploymentStep[] {
   const old = before?.machines ?? []
-  const removed = old.filter((entry) => !after.machines.some((candidate) => isSameServiceAndCloud(entry, candidate)))
+  const removedEntries = old.filter(
+    (entry) => !after.machines.some((candidate) => isSameServiceAndCloud(entry, candidate)),
+  )
   return [
     ...after.machines.flatMap((next) =>
-      stepsAt(
+      stepsForEntry(
         old.find((entry) => isSameServiceAndCloud(entry, next)),
         next,
         contextChange(before?.definition, after.definition, next.service),
       ),
     ),
-    ...removed.flatMap((entry) => stepsAt(entry, { ...entry, count: 0 }, undefined)),
+    ...removedEntries.flatMap((entry) => stepsForEntry(entry, { ...entry, count: 0 }, undefined)),
   ]
 }
 
@@ -50,7 +52,7 @@ export function isNoOp(steps: readonly DeploymentStep[]): boolean {
   return steps.every(({ kind }) => kind === 'keep')
 }
 
-function stepsAt(
+function stepsForEntry(
   old: DeployedMachines | undefined,
   next: DeployedMachines,
   newContext: string | undefined,

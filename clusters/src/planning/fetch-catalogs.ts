@@ -22,8 +22,8 @@ export interface FetchCatalogsOptions {
 }
 
 /**
- * Fetches the catalogs of a definition's clouds in parallel. An unusable cloud yields a reason and never delays the
- * others.
+ * Fetches the catalogs of a definition's clouds in parallel. For an unusable cloud, the result holds the reason instead
+ * of a catalog; such a cloud never delays the other requests.
  *
  * @param clouds - the definition's clouds
  * @param availableClouds - the clouds that the account may use
@@ -35,9 +35,9 @@ export async function fetchCatalogs(
   { signal, timeoutMs = CATALOG_TIMEOUT_MS, userDataBytes }: FetchCatalogsOptions,
 ): Promise<ReadonlyMap<string, CatalogResult>> {
   const timeoutSignal = AbortSignal.timeout(timeoutMs)
-  const resultOf = async (defined: ClusterCloud): Promise<CatalogResult> => {
-    const cloud = resolveCloud(defined, availableClouds)
-    if (cloud === undefined) return { unavailable: unknownCloudReason(defined, availableClouds) }
+  const resultOf = async (definedCloud: ClusterCloud): Promise<CatalogResult> => {
+    const cloud = resolveCloud(definedCloud, availableClouds)
+    if (cloud === undefined) return { unavailable: unknownCloudReason(definedCloud, availableClouds) }
     const reason = unavailableReason(cloud)
     if (reason !== undefined) return { unavailable: reason }
     try {
@@ -83,8 +83,8 @@ function formatKnownClouds(names: readonly string[]): string {
 
 /** Caps a shared cloud's quota at this account's allowance. */
 function withAllowance(cloud: Cloud, catalog: CloudCatalog): CatalogResult {
-  const share = guestUsageIn(cloud)
-  if (share === undefined || Object.keys(share.allowance).length === 0) return { catalog }
-  const limit = `${cloud.owner} allows you ${formatAllowance(share.allowance)}`
+  const guestUsage = guestUsageIn(cloud)
+  if (guestUsage === undefined || Object.keys(guestUsage.allowance).length === 0) return { catalog }
+  const limit = `${cloud.owner} allows you ${formatAllowance(guestUsage.allowance)}`
   return { catalog: { ...catalog, quota: quotaIn(cloud, catalog.quota) }, limit }
 }

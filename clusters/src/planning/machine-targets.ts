@@ -26,8 +26,8 @@ export interface MachineTarget {
   readonly maxIn: (cloud: string) => number
 }
 
-/** Whether a cloud may have machines. With `max: 0`, its agent deletes any that exist. */
-export function isUsed({ max }: ClusterCloud): boolean {
+/** Whether a cloud may have machines. `max: 0` disables a cloud, and its agent then deletes any existing machines. */
+export function isCloudEnabled({ max }: ClusterCloud): boolean {
   return max !== 0
 }
 
@@ -37,37 +37,38 @@ export function isUsed({ max }: ClusterCloud): boolean {
  *
  * @throws {DeployError} count-refused
  */
-export function targetOf(
+export function machineTargetOf(
   service: ClusterService,
   clouds: readonly ClusterCloud[],
   running: readonly DeployedMachines[],
   overrides: readonly CountOverride[],
 ): MachineTarget {
   const { name, kind, count = 1, min = 0, max = Number.POSITIVE_INFINITY } = service
-  const enabledClouds = clouds.filter(isUsed).map((cloud) => cloud.name)
-  const limit = (maxCount: (cloud: string) => number) => (cloud: string) =>
+  const enabledClouds = clouds.filter(isCloudEnabled).map((cloud) => cloud.name)
+  const inEnabledClouds = (maxCount: (cloud: string) => number) => (cloud: string) =>
     enabledClouds.includes(cloud) ? maxCount(cloud) : 0
   const target = { service: name, kind }
-  if (kind === 'per-cloud') return { ...target, total: count * enabledClouds.length, maxIn: limit(() => count) }
-  if (kind === 'singleton') return { ...target, total: count, maxIn: limit(() => count) }
+  if (kind === 'per-cloud')
+    return { ...target, total: count * enabledClouds.length, maxIn: inEnabledClouds(() => count) }
+  if (kind === 'singleton') return { ...target, total: count, maxIn: inEnabledClouds(() => count) }
   const currentCounts = new Map(
     running.filter((entry) => entry.service === name).map((entry) => [entry.cloud, entry.count]),
   )
   const serviceOverrides = overrides.filter((override) => override.service === name)
-  const desired = serviceOverrides.find(({ cloud }) => cloud === undefined)?.count
-  if (serviceOverrides.length === 0 || desired !== undefined) {
-    const total = desired ?? Math.min(Math.max(sum(currentCounts.values()), min), max)
-    return { ...target, total: withinBounds(service, total), maxIn: limit(() => max) }
+  const requestedTotal = serviceOverrides.find(({ cloud }) => cloud === undefined)?.count
+  if (serviceOverrides.length === 0 || requestedTotal !== undefined) {
+    const total = requestedTotal ?? Math.min(Math.max(sum(currentCounts.values()), min), max)
+    return { ...target, total: requireWithinBounds(service, total), maxIn: inEnabledClouds(() => max) }
   }
-  const byCloud = new Map([
+  const countsByCloud = new Map([
     ...currentCounts,
     ...serviceOverrides.map((override) => [override.cloud ?? '', override.count] as const),
   ])
-  const maxIn = limit((cloud) => byCloud.get(cloud) ?? 0)
-  return { ...target, total: withinBounds(service, sum(enabledClouds.map(maxIn))), maxIn }
+  const maxIn = inEnabledClouds((cloud) => countsByCloud.get(cloud) ?? 0)
+  return { ...target, total: requireWithinBounds(service, sum(enabledClouds.map(maxIn))), maxIn }
 }
 
-function withinBounds({ name, min = 0, max = Number.POSITIVE_INFINITY }: ClusterService, total: number): number {
+function requireWithinBounds({ name, min = 0, max = Number.POSITIVE_INFINITY }: ClusterService, total: number): number {
   const prefix = `"${name}" would have ${total} machines`
   if (total > max) throw countError(`${prefix}, but its "max" is ${max}`, 'Change "max" in the definition first.')
   if (total < min) throw countError(`${prefix}, but its "min" is ${min}`, 'Change "min" in the definition first.')
@@ -75,11 +76,15 @@ function withinBounds({ name, min = 0, max = Number.POSITIVE_INFINITY }: Cluster
 }
 
 /**
- * Validates count overrides and applies those for fixed services, the only counts that a definition stores.
+ * Validates count overrides, and writes the overrides for fixed services into the definition. A definition does not
+ * store the counts of scalable services.
  *
  * @throws {DeployError} unknown-service, unknown-cloud, count-refused
  */
-export function withCounts(definition: ClusterDefinition, overrides: readonly CountOverride[]): ClusterDefinition {
+export function applyCountOverrides(
+  definition: ClusterDefinition,
+  overrides: readonly CountOverride[],
+): ClusterDefinition {
   const names = definition.services.map(({ name }) => name)
   for (const { service, cloud } of overrides) {
     if (!names.includes(service)) throw unknownNameError('service', service, names)
@@ -93,7 +98,7 @@ export function withCounts(definition: ClusterDefinition, overrides: readonly Co
     if (service.vacuum === true) {
       throw countError(`"${service.name}" scales automatically in vacuum mode`, 'Change "max" in the definition.')
     }
-    if (queueService === undefined || service.kind !== 'scalable') return withCount(service, serviceOverrides)
+    if (queueService === undefined || service.kind !== 'scalable') return applyFixedCount(service, serviceOverrides)
     throw countError(
       `"${service.name}" scales automatically with the queue of "${queueService.name}"`,
       'Change "min" and "max" in the definition.',
@@ -102,7 +107,7 @@ export function withCounts(definition: ClusterDefinition, overrides: readonly Co
   return { ...definition, services }
 }
 
-function withCount(service: ClusterService, overrides: readonly CountOverride[]): ClusterService {
+function applyFixedCount(service: ClusterService, overrides: readonly CountOverride[]): ClusterService {
   const { name, kind } = service
   const total = overrides.find(({ cloud }) => cloud === undefined)
   if (total !== undefined && overrides.length > 1) {

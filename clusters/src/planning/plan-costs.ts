@@ -9,10 +9,10 @@ export function planBudget(
   services: readonly ClusterService[],
   { machines, prices }: Pick<DeploymentPlan, 'machines' | 'prices'>,
 ): string {
-  const scalable = services.filter(({ kind }) => kind === 'scalable').map(({ name }) => name)
-  const workers = machines.filter(({ service, flavor }) => scalable.includes(service) && flavor !== undefined)
-  // Check the reason as well as the price: the plan has no prices for an unreachable cloud either, although that cloud
-  // may have prices.
+  const scalableNames = services.filter(({ kind }) => kind === 'scalable').map(({ name }) => name)
+  const workers = machines.filter(({ service, flavor }) => scalableNames.includes(service) && flavor !== undefined)
+  // Check the reason as well as the price. Otherwise an unreachable cloud, whose prices are merely unknown to the plan,
+  // would be reported as having no prices.
   const blockedWorkers = workers.filter(
     ({ flavor, reason }) => reason && reason === budgetMismatch(budget, flavor?.price),
   )
@@ -21,10 +21,10 @@ export function planBudget(
     return `${formatBudget(budget)}, so no worker can be launched: ${noPriceReason} for them. A "machineHours" budget works in all clouds`
   }
   const plannedEntries = machines.filter(({ count }) => count > 0)
-  const isUncounted =
+  const areAllUnpriced =
     plannedEntries.length > 0 &&
     plannedEntries.every(({ flavor }) => budgetMismatch(budget, flavor?.price) !== undefined)
-  const forecast = isUncounted
+  const forecast = areAllUnpriced
     ? `${formatBudget(budget)}, which cannot be applied to these machines: ${noPriceReason} for them`
     : budgetForecast(budget, prices, sumOf(machines))
   if (blockedWorkers.length === 0) return forecast

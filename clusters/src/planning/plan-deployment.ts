@@ -17,7 +17,7 @@ import { budgetMismatch } from '../costs/budget.ts'
 import { isOverflowCloud } from '../definition/cloud-phase.ts'
 import { isSelfScaling } from '../definition/scalable-services.ts'
 import { chooseFlavorAndImage } from './choose-flavor-and-image.ts'
-import { type CountOverride, isUsed, type MachineTarget, targetOf } from './machine-targets.ts'
+import { type CountOverride, isCloudEnabled, type MachineTarget, machineTargetOf } from './machine-targets.ts'
 import { planBudget, pricesOf } from './plan-costs.ts'
 import { type PlannedSpot, plannedSpot } from './spot-share.ts'
 import { spreadMachines, sumOf } from './spread-machines.ts'
@@ -33,7 +33,7 @@ export type CatalogResult =
 export interface PlannedMachines {
   readonly service: string
   readonly cloud: string
-  /** 0 if other clouds suffice or this cloud cannot host the service. */
+  /** Number of machines; 0 if the other clouds have enough capacity or this cloud cannot host the service. */
   readonly count: number
   readonly flavor: CatalogFlavor | undefined
   readonly image: CatalogImage | undefined
@@ -50,9 +50,9 @@ export interface DeploymentPlan {
   /** Total hourly price per currency. Machines without a price are counted in `unpriced`. */
   readonly prices: readonly Price[]
   readonly unpriced: number
-  /** The quota that would remain in each used, reachable cloud. */
+  /** The quota that would remain in each cloud that is enabled and reachable. */
   readonly quotas: readonly { readonly cloud: string; readonly quota: CloudQuota }[]
-  /** Services that could not be fully placed. The plan can be deployed only if this is empty. */
+  /** The shortfall of each service that could not be fully placed. The plan can be deployed only if this is empty. */
   readonly missing: readonly { readonly service: string; readonly count: number }[]
   /** A user-facing forecast of how long the budget lasts. */
   readonly budget?: string
@@ -71,7 +71,7 @@ export interface RunningCluster {
 
 /** Optional inputs of `planDeployment`. */
 export interface PlanOptions {
-  /** Running machines keep their cloud, flavor and image as far as the definition allows. */
+  /** The cluster's current state. Running machines keep their cloud, flavor and image if the definition allows it. */
   readonly running?: RunningCluster | undefined
   /** Overrides for the definition's machine counts. */
   readonly counts?: readonly CountOverride[]
@@ -83,14 +83,14 @@ interface Allocation {
   readonly cloud: string
   readonly flavor: CatalogFlavor | undefined
   readonly image: CatalogImage | undefined
-  /** Why no new machines can be launched here. */
+  /** Why no new machines can be launched in this cloud. */
   readonly reason: string | undefined
-  /** Running machines that already have this flavor and image. */
-  readonly present: number
-  /** How many of the `present` machines are not drained. */
-  readonly working: number
-  /** Running machines of any flavor and image. Their replacements are placed in the same cloud first. */
-  readonly before: number
+  /** Number of running machines that already have this flavor and image. */
+  readonly matchingCount: number
+  /** How many of those matching machines are not drained. */
+  readonly undrainedCount: number
+  /** Number of running machines of any flavor and image. Their replacements are preferably placed in the same cloud. */
+  readonly runningCount: number
   count: number
 }
 
@@ -101,8 +101,9 @@ interface ServiceAllocations {
 }
 
 /**
- * Plans a deployment. Running machines are kept first. Fixed services are placed next, because workers are useless
- * without them, and workers last. Singletons go to the cloud with the highest weight that has capacity.
+ * Plans a deployment in three steps: keeps the running machines, places the fixed services, then places the workers.
+ * Fixed services come before workers because workers are useless without them. A singleton goes to the highest-weight
+ * cloud that has capacity.
  *
  * @param catalogs - keyed by cloud name
  * @throws {DeployError} count-refused
@@ -114,9 +115,9 @@ export function planDeployment(
 ): DeploymentPlan {
   const { services, clouds, budget, endsAt } = definition
   const serviceAllocations: readonly ServiceAllocations[] = services.map((service) => ({
-    target: targetOf(service, clouds, running?.machines ?? [], counts),
+    target: machineTargetOf(service, clouds, running?.machines ?? [], counts),
     allocations: clouds.map((cloud) =>
-      withinBudget(allocationIn(service, cloud, catalogs.get(cloud.name), running), service, budget),
+      blockUnpricedWorkers(allocationIn(service, cloud, catalogs.get(cloud.name), running), service, budget),
     ),
   }))
   const allAllocations = serviceAllocations.flatMap(({ allocations }) => allocations)
@@ -128,13 +129,13 @@ export function planDeployment(
       target,
       allocations,
       clouds,
-      ({ cloud, count, working }) => count < working && isBelowCloudMax(cloud),
+      ({ cloud, count, undrainedCount }) => count < undrainedCount && isBelowCloudMax(cloud),
     )
     spreadMachines(
       target,
       allocations,
       clouds,
-      ({ cloud, count, present }) => count < present && isBelowCloudMax(cloud),
+      ({ cloud, count, matchingCount }) => count < matchingCount && isBelowCloudMax(cloud),
     )
   }
   const quotas = new Map(
@@ -143,9 +144,9 @@ export function planDeployment(
   const hasQuotaFor = ({ cloud, flavor }: Pick<Allocation, 'cloud' | 'flavor'>) =>
     flavor !== undefined && hasCapacity(quotas.get(cloud) ?? {}, flavor)
   const reserveQuota = ({ cloud, flavor }: Allocation, count = 1) => {
-    if (flavor !== undefined) quotas.set(cloud, subtract(quotas.get(cloud) ?? {}, flavor, count))
+    if (flavor !== undefined) quotas.set(cloud, subtractFromQuota(quotas.get(cloud) ?? {}, flavor, count))
   }
-  const fill = (kind: ServiceKind) => {
+  const allocateServices = (kind: ServiceKind) => {
     for (const { target, allocations } of serviceAllocations.filter((entry) => entry.target.kind === kind)) {
       const canLaunch = (allocation: Allocation) => allocation.reason === undefined && hasQuotaFor(allocation)
       const reserveOne = (allocation: Allocation) => reserveQuota(allocation)
@@ -153,29 +154,35 @@ export function planDeployment(
         target,
         allocations,
         clouds,
-        (allocation) => allocation.count < allocation.before && canLaunch(allocation),
+        (allocation) => allocation.count < allocation.runningCount && canLaunch(allocation),
         reserveOne,
       )
       spreadMachines(target, allocations, clouds, canLaunch, reserveOne)
     }
   }
-  fill('per-cloud')
-  fill('singleton')
+  allocateServices('per-cloud')
+  allocateServices('singleton')
   const overflowClouds = clouds
     .map(({ name }) => name)
     .filter((name) => isOverflowCloud({ definition, machines: allAllocations }, name))
   const activeAllocations = serviceAllocations.map((entry) =>
     withoutOverflowClouds(entry, overflowClouds, reserveQuota),
   )
-  fill('scalable')
+  allocateServices('scalable')
   const isAutoscaled = isSelfScaling(services)
   const machines = activeAllocations.flatMap(({ target, allocations }) => {
     const hasShortfall = sumOf(allocations) < target.total
     const isAutoscaledService = isAutoscaled && target.kind === 'scalable'
     const spec = services.find(({ name }) => name === target.service)
     return allocations.map(
-      ({ present: _present, working: _working, before: _before, ...allocation }): PlannedMachines => {
-        const isShort = allocation.count < target.maxIn(allocation.cloud) && (hasShortfall || allocation.count === 0)
+      ({
+        matchingCount: _matchingCount,
+        undrainedCount: _undrainedCount,
+        runningCount: _runningCount,
+        ...allocation
+      }): PlannedMachines => {
+        const isBelowTarget =
+          allocation.count < target.maxIn(allocation.cloud) && (hasShortfall || allocation.count === 0)
         const isFull = allocation.flavor !== undefined && !hasQuotaFor(allocation)
         const isDeferred = isAutoscaledService && allocation.count === 0 && target.maxIn(allocation.cloud) > 0
         const isOverflow = target.kind === 'per-cloud' && overflowClouds.includes(allocation.cloud)
@@ -185,7 +192,7 @@ export function planDeployment(
           ...allocation,
           reason:
             allocation.reason ??
-            (isFull && isShort ? noCapacityReason(catalogs.get(allocation.cloud)) : noMachinesReason),
+            (isFull && isBelowTarget ? noCapacityReason(catalogs.get(allocation.cloud)) : noMachinesReason),
           ...(spot === undefined ? {} : { spot }),
         }
       },
@@ -194,7 +201,9 @@ export function planDeployment(
   const missing = activeAllocations
     .map(({ target, allocations }) => ({ service: target.service, count: target.total - sumOf(allocations) }))
     .filter(({ count }) => count > 0)
-  const reachableClouds = clouds.filter((cloud) => isUsed(cloud) && 'catalog' in (catalogs.get(cloud.name) ?? {}))
+  const reachableClouds = clouds.filter(
+    (cloud) => isCloudEnabled(cloud) && 'catalog' in (catalogs.get(cloud.name) ?? {}),
+  )
   const remainingQuotas = reachableClouds.map(({ name }) => ({ cloud: name, quota: quotas.get(name) ?? {} }))
   const plan = {
     machines,
@@ -206,8 +215,12 @@ export function planDeployment(
   return budget === undefined ? plan : { ...plan, budget: planBudget(budget, services, plan) }
 }
 
-/** Blocks workers whose cost cannot be counted against the budget; the agent would never launch them. */
-function withinBudget(allocation: Allocation, { kind }: ClusterService, budget: Budget | undefined): Allocation {
+/** Blocks workers whose cost cannot be counted against the budget, because the agent would never launch them. */
+function blockUnpricedWorkers(
+  allocation: Allocation,
+  { kind }: ClusterService,
+  budget: Budget | undefined,
+): Allocation {
   const isWorker = kind === 'scalable' && allocation.flavor !== undefined && allocation.reason === undefined
   return isWorker ? { ...allocation, reason: budgetMismatch(budget, allocation.flavor.price) } : allocation
 }
@@ -247,31 +260,38 @@ function allocationIn(
   result: CatalogResult | undefined,
   running: RunningCluster | undefined,
 ): Allocation {
-  const old = running?.machines.find(
+  const runningEntry = running?.machines.find(
     (entry) => entry.service === service.name && entry.cloud === cloud && entry.count > 0,
   )
-  const base = { service: service.name, cloud, count: 0, before: old?.count ?? 0 }
-  const drained =
+  const base = { service: service.name, cloud, count: 0, runningCount: runningEntry?.count ?? 0 }
+  const drainedCount =
     running?.drained?.filter((entry) => entry.service === service.name && entry.cloud === cloud).length ?? 0
-  const runningCounts = (present: number) => ({ present, working: Math.max(0, present - drained) })
-  const before = running?.definition?.services.find(({ name }) => name === service.name)
+  const runningCounts = (matchingCount: number) => ({
+    matchingCount,
+    undrainedCount: Math.max(0, matchingCount - drainedCount),
+  })
+  const deployedService = running?.definition?.services.find(({ name }) => name === service.name)
   const reason = result === undefined ? 'it has no agent' : 'unavailable' in result ? result.unavailable : undefined
   const catalog = result !== undefined && 'catalog' in result ? result.catalog : undefined
   // If the spec is unchanged, do not replace running machines just because a cheaper flavor or newer image has
   // appeared.
-  const isSpecUnchanged = before !== undefined && serializeSpec(before, cloud) === serializeSpec(service, cloud)
-  if (old !== undefined && (catalog === undefined || isSpecUnchanged)) {
-    return { ...base, ...runningFlavorAndImage(old, catalog), ...runningCounts(old.count), reason }
+  const isSpecUnchanged =
+    deployedService !== undefined && serializeSpec(deployedService, cloud) === serializeSpec(service, cloud)
+  if (runningEntry !== undefined && (catalog === undefined || isSpecUnchanged)) {
+    return { ...base, ...runningFlavorAndImage(runningEntry, catalog), ...runningCounts(runningEntry.count), reason }
   }
   if (catalog === undefined) return { ...base, flavor: undefined, image: undefined, ...runningCounts(0), reason }
   const choice = chooseFlavorAndImage(service, cloud, catalog)
   if ('refusal' in choice)
     return { ...base, flavor: undefined, image: undefined, ...runningCounts(0), reason: choice.refusal }
-  const isSame = old?.flavor === choice.flavor.id && old.image === choice.image.id
-  return { ...base, ...choice, ...runningCounts(isSame ? old.count : 0), reason: undefined }
+  const hasSameFlavorAndImage = runningEntry?.flavor === choice.flavor.id && runningEntry.image === choice.image.id
+  return { ...base, ...choice, ...runningCounts(hasSameFlavorAndImage ? runningEntry.count : 0), reason: undefined }
 }
 
-/** Looks up the flavor and image of running machines. Those no longer in the catalog get a stub with only the id. */
+/**
+ * Looks up the flavor and image of running machines. A flavor or image that is no longer in the catalog is returned as
+ * a stub with only its id.
+ */
 function runningFlavorAndImage({ flavor, image }: DeployedMachines, catalog: CloudCatalog | undefined) {
   return {
     flavor: catalog?.flavors.find(({ id }) => id === flavor) ?? {
@@ -302,24 +322,26 @@ function availableQuota(
   if (result === undefined || 'unavailable' in result) return {}
   const { quota, flavors } = result.catalog
   const cloudAllocations = allocations.filter(({ cloud }) => cloud === name)
-  let free = quota
-  for (const old of running?.machines.filter(({ cloud }) => cloud === name) ?? []) {
-    const isSame = (allocation: Allocation) =>
-      allocation.service === old.service && allocation.flavor?.id === old.flavor && allocation.image?.id === old.image
-    const flavor = flavors.find(({ id }) => id === old.flavor)
-    const removedCount = old.count - (cloudAllocations.find(isSame)?.count ?? 0)
-    if (flavor !== undefined) free = subtract(free, flavor, -removedCount)
+  let freeQuota = quota
+  for (const runningEntry of running?.machines.filter(({ cloud }) => cloud === name) ?? []) {
+    const hasSameFlavorAndImage = (allocation: Allocation) =>
+      allocation.service === runningEntry.service &&
+      allocation.flavor?.id === runningEntry.flavor &&
+      allocation.image?.id === runningEntry.image
+    const flavor = flavors.find(({ id }) => id === runningEntry.flavor)
+    const removedCount = runningEntry.count - (cloudAllocations.find(hasSameFlavorAndImage)?.count ?? 0)
+    if (flavor !== undefined) freeQuota = subtractFromQuota(freeQuota, flavor, -removedCount)
   }
-  const allowed = (max ?? Number.POSITIVE_INFINITY) - sumOf(cloudAllocations)
-  const instances = Math.min(allowed, free.instances ?? Number.POSITIVE_INFINITY)
-  return Number.isFinite(instances) ? { ...free, instances } : free
+  const allowedCount = (max ?? Number.POSITIVE_INFINITY) - sumOf(cloudAllocations)
+  const instances = Math.min(allowedCount, freeQuota.instances ?? Number.POSITIVE_INFINITY)
+  return Number.isFinite(instances) ? { ...freeQuota, instances } : freeQuota
 }
 
 function hasCapacity({ instances = 1, cpus, memoryMiB }: CloudQuota, flavor: CatalogFlavor): boolean {
   return instances >= 1 && (cpus ?? flavor.cpus) >= flavor.cpus && (memoryMiB ?? flavor.memoryMiB) >= flavor.memoryMiB
 }
 
-function subtract({ instances, cpus, memoryMiB }: CloudQuota, flavor: CatalogFlavor, count = 1): CloudQuota {
+function subtractFromQuota({ instances, cpus, memoryMiB }: CloudQuota, flavor: CatalogFlavor, count = 1): CloudQuota {
   return {
     ...(instances === undefined ? {} : { instances: instances - count }),
     ...(cpus === undefined ? {} : { cpus: cpus - count * flavor.cpus }),

@@ -16,10 +16,10 @@ export function spreadMachines<Allocation extends CloudCount>(
   onAllocated: (allocation: Allocation) => void = () => undefined,
 ): void {
   for (let left = target.total - sumOf(allocations); left > 0; left -= 1) {
-    const usable = allocations.filter(
+    const candidates = allocations.filter(
       (allocation) => allocation.count < target.maxIn(allocation.cloud) && mayGrow(allocation),
     )
-    const next = leastLoaded(target, usable, clouds)
+    const next = leastLoaded(target, candidates, clouds)
     if (next === undefined) return
     next.count += 1
     onAllocated(next)

@@ -2,7 +2,7 @@ import { backoffMs } from '@muster/protocol/time/backoff.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { CloudPhase, ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { CloudSnapshot, ScalingDecision } from '../autoscaler/autoscaler.ts'
-import { type Boot, bootTimeoutMs, withBoot } from '../autoscaler/boot-timeout.ts'
+import { addBootSample, type Boot, bootTimeoutMs } from '../autoscaler/boot-timeout.ts'
 import { CAPACITY_BACKOFF } from '../autoscaler/capacity-backoff.ts'
 import { INITIAL_PHASE, isOverflowCloud } from '../definition/cloud-phase.ts'
 import { findQueueService, scalableServices } from '../definition/scalable-services.ts'
@@ -144,7 +144,7 @@ export function createSimulatedClouds(definition: ClusterDefinition, options: Si
         if (joined.has(machine)) continue
         if (machine.joinsAt <= cluster.now) {
           joined.add(machine)
-          boots = withBoot(boots, { sequence: machine.slot, ms: machine.joinsAt - machine.requestedAt })
+          boots = addBootSample(boots, { sequence: machine.slot, ms: machine.joinsAt - machine.requestedAt })
         } else if (cluster.now - machine.requestedAt > timeoutMs()) cluster.end(machine)
       }
       for (const cloud of clouds)

@@ -28,14 +28,11 @@ export interface DeploymentProgress {
   readonly services: readonly ServiceProgress[]
   /** True if every agent with machines is on this revision and all machines are in their desired state. */
   readonly isDone: boolean
-  /** True if the rollout has finished but some contexts failed, so it needs the owner's attention. */
+  /** True if the rollout has finished but some contexts failed to apply, so the owner has to intervene. */
   readonly isStuck: boolean
 }
 
-/**
- * Counts a deployment's machines by state. Reports from agents that are still on an older revision are included as they
- * are.
- */
+/** Counts a deployment's machines by state. Also counts the machines of agents that are still on an older revision. */
 export function deploymentProgress(deployment: Deployment, { services }: ClusterDefinition): DeploymentProgress {
   const desiredIn = (service: string, { name, phase, needed = [] }: DeployedCloud) => {
     if (deployment.state !== 'running') return 0
@@ -43,34 +40,34 @@ export function deploymentProgress(deployment: Deployment, { services }: Cluster
     const [planned] = phase === undefined ? plannedEntries : machinesInPhase(plannedEntries, services, name, phase)
     return (needed.find((entry) => entry.service === service) ?? planned)?.count ?? 0
   }
-  const reported = deployment.clouds.flatMap(({ machines }) => machines.map(({ service }) => service))
-  const names = [...new Set([...services.map(({ name }) => name), ...reported])]
+  const reportedServices = deployment.clouds.flatMap(({ machines }) => machines.map(({ service }) => service))
+  const names = [...new Set([...services.map(({ name }) => name), ...reportedServices])]
   const counts = names.flatMap((service) => {
-    const defined = deployment.state === 'running' ? services.find(({ name }) => name === service) : undefined
+    const definedService = deployment.state === 'running' ? services.find(({ name }) => name === service) : undefined
     return deployment.clouds.map((cloud): ServiceProgress => {
       const serviceMachines = cloud.machines.filter((machine) => machine.service === service)
       return {
         service,
         cloud: cloud.name,
         desired: desiredIn(service, cloud),
-        ...countStates(serviceMachines, defined, deployment),
+        ...countStates(serviceMachines, definedService, deployment),
       }
     })
   })
-  const nonEmpty = counts.filter(({ desired, ready, waiting, starting, updating, failed, drained, leaving }) => {
+  const nonEmptyEntries = counts.filter(({ desired, ready, waiting, starting, updating, failed, drained, leaving }) => {
     return desired + ready + waiting + starting + updating + failed + drained + leaving > 0
   })
   const areAgentsUpToDate = deployment.clouds
-    .filter(({ name }) => nonEmpty.some(({ cloud }) => cloud === name))
+    .filter(({ name }) => nonEmptyEntries.some(({ cloud }) => cloud === name))
     .every(({ revision }) => revision === deployment.revision)
   const isComplete = (entry: ServiceProgress) => entry.ready + entry.failed + entry.drained === entry.desired
   const isSettled =
     areAgentsUpToDate &&
-    nonEmpty.every(
+    nonEmptyEntries.every(
       (entry) => isComplete(entry) && entry.waiting + entry.starting + entry.updating + entry.leaving === 0,
     )
-  const hasFailed = nonEmpty.some(({ failed }) => failed > 0)
-  return { services: nonEmpty, isDone: isSettled && !hasFailed, isStuck: isSettled && hasFailed }
+  const hasFailed = nonEmptyEntries.some(({ failed }) => failed > 0)
+  return { services: nonEmptyEntries, isDone: isSettled && !hasFailed, isStuck: isSettled && hasFailed }
 }
 
 /** Derives a machine's state from its agent's report. @param service - undefined if the service has been removed */

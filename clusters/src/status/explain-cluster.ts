@@ -10,7 +10,7 @@ import { neededMachines } from './desired-counts.ts'
 export interface ServiceExplanation {
   readonly service: string
   readonly desired: number
-  /** Excludes machines that are unreachable or failing their probe. */
+  /** Number of ready machines, excluding those that are unreachable or failing their probe. */
   readonly ready: number
   /** Machines whose launch is blocked; see `obstacles`. */
   readonly waiting: number
@@ -18,9 +18,9 @@ export interface ServiceExplanation {
   readonly leaving: number
   /** The reasons for the desired count, and which machines are draining or unhealthy. */
   readonly why: readonly string[]
-  /** What prevents more machines; empty if no more are needed. */
+  /** What prevents more machines from launching; empty if no more are needed. */
   readonly obstacles: readonly string[]
-  /** What the owner can do to change the count. */
+  /** Suggestions for how the owner can change the count. */
   readonly ways: readonly string[]
 }
 
@@ -34,25 +34,25 @@ export function explainCluster(definition: ClusterDefinition, deployment: Deploy
     const hasStarted = serviceProgress.some(
       (entry) => entry.ready + entry.waiting + entry.starting + entry.updating + entry.failed > 0,
     )
-    const dependencyObstacles = desired > 0 && !hasStarted ? dependenciesOf(service) : []
+    const dependencyObstacles = desired > 0 && !hasStarted ? explainDependencies(service) : []
     const obstacles = [...obstaclesOf(service, definition, deployment), ...dependencyObstacles]
-    const notWorking = machinesWithReason(
+    const unhealthyMachines = machinesWithReason(
       service,
       deployment,
       (machine) => stateOfMachine(machine, service, deployment) === 'ready',
     )
-    const draining = machinesWithReason(service, deployment, ({ phase }) => phase === 'draining')
+    const drainingMachines = machinesWithReason(service, deployment, ({ phase }) => phase === 'draining')
     return {
       service: service.name,
       desired,
-      ready: sum('ready') - notWorking.length,
+      ready: sum('ready') - unhealthyMachines.length,
       waiting: sum('waiting'),
       starting: sum('starting') + sum('updating'),
       leaving: sum('leaving'),
       why: [
         ...explainDesired(service, definition, deployment, desired),
-        ...formatByReason('Not working', notWorking),
-        ...formatByReason('Leaving', draining),
+        ...formatByReason('Not working', unhealthyMachines),
+        ...formatByReason('Leaving', drainingMachines),
       ],
       obstacles,
       ways: suggestionsFor(service, definition, deployment, { desired, obstacles }),
@@ -80,7 +80,7 @@ function explainDesired(
   const [need] = reasons
   const { destination } = deployment
   return [
-    need === undefined ? `The queue of ${queueService.name} has not been read yet.` : sentence(need),
+    need === undefined ? `The queue of ${queueService.name} has not been read yet.` : toSentence(need),
     ...(destination === undefined ? [] : [`You moved the workers to ${destination}, so new ones launch there first.`]),
   ]
 }
@@ -114,8 +114,8 @@ function obstaclesOf(
   deployment: Deployment,
 ): readonly string[] {
   const reasons = neededMachines(deployment, services).find(({ service }) => service === name)?.why ?? []
-  const reported = vacuum === true ? [] : reasons.slice(1)
-  const waiting = deployment.clouds.flatMap(({ name: cloud, machines }) =>
+  const reportedObstacles = vacuum === true ? [] : reasons.slice(1)
+  const blockedLaunches = deployment.clouds.flatMap(({ name: cloud, machines }) =>
     machines.flatMap(({ service, phase, reason }) =>
       service === name && phase === 'pending' && reason !== undefined ? [`${cloud}: ${reason}`] : [],
     ),
@@ -123,11 +123,11 @@ function obstaclesOf(
   const offlineAgents = deployment.clouds.flatMap(({ name: cloud, isOnline }) =>
     isOnline ? [] : [`${cloud}: its agent is not responding`],
   )
-  return [...new Set([...reported, ...waiting, ...offlineAgents])]
+  return [...new Set([...reportedObstacles, ...blockedLaunches, ...offlineAgents])]
 }
 
 /** Explains that a service starts only once its dependencies are ready. */
-function dependenciesOf({ dependsOn = [] }: ClusterService): readonly string[] {
+function explainDependencies({ dependsOn = [] }: ClusterService): readonly string[] {
   if (dependsOn.length === 0) return []
   return [`it starts when ${dependsOn.join(' and ')} ${dependsOn.length === 1 ? 'is' : 'are'} ready`]
 }
@@ -142,15 +142,15 @@ function suggestionsFor(
   const fullClouds = clouds.filter(({ name: cloud, max: maxCount = Number.POSITIVE_INFINITY }) => {
     const machines = deployment.clouds.find((deployed) => deployed.name === cloud)?.machines ?? []
     // Machines that are being removed will free their capacity anyway.
-    const staying = machines.filter(({ phase }) => phase !== 'draining' && phase !== 'deleting')
-    return maxCount > 0 && staying.length >= maxCount
+    const remainingMachines = machines.filter(({ phase }) => phase !== 'draining' && phase !== 'deleting')
+    return maxCount > 0 && remainingMachines.length >= maxCount
   })
-  const isSpent = budget !== undefined && obstacles.some((obstacle) => obstacle.includes(formatBudget(budget)))
-  const evacuatedClouds = deployment.leaving ?? []
+  const isBudgetSpent = budget !== undefined && obstacles.some((obstacle) => obstacle.includes(formatBudget(budget)))
+  const evacuatingClouds = deployment.leaving ?? []
   const unblockSuggestions = [
     ...(deployment.isPaused === true ? ['Resume the cluster.'] : []),
-    ...(isSpent ? ['Raise the budget in the definition, and deploy it.'] : []),
-    ...evacuatedClouds.map((cloud) => `Use the cloud ${cloud} again.`),
+    ...(isBudgetSpent ? ['Raise the budget in the definition, and deploy it.'] : []),
+    ...evacuatingClouds.map((cloud) => `Use the cloud ${cloud} again.`),
     ...fullClouds.map((cloud) => `Raise "max" for the cloud ${cloud.name} (currently ${cloud.max}) in the definition.`),
   ]
   if (kind !== 'scalable') {
@@ -176,18 +176,21 @@ function suggestionsFor(
 }
 
 function minimumSuggestions(clouds: ClusterDefinition['clouds'], desired: number): readonly string[] {
-  const withMinimum = clouds.filter(({ min = 0 }) => min > 0)
-  if (desired > withMinimum.reduce((sum, { min = 0 }) => sum + min, 0)) return []
-  return withMinimum.map(
+  const cloudsWithMinimum = clouds.filter(({ min = 0 }) => min > 0)
+  if (desired > cloudsWithMinimum.reduce((sum, { min = 0 }) => sum + min, 0)) return []
+  return cloudsWithMinimum.map(
     ({ name, min }) => `Lower "min" for the cloud ${name} (currently ${min}) to run fewer machines.`,
   )
 }
 
-/** Prefixes a reason with the cloud's name, unless it already contains it. */
+/**
+ * Formats the reason for a cloud's phase. Adds the cloud's name as a prefix unless the reason already contains the
+ * name.
+ */
 function formatPhase(cloud: string, why: string): string {
-  return why.includes(`${cloud}:`) ? sentence(why) : `${cloud}: ${why}.`
+  return why.includes(`${cloud}:`) ? toSentence(why) : `${cloud}: ${why}.`
 }
 
-function sentence(message: string): string {
+function toSentence(message: string): string {
   return `${message.slice(0, 1).toUpperCase()}${message.slice(1)}${message.endsWith('.') ? '' : '.'}`
 }

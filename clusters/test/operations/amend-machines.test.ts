@@ -2,7 +2,7 @@ import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { amendMachines, countMachines } from '../../src/operations/amend-machines.ts'
+import { amendMachines, recomputeMachineCounts } from '../../src/operations/amend-machines.ts'
 
 const definition: ClusterDefinition = {
   services: [
@@ -35,7 +35,7 @@ describe('machine counts without a plan', () => {
     ['keep existing machines where they are', { count: 4 }, [2, 2]],
     ['can be set for one cloud', { count: 5, cloud: 'two' }, [2, 5]],
   ])('%s', (_, request, [one, two]) => {
-    const counted = countMachines({ definition, machines: running(2, 2) }, [{ service: 'worker', ...request }])
+    const counted = recomputeMachineCounts({ definition, machines: running(2, 2) }, [{ service: 'worker', ...request }])
     expect(counted).toEqual([
       { service: 'head', cloud: 'one', count: 1 },
       worker('one', one ?? 0),
@@ -47,7 +47,7 @@ describe('machine counts without a plan', () => {
     fc.assert(
       fc.property(fc.nat(14), fc.nat(6), fc.integer({ min: 1, max: 20 }), (one, two, count) => {
         const cluster = { definition, machines: running(one, two) }
-        const amended = amendMachines(cluster, countMachines(cluster, [{ service: 'worker', count }]))
+        const amended = amendMachines(cluster, recomputeMachineCounts(cluster, [{ service: 'worker', count }]))
         const [, first = 0, second = 0] = amended.map((entry) => entry.count)
         expect(first + second).toBe(count)
         expect(second).toBeLessThanOrEqual(6)
@@ -65,7 +65,7 @@ describe('machine counts without a plan', () => {
     ['an unknown service', { service: 'wroker', count: 2 }, 'unknown-service'],
     ['more than a cloud allows', { service: 'worker', count: 9, cloud: 'two' }, 'machines-missing'],
   ])('are refused for %s', (_, request, code) => {
-    expect(() => countMachines({ definition, machines: running(2, 2) }, [request])).toThrow(
+    expect(() => recomputeMachineCounts({ definition, machines: running(2, 2) }, [request])).toThrow(
       expect.objectContaining({ code }),
     )
   })
@@ -76,7 +76,7 @@ test('the count of workers that scale with a queue cannot be set manually', () =
     one.name === 'head' ? { ...one, demand: { source: 'slurm' } } : one,
   )
   const cluster = { definition: { ...definition, services }, machines: running(2, 2) }
-  expect(() => countMachines(cluster, [{ service: 'worker', count: 3 }])).toThrow(
+  expect(() => recomputeMachineCounts(cluster, [{ service: 'worker', count: 3 }])).toThrow(
     '"worker" scales automatically with the queue of "head"',
   )
 })

@@ -1,7 +1,7 @@
 import type { DeployedCloud, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { describe, expect, test } from 'vitest'
 import { findMachine } from '../../src/operations/drain-machines.ts'
-import { plainLines } from '../../src/operations/read-console.ts'
+import { stripControlSequences } from '../../src/operations/read-console.ts'
 
 const machine = (slot: number, generation = 1, service = 'batch-worker'): MachineReport => ({
   ...{ service, slot, generation, phase: 'joined', since: '2026-01-31T12:00:00Z' },
@@ -31,5 +31,5 @@ describe('finding a machine by service and slot', () => {
 test('terminal control sequences are stripped from console output', () => {
   const console =
     '\u001b[2J\u001b[1;1H[\u001b[0;32m  OK  \u001b[0m] Started\r\n[  0.1] a\u001b]0;title\u0007b\u001b(B\u0000\tc'
-  expect(plainLines(console)).toBe('[  OK  ] Started\n[  0.1] ab\tc')
+  expect(stripControlSequences(console)).toBe('[  OK  ] Started\n[  0.1] ab\tc')
 })

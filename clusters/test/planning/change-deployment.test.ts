@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { replaceClouds, withRemovedClouds } from '../../src/definition/definition-clouds.ts'
 import { deploymentSteps } from '../../src/planning/deployment-steps.ts'
-import { type CountOverride, withCounts } from '../../src/planning/machine-targets.ts'
+import { applyCountOverrides, type CountOverride } from '../../src/planning/machine-targets.ts'
 import { type CatalogResult, planDeployment } from '../../src/planning/plan-deployment.ts'
 
 const CATALOG: CloudCatalog = {
@@ -157,7 +157,7 @@ describe('a running cluster', () => {
 
 describe('machine counts', () => {
   test('of fixed services are written to the definition', () => {
-    const { services } = withCounts(DEFINITION, [{ service: 'proxy', count: 2 }])
+    const { services } = applyCountOverrides(DEFINITION, [{ service: 'proxy', count: 2 }])
     expect(services[0]).toMatchObject({ name: 'proxy', count: 2 })
   })
 
@@ -175,7 +175,7 @@ describe('machine counts', () => {
       'Specify one',
     ],
   ])('%j are refused with %s', (overrides, code, hint) => {
-    expect(() => withCounts(DEFINITION, overrides)).toThrow(
+    expect(() => applyCountOverrides(DEFINITION, overrides)).toThrow(
       expect.objectContaining({ code, hint: expect.stringContaining(hint) }),
     )
   })

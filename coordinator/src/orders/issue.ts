@@ -89,7 +89,10 @@ async function requireOrderCapacity(
   }
   const needed = body.length + (1 + machines.length) * ORDER_ROW_BYTES
   if ((await tx.orders.storedBytes(accountId)) + needed > parts.limits.orderBytesPerAccount) {
-    throw new ApiError('too-many-orders', 'Your orders and their responses have reached the size limit.')
+    throw new ApiError(
+      'too-many-orders',
+      'Your account has reached its storage limit for machine orders and responses.',
+    )
   }
   requireDiskSpace(parts, needed)
 }

@@ -18,7 +18,7 @@ const Machines = Type.Object({
   flavor: Id,
   image: Id,
   /**
-   * Set when a singleton service has failed over away from this cloud; see `clusters/src/failover/single-instance.ts`.
+   * Set when a singleton service has failed over away from this cloud; see `clusters/src/failover/singletons.ts`.
    */
   leftIn: Type.Optional(Counter),
   isLost: Type.Optional(Type.Boolean()),

@@ -297,7 +297,7 @@ function signerOf(statement: string): string {
 
 function removedClient(): OrderError {
   return new OrderError('unknown-client', 'The key of this browser or CLI was removed', {
-    hint: 'Admit it again: get its link from Settings or "muster client link", and open the link in a client that your machines trust.',
+    hint: 'Authorize it again: get its link from Settings or "muster client link", and open the link in a client that your machines trust.',
   })
 }
 
@@ -310,7 +310,7 @@ function unknownMachine(hasNoKeys: boolean): OrderError {
     {
       hint: hasNoKeys
         ? 'Run "muster-agent pair --add" on the machine as root, and enter the PIN it shows.'
-        : 'Admit this client: open its link (in Settings, or from "muster client link") where the machine was paired. Or run "muster-agent pair --add" on the machine as root, and enter its PIN.',
+        : 'Authorize this client: get its link from Settings or "muster client link", and open the link in the browser or CLI that paired the machine. Or run "muster-agent pair --add" on the machine as root, and enter its PIN.',
     },
   )
 }

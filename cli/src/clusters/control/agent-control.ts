@@ -1,5 +1,5 @@
 import type { AgentClient } from '@muster/clusters/operations/agent-client.ts'
-import { amendMachines, countMachines } from '@muster/clusters/operations/amend-machines.ts'
+import { amendMachines, recomputeMachineCounts } from '@muster/clusters/operations/amend-machines.ts'
 import { requestConsole } from '@muster/clusters/operations/read-console.ts'
 import { deploymentSteps, isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import type { Amendment } from '@muster/protocol/wire/clusters/cluster-orders.ts'
@@ -44,7 +44,7 @@ export function createAgentControl(deps: CliDeps, { client, party, view }: OpenA
 
     async resize({ counts = [] }, { isWaiting, notes }) {
       const current = { definition, machines: deployment.machines }
-      const desired = countMachines(current, counts)
+      const desired = recomputeMachineCounts(current, counts)
       const steps = deploymentSteps(current, { definition, machines: amendMachines(current, desired) })
       terminal.note([...stepLines(terminal, steps), ...notes].join('\n'))
       // Skip past events, so that only this change's progress is shown.

@@ -1,4 +1,4 @@
-import { drainedAfter, findMachine } from '@muster/clusters/operations/drain-machines.ts'
+import { drainedMachinesAfter, findMachine } from '@muster/clusters/operations/drain-machines.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { isAbort } from '../../cli-error.ts'
@@ -56,7 +56,9 @@ async function resume(
   { cluster: { name }, revise }: ClusterControl,
   machines: readonly string[],
 ): Promise<ExitCode> {
-  const { revision } = await revise((current) => ({ drained: drainedAfter(current, { machines, isDrained: false }) }))
+  const { revision } = await revise((current) => ({
+    drained: drainedMachinesAfter(current, { machines, isDrained: false }),
+  }))
   terminal.print(`Resumed ${machines.join(', ')}.`)
   terminal.printJson({ cluster: name, revision, machines, isDrained: false })
   return EXIT.done
@@ -71,7 +73,7 @@ async function drain(
   const { terminal } = deps
   const { name } = control.cluster
   const { revision } = await control.revise((current) => ({
-    drained: drainedAfter(current, { machines, isDrained: true }),
+    drained: drainedMachinesAfter(current, { machines, isDrained: true }),
   }))
   if (isWaiting) await untilEmpty(deps, control, machines)
   else terminal.print(`Draining ${machines.join(', ')}. Check progress with "muster cluster show ${name}".`)

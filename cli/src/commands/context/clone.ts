@@ -22,7 +22,7 @@ async function clone(deps: CliDeps, name: string, target: string): Promise<ExitC
   const { name: newName, owner } = parseContextName(target)
   if (owner !== undefined)
     throw new CliError('usage', 'The new name cannot include an owner', {
-      hint: 'The copy always belongs to you. Omit OWNER/.',
+      hint: 'The copy always belongs to you. Remove the "OWNER/" prefix from the new name.',
     })
   const source = await findVersion(deps, api, parseContextName(name))
   const note = `from ${source.contextName}@${source.version}`

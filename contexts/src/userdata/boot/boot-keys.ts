@@ -42,7 +42,7 @@ export const BOOT_KEYS: readonly BootKey[] = [
   {
     key: 'cvmfs_wait_on_squid',
     values: 'seconds',
-    description: 'Waits for a proxy to respond, with this timeout per attempt.',
+    description: 'Delays the boot until a proxy responds. The value is the timeout for each attempt.',
   },
   {
     key: 'cernvm_path',

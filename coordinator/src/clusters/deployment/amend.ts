@@ -1,5 +1,5 @@
-import { currentMachines } from '@muster/clusters/failover/failovers.ts'
-import { machinesAfter } from '@muster/clusters/operations/replacements.ts'
+import { machinesAfterFailovers } from '@muster/clusters/failover/failovers.ts'
+import { machinesAfterAmendment } from '@muster/clusters/operations/replacements.ts'
 import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
@@ -61,7 +61,10 @@ export async function applyAmendment(
   if (order === undefined || cluster === undefined || definition === undefined) return
   if (stored?.state !== 'running' || part?.peer !== agent.peer) return
   // The state that the owner saw when making the change.
-  const before = { ...stored, machines: currentMachines({ ...stored, definition }, failovers.get(clusterId) ?? []) }
+  const before = {
+    ...stored,
+    machines: machinesAfterFailovers({ ...stored, definition }, failovers.get(clusterId) ?? []),
+  }
   // A new revision needs the key that the agents trust.
   if (parts.meshes?.identity.peer !== cluster.coordinator) return
   const verdict = judgeAmendment(order, {
@@ -98,7 +101,7 @@ function judgeAmendment({ by, value }: Statement<Amendment>, facts: AmendmentFac
   if (change.type === 'end') return { type: 'end' }
   try {
     const taken = base === before.revision ? 0 : last?.number
-    const machines = machinesAfter({ ...before, definition }, value, taken)
+    const machines = machinesAfterAmendment({ ...before, definition }, value, taken)
     const pausedAt = pausedSince(before, change.isPaused, facts.now)
     const { drained, leaving, destination = null } = change
     const course = leaving === undefined ? {} : { leaving, destination }

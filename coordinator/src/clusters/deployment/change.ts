@@ -1,4 +1,4 @@
-import { replaceLostMachine } from '@muster/clusters/failover/single-instance.ts'
+import { replaceLostMachine } from '@muster/clusters/failover/singletons.ts'
 import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'

@@ -1,5 +1,5 @@
 import { signedDocumentOf } from '@muster/clusters/definition/signed-document.ts'
-import { withFormerClouds } from '@muster/clusters/failover/single-instance.ts'
+import { recordVacatedClouds } from '@muster/clusters/failover/singletons.ts'
 import { MAX_AGENT_CLUSTERS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { NewDeployment } from '@muster/protocol/wire/clusters/deployments.ts'
@@ -45,7 +45,7 @@ export async function deployCluster(
   const { bundle = await tx.deployments.bundle(clusterId) } = input
   // An ended deployment has no machines left.
   const former = before?.state === 'running' ? before.machines : []
-  const machines = withFormerClouds(
+  const machines = recordVacatedClouds(
     { revision: before?.revision ?? 0, definition: definition.content, machines: former },
     input.machines,
   )

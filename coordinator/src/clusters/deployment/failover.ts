@@ -1,4 +1,4 @@
-import { currentMachines } from '@muster/clusters/failover/failovers.ts'
+import { machinesAfterFailovers } from '@muster/clusters/failover/failovers.ts'
 import { isFailoverSigned } from '@muster/mesh/trust/failover.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import type { AgentExchange } from '@muster/protocol/wire/clusters/cloud-agents.ts'
@@ -36,6 +36,6 @@ export async function recordFailovers(
   const definition = decodeJson(ClusterDefinition, (await tx.deployments.order(clusterId))?.document)
   if (cluster === undefined || definition === undefined || part?.peer !== agent.peer) return
   if (before?.state !== 'running' || parts.meshes?.identity.peer !== cluster.coordinator) return
-  const machines = currentMachines({ ...before, definition }, failovers)
+  const machines = machinesAfterFailovers({ ...before, definition }, failovers)
   if (machines !== before.machines) await reviseDeployment(parts, tx, cluster, { ...before, machines })
 }

@@ -79,7 +79,10 @@ export function registerOrderRoutes(app: App, parts: Parts): void {
       params: ById,
       querystring: OrderQuery,
       response: {
-        200: success(OrderView, 'Responses numbered above `after`, and the delivery state.'),
+        200: success(
+          OrderView,
+          'The delivery state of the order, and the responses whose sequence number is greater than `after`.',
+        ),
         ...problems(...account, 'not-found', 'too-many-streams'),
       },
     },

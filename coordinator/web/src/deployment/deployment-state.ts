@@ -1,4 +1,4 @@
-import { isSingleInstance } from '@muster/clusters/failover/single-instance.ts'
+import { isSingletonService } from '@muster/clusters/failover/singletons.ts'
 import type { DeploymentProgress } from '@muster/clusters/status/deployment-progress.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
@@ -53,7 +53,7 @@ export function silentMachines(
   { machines, clouds }: Pick<Deployment, 'machines' | 'clouds'>,
 ): readonly SilentMachine[] {
   const silent = new Set(clouds.filter(({ isOnline }) => !isOnline).map(({ name }) => name))
-  return services.filter(isSingleInstance).flatMap(({ name }) => {
+  return services.filter(isSingletonService).flatMap(({ name }) => {
     const own = machines.filter(({ service }) => service === name)
     const mayRun = own.filter(({ count, leftIn, isLost }) => count > 0 || (leftIn !== undefined && isLost !== true))
     const unknown = mayRun.filter(({ cloud }) => silent.has(cloud))

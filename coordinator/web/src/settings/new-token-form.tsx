@@ -81,7 +81,7 @@ const SCOPE_LABELS: Readonly<Record<Scope, string>> = {
   'contexts:write': 'Write and delete contexts',
   'machines:read': 'View machines',
   'machines:write': 'Rename and forget machines',
-  'clusters:read': 'View clusters, their members and clouds',
+  'clusters:read': 'View clusters, cluster members and clouds',
   'clusters:write': 'Create, change and delete clusters and clouds',
   'pairings:claim': 'Pair machines',
   'events:read': 'Stream events',

@@ -24,7 +24,7 @@ export const DeployedMachines = Type.Object({
   flavor: CloudText,
   image: CloudText,
   /**
-   * The revision in which a single-instance service left this cloud. It starts elsewhere only after this cloud's agent
+   * Number of the revision in which a singleton left this cloud. It starts elsewhere only after this cloud's agent
    * confirms that its machine is gone.
    */
   leftIn: Type.Optional(Revision),
@@ -59,7 +59,7 @@ export const NewDeployment = Type.Object({
 })
 export type NewDeployment = Static<typeof NewDeployment>
 
-/** A single-instance machine that the owner declares permanently lost. */
+/** A singleton's machine that the owner declares permanently lost. */
 export const ReplacedMachine = Type.Object({
   service: ClusterLabel,
   /** Where its replacement starts. Defaults to the cloud that it is already moving to, or else another cloud. */
@@ -94,7 +94,7 @@ export const DeploymentChange = Type.Object({
 export type DeploymentChange = Static<typeof DeploymentChange>
 
 /**
- * An agent's signed statement that a single-instance service has moved to another cloud and that its own machine is
+ * An agent's signed statement that a singleton has moved to another cloud and that its own machine is
  * gone.
  */
 export const Failover = Type.Object({

@@ -26,7 +26,7 @@ export const PeerRequest = Type.Union([
   /** Requests the newest deployment, which the sender lacks. */
   Type.Object({ type: Type.Literal('newest') }),
   /**
-   * Checks whether a single-instance service has permanently left the peer's cloud, as of this revision and amendment.
+   * Checks whether a singleton has permanently left the peer's cloud, as of this revision and amendment.
    */
   Type.Object({
     type: Type.Literal('left'),
@@ -36,7 +36,7 @@ export const PeerRequest = Type.Union([
     /** Generation of the last failover that the sender knows. */
     generation: Type.Optional(Counter),
   }),
-  /** Checks whether the peer has capacity for a single-instance service, as of this revision. */
+  /** Checks whether the peer has capacity for a singleton, as of this revision. */
   Type.Object({ type: Type.Literal('capacity'), service: ClusterLabel, revision: Counter }),
   Type.Object({ type: Type.Literal('failover'), failover: Failover }),
 ])

@@ -5,13 +5,16 @@ import { machinesInPhase } from '../definition/cloud-phase.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 
 /*
- * A single-instance service must never run twice, because each machine would have its own queue. A deployment therefore
- * records which clouds previously hosted it, and it starts in a new cloud only after their agents confirm that it is
- * gone.
+ * A singleton must never run twice, because each machine would have its own queue. A deployment therefore records which
+ * clouds previously hosted the singleton. The new machine starts only after the agents of those clouds confirm that the
+ * old machine is gone.
+ *
+ * Two fields of a machine entry record this. `leftIn` is the number of the revision in which the singleton left the
+ * entry's cloud. `isLost` means that the owner declared the old machine lost, so no confirmation is needed.
  */
 
 /** Whether a service has exactly one machine cluster-wide. */
-export function isSingleInstance({ kind, count = 1 }: Pick<ClusterService, 'kind' | 'count'>): boolean {
+export function isSingletonService({ kind, count = 1 }: Pick<ClusterService, 'kind' | 'count'>): boolean {
   return kind === 'singleton' && count === 1
 }
 
@@ -23,33 +26,35 @@ interface DeployedRevision {
 }
 
 /**
- * The machines for the next revision, with `leftIn` set on each cloud that a single-instance service is leaving or has
- * left.
+ * The machines for the next revision, with `leftIn` (a revision number) set for each cloud that a singleton is leaving
+ * or has left.
  *
- * @param before - the running revision
- * @param desired - the new machines; any `leftIn` and `isLost` in them are ignored
+ * @param deployed - the running revision
+ * @param desired - the new machines; their `leftIn` and `isLost` fields are ignored
  */
-export function withFormerClouds(
-  before: DeployedRevision,
+export function recordVacatedClouds(
+  deployed: DeployedRevision,
   desired: readonly DeployedMachines[],
 ): readonly DeployedMachines[] {
-  const singleInstanceServices = new Set(before.definition.services.filter(isSingleInstance).map(({ name }) => name))
-  const unmarked = desired.map(({ leftIn: _leftIn, isLost: _isLost, ...entry }): DeployedMachines => entry)
-  const previousHosts = before.machines.flatMap((entry): DeployedMachines[] => {
-    const staysInCloud = unmarked.some((candidate) => isSameServiceAndCloud(entry, candidate) && candidate.count > 0)
-    if (staysInCloud || !singleInstanceServices.has(entry.service)) return []
-    if (entry.count > 0) return [{ ...entry, count: 0, leftIn: before.revision + 1 }]
+  const singletonNames = new Set(deployed.definition.services.filter(isSingletonService).map(({ name }) => name))
+  const desiredEntries = desired.map(({ leftIn: _leftIn, isLost: _isLost, ...entry }): DeployedMachines => entry)
+  const vacatedEntries = deployed.machines.flatMap((entry): DeployedMachines[] => {
+    const staysInCloud = desiredEntries.some(
+      (candidate) => isSameServiceAndCloud(entry, candidate) && candidate.count > 0,
+    )
+    if (staysInCloud || !singletonNames.has(entry.service)) return []
+    if (entry.count > 0) return [{ ...entry, count: 0, leftIn: deployed.revision + 1 }]
     return entry.leftIn === undefined ? [] : [entry]
   })
   return [
-    ...unmarked.filter((entry) => !previousHosts.some((candidate) => isSameServiceAndCloud(entry, candidate))),
-    ...previousHosts,
+    ...desiredEntries.filter((entry) => !vacatedEntries.some((candidate) => isSameServiceAndCloud(entry, candidate))),
+    ...vacatedEntries,
   ]
 }
 
 /**
- * The machines for the next revision after the owner has declared a single-instance machine permanently lost. Its
- * replacement starts without confirmation from the agent that hosted it.
+ * The machines for the next revision after the owner has declared a singleton's machine permanently lost. The
+ * replacement starts without confirmation from the agent that hosted the lost machine.
  *
  * @throws {DeployError} unknown-service, count-refused, machines-missing
  */
@@ -57,7 +62,7 @@ export function replaceLostMachine(
   { revision, definition, machines }: DeployedRevision,
   { service, cloud }: ReplacedMachine,
 ): readonly DeployedMachines[] {
-  requireSingleInstance(definition, service)
+  requireSingleton(definition, service)
   const serviceEntries = machines.filter((entry) => entry.service === service)
   const isReleasePending = serviceEntries.some(({ leftIn, isLost }) => leftIn !== undefined && isLost !== true)
   const isDestination = ({ cloud: cloudName, count, isLost }: DeployedMachines) => {
@@ -83,17 +88,17 @@ export function replaceLostMachine(
       },
     )
   }
-  return withPerCloudServices(definition, machines, destination.cloud).map((entry): DeployedMachines => {
+  return enablePerCloudServices(definition, machines, destination.cloud).map((entry): DeployedMachines => {
     if (entry.service !== service) return entry
-    const { leftIn, isLost: _isLost, ...rest } = entry
-    if (entry === destination) return { ...rest, count: 1 }
-    if (entry.count > 0) return { ...rest, count: 0, leftIn: revision + 1, isLost: true }
-    return leftIn === undefined ? rest : { ...rest, leftIn, isLost: true }
+    const { leftIn, isLost: _isLost, ...baseEntry } = entry
+    if (entry === destination) return { ...baseEntry, count: 1 }
+    if (entry.count > 0) return { ...baseEntry, count: 0, leftIn: revision + 1, isLost: true }
+    return leftIn === undefined ? baseEntry : { ...baseEntry, leftIn, isLost: true }
   })
 }
 
-/** Enables the per-cloud services in a cloud that receives a single-instance machine, whether or not it has workers. */
-export function withPerCloudServices(
+/** Enables the per-cloud services in the cloud that a singleton moves to, even if that cloud has no workers. */
+export function enablePerCloudServices(
   { services }: DeployedRevision['definition'],
   machines: readonly DeployedMachines[],
   cloud: string,
@@ -102,7 +107,7 @@ export function withPerCloudServices(
 }
 
 /** @throws {DeployError} unknown-service, count-refused */
-function requireSingleInstance({ services }: DeployedRevision['definition'], serviceName: string): void {
+function requireSingleton({ services }: DeployedRevision['definition'], serviceName: string): void {
   const service = services.find(({ name }) => name === serviceName)
   if (service === undefined) {
     const names = services.map(({ name }) => name)
@@ -110,7 +115,7 @@ function requireSingleInstance({ services }: DeployedRevision['definition'], ser
       hint: didYouMean(serviceName, names) ?? `It has ${names.join(', ')}.`,
     })
   }
-  if (isSingleInstance(service)) return
+  if (isSingletonService(service)) return
   throw new DeployError('count-refused', `"${serviceName}" is not a single-machine service`, {
     hint: 'Its machines are replaced automatically.',
   })

@@ -1,7 +1,7 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { expect, test } from 'vitest'
-import { replaceLostMachine, withFormerClouds } from '../../src/failover/single-instance.ts'
+import { recordVacatedClouds, replaceLostMachine } from '../../src/failover/singletons.ts'
 
 const services: ClusterDefinition['services'] = [
   { name: 'head', kind: 'singleton' },
@@ -27,22 +27,22 @@ const deployed = (revision: number, machines: readonly DeployedMachines[]) => ({
   machines,
 })
 
-test('a single-instance service records each cloud that it left, until it returns there', () => {
-  let machines = withFormerClouds(deployed(0, []), machinesOf('head 1 0 0'))
+test('a singleton records each cloud that it left, until it returns there', () => {
+  let machines = recordVacatedClouds(deployed(0, []), machinesOf('head 1 0 0'))
   expect(cloudsOf(machines)).toEqual(['a'])
-  machines = withFormerClouds(deployed(4, machines), machinesOf('head 0 1 0'))
+  machines = recordVacatedClouds(deployed(4, machines), machinesOf('head 0 1 0'))
   expect(cloudsOf(machines)).toEqual(['a5', 'b'])
-  machines = withFormerClouds(deployed(6, machines), machinesOf('head 0 1 0'))
+  machines = recordVacatedClouds(deployed(6, machines), machinesOf('head 0 1 0'))
   expect(cloudsOf(machines)).toEqual(['a5', 'b'])
-  machines = withFormerClouds(deployed(7, machines), machinesOf('head 0 0 1').slice(1))
+  machines = recordVacatedClouds(deployed(7, machines), machinesOf('head 0 0 1').slice(1))
   expect(cloudsOf(machines)).toEqual(['a5', 'b8', 'c'])
-  machines = withFormerClouds(deployed(8, machines), machinesOf('head 1 0 0'))
+  machines = recordVacatedClouds(deployed(8, machines), machinesOf('head 1 0 0'))
   expect(cloudsOf(machines)).toEqual(['a', 'b8', 'c9'])
 })
 
 test('multi-machine services move freely, and markers set by a client are ignored', () => {
   const before = machinesOf('pair 2 0 0', 'worker 3 0 0')
-  const next = withFormerClouds(
+  const next = recordVacatedClouds(
     deployed(1, before),
     machinesOf('pair 0 2 0', 'worker 0 3 0').map((one) => ({ ...one, leftIn: 9, isLost: true })),
   )
@@ -55,7 +55,7 @@ test('when the owner declares a machine lost, it starts in another cloud or wher
     cloudsOf(replaceLostMachine(deployed(2, all), { service: 'head', ...(cloud === undefined ? {} : { cloud }) }))
   expect(replace(machines)).toEqual(['a3!', 'b'])
   expect(replace(machines, 'c')).toEqual(['a3!', 'c'])
-  const waiting = withFormerClouds(deployed(1, machines), machinesOf('head 0 0 1'))
+  const waiting = recordVacatedClouds(deployed(1, machines), machinesOf('head 0 0 1'))
   expect(replace(waiting)).toEqual(['a2!', 'c'])
   expect(replace(waiting, 'b')).toEqual(['a2!', 'b', 'c3!'])
 })
