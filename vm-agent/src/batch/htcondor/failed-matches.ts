@@ -1,4 +1,4 @@
-import type { CondorJob, CondorMachine } from './parse-pool.ts'
+import type { CondorJob, CondorMachine } from './parse-jobs-and-slots.ts'
 
 /** Failed matches tracked across polls. */
 export interface FailedMatches {

@@ -1,8 +1,8 @@
 import type { BatchQueue, QueueDeps } from '../batch-system.ts'
 import { withEndedJobs } from '../ended-jobs.ts'
 import { condorEnded, decodeCondorEnded } from './parse-history.ts'
-import { CONDOR_JOBS, CONDOR_MACHINES, condorAddresses } from './parse-pool.ts'
-import { decodeCondorQueue, INITIAL_CONDOR_STATE } from './parse-queue.ts'
+import { CONDOR_JOBS, CONDOR_MACHINES, condorAddresses } from './parse-jobs-and-slots.ts'
+import { decodeCondorQueue, INITIAL_CONDOR_STATE } from './queue-report.ts'
 import { removeCondorMachines } from './remove-machines.ts'
 
 /** Creates the head's access to HTCondor. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { condorAddresses } from '../../../src/batch/htcondor/parse-pool.ts'
-import { decodeCondorQueue, INITIAL_CONDOR_STATE } from '../../../src/batch/htcondor/parse-queue.ts'
+import { condorAddresses } from '../../../src/batch/htcondor/parse-jobs-and-slots.ts'
+import { decodeCondorQueue, INITIAL_CONDOR_STATE } from '../../../src/batch/htcondor/queue-report.ts'
 
 /** The time at which HTCondor 23.9.6 printed these lines (apart from the memory values). */
 const NOW = 1_798_044_340_000

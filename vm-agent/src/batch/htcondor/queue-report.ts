@@ -2,7 +2,7 @@ import type { QueueReport, WaitingJobs } from '@muster/clusters/autoscaler/queue
 import { sumUse, type Unexplained, withUseOfJobs } from '../used-slots.ts'
 import { sumWaiting } from '../waiting-jobs.ts'
 import { type FailedMatches, NO_FAILED_MATCHES, nextFailedMatches } from './failed-matches.ts'
-import { type CondorJob, decodeCondorJobs, decodeCondorMachines } from './parse-pool.ts'
+import { type CondorJob, decodeCondorJobs, decodeCondorMachines } from './parse-jobs-and-slots.ts'
 
 /** Universes whose jobs run on workers: vanilla, Java, parallel, virtual machines. Others run on the head, or in other queues. */
 const ON_WORKERS: ReadonlySet<number> = new Set([5, 10, 11, 13])
