@@ -105,4 +105,5 @@ const REASONS: Readonly<Record<TerminationReason, string>> = {
   silent: 'it is no longer reachable',
   stopped: 'it was powered off',
   deleted: 'it was deleted outside of Muster',
+  'cloud-owner': "the cloud's owner deleted it",
 }

@@ -249,6 +249,7 @@ const RECORD_DEFAULTS = {
   termination: undefined,
   maintenance: undefined,
   stoppedSince: undefined,
+  stop: undefined,
 } as const
 
 function inTransaction(database: DatabaseSync, write: () => void): void {

@@ -1,6 +1,6 @@
 import type { PeerId, Slot } from '@muster/mesh/mesh.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
-import type { Maintenance } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Maintenance, StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Instance, InstanceFailure, Reservation } from '../cloud/cloud.ts'
 import type { CloudErrorCode } from '../cloud/cloud-error.ts'
 import { instanceName } from '../cloud/instance-name.ts'
@@ -45,6 +45,8 @@ export interface InstanceRecord {
   readonly maintenance: Maintenance | undefined
   /** When the cloud first reported the instance as stopped although it should be running. */
   readonly stoppedSince: number | undefined
+  /** Set while Muster keeps the machine powered off. */
+  readonly stop: { readonly reason: StopReason; readonly since: number } | undefined
 }
 
 /**
@@ -91,6 +93,7 @@ export interface Termination {
  * - `silent`: it stayed unreachable
  * - `stopped`: it was powered off
  * - `deleted`: it was deleted outside of Muster
+ * - `cloud-owner`: the cloud's owner deleted it, which needs no confirmation from the cluster's owner
  */
 export type TerminationReason =
   | 'scale-down'
@@ -105,6 +108,7 @@ export type TerminationReason =
   | 'silent'
   | 'stopped'
   | 'deleted'
+  | 'cloud-owner'
 
 /** The resources and price of one instance. */
 export interface MachineSize {
@@ -146,6 +150,7 @@ export function newRecord(
     termination: undefined,
     maintenance: undefined,
     stoppedSince: undefined,
+    stop: undefined,
   }
 }
 

@@ -1,5 +1,6 @@
 import type { PeerId } from '@muster/mesh/mesh.ts'
 import { backoffMs } from '@muster/protocol/time/backoff.ts'
+import type { StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Instance, InstanceFailure, Reservation } from '../cloud/cloud.ts'
 import {
   type CapacityType,
@@ -42,6 +43,10 @@ export type RecordEvent =
   | { readonly type: 'drained' }
   /** The cluster's owner cordons the machine for maintenance, or resumes it. */
   | { readonly type: 'cordon'; readonly isCordoned: boolean }
+  /** Power the machine off and keep it off. Its disk is kept. */
+  | { readonly type: 'power-off'; readonly reason: StopReason }
+  /** Withdraw a `power-off` that had this reason. */
+  | { readonly type: 'power-on'; readonly reason: StopReason }
   /** Terminate the machine now, without draining. */
   | { readonly type: 'terminate'; readonly termination: Termination }
   /** The agent has restarted, so responses to earlier requests are lost. */
@@ -156,6 +161,10 @@ export function nextRecord(record: InstanceRecord, event: RecordEvent, inputs: R
       return onDrained(record, inputs)
     case 'cordon':
       return setCordon(record, event.isCordoned)
+    case 'power-off':
+      return stay({ ...record, stop: { reason: event.reason, since: inputs.now } })
+    case 'power-on':
+      return stay(record.stop?.reason === event.reason ? { ...record, stop: undefined } : record)
     case 'terminate':
       return terminate(record, event.termination, inputs)
     case 'restarted':

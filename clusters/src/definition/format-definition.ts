@@ -43,6 +43,7 @@ export function formatServiceSettings(service: ClusterService): readonly Display
     'Moves for price': service.moveForPrice === true ? 'yes' : undefined,
     Public: access && 'yes',
     Keeps: listOf(keep),
+    Stateful: service.stateful === undefined ? undefined : service.stateful ? 'yes' : 'no',
   })
 }
 

@@ -131,6 +131,7 @@ const FIXED_ONLY: Hints = [
   ['count', 'Use "min" and "max" instead.'],
   ['demand', 'Set it on the fixed service that runs the queue.'],
   ['keep', 'Its machines can be deleted at any time. Keep the data on a fixed service.'],
+  ['stateful', 'Its machines can be deleted at any time. Keep the data on a fixed service.'],
   ['access', 'Set it on the fixed service that users connect to.'],
 ]
 const WORKER_KEY_HINT = 'Set it on the scalable service that runs the jobs.'

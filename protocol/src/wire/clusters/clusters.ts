@@ -170,6 +170,11 @@ export const ClusterService = Type.Object({
   demand: Type.Optional(Demand),
   /** Folders that are backed up and restored on the machine's replacement. Fixed services only. */
   keep: Type.Optional(Type.Array(BackupFolder, { minItems: 1, maxItems: 8 })),
+  /**
+   * Whether the machines' disks hold data. If so, they are never deleted without a confirmation. Fixed services only.
+   * Default: true for `singleton`, false for `per-cloud`.
+   */
+  stateful: Type.Optional(Type.Boolean()),
 })
 export type ClusterService = Static<typeof ClusterService>
 

@@ -171,6 +171,34 @@ export type MachinePhase = Static<typeof MachinePhase>
 export const Maintenance = Type.Union([Type.Literal('draining'), Type.Literal('drained')])
 export type Maintenance = Static<typeof Maintenance>
 
+/**
+ * Why Muster keeps a machine powered off.
+ * - `owner`: the cluster's owner stopped it
+ * - `cloud-owner`: the cloud's owner stopped it
+ * - `expired`: the cluster is past its `endsAt`
+ * - `removed`: the deployment no longer includes it, but nobody has confirmed the deletion of its data
+ */
+export const StopReason = Type.Enum(['owner', 'cloud-owner', 'expired', 'removed'])
+export type StopReason = Static<typeof StopReason>
+
+/**
+ * The condition of a machine that has joined but is not running normally. Muster keeps such a machine and its disk.
+ * - `stopping`: Muster is powering it off
+ * - `stopped`: it is powered off, and stays off
+ * - `restarting`: Muster is powering it on or rebooting it, and it has not rejoined yet
+ * - `silent`: the cloud reports it as running, but it is unreachable
+ * - `error`: it is in the cloud's error state
+ */
+export const MachineCondition = Type.Object({
+  type: Type.Enum(['stopping', 'stopped', 'restarting', 'silent', 'error']),
+  since: Timestamp,
+  /** For `stopping` and `stopped`. Absent if a drained machine was powered off outside of Muster. */
+  stopReason: Type.Optional(StopReason),
+  /** The cloud's own message: about the error state, or about a start, stop or reboot that it refused. */
+  message: Type.Optional(Type.String({ maxLength: MAX_MESSAGE_LENGTH })),
+})
+export type MachineCondition = Static<typeof MachineCondition>
+
 /** The status of one machine, as reported by its agent. */
 export const MachineReport = Type.Object({
   service: ClusterLabel,
@@ -180,6 +208,9 @@ export const MachineReport = Type.Object({
   phase: MachinePhase,
   /** Set while the owner keeps the machine drained. */
   maintenance: Type.Optional(Maintenance),
+  /** True if the machine is stateful and has joined, so that deleting it requires a confirmation. */
+  hasData: Type.Optional(Type.Boolean()),
+  condition: Type.Optional(MachineCondition),
   since: Timestamp,
   /** The cloud's instance id. */
   instance: Type.Optional(CloudText),
