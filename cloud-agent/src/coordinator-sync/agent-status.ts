@@ -26,6 +26,7 @@ import type { ScalingTargets } from '../scaling/scaling-targets.ts'
 import { cloudProblems } from './cloud-problems.ts'
 import { clusterReport, type MachineLookups } from './cluster-report.ts'
 import { clusterUsage } from './cluster-usage.ts'
+import { recordConditions } from './machine-conditions.ts'
 import type { AgentStatus } from './next-exchange.ts'
 import { scalingTargetReport } from './scaling-report.ts'
 
@@ -153,6 +154,7 @@ export function buildClusterReport(
     contextOf,
     outageOf: (record) => outageOf(record, { unreachableSince: state.unreachableSince, mesh, contextOf }),
     whyPending: (record) => whyPending(state, usage, record, { limits, now: sources.now() }),
+    conditionsOf: (record) => [...recordConditions(record)],
   }
   const problem =
     sources.rejectionReasonOf(cluster) ??

@@ -1,6 +1,7 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import { MAX_CONDITIONS, type MachineCondition } from '@muster/protocol/wire/clusters/status.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
@@ -16,6 +17,8 @@ export interface MachineLookups {
   outageOf(record: InstanceRecord): string | undefined
   /** Why a pending machine is not being launched, if anything blocks it. */
   whyPending(record: InstanceRecord): string | undefined
+  /** What keeps a machine from being ready. */
+  conditionsOf?(record: InstanceRecord): readonly MachineCondition[]
 }
 
 const MAX_MACHINES = 2000
@@ -42,6 +45,9 @@ function machineReport(record: InstanceRecord, lookups: MachineLookups): Machine
     termination === undefined
       ? (lookups.outageOf(record) ?? pendingReason(record, lookups))
       : formatTermination(termination)
+  const conditions = (lookups.conditionsOf?.(record) ?? [])
+    .slice(0, MAX_CONDITIONS)
+    .map((condition) => ({ ...condition, message: condition.message.slice(0, MAX_MESSAGE_LENGTH) }))
   return {
     service: slot.service,
     slot: slot.slot,
@@ -53,6 +59,7 @@ function machineReport(record: InstanceRecord, lookups: MachineLookups): Machine
     addresses: addresses.filter(({ length }) => length <= MAX_ADDRESS_CHARS).slice(0, MAX_ADDRESSES),
     ...withoutUndefined({ peer, context }),
     ...(reason === undefined ? {} : { reason: reason.slice(0, MAX_MESSAGE_LENGTH) }),
+    ...(conditions.length === 0 ? {} : { conditions }),
   }
 }
 

@@ -33,6 +33,8 @@ export interface InstanceRecord {
   readonly instance: string | undefined
   /** Resources that the driver created ahead of the instance. Stored until they are released. */
   readonly reservation: Reservation | undefined
+  /** The cloud's message from the last failed attempt to delete the instance or release its resources. */
+  readonly deleteError?: string
   /** Peer ID of the member that joined. Temporarily unknown for an adopted record. */
   readonly peer: PeerId | undefined
   /** The member's address inside the cloud, if known. It distinguishes the real instance from a duplicate. */

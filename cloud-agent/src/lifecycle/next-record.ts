@@ -35,7 +35,7 @@ export type RecordEvent =
   | { readonly type: 'confirmed-gone'; readonly instance: string }
   | { readonly type: 'released' }
   /** A delete or release call failed and must be retried. */
-  | { readonly type: 'delete-failed' }
+  | { readonly type: 'delete-failed'; readonly message: string }
   | MachineJoined
   | { readonly type: 'drain'; readonly termination: Termination }
   | { readonly type: 'resume' }
@@ -148,7 +148,9 @@ export function nextRecord(record: InstanceRecord, event: RecordEvent, inputs: R
         ? enter({ ...record, reservation: undefined }, 'gone', inputs)
         : stay(record)
     case 'delete-failed':
-      return record.phase === 'deleting' ? stay(scheduleRetry(record, inputs)) : stay(record)
+      return stay(
+        record.phase === 'deleting' ? scheduleRetry({ ...record, deleteError: event.message }, inputs) : record,
+      )
     case 'joined':
       return onJoined(record, event, inputs)
     case 'drain':
@@ -281,7 +283,8 @@ function onConfirmedGone(record: InstanceRecord, instance: string, inputs: Recor
   const mayBePropagating = record.phase !== 'deleting' && inputs.now - (record.requestedAt ?? 0) < ID_PROPAGATION_MS
   if (mayBePropagating) return stay(record)
   const termination = record.termination ?? terminationOf('deleted')
-  return enter({ ...record, instance: undefined, termination }, 'deleting', inputs, ['release'])
+  const { deleteError: _resolved, ...rest } = record
+  return enter({ ...rest, instance: undefined, termination }, 'deleting', inputs, ['release'])
 }
 
 function setCordon(record: InstanceRecord, isCordoned: boolean): RecordStep {

@@ -49,7 +49,12 @@ export async function callCloud(
     signal.throwIfAborted()
     deps.log.warn({ record: record.name, step: effect, error }, 'cloud request failed')
     if (effect === 'create') return failedCreate(error)
-    return effect === 'delete' || effect === 'release' ? { type: 'delete-failed' } : undefined
+    if (effect !== 'delete' && effect !== 'release') return undefined
+    // Only a `CloudError` is free of secrets.
+    return {
+      type: 'delete-failed',
+      message: error instanceof CloudError ? error.message : 'see the log of the cloud agent',
+    }
   }
 }
 

@@ -70,7 +70,7 @@ function presentPart(
     ...(reportedRevision === null ? {} : { revision: reportedRevision }),
     machines: [...report.machines],
     ...(report.needed === undefined ? {} : { needed: [...report.needed] }),
-    ...withoutUndefined({ phase: report.phase, problem }),
+    ...withoutUndefined({ phase: report.phase, problem, conditions: report.conditions }),
     ...(part.state === 'serving' ? {} : { ending: endingOf(part, revision) }),
   }
 }

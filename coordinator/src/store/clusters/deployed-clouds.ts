@@ -1,5 +1,6 @@
 import type { DeploymentRequest, MachineReport, NeededMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { CloudPhase } from '@muster/protocol/wire/clusters/scaling.ts'
+import type { CloudCondition } from '@muster/protocol/wire/clusters/status.ts'
 import type { ClusterUse } from '@muster/protocol/wire/clusters/usage.ts'
 import type { Selectable } from 'kysely'
 import { prepareQuery } from '../database/prepared-query.ts'
@@ -9,6 +10,7 @@ import type { DeployedCloudsTable } from '../schema/cluster-tables.ts'
 /** An agent's latest report on a cluster. */
 export interface ClusterCloudReport {
   readonly machines: readonly MachineReport[]
+  readonly conditions?: CloudCondition[]
   readonly needed?: readonly NeededMachines[]
   readonly phase?: CloudPhase
   readonly use?: ClusterUse

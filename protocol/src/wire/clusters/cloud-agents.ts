@@ -13,6 +13,7 @@ import { PendingConsoleRequest } from './consoles.ts'
 import { ClusterDayCosts } from './costs.ts'
 import { DeploymentRequest, Failover, MAX_FAILOVERS, MachineReport, NeededMachines } from './deployments.ts'
 import { CloudPhase } from './scaling.ts'
+import { CloudCondition, MAX_CONDITIONS } from './status.ts'
 import { ClusterUse } from './usage.ts'
 
 /*
@@ -153,6 +154,7 @@ export const ClusterReport = Type.Object({
   use: Type.Optional(ClusterUse),
   /** Why the deployment is blocked, fully or in part. */
   problem: Type.Optional(Message),
+  conditions: Type.Optional(Type.Array(CloudCondition, { maxItems: MAX_CONDITIONS })),
 })
 export type ClusterReport = Static<typeof ClusterReport>
 

@@ -3,6 +3,7 @@ import { idSchema, MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH, Timestamp } from '../c
 import { SealedText } from '../machines/orders.ts'
 import { ClusterId, ClusterLabel, ClusterSlot, PeerId } from './clusters.ts'
 import { CloudPhase, Reasons } from './scaling.ts'
+import { CloudCondition, MAX_CONDITIONS, MachineCondition } from './status.ts'
 
 /*
  * A deployment is a cluster's desired state: how many machines of each service run in each cloud. Every change creates
@@ -229,6 +230,8 @@ export const MachineReport = Type.Object({
   ),
   /** User-facing reason why the machine is waiting or being deleted. */
   reason: Type.Optional(Type.String({ maxLength: MAX_MESSAGE_LENGTH })),
+  /** What keeps it from being ready. Absent if nothing does. */
+  conditions: Type.Optional(Type.Array(MachineCondition, { maxItems: MAX_CONDITIONS })),
 })
 export type MachineReport = Static<typeof MachineReport>
 
@@ -268,6 +271,7 @@ export const DeployedCloud = Type.Object({
   /** Set only in an overflow cloud. */
   phase: Type.Optional(CloudPhase),
   problem: Type.Optional(Type.String()),
+  conditions: Type.Optional(Type.Array(CloudCondition)),
   /** Teardown progress, if the cluster is being removed from this cloud. */
   ending: Type.Optional(CloudEnding),
 })

@@ -1,0 +1,96 @@
+import { type Static, Type } from 'typebox'
+import { MAX_MESSAGE_LENGTH, Timestamp } from '../common.ts'
+
+/*
+ * Agents report facts as conditions. `clusters/src/status` turns them into the one status that the API, the pages and
+ * the CLI show; see docs/reference/status.md.
+ */
+
+/** Maximum number of conditions of one machine, or of one cluster in one cloud. Senders drop the rest. */
+export const MAX_CONDITIONS = 8
+
+function conditionOf<const Types extends string[]>(types: readonly [...Types]) {
+  return Type.Object({
+    type: Type.Enum(types),
+    /** The specifics, as a lower-case clause without a period, such as `cannot reach head:6817`. */
+    message: Type.String({ maxLength: MAX_MESSAGE_LENGTH }),
+    /** When it began. It stays the same while the condition lasts, so that unchanged reports are not resent. */
+    since: Timestamp,
+  })
+}
+
+/**
+ * A fact that keeps a machine from being ready. It is reported for as long as it is true.
+ * - `launch-blocked`: the launch waits for a quota, a limit, a budget or a backoff
+ * - `launch-failed`: the launch cannot succeed until somebody changes something
+ * - `unreachable`: the machine has joined, but its agent has lost contact with it
+ * - `context-failed`: its context could not be applied
+ * - `probe-failing`: its service fails its health probe
+ * - `dependency-unreachable`: it cannot connect to a service that it needs
+ * - `queue-pending`: it is a worker that has not registered with its queue yet, which is normal after a boot
+ * - `queue-unusable`: it is a worker on which its queue cannot run jobs
+ * - `powered-off`: the cloud reports it as stopped, although it should be running
+ * - `stopped`: it was stopped on purpose, and stays stopped
+ * - `restarting`: it is being started or rebooted
+ * - `cloud-error`: the cloud reports it in an error state
+ * - `delete-failing`: the cloud refuses to delete it, or has not done so
+ */
+export const MachineCondition = conditionOf([
+  'launch-blocked',
+  'launch-failed',
+  'unreachable',
+  'context-failed',
+  'probe-failing',
+  'dependency-unreachable',
+  'queue-pending',
+  'queue-unusable',
+  'powered-off',
+  'stopped',
+  'restarting',
+  'cloud-error',
+  'delete-failing',
+])
+export type MachineCondition = Static<typeof MachineCondition>
+
+/**
+ * A fact about a cluster in one cloud that concerns no single machine.
+ * - `workers-blocked`: the cloud gets no more workers, because they cannot work there
+ * - `budget-spent`: the cluster's budget, or the spending limit of the cloud's owner, is used up
+ * - `refused`: the cloud's owner does not allow what the cluster requests
+ */
+export const CloudCondition = conditionOf(['workers-blocked', 'budget-spent', 'refused'])
+export type CloudCondition = Static<typeof CloudCondition>
+
+/** The states of a machine or a cluster. */
+export const STATES = [
+  'starting',
+  'ready',
+  'degraded',
+  'failed',
+  'unreachable',
+  'stopped',
+  'draining',
+  'deleting',
+] as const
+export const State = Type.Enum(STATES)
+export type State = (typeof STATES)[number]
+
+/** Something that the owner can do about a status. */
+export const NextStep = Type.Object({
+  /** One sentence. */
+  text: Type.String(),
+  /** A shell command that does it. */
+  command: Type.Optional(Type.String()),
+})
+export type NextStep = Static<typeof NextStep>
+
+/** The status of a machine or a cluster. */
+export const Status = Type.Object({
+  state: State,
+  /** Why it is in this state, as a lower-case clause without a period. */
+  reason: Type.String(),
+  since: Timestamp,
+  /** Best first. Empty if there is nothing to do. */
+  nextSteps: Type.Array(NextStep),
+})
+export type Status = Static<typeof Status>
