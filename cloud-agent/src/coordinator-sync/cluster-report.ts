@@ -1,7 +1,7 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
-import { MAX_CONDITIONS, type MachineCondition } from '@muster/protocol/wire/clusters/status.ts'
+import { type Condition, MAX_CONDITIONS } from '@muster/protocol/wire/clusters/status.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
@@ -18,7 +18,7 @@ export interface MachineLookups {
   /** Why a pending machine is not being launched, if anything blocks it. */
   whyPending(record: InstanceRecord): string | undefined
   /** What keeps a machine from being ready. */
-  conditionsOf?(record: InstanceRecord): readonly MachineCondition[]
+  conditionsOf?(record: InstanceRecord): readonly Condition[]
 }
 
 const MAX_MACHINES = 2000

@@ -3,7 +3,7 @@ import { idSchema, MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH, Timestamp } from '../c
 import { SealedText } from '../machines/orders.ts'
 import { ClusterId, ClusterLabel, ClusterSlot, PeerId } from './clusters.ts'
 import { CloudPhase, Reasons } from './scaling.ts'
-import { CloudCondition, MAX_CONDITIONS, MachineCondition } from './status.ts'
+import { CloudCondition, Condition, MAX_CONDITIONS } from './status.ts'
 
 /*
  * A deployment is a cluster's desired state: how many machines of each service run in each cloud. Every change creates
@@ -231,7 +231,7 @@ export const MachineReport = Type.Object({
   /** User-facing reason why the machine is waiting or being deleted. */
   reason: Type.Optional(Type.String({ maxLength: MAX_MESSAGE_LENGTH })),
   /** What keeps it from being ready. Absent if nothing does. */
-  conditions: Type.Optional(Type.Array(MachineCondition, { maxItems: MAX_CONDITIONS })),
+  conditions: Type.Optional(Type.Array(Condition, { maxItems: MAX_CONDITIONS })),
 })
 export type MachineReport = Static<typeof MachineReport>
 

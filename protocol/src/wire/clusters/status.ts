@@ -30,12 +30,9 @@ function conditionOf<const Types extends string[]>(types: readonly [...Types]) {
  * - `queue-pending`: it is a worker that has not registered with its queue yet, which is normal after a boot
  * - `queue-unusable`: it is a worker on which its queue cannot run jobs
  * - `powered-off`: the cloud reports it as stopped, although it should be running
- * - `stopped`: it was stopped on purpose, and stays stopped
- * - `restarting`: it is being started or rebooted
- * - `cloud-error`: the cloud reports it in an error state
  * - `delete-failing`: the cloud refuses to delete it, or has not done so
  */
-export const MachineCondition = conditionOf([
+export const Condition = conditionOf([
   'launch-blocked',
   'launch-failed',
   'unreachable',
@@ -45,12 +42,9 @@ export const MachineCondition = conditionOf([
   'queue-pending',
   'queue-unusable',
   'powered-off',
-  'stopped',
-  'restarting',
-  'cloud-error',
   'delete-failing',
 ])
-export type MachineCondition = Static<typeof MachineCondition>
+export type Condition = Static<typeof Condition>
 
 /**
  * A fact about a cluster in one cloud that concerns no single machine.
