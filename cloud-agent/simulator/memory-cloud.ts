@@ -1,9 +1,11 @@
 import type { Cloud, CreateRequest, Instance } from '../src/cloud/cloud.ts'
+import { type PowerAction, powerOperations } from '../src/cloud/power.ts'
 
-/** An in-memory cloud without faults. `created` holds the create requests it received, in order. */
+/** An in-memory cloud without faults. `created` and `powered` hold the create requests and power actions, in order. */
 export function memoryCloud() {
   const instances = new Map<string, Instance>()
   const created: CreateRequest[] = []
+  const powered: { readonly action: PowerAction; readonly id: string }[] = []
   const cloud: Cloud = {
     traits: { maxUserDataBytes: 16_384, isCreateRepeatable: true, hasConsoles: true, hasSpot: false },
     account: async () => ({ id: 'tester', region: undefined }),
@@ -22,9 +24,20 @@ export function memoryCloud() {
     find: async ({ name }) => [...instances.values()].filter(({ tags }) => tags?.name === name),
     get: async (id) => instances.get(id),
     list: async () => [...instances.values()],
+    ...powerOperations({
+      get: async (id) => instances.get(id),
+      async send(action, instance) {
+        powered.push({ action, id: instance.id })
+        instances.set(instance.id, {
+          ...instance,
+          state: action === 'stop' ? 'stopped' : 'running',
+          failure: undefined,
+        })
+      },
+    }),
     delete: async (id) => void instances.delete(id),
     release: async () => undefined,
     console: async () => 'the last line',
   }
-  return { cloud, created, instances }
+  return { cloud, created, powered, instances }
 }

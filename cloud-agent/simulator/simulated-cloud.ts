@@ -118,6 +118,29 @@ export class SimulatedCloud {
     return machine === undefined || machine.goneAt <= now ? undefined : this.#toInstance(machine)
   }
 
+  /** Powers on a stopped machine. */
+  start(id: string): void {
+    if (this.machines.get(id)?.state === 'stopped') this.#setPower(id, 'running')
+  }
+
+  /** Powers off a machine. It stays unreachable until it is started. */
+  stop(id: string): void {
+    this.#setPower(id, 'stopped')
+  }
+
+  /** Reboots a machine, which also ends an error state or a partition. */
+  reboot(id: string): void {
+    this.#setPower(id, 'running')
+  }
+
+  #setPower(id: string, state: 'running' | 'stopped'): void {
+    const machine = this.machines.get(id)
+    if (machine === undefined || machine.state === 'ending') return
+    this.changes += 1
+    machine.state = state
+    machine.silentUntil = state === 'stopped' ? Number.POSITIVE_INFINITY : 0
+  }
+
   delete(id: string, now: number): void {
     const machine = this.machines.get(id)
     if (machine === undefined || machine.state === 'ending') return

@@ -34,7 +34,23 @@ export interface Cloud {
    * incomplete.
    */
   list(signal: AbortSignal): Promise<readonly Instance[]>
-  /** Requests deletion of an instance. Succeeds if it is already gone or terminating. */
+  /**
+   * Powers on a stopped instance, or resumes a paused, suspended or shelved one. Succeeds if it is already running or
+   * starting. Like `stop` and `reboot`, it may resolve before the instance has changed state: `get` shows the outcome.
+   *
+   * @throws {CloudError} unavailable - the instance is still stopping; invalid - it is gone or being deleted
+   */
+  start(id: string, signal: AbortSignal): Promise<void>
+  /** Shuts an instance down and keeps its disk. Succeeds if it is already stopped or stopping. */
+  stop(id: string, signal: AbortSignal): Promise<void>
+  /** Reboots an instance, even if its guest hangs, and keeps its disk. A stopped instance is started. */
+  reboot(id: string, signal: AbortSignal): Promise<void>
+  /**
+   * Requests deletion of an instance. Succeeds if it is already gone or terminating. Callers repeat it until `get`
+   * confirms that the instance is gone.
+   *
+   * @throws {CloudError} with the cloud's own message, if it refuses or if an earlier deletion has failed
+   */
   delete(id: string, signal: AbortSignal): Promise<void>
   /**
    * Deletes the other resources created for these tags (ports, addresses, disks, seed images). Called once the
@@ -93,6 +109,11 @@ export interface CreateRequest {
   readonly isPublic: boolean
   /** Whether to request a spot instance. */
   readonly isSpot: boolean
+  /**
+   * Whether the disk must survive a power-off, a stop and a reboot. Drivers reject the request as `invalid` if they
+   * cannot guarantee that, as for a spot instance. @default false
+   */
+  readonly keepsDisk?: boolean
   /** The reservation from an earlier attempt for the same record, if any. */
   readonly reservation: Reservation | undefined
   reserve(reservation: Reservation): Promise<void>
@@ -100,14 +121,15 @@ export interface CreateRequest {
 
 /**
  * The state of an instance according to its cloud.
- * - `starting`: it is being provisioned
+ * - `starting`: it is being provisioned, powered on or rebooted
  * - `running`: it is powered on, which does not imply that it is healthy
- * - `stopped`: it is powered off, but still exists and incurs costs
- * - `failed`: it will never run
+ * - `stopping`: it is shutting down, and cannot be started yet
+ * - `stopped`: it is powered off, paused, suspended or shelved, but still has its disk and incurs costs
+ * - `failed`: it is in the cloud's error state. If it ever ran, its disk may be intact (see `isDestroyed`)
  * - `ending`: it is being deleted
  * - `unknown`: the cloud cannot determine the state right now
  */
-export type InstanceState = 'starting' | 'running' | 'stopped' | 'failed' | 'ending' | 'unknown'
+export type InstanceState = 'starting' | 'running' | 'stopping' | 'stopped' | 'failed' | 'ending' | 'unknown'
 
 /** An instance as reported by its cloud. */
 export interface Instance {
@@ -117,6 +139,8 @@ export interface Instance {
   readonly state: InstanceState
   /** Why the instance failed or was terminated by the cloud. */
   readonly failure: InstanceFailure | undefined
+  /** True if the cloud itself has destroyed a `failed` instance and its disk, and shows it only to report why. */
+  readonly isDestroyed?: boolean
   /** Private addresses first, then public ones. */
   readonly addresses: readonly string[]
   /** Epoch milliseconds, by the cloud's clock. */

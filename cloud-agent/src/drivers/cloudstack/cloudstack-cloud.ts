@@ -4,11 +4,12 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { type Static, Type } from 'typebox'
 import type { Cloud, CreateRequest, Instance } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
+import { powerOperations } from '../../cloud/power.ts'
 import { createCloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { readKeys } from '../settings/credentials-file.ts'
 import { type CloudstackClient, createCloudstackClient, isNotFound, type Parameters } from './cloudstack-client.ts'
-import { failureOf } from './cloudstack-error.ts'
+import { jobError } from './cloudstack-error.ts'
 import type { CloudstackSettings } from './cloudstack-settings.ts'
 import {
   Account,
@@ -28,9 +29,7 @@ const MAX_USER_DATA_BYTES = 24 * 1024
 const MAX_JOBS = 10_000
 
 const DeployResponse = Type.Object({ id: Type.String({ minLength: 1 }), jobid: Type.Optional(Type.String()) })
-const Job = Type.Object({ jobstatus: Type.Number(), jobresult: Type.Optional(Type.Unknown()) })
 const Zone = Type.Object({ id: Type.String({ minLength: 1 }), name: Type.String() })
-const JOB_FAILED = 2
 
 /**
  * Opens the driver for one account or project in one CloudStack zone.
@@ -65,6 +64,11 @@ export function createCloudstackCloud(client: CloudstackClient, settings: Clouds
     instance.state === 'failed'
       ? { ...instance, failure: await readFailure(client, jobs.get(instance.id), signal) }
       : instance
+  const get = async (id: string, signal: AbortSignal) => {
+    const found = await ignoreNotFound(listMachines({ id }, signal))
+    const instance = found?.find((item) => item.id === id)
+    return instance === undefined ? undefined : withFailure(instance, signal)
+  }
 
   return {
     traits: { maxUserDataBytes: MAX_USER_DATA_BYTES, isCreateRepeatable: true, hasConsoles: false, hasSpot: false },
@@ -98,11 +102,11 @@ export function createCloudstackCloud(client: CloudstackClient, settings: Clouds
     },
     find: async ({ name }, _reservation, signal) =>
       Promise.all((await find(name, signal)).map((instance) => withFailure(instance, signal))),
-    async get(id, signal) {
-      const found = await ignoreNotFound(listMachines({ id }, signal))
-      const instance = found?.find((item) => item.id === id)
-      return instance === undefined ? undefined : withFailure(instance, signal)
-    },
+    get,
+    ...powerOperations({
+      get,
+      send: (action, { id }, signal) => client.run(`${action}VirtualMachine`, { id }, signal),
+    }),
     list: async (signal) =>
       (await listMachines({ keyword: 'muster-' }, signal)).filter(({ tags }) => tags !== undefined),
     async delete(id, signal) {
@@ -160,9 +164,9 @@ async function ignoreNotFound<T>(response: Promise<T>): Promise<T | undefined> {
 }
 
 async function readFailure(client: CloudstackClient, jobid: string | undefined, signal: AbortSignal) {
-  if (jobid === undefined) return failureOf(undefined)
-  const job = decodeResponse(Job, await client.call('queryAsyncJobResult', { jobid }, signal), 'CloudStack')
-  return failureOf(job.jobstatus === JOB_FAILED ? job.jobresult : undefined)
+  const job = jobid === undefined ? undefined : await client.job(jobid, signal)
+  const { code, message } = job?.type === 'failed' ? job.error : jobError(undefined)
+  return { code, message }
 }
 
 /** Reads the configured project, or else the account that the key belongs to. */

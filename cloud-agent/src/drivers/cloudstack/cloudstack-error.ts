@@ -1,5 +1,4 @@
 import { parseJson } from '@muster/protocol/encoding/json.ts'
-import type { InstanceFailure } from '../../cloud/cloud.ts'
 import { CloudError, type CloudErrorCode, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
 import { clockSkew } from '../../http/clock-skew.ts'
 import type { CloudResponse } from '../../http/cloud-http.ts'
@@ -26,11 +25,13 @@ export function toCloudError(response: CloudResponse, isRepeatable: boolean, now
   return new CloudError(code, `CloudStack returned ${errorcode}: ${message}`, hint === undefined ? {} : { hint })
 }
 
-/** Extracts the failure from the result of an async job. */
-export function failureOf(result: unknown): InstanceFailure {
+/** Converts the result of a failed asynchronous job to a `CloudError`. */
+export function jobError(result: unknown): CloudError {
   const { errorcode = 530, errortext = 'no reason given' } = reasonOf(result)
   const message = extractMessage(errortext)
-  return { code: codeOf(errorcode, message, true), message }
+  const code = codeOf(errorcode, message, true)
+  const hint = HINTS[code]
+  return new CloudError(code, message, hint === undefined ? {} : { hint })
 }
 
 function codeOf(errorcode: number, message: string, isRepeatable: boolean): CloudErrorCode {

@@ -72,7 +72,7 @@ const STATES: Readonly<Record<string, InstanceState>> = {
   Starting: 'starting',
   Running: 'running',
   Migrating: 'running',
-  Stopping: 'stopped',
+  Stopping: 'stopping',
   Stopped: 'stopped',
   Error: 'failed',
   Expunging: 'ending',

@@ -22,7 +22,7 @@ export interface ListedInstance extends Instance {
   /** Terminated by its owner, through the API or by shutting down. Muster treats it as gone. */
   readonly isGone: boolean
   /** Terminated for any reason. */
-  readonly isTerminated: boolean
+  readonly isDestroyed: boolean
 }
 
 /** Decodes one page of instances, skipping entries without an ID. */
@@ -43,7 +43,7 @@ function decodeInstance(instance: Ec2Instance, id: string): ListedInstance {
     addresses: addressesOf(instance),
     createdAt: instance.LaunchTime?.getTime(),
     isGone: isTerminated && failure === undefined,
-    isTerminated,
+    isDestroyed: isTerminated,
   }
 }
 
@@ -54,6 +54,7 @@ function stateOf(name: InstanceStateName | undefined): InstanceState {
     case 'running':
       return 'running'
     case 'stopping':
+      return 'stopping'
     case 'stopped':
       return 'stopped'
     case 'shutting-down':

@@ -3,6 +3,7 @@ import type { Image as Ec2Image, InstanceTypeInfo } from '@aws-sdk/client-ec2'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Cloud } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
+import { powerOperations } from '../../cloud/power.ts'
 import { createCloudHttp } from '../../http/cloud-http.ts'
 import { AGENT_TAG, decodeFlavors, decodeImages, decodeInstances, type ListedInstance } from './decode.ts'
 import { createEc2Client, openKeyFile, type SendEc2Request } from './ec2-client.ts'
@@ -49,7 +50,11 @@ export function createEc2Cloud(call: SendEc2Request, settings: Ec2Settings, cloc
     })
   }
   /** An instance that EC2 terminated stays visible, with its reason, until the agent deletes it. */
-  const isGone = ({ id, isGone, isTerminated }: ListedInstance) => isGone || (isTerminated && deletedIds.has(id))
+  const isGone = ({ id, isGone, isDestroyed }: ListedInstance) => isGone || (isDestroyed && deletedIds.has(id))
+  const get = async (id: string, signal: AbortSignal) => {
+    const found = await describeInstance(call, id, signal)
+    return found === undefined || isGone(found) ? undefined : found
+  }
 
   return {
     traits: { maxUserDataBytes: MAX_USER_DATA_BYTES, isCreateRepeatable: true, hasConsoles: true, hasSpot: true },
@@ -77,13 +82,19 @@ export function createEc2Cloud(call: SendEc2Request, settings: Ec2Settings, cloc
       const found = await listBy({ Name: 'tag:Name', Values: [name] }, [], signal)
       return found.filter((instance) => instance.tags?.name === name && !isGone(instance))
     },
-    async get(id, signal) {
-      const found = await describeInstance(call, id, signal)
-      return found === undefined || isGone(found) ? undefined : found
-    },
+    get,
+    ...powerOperations({
+      get,
+      async send(action, { id }, signal) {
+        const input = { InstanceIds: [id] }
+        if (action === 'start') await call((ec2, options) => ec2.startInstances(input, options), signal)
+        else if (action === 'stop') await call((ec2, options) => ec2.stopInstances(input, options), signal)
+        else await call((ec2, options) => ec2.rebootInstances(input, options), signal)
+      },
+    }),
     async list(signal) {
       const listed = await listBy({ Name: 'tag-key', Values: [AGENT_TAG] }, LISTED_STATES, signal)
-      return listed.filter(({ tags, isTerminated }) => tags !== undefined && !isTerminated)
+      return listed.filter(({ tags, isDestroyed }) => tags !== undefined && !isDestroyed)
     },
     async delete(id, signal) {
       await ignoreNotFound(call((ec2, options) => ec2.terminateInstances({ InstanceIds: [id] }, options), signal))

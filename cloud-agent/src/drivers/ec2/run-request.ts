@@ -1,18 +1,27 @@
 import type { Image as Ec2Image, RunInstancesCommandInput, TagSpecification } from '@aws-sdk/client-ec2'
 import type { CreateRequest } from '../../cloud/cloud.ts'
+import { CloudError } from '../../cloud/cloud-error.ts'
 import { AGENT_TAG } from './decode.ts'
 import type { Ec2Settings } from './ec2-settings.ts'
 
 /**
  * Builds the `RunInstances` request. It must be deterministic: the instance name is the idempotency token, and EC2
  * rejects a reused token with different parameters.
+ *
+ * @throws {CloudError} invalid - the disk must be kept, but EC2 could not stop such an instance
  */
 export function runInstancesRequest(
   request: CreateRequest,
   image: Ec2Image,
   settings: Ec2Settings,
 ): RunInstancesCommandInput {
-  const { tags, flavor, userData, isSpot } = request
+  const { tags, flavor, userData, isSpot, keepsDisk = false } = request
+  if (keepsDisk && isSpot) throw new CloudError('invalid', 'A machine that keeps its disk cannot be a spot instance')
+  if (keepsDisk && image.RootDeviceType === 'instance-store') {
+    throw new CloudError('invalid', `Image ${request.image} boots from an instance store, which a stop would erase`, {
+      hint: 'Use an EBS-backed image.',
+    })
+  }
   return {
     ImageId: request.image,
     InstanceType: flavor as NonNullable<RunInstancesCommandInput['InstanceType']>,
@@ -20,8 +29,8 @@ export function runInstancesRequest(
     MaxCount: 1,
     ClientToken: tags.name,
     UserData: Buffer.from(userData.reveal()).toString('base64'),
-    // The default is `stop`, which would keep incurring costs after a machine shuts itself down.
-    InstanceInitiatedShutdownBehavior: 'terminate',
+    // A stopped machine keeps incurring costs for its volumes.
+    InstanceInitiatedShutdownBehavior: keepsDisk ? 'stop' : 'terminate',
     // Require IMDSv2: the user-data contains a join token, which a misconfigured proxy on the machine could otherwise
     // leak.
     MetadataOptions: { HttpTokens: 'required' },

@@ -55,18 +55,24 @@ const STATES: Readonly<Record<string, InstanceState>> = {
   Running: 'running',
   Ready: 'running',
   Thawed: 'running',
-  Stopping: 'stopped',
+  Stopping: 'stopping',
   Stopped: 'stopped',
-  Freezing: 'stopped',
+  Freezing: 'stopping',
   Frozen: 'stopped',
 }
 
+/** An instance with the server's own status, such as `Frozen`. */
+export interface IncusInstance extends Instance {
+  readonly status: string
+}
+
 /** Decodes an instance, using its name as the ID. Statuses such as `Error` and `Aborting` map to `unknown`. */
-export function decodeInstance({ name, status, created_at, config, state }: Static<typeof InstanceRow>): Instance {
+export function decodeInstance({ name, status, created_at, config, state }: Static<typeof InstanceRow>): IncusInstance {
   const createdAt = Date.parse(created_at ?? '')
   const nics = Object.values(state?.network ?? {})
   return {
     id: name,
+    status,
     tags: tagsOf(name, config?.[AGENT_KEY]),
     state: STATES[status] ?? 'unknown',
     failure: undefined,

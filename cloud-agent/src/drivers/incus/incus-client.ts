@@ -131,3 +131,8 @@ function bodyOf(
   // A proxy's page can have a success status too.
   throw toCloudError(response, { isRepeatable, secrets })
 }
+
+/** Returns the path of an instance below `/1.0`. */
+export function instancePath(id: string): string {
+  return `/instances/${encodeURIComponent(id)}`
+}

@@ -3,15 +3,25 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
-import type { Cloud, CloudCatalog, Instance } from '../../cloud/cloud.ts'
+import type { Cloud, CloudCatalog } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
+import { powerOperations } from '../../cloud/power.ts'
 import { createCloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { readCredentialsFile } from '../settings/credentials-file.ts'
-import { decodeImage, decodeInstance, decodeQuota, ImageRow, InstanceRow, ProjectState } from './decode.ts'
-import { createIncusClient, type IncusClient } from './incus-client.ts'
+import {
+  decodeImage,
+  decodeInstance,
+  decodeQuota,
+  ImageRow,
+  type IncusInstance,
+  InstanceRow,
+  ProjectState,
+} from './decode.ts'
+import { createIncusClient, type IncusClient, instancePath } from './incus-client.ts'
 import { flavorsOf, type IncusSettings } from './incus-settings.ts'
 import { instanceRequest } from './instance-request.ts'
+import { changeState, sendPowerAction } from './power.ts'
 
 /** Maximum user-data size. Incus has no limit, and this is more than any context needs. */
 const MAX_USER_DATA_BYTES = 1024 * 1024
@@ -56,18 +66,18 @@ export function createIncusCloud(
 ): Cloud {
   /** Instances that are being created. The server reports them as stopped until they are started. */
   const creating = new Set<string>()
-  const instanceOf = (row: unknown): Instance => {
+  const instanceOf = (row: unknown): IncusInstance => {
     const instance = decodeInstance(decodeResponse(InstanceRow, row, SERVER_LABEL))
     return instance.state === 'stopped' && creating.has(instance.id) ? { ...instance, state: 'starting' } : instance
   }
   const get = async (id: string, signal: AbortSignal) => {
-    const row = await client.call({ path: pathOf(id), query: { recursion: '1' } }, signal)
+    const row = await client.call({ path: instancePath(id), query: { recursion: '1' } }, signal)
     return row === undefined ? undefined : instanceOf(row)
   }
   const remove = async (id: string, signal: AbortSignal) => {
     // A running or frozen instance cannot be deleted.
-    await changeState(client, id, 'stop', signal)
-    await client.run({ method: 'DELETE', path: pathOf(id) }, signal)
+    await changeState(client, id, { action: 'stop', force: true }, signal)
+    await client.run({ method: 'DELETE', path: instancePath(id) }, signal)
   }
 
   return {
@@ -92,7 +102,7 @@ export function createIncusCloud(
         } else if (previous.tags?.agent !== agent) {
           throw new CloudError('conflict', `The instance ${name} belongs to another agent`)
         }
-        if (previous?.state !== 'running') await changeState(client, name, 'start', signal)
+        if (previous?.state !== 'running') await changeState(client, name, { action: 'start' }, signal)
         return name
       } finally {
         creating.delete(name)
@@ -103,6 +113,7 @@ export function createIncusCloud(
       return found === undefined ? [] : [found]
     },
     get,
+    ...powerOperations({ get, send: (action, instance, signal) => sendPowerAction(client, action, instance, signal) }),
     async list(signal) {
       const rows = await client.call({ path: '/instances', query: { recursion: '2' } }, signal)
       return decodeResponse(Type.Array(Type.Unknown()), rows, SERVER_LABEL)
@@ -113,24 +124,10 @@ export function createIncusCloud(
     // An instance that was created but failed to start still consumes quota.
     release: ({ name }, _reservation, signal) => remove(name, signal),
     async console(id, signal) {
-      const text = await client.text(`${pathOf(id)}/console`, signal)
+      const text = await client.text(`${instancePath(id)}/console`, signal)
       return text === undefined || text === '' ? undefined : text.trimEnd().split('\n').slice(-CONSOLE_LINES).join('\n')
     },
   }
-}
-
-function pathOf(id: string): string {
-  return `/instances/${encodeURIComponent(id)}`
-}
-
-/** Starts or stops an instance. Succeeds if it is already in that state or does not exist. */
-async function changeState(client: IncusClient, id: string, action: 'start' | 'stop', signal: AbortSignal) {
-  const body = { action, force: action === 'stop', timeout: -1 }
-  const request = { method: 'PUT', path: `${pathOf(id)}/state`, body, isRepeatable: action === 'stop' } as const
-  await client.run(request, signal).catch((error: unknown) => {
-    if (error instanceof CloudError && /already (running|stopped)/i.test(error.message)) return
-    throw error
-  })
 }
 
 async function readCatalog(

@@ -28,6 +28,8 @@ export async function instanceRequest(
   return {
     name: tags.name,
     type,
+    // An ephemeral instance would be deleted when it stops.
+    ephemeral: false,
     source: { type: 'image', fingerprint },
     profiles: settings.profiles,
     config: {

@@ -4,6 +4,7 @@ import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Cloud, Image, Instance, Quota } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
+import { powerOperations } from '../../cloud/power.ts'
 import { type CloudHttp, createCloudHttp } from '../../http/cloud-http.ts'
 import { readCredentialsFile } from '../settings/credentials-file.ts'
 import { createOpennebulaClient, type OpennebulaClient, type PoolEntry } from './opennebula-client.ts'
@@ -19,6 +20,8 @@ const OWNED_BY_USER = -3
 const ALL_READABLE = -2
 const NOT_DONE = -1
 const CURRENT_USER = -1
+/** A plain `reboot` only signals the guest, which does not help one that hangs. */
+const POWER_ACTIONS = { start: 'resume', stop: 'poweroff', reboot: 'reboot-hard' } as const
 
 /**
  * Opens the driver for one OpenNebula user.
@@ -54,6 +57,8 @@ export function createOpennebulaCloud(
   http: CloudHttp,
 ): Cloud {
   const client = createOpennebulaClient(settings.endpoint, session, http)
+  /** VMs that were sent a shutdown request. One that ignores it returns to RUNNING, and is then powered off. */
+  const shutDownIds = new Set<string>()
   const get = async (id: string, signal: AbortSignal): Promise<Instance | undefined> => {
     const call = { method: 'one.vm.info', parameters: [Number(id)], toleratedCodes: [NOT_FOUND] }
     const response = await client.call(call, signal)
@@ -89,8 +94,20 @@ export function createOpennebulaCloud(
     },
     find: async ({ name }, _, signal) => (await list(signal)).filter(({ tags }) => tags?.name === name),
     get,
+    ...powerOperations({
+      get,
+      async send(action, { id, state }, signal) {
+        const name = action === 'stop' && shutDownIds.has(id) ? 'poweroff-hard' : POWER_ACTIONS[action]
+        // A VM whose state is unknown cannot be reset, but it can be booted again.
+        const parameters = [action === 'reboot' && state === 'unknown' ? POWER_ACTIONS.start : name, Number(id)]
+        await client.call({ method: 'one.vm.action', parameters }, signal)
+        if (action === 'stop') shutDownIds.add(id)
+        else shutDownIds.delete(id)
+      },
+    }),
     list,
     async delete(id, signal) {
+      shutDownIds.delete(id)
       const call = { method: 'one.vm.action', parameters: ['terminate-hard', Number(id)] }
       const response = await client.call({ ...call, toleratedCodes: [NOT_FOUND, WRONG_STATE] }, signal)
       if (response !== undefined) return

@@ -3,6 +3,7 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
 import type { Cloud, CreateRequest } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
+import { powerOperations } from '../../cloud/power.ts'
 import { type CloudHttp, createCloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { readCredentialsFile } from '../settings/credentials-file.ts'
@@ -17,7 +18,7 @@ import {
 } from './openstack-credentials.ts'
 import type { OpenstackSettings } from './openstack-settings.ts'
 import { createPorts } from './ports.ts'
-import { instanceOf, isSoftDeleted, MUSTER_TAG, novaTagsOf } from './servers.ts'
+import { instanceOf, isSoftDeleted, MUSTER_TAG, novaTagsOf, powerRequest } from './servers.ts'
 
 /** Maximum user-data size. Nova accepts 65535 characters of base64. */
 const MAX_USER_DATA_BYTES = 49_149
@@ -104,6 +105,13 @@ export function createOpenstackCloud(
       return found === undefined ? [] : [found]
     },
     get,
+    ...powerOperations({
+      get,
+      async send(action, server, signal) {
+        const path = `/servers/${encodeURIComponent(server.id)}/action`
+        await client.call({ service: 'compute', method: 'POST', path, body: powerRequest(action, server) }, signal)
+      },
+    }),
     list: (signal) => listTagged(MUSTER_TAG, signal),
     async delete(id, signal) {
       const server = await getServer(id, signal)

@@ -1,6 +1,7 @@
 import { type Static, Type } from 'typebox'
 import type { Instance, InstanceState, InstanceTags } from '../../cloud/cloud.ts'
 import { isInstanceName } from '../../cloud/instance-name.ts'
+import type { PowerAction } from '../../cloud/power.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { failureOf } from './openstack-error.ts'
 
@@ -29,13 +30,19 @@ export function novaTagsOf({ name, agent }: InstanceTags): readonly string[] {
   return [MUSTER_TAG, name, AGENT_TAG + agent]
 }
 
+/** An instance with Nova's own status, such as `SHELVED`. */
+export interface NovaInstance extends Instance {
+  readonly status: string
+}
+
 /** Converts a Nova server to an instance. @throws {CloudError} unavailable */
-export function instanceOf(value: unknown): Instance {
+export function instanceOf(value: unknown): NovaInstance {
   const server = decodeResponse(Server, value, 'compute')
   const createdAt = Date.parse(server.created ?? '')
   const state = stateOf(server)
   return {
     id: server.id,
+    status: server.status,
     tags: tagsOf(server.tags ?? []),
     state,
     failure: state === 'failed' ? failureOf(server.fault) : undefined,
@@ -57,6 +64,8 @@ function tagsOf(tags: readonly string[]): InstanceTags | undefined {
 
 const STATES: Readonly<Record<string, InstanceState>> = {
   BUILD: 'starting',
+  REBOOT: 'starting',
+  HARD_REBOOT: 'starting',
   ERROR: 'failed',
   DELETED: 'ending',
   SOFT_DELETED: 'ending',
@@ -69,9 +78,47 @@ const STATES: Readonly<Record<string, InstanceState>> = {
   UNKNOWN: 'unknown',
 }
 
-/** Unlisted statuses (REBOOT, MIGRATING, RESIZE, …) count as running. */
+/** The status keeps its old value while one of these tasks runs. */
+const TASK_STATES: Readonly<Record<string, InstanceState>> = {
+  deleting: 'ending',
+  'soft-deleting': 'ending',
+  'powering-off': 'stopping',
+  pausing: 'stopping',
+  suspending: 'stopping',
+  shelving: 'stopping',
+  shelving_image_pending_upload: 'stopping',
+  shelving_image_uploading: 'stopping',
+  shelving_offloading: 'stopping',
+  'powering-on': 'starting',
+  unpausing: 'starting',
+  resuming: 'starting',
+  unshelving: 'starting',
+  spawning: 'starting',
+}
+
+/** Unlisted statuses (MIGRATING, RESIZE, …) count as running. */
 function stateOf({ status, 'OS-EXT-STS:task_state': task }: Static<typeof Server>): InstanceState {
-  return task === 'deleting' || task === 'soft-deleting' ? 'ending' : (STATES[status] ?? 'running')
+  const taskState = TASK_STATES[task ?? '']
+  // A task that was interrupted stays recorded on a server in ERROR.
+  if (status === 'ERROR' && taskState !== 'ending') return 'failed'
+  return taskState ?? STATES[status] ?? 'running'
+}
+
+/** Each way of stopping a server has its own way back. */
+const START_ACTIONS: Readonly<Record<string, string>> = {
+  PAUSED: 'unpause',
+  SUSPENDED: 'resume',
+  SHELVED: 'unshelve',
+  SHELVED_OFFLOADED: 'unshelve',
+}
+
+/** Builds the body of `POST /servers/ID/action`. */
+export function powerRequest(action: PowerAction, { status }: NovaInstance): object {
+  if (action === 'stop') return { 'os-stop': null }
+  // Only a hard reboot leaves ERROR. A soft one becomes hard by itself if the guest does not respond.
+  if (status === 'ERROR') return { reboot: { type: 'HARD' } }
+  if (action === 'reboot') return { reboot: { type: status === 'ACTIVE' ? 'SOFT' : 'HARD' } }
+  return { [START_ACTIONS[status] ?? 'os-start']: null }
 }
 
 function addressesOf({ addresses = {} }: Static<typeof Server>): readonly string[] {

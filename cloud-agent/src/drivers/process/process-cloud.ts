@@ -7,6 +7,7 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Cloud, CreateRequest, Instance, InstanceTags } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { isInstanceName } from '../../cloud/instance-name.ts'
+import { type PowerAction, powerOperations } from '../../cloud/power.ts'
 import { killProcess, requireProgram, startAgent } from './agent-process.ts'
 import { writeMachineRoot } from './machine-root.ts'
 
@@ -25,7 +26,9 @@ interface InstanceFile {
   readonly createdAt: number
   /** The machine's own loopback address. */
   readonly address: string
-  readonly process: ProcessIdentity | undefined
+  readonly keepsDisk: boolean
+  /** Undefined while the machine is stopped. */
+  readonly process?: ProcessIdentity | undefined
 }
 
 const INSTANCE_FILE = 'instance.json'
@@ -76,6 +79,7 @@ export function createProcessCloud(settings: ProcessCloudSettings, clock: Clock)
     },
     find: async ({ name }) => [await get(name)].filter((instance) => instance !== undefined),
     get,
+    ...powerOperations({ get, send: (action, { id }) => changePower(folderOf(id), action, settings, clock) }),
     list,
     async delete(id) {
       const record = isInstanceName(id) ? await readInstanceFile(folderOf(id)) : undefined
@@ -100,24 +104,38 @@ async function createInstance(
 ): Promise<void> {
   const previous = await readInstanceFile(folder)
   if (previous?.process !== undefined) return
-  const { tags, userData } = request
-  const address = addressOf(tags.name)
+  const { tags, userData, keepsDisk = false } = request
   await mkdir(folder, { recursive: true, mode: 0o700 })
   await writeMachineRoot(join(folder, 'root'), { name: tags.name, userData })
-  const record = { tags, createdAt: clock.now(), address }
+  const record = { tags, createdAt: clock.now(), address: addressOf(tags.name), keepsDisk }
   await replaceFile(join(folder, INSTANCE_FILE), JSON.stringify(record))
+  await boot(folder, record, agentProgram)
+}
+
+async function changePower(folder: string, action: PowerAction, { agentProgram }: ProcessCloudSettings, clock: Clock) {
+  const record = await readInstanceFile(folder)
+  if (record === undefined) return
+  if (record.process !== undefined) await killProcess(record.process, clock)
+  if (action === 'stop')
+    await replaceFile(join(folder, INSTANCE_FILE), JSON.stringify({ ...record, process: undefined }))
+  else await boot(folder, record, agentProgram)
+}
+
+async function boot(folder: string, record: InstanceFile, agentProgram: string): Promise<void> {
   const saveProcess = (process: ProcessIdentity) =>
     replaceFile(join(folder, INSTANCE_FILE), JSON.stringify({ ...record, process }))
-  await startAgent(agentProgram, { folder, address, saveProcess })
+  await startAgent(agentProgram, { folder, address: record.address, saveProcess })
 }
 
 async function readInstance(folder: string, id: string): Promise<Instance | undefined> {
   const record = await readInstanceFile(folder)
   if (record === undefined) return undefined
-  const { tags, createdAt, address, process } = record
+  const { tags, createdAt, address, process, keepsDisk } = record
   const common = { id, tags, createdAt, addresses: [address] }
   if (process === undefined) return { ...common, state: 'stopped', failure: undefined }
   if (await isRunning(process)) return { ...common, state: 'running', failure: undefined }
+  // The process exits when the machine powers off.
+  if (keepsDisk) return { ...common, state: 'stopped', failure: undefined }
   return {
     ...common,
     state: 'failed',

@@ -1,7 +1,7 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { describe, expect, test } from 'vitest'
-import { failureOf, toCloudError } from '../../../src/drivers/cloudstack/cloudstack-error.ts'
+import { jobError, toCloudError } from '../../../src/drivers/cloudstack/cloudstack-error.ts'
 import { CLOUDSTACK_FIELDS } from '../../../src/drivers/cloudstack/cloudstack-settings.ts'
 import { decodeFlavors, decodeImages, decodeInstance, decodeQuota } from '../../../src/drivers/cloudstack/decode.ts'
 import { signedQuery } from '../../../src/drivers/cloudstack/sign.ts'
@@ -128,7 +128,7 @@ describe('a CloudStack error', () => {
   })
 
   test('from an async job is classified the same way', () => {
-    expect(failureOf({ errorcode: 533, errortext: 'no room' })).toEqual({ code: 'capacity', message: 'no room' })
-    expect(failureOf(undefined)).toEqual({ code: 'unavailable', message: 'no reason given' })
+    expect(jobError({ errorcode: 533, errortext: 'no room' })).toMatchObject({ code: 'capacity', message: 'no room' })
+    expect(jobError(undefined)).toMatchObject({ code: 'unavailable', message: 'no reason given' })
   })
 })

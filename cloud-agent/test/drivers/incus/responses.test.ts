@@ -37,6 +37,7 @@ describe('an Incus instance', () => {
   test('is decoded with its tags, address and creation time', () => {
     expect(decodeInstance(INSTANCE)).toEqual({
       id: TAGS.name,
+      status: 'Running',
       tags: TAGS,
       state: 'running',
       failure: undefined,

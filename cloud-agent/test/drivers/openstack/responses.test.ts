@@ -30,6 +30,7 @@ describe('a Nova server', () => {
   test('is decoded with its tags, and with the private address first', () => {
     expect(instanceOf(SERVER)).toEqual({
       id: 'f9a1',
+      status: 'ACTIVE',
       tags: TAGS,
       state: 'running',
       failure: undefined,
@@ -49,7 +50,7 @@ describe('a Nova server', () => {
     ['SOFT_DELETED', null, 'ending'],
     ['SHUTOFF', null, 'stopped'],
     ['SHELVED_OFFLOADED', null, 'stopped'],
-    ['HARD_REBOOT', 'reboot_started_hard', 'running'],
+    ['HARD_REBOOT', 'reboot_started_hard', 'starting'],
   ])('with status %s and task %s maps to %s', (status, task, state) => {
     expect(instanceOf({ ...SERVER, status, 'OS-EXT-STS:task_state': task }).state).toBe(state)
   })
