@@ -65,7 +65,7 @@ describe('an EC2 instance', () => {
 
   test.each([
     ['pending', 'starting'],
-    ['stopping', 'stopped'],
+    ['stopping', 'stopping'],
     ['stopped', 'stopped'],
     ['shutting-down', 'ending'],
     ['something new', 'unknown'],
