@@ -1,4 +1,5 @@
 import type { PasswordChange } from '@muster/protocol/wire/accounts/accounts.ts'
+import { requireNoGuestMachines } from '../clouds/change.ts'
 import { groupsOf } from '../fairness/groups.ts'
 import type { AccountPrincipal } from '../http/auth/principal.ts'
 import { ApiError } from '../http/errors/api-error.ts'
@@ -24,7 +25,7 @@ export interface OwnAccount {
    * Deletes the account and everything it owns, except its events.
    *
    * @param password - undefined if the session has reauthenticated
-   * @throws {ApiError} wrong-password, slow-down, confirmation-needed, cluster-deployed
+   * @throws {ApiError} wrong-password, slow-down, confirmation-needed, cluster-deployed, cloud-in-use
    */
   remove(password: string | undefined, by: AccountPrincipal, visitor: Visitor): Promise<void>
 }
@@ -82,6 +83,10 @@ async function deleteAccount(tx: Transaction, { accountId, login }: AccountPrinc
   const deployed = await tx.deployments.liveOf(accountId)
   // Otherwise no one could delete their machines.
   if (deployed.length > 0) throw new ApiError('cluster-deployed', `Clusters with machines: ${deployed.join(', ')}.`)
+  for (const cloud of await tx.clouds.ofOwner(accountId)) {
+    await requireNoGuestMachines(tx, cloud)
+    await tx.nameBindings.release(cloud.id)
+  }
   await tx.sessions.removeOfAccount(accountId)
   await tx.apiTokens.removeOfAccount(accountId)
   await tx.devices.removeApprovedBy(accountId)

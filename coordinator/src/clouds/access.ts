@@ -38,7 +38,7 @@ export async function findCloudUser(parts: Parts, by: AccountPrincipal, account:
   const found = await parts.store.write((tx) => resolveAudience(parts, tx, by, account))
   if (found === undefined) throw new ApiError('unknown-person')
   if (found.id === by.accountId) throw new ApiError('invalid-request', 'You already own it.')
-  if (found.isGroup) return { account }
+  if (found.isGroup) return found.id === account ? { account } : { account, id: found.id }
   const clients = (await latestKeyring(parts.store.read, found.id))?.clients ?? []
   return { account, id: found.id, clients: clients.map(({ signing, sealing }) => ({ signing, sealing })) }
 }

@@ -66,13 +66,39 @@ export async function changeCloud(
 
 /** Deletes a cloud and revokes its agent. @throws {ApiError} cloud-in-use */
 export async function removeCloud(parts: Parts, tx: Transaction, cloud: StoredCloud): Promise<void> {
-  const clusters = await tx.deployedClouds.usersOf(cloud.id)
+  const clusters = await tx.deployedClouds.usersOf(cloud.id, cloud.ownerId)
   if (clusters.length > 0)
     throw new ApiError('cloud-in-use', `Clusters that may still have machines there: ${clusters.join(', ')}.`)
+  await requireNoGuestMachines(tx, cloud)
   await tx.shares.endAll(cloud.id)
+  await tx.nameBindings.release(cloud.id)
   await tx.clouds.remove(cloud.id)
   tx.notify(cloudTopic(cloud.id))
   await emitCloudEvent(tx, cloud, { type: 'cloud-deleted', at: parts.clock.now() })
+}
+
+/**
+ * Requires that no other account has machines in a cloud, or is about to launch some. Only the cloud's agent can delete
+ * them. A guest cannot block the owner: she can revoke the access and delete the machines herself, or revoke an agent
+ * that will never report again.
+ *
+ * @throws {ApiError} cloud-in-use
+ */
+export async function requireNoGuestMachines(
+  tx: Transaction,
+  { id, ownerId, name, agent }: StoredCloud,
+): Promise<void> {
+  if (agent === null) return
+  const isShared = (await tx.shares.of(id)).length > 0
+  const deployed = (await tx.deployedClouds.guestsIn(id, ownerId)).filter(
+    ({ isServing, report }) => (isServing && isShared) || report.machines.some(({ phase }) => phase !== 'pending'),
+  )
+  const reported = (agent.report?.users ?? []).filter(({ machines }) => machines > 0)
+  const guests = new Set([...deployed.map(({ login }) => login), ...reported.map(({ account }) => account)])
+  if (guests.size === 0) return
+  throw new ApiError('cloud-in-use', `Guests who may still have machines in ${name}: ${[...guests].join(', ')}.`, {
+    hint: `Ask them to delete their clusters. Or revoke their access with "muster cloud unshare ${name} PERSON", and delete what is left with "muster cloud terminate ${name} --user PERSON".`,
+  })
 }
 
 /** Records an event about a cloud. @param event - `actor` defaults to the cloud's owner */

@@ -1,4 +1,4 @@
-import type { Right } from '@muster/protocol/wire/accounts/sharing.ts'
+import { type Right, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { CloudReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { CloudUser } from '@muster/protocol/wire/clusters/clouds.ts'
 import { nameAudiences } from '../sharing/audience.ts'
@@ -43,11 +43,12 @@ async function readDesiredShares(
   users: readonly CloudUser[],
 ): Promise<ReadonlyMap<string, Right>> {
   const { users: listed = [], heir } = (await tx.cloudAccess.of(cloudId))?.list ?? {}
-  const names = users.flatMap(({ account, isSigned }) => {
+  const names = users.flatMap(({ account, isSigned, isFormer }) => {
+    if (isFormer === true) return []
     if (isSigned !== true) return [account]
     return listed.flatMap((user) => (user.account === account ? [user.id ?? account] : []))
   })
-  const found = names.length === 0 ? [] : await findUsers(tx, names)
+  const found = await findUsers(tx, cloudId, names)
   const declined = await readDeclined(tx, cloudId, {
     // The agent's report can lag behind the list.
     use: [...found, ...listed.map(({ id }) => id)],
@@ -72,9 +73,25 @@ async function readDeclined(
   return declined.filter(isProposed)
 }
 
-/** Resolves accounts (by id or name), groups (`OWNER/NAME`) and identity provider groups (`PROVIDER:NAME`). */
-async function findUsers(tx: Transaction, names: readonly string[]): Promise<readonly string[]> {
-  const accounts = await tx.accounts.idsOf(names.filter((name) => !/[/:]/.test(name)))
-  const groups = await tx.groups.idsByName(names.filter((name) => name.includes('/') && !name.includes(':')))
-  return [...accounts, ...groups, ...names.filter((name) => name.includes(':'))]
+/**
+ * Resolves accounts (by id or login), groups (by id or `OWNER/NAME`) and identity provider groups (`PROVIDER:NAME`). A
+ * group's name stays bound to the first group that had it, for as long as the agent lists that name.
+ */
+async function findUsers(tx: Transaction, cloudId: string, names: readonly string[]): Promise<readonly string[]> {
+  const groupNames = names.filter((name) => name.includes('/') && !name.includes(':'))
+  const bound = new Map(await tx.nameBindings.all(cloudId))
+  for (const name of bound.keys()) if (!groupNames.includes(name)) await tx.nameBindings.release(cloudId, name)
+  for (const group of await tx.groups.namesOf(
+    await tx.groups.idsByName(groupNames.filter((name) => !bound.has(name))),
+  )) {
+    await tx.nameBindings.bind(cloudId, referenceOf(group), group.id)
+    bound.set(referenceOf(group), group.id)
+  }
+  const plain = names.filter((name) => !/[/:]/.test(name))
+  const groups = await tx.groups.namesOf([...plain, ...groupNames.flatMap((name) => bound.get(name) ?? [])])
+  return [
+    ...(await tx.accounts.idsOf(plain)),
+    ...groups.map(({ id }) => id),
+    ...names.filter((name) => name.includes(':')),
+  ]
 }

@@ -13,6 +13,7 @@ import type { StoredContext } from '../store/contexts/contexts.ts'
 import type { Transaction } from '../store/store.ts'
 import { inspectBody } from './body.ts'
 import { presentOne } from './present.ts'
+import { requireUnusedInMarket } from './published-names.ts'
 
 /** A machine that has not been seen for this long no longer counts as using a context. */
 const GONE_AFTER_MS = 30 * 86_400_000
@@ -45,6 +46,7 @@ export async function createContext(
   }
   await requireStorage(parts, tx, ownerId, latest.sizeBytes)
   if (!(await tx.contexts.insert(context))) throw new ApiError('name-taken')
+  await requireUnusedInMarket(tx, context)
   await tx.versions.insert(context.id, latest, body)
   const copy = { kind: COPIED_CONTEXTS, id: context.id }
   if (input.origin !== undefined) await noteOrigin(tx, { accountId: ownerId, requestedAt: now }, copy, input.origin)
@@ -105,6 +107,7 @@ export async function changeContext(
   if (name === context.name && description === context.description) return context
   if (name !== context.name) await requireUnpublished(tx, context)
   if (await tx.contexts.nameIsTaken(context.ownerId, name, context.id)) throw new ApiError('name-taken')
+  await requireUnusedInMarket(tx, { ...context, name })
   const at = parts.clock.now()
   const next = { ...context, name, description, revision: context.revision + 1, updatedAt: at }
   await updateOrFail(tx, next, context.revision)

@@ -4,6 +4,7 @@ import { indexEntry } from '../market/publish.ts'
 import type { SharedKind } from '../sharing/kind.ts'
 import { requireStorage } from '../storage-quota.ts'
 import type { StoredContext } from '../store/contexts/contexts.ts'
+import { requireUnusedInMarket } from './published-names.ts'
 
 /** Sharing and ownership transfer of contexts. */
 export const SHARED_CONTEXTS: SharedKind<StoredContext> = {
@@ -12,6 +13,7 @@ export const SHARED_CONTEXTS: SharedKind<StoredContext> = {
   scopes: { read: 'contexts:read', write: 'contexts:write' },
   find: (read, access, id) => read.contexts.find(access, id),
   async transferTo(parts, tx, context, ownerId) {
+    await requireUnusedInMarket(tx, { ...context, ownerId })
     if (await tx.contexts.nameIsTaken(ownerId, context.name, context.id)) {
       throw new ApiError('name-taken', `You already have a context named "${context.name}". Rename yours first.`)
     }

@@ -35,6 +35,7 @@ import { createOriginStore, type OriginStore } from './market/origins.ts'
 import type { Db } from './query.ts'
 import { createGroupInvitationStore, type GroupInvitationStore } from './sharing/group-invitations.ts'
 import { createGroupStore, type GroupStore } from './sharing/groups.ts'
+import { createNameBindingStore, type NameBindingStore } from './sharing/name-bindings.ts'
 import { createShareStore, type ShareStore } from './sharing/shares.ts'
 import { createEventStore, type EventStore } from './system/events.ts'
 import { createIdempotentReplyStore, type IdempotentReplyStore } from './system/idempotent-replies.ts'
@@ -78,6 +79,7 @@ export interface Repositories {
   readonly clusterHistory: ClusterHistoryStore
   readonly clusterLog: ClusterLogStore
   readonly clouds: CloudStore
+  readonly nameBindings: NameBindingStore
   readonly cloudAccess: CloudAccessStore
   readonly deployments: DeploymentStore
   readonly deployedClouds: DeployedCloudStore
@@ -131,6 +133,7 @@ export function createRepositories(db: Db, touched: Touched): Repositories {
     clusterHistory: createClusterHistoryStore(db),
     clusterLog: createClusterLogStore(db),
     clouds: createCloudStore(db),
+    nameBindings: createNameBindingStore(db),
     cloudAccess: createCloudAccessStore(db),
     deployments: createDeploymentStore(db),
     deployedClouds: createDeployedCloudStore(db),

@@ -123,7 +123,7 @@ export const ERROR_TABLE = {
     status: 409,
     title: 'This name is taken',
     hint: 'Choose another name.',
-    explanation: 'Another account already has this name.',
+    explanation: 'Another account has this name, or had it. The name of a deleted account is never reissued.',
   },
   'name-taken': {
     status: 409,

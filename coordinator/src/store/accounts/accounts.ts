@@ -1,4 +1,5 @@
 import type { Db } from '../query.ts'
+import { createNameBindingStore, LOGIN_SCOPE } from '../sharing/name-bindings.ts'
 
 /** A user account. Its sign-in methods are stored separately. */
 export interface StoredAccount {
@@ -17,7 +18,7 @@ const PUBLISHER_LOGIN = 'muster'
 
 /** Queries for accounts. */
 export interface AccountStore {
-  /** @returns false if the login is taken or reserved */
+  /** @returns false if the login is taken or reserved, or belonged to a deleted account */
   insert(account: StoredAccount): Promise<boolean>
   byLogin(login: string): Promise<StoredAccount | undefined>
   byId(id: string): Promise<StoredAccount | undefined>
@@ -27,7 +28,7 @@ export interface AccountStore {
   loginsOf(ids: readonly string[]): Promise<ReadonlyMap<string, string>>
   /** Records a sign-in at an identity provider, for accounts without a password. */
   prove(id: string, at: number): Promise<void>
-  /** Deletes the account. Everything that it owns must be deleted first. */
+  /** Deletes the account and retires its login. Everything that it owns must be deleted first. */
   remove(id: string): Promise<void>
   count(): Promise<number>
   /**
@@ -41,7 +42,9 @@ export interface AccountStore {
 export function createAccountStore(db: Db): AccountStore {
   const columns = ['id', 'login', 'created_at as createdAt'] as const
   const people = () => db.selectFrom('accounts').where('id', '!=', PUBLISHER_ID)
+  const bindings = createNameBindingStore(db)
   const add = async ({ id, login, createdAt }: StoredAccount) => {
+    if ((await bindings.idOf(LOGIN_SCOPE, login)) !== undefined) return false
     const result = await db
       .insertInto('accounts')
       .values({ id, login, created_at: createdAt })
@@ -68,7 +71,9 @@ export function createAccountStore(db: Db): AccountStore {
       await db.updateTable('accounts').set({ proven_at: at }).where('id', '=', id).execute()
     },
     async remove(id) {
-      await db.deleteFrom('accounts').where('id', '=', id).execute()
+      const row = await db.deleteFrom('accounts').where('id', '=', id).returning('login').executeTakeFirst()
+      if (row !== undefined) await bindings.bind(LOGIN_SCOPE, row.login, id)
+      await bindings.release(id)
     },
     async count() {
       const row = await people()

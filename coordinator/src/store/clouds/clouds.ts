@@ -68,6 +68,7 @@ export interface CloudStore {
   /** Returns the clouds that are marked online but have not been seen since `at`. */
   silentSince(at: number): Promise<readonly EnrolledCloud[]>
   remove(id: string): Promise<void>
+  ofOwner(ownerId: string): Promise<readonly StoredCloud[]>
   removeOfOwner(ownerId: string): Promise<number>
   catalog(id: string): Promise<LatestCatalog | undefined>
   saveCatalog(id: string, latest: LatestCatalog): Promise<void>
@@ -134,6 +135,7 @@ export function createCloudStore(db: Db): CloudStore {
     async remove(id) {
       await db.deleteFrom('clouds').where('id', '=', id).execute()
     },
+    ofOwner: async (ownerId) => (await from().where('owner_id', '=', ownerId).orderBy('name').execute()).map(fromRow),
     async removeOfOwner(ownerId) {
       const removed = await db.deleteFrom('clouds').where('owner_id', '=', ownerId).executeTakeFirst()
       return Number(removed.numDeletedRows)

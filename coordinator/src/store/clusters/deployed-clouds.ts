@@ -52,6 +52,15 @@ export interface CloudCluster
   readonly bytes: number
 }
 
+/** A cluster in a cloud that its owner does not own. */
+export interface GuestCluster {
+  /** The login of the cluster's owner. */
+  readonly login: string
+  /** Whether the cluster still uses the cloud, so that it may launch machines there. */
+  readonly isServing: boolean
+  readonly report: ClusterCloudReport
+}
+
 /** Queries for the clouds that each cluster is deployed in, and their agents' reports. */
 export interface DeployedCloudStore {
   ofCluster(clusterId: string): Promise<readonly StoredDeployedCloud[]>
@@ -64,6 +73,8 @@ export interface DeployedCloudStore {
    * @param ownerId - @default all owners
    */
   usersOf(cloudId: string, ownerId?: string): Promise<readonly string[]>
+  /** Returns the clusters of other accounts than `ownerId` in a cloud, including those that have written it off. */
+  guestsIn(cloudId: string, ownerId: string): Promise<readonly GuestCluster[]>
   /** Adds a cloud to a cluster, or updates its agent. The latest report is kept. */
   assign(part: Pick<StoredDeployedCloud, 'clusterId' | 'cloudId' | 'name' | 'peer'>): Promise<void>
   /** Stores the final revision for a cloud that was removed from the cluster. */
@@ -118,6 +129,21 @@ export function createDeployedCloudStore(db: Db): DeployedCloudStore {
         .orderBy('clusters.name')
       const own = ownerId === undefined ? query : query.where('clusters.owner_id', '=', ownerId)
       return (await own.execute()).map(({ name }) => name)
+    },
+    async guestsIn(cloudId, ownerId) {
+      const rows = await db
+        .selectFrom('deployed_clouds')
+        .innerJoin('deployments', 'deployments.cluster_id', 'deployed_clouds.cluster_id')
+        .innerJoin('accounts', 'accounts.id', 'deployments.owner_id')
+        .select(['login', 'deployed_clouds.state', 'deployed_clouds.report'])
+        .where('cloud_id', '=', cloudId)
+        .where('deployments.owner_id', '!=', ownerId)
+        .execute()
+      return rows.map(({ login, state, report }) => ({
+        login,
+        isServing: state === 'serving',
+        report: JSON.parse(report),
+      }))
     },
     async assign({ clusterId, cloudId, name, peer }) {
       const values = { name, peer, state: 'serving', farewell: null, farewell_revision: null } as const

@@ -11,6 +11,7 @@ export interface Tables extends ClusterTables, MarketTables {
   settings: SettingsTable
   counters: CountersTable
   accounts: AccountsTable
+  name_bindings: NameBindingsTable
   identities: IdentitiesTable
   provider_groups: ProviderGroupsTable
   sessions: SessionsTable
@@ -56,6 +57,12 @@ export interface AccountsTable {
   created_at: number
   /** Last sign-in at an identity provider; null for accounts that were made with a password. */
   proven_at: number | null
+}
+
+interface NameBindingsTable {
+  scope: string
+  name: string
+  id: string
 }
 
 interface IdentitiesTable {

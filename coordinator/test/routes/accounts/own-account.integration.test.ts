@@ -159,16 +159,11 @@ describe('a deleted account', () => {
     expect(JSON.stringify(events)).not.toContain(FACTS.agentVersion)
   })
 
-  test('frees its name, and the next holder inherits nothing', async () => {
+  test('retires its name, so that nobody inherits what refers to it', async () => {
     const testApp = await createTestApp()
-    const alice = await testApp.signUp('alice')
-    await remove(alice.call)
-    const next = await testApp.signUp('alice')
-    expect(next.id).not.toBe(alice.id)
-    for (const list of ['contexts', 'clusters', 'clouds', 'machines', 'tokens']) {
-      expect((await next.call('GET', `/api/v2/${list}`)).json).toEqual({ items: [] })
-    }
-    expect(await typesOf(testApp, next)).toEqual(['account-created', 'session-started'])
+    await remove((await testApp.signUp('alice')).call)
+    const body = { login: 'alice', password: PASSWORD }
+    expect((await createCall(testApp.app, {})('POST', '/api/v2/accounts', { body })).json['code']).toBe('login-taken')
   })
 
   test('needs its password', async () => {

@@ -1,7 +1,7 @@
 import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { expect, test } from 'vitest'
-import { bearer, createTestApp, listAt, pick, type TestPerson, textAt } from '../../test-app.ts'
+import { bearer, createTestApp, listAt, PASSWORD, pick, type TestPerson, textAt } from '../../test-app.ts'
 import {
   addCloud,
   CATALOG,
@@ -10,6 +10,8 @@ import {
   deploy,
   drawAgent,
   enroll,
+  machinesOf,
+  onceKey,
   ordersOf,
   REPORT,
   sendReport,
@@ -153,4 +155,44 @@ test('a cloud is open to the members of a group, and its agent learns through wh
   expect((await deploy(alice, cluster, { after: 1, machines: [workers(2, 'desy')] })).json['code']).toBe(
     'cloud-not-yours',
   )
+})
+
+test('a new group with the name of a deleted one gets no access until the agent lists that name anew', async () => {
+  const { alice, openTo } = await start()
+  const createGroup = () => alice.call('POST', '/api/v2/groups', { body: { name: 'pool' }, headers: onceKey() })
+  const first = textAt(await createGroup(), 'id')
+  await openTo('alice/pool')
+  expect(await namesFor(alice)).toEqual([['bob', 'desy']])
+  await alice.call('DELETE', `/api/v2/groups/${first}`)
+  expect((await createGroup()).status).toBe(201)
+  await openTo('alice/pool', 'carol')
+  expect(await namesFor(alice)).toEqual([])
+  await openTo('carol')
+  await openTo('alice/pool')
+  expect(await namesFor(alice)).toEqual([['bob', 'desy']])
+})
+
+test('a former guest whom the agent still lists has no access', async () => {
+  const { alice, cloud } = await start()
+  await sendReport(cloud, { report: { ...REPORT, users: [{ ...userOf('alice'), machines: 1, isFormer: true }] } })
+  expect(await namesFor(alice)).toEqual([])
+})
+
+test("neither a cloud nor its owner's account can be deleted while a guest has machines there", async () => {
+  const { alice, bob, cloud, openTo } = await start()
+  await openTo('alice')
+  const named = { ...cloud, inDefinition: { ...cloud.inDefinition, cloud: 'bob/desy' } }
+  const cluster = await createCluster(alice, [named])
+  expect((await deploy(alice, cluster, { machines: [workers(1, 'desy')] })).status).toBe(200)
+  const removeAccount = () => bob.call('DELETE', '/api/v2/account', { body: { password: PASSWORD } })
+  const refusal = { code: 'cloud-in-use', detail: 'Guests who may still have machines in desy: alice.' }
+  expect((await removeAccount()).json).toMatchObject(refusal)
+  // From here on, the agent no longer lists her.
+  const reportMachines = (count: number) =>
+    sendReport(cloud, { clusters: [{ cluster, revision: 1, machines: machinesOf('worker', count) }] })
+  await reportMachines(1)
+  expect((await removeAccount()).json).toMatchObject(refusal)
+  expect((await bob.call('DELETE', `${PATH}/${cloud.id}`)).json).toMatchObject(refusal)
+  await reportMachines(0)
+  expect((await removeAccount()).status).toBe(204)
 })

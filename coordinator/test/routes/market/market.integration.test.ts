@@ -343,3 +343,20 @@ test('a cluster definition is published without owner-specific parts, once its c
   expect((await bob.call('GET', path)).status).toBe(404)
   expect(await found(bob, 'query=farm')).toEqual([])
 })
+
+test('the name of a context that was published never refers to another context', async () => {
+  const { alice, bob, id, path } = await start()
+  const rename = (contextId: string, name: string) =>
+    alice.call('PATCH', `${CONTEXTS}/${contextId}`, { body: { name }, headers: { 'if-match': '*' } })
+  await withdraw(alice, id, 2)
+  for (const name of ['old', 'atlas']) expect((await rename(id, name)).status).toBe(200)
+  expect((await alice.call('DELETE', path, { headers: { 'if-match': '*' } })).status).toBe(204)
+
+  const created = await write(alice, CONTEXTS, { name: 'atlas', format: 'plain', body: 'another text' })
+  const renamed = await rename(await create(alice, 'other'), 'atlas')
+  const ofBob = `${CONTEXTS}/${await create(bob, 'atlas')}`
+  await bob.call('PUT', `${ofBob}/shares`, { body: { with: 'alice', right: 'own' } })
+  const transferred = await write(alice, `${ofBob}/owner`, {})
+  for (const { json } of [created, renamed, transferred])
+    expect(json).toMatchObject({ code: 'name-taken', detail: expect.stringContaining('was published as "atlas"') })
+})

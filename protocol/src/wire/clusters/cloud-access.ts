@@ -1,5 +1,6 @@
 import { type Static, Type } from 'typebox'
 import { AccountId, Login } from '../accounts/accounts.ts'
+import { GroupId } from '../accounts/groups.ts'
 import { Keyring, MAX_CLIENTS, PartyKeys, StatementText } from '../accounts/keyring.ts'
 import { Audience } from '../accounts/sharing.ts'
 import { AccessText, Guest } from '../machines/machine-access.ts'
@@ -15,8 +16,8 @@ import { CloudAllowance } from './clouds.ts'
 /** A user, or a group treated as one user, with its allowance. */
 export const SignedUser = Type.Object({
   account: Audience,
-  /** A user's account id, because names can be reused. */
-  id: Type.Optional(AccountId),
+  /** The account or group that had the name when access was granted. Identity provider groups have no id. */
+  id: Type.Optional(Type.Union([AccountId, GroupId])),
   allowance: CloudAllowance,
 })
 export type SignedUser = Static<typeof SignedUser>
@@ -42,7 +43,7 @@ export const CloudAccessQuery = Type.Object({ with: Type.Optional(Audience) })
 /** A resolved name: a user with their clients' keys, or a group. */
 export const FoundUser = Type.Object({
   account: Audience,
-  id: Type.Optional(AccountId),
+  id: Type.Optional(Type.Union([AccountId, GroupId])),
   clients: Type.Optional(Type.Array(PartyKeys, { maxItems: MAX_CLIENTS })),
 })
 export type FoundUser = Static<typeof FoundUser>

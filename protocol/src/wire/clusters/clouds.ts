@@ -61,6 +61,8 @@ export const CloudUser = Type.Object({
   account: Text(400),
   /** True if it is on the owner's signed list; otherwise it is in the agent's configuration file. */
   isSigned: Type.Optional(Type.Boolean()),
+  /** True for an account that has no access anymore, but still has machines. */
+  isFormer: Type.Optional(Type.Boolean()),
   allowance: CloudAllowance,
   /** Current usage. */
   machines: Amount,
