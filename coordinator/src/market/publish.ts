@@ -1,4 +1,4 @@
-import type { Publication } from '@muster/protocol/wire/contexts/market.ts'
+import { isCluster, type Publication } from '@muster/protocol/wire/contexts/market.ts'
 import type { AccountPrincipal } from '../http/auth/principal.ts'
 import { ApiError, notFound } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
@@ -7,7 +7,7 @@ import { requireStorage } from '../storage-quota.ts'
 import { isListed } from '../store/market/market.ts'
 import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
-import { PUBLISHED_CONTEXTS, type PublishedKind } from './published-kinds.ts'
+import type { PublishedKind } from './published-kinds.ts'
 import { termsOf } from './search-terms.ts'
 
 /** A resource to publish, and its kind. */
@@ -56,7 +56,7 @@ export async function publishToMarket(
   await requireStorage(parts, tx, resource.ownerId, sizeBytes, by.accountId)
   const { id, ownerId, name } = resource
   await tx.market.publish({ id, ownerId, name, sizeBytes, ...texts }, version, parts.clock.now())
-  if (kind === PUBLISHED_CONTEXTS) await tx.nameBindings.bind(ownerId, name, id)
+  if (!isCluster({ id })) await tx.nameBindings.bind(ownerId, name, id)
   await indexEntry(tx, id)
   await emitMarketEvent(parts, tx, by, resource, { version, isPublished: true })
 }
