@@ -40,7 +40,7 @@ export async function createCloudHere(
   // Machines know this address: it must be the same after a restart.
   const listen = `/ip4/127.0.0.1/tcp/${await freePort()}`
   const top = ['driver = process', `state = ${join(folder, 'state')}`, `listen = ${listen}`, 'log_format = human']
-  const section = ['[process]', `folder = ${machines}`, `agent_program = ${program}`]
+  const section = ['[process]', `folder = ${machines}`, `agent_program = ${program}`, 'allow_guests = on']
   writeFileSync(config, [...top, ...settings, ...section, ''].join('\n'))
   let agent: RunningProgram | undefined
   const names = () => readdirSync(machines).filter(isInstanceName)

@@ -1,6 +1,7 @@
+import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
-import type { Cloud, EnrollmentToken } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { Cloud, EnrollmentToken, StoredCatalog } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { CliError } from '../cli-error.ts'
 import { isLoopback } from '../contexts/user-data.ts'
 import type { CliDeps } from '../deps.ts'
@@ -16,6 +17,20 @@ export async function findCloud(deps: CliDeps, api: ApiClient, reference: string
   throw new CliError('not-found', `You have no cloud named "${reference}"`, {
     hint: 'Run "muster cloud list" to see your clouds, or add one: muster cloud add NAME',
   })
+}
+
+/** Fetches a cloud's catalog. Returns undefined if its agent has not reported one yet. */
+export async function findCatalog(
+  api: ApiClient,
+  { id }: Cloud,
+  signal: AbortSignal,
+): Promise<StoredCatalog | undefined> {
+  try {
+    return await api.clouds.catalog(id, { signal })
+  } catch (error) {
+    if (error instanceof ApiError && error.code === 'no-catalog') return undefined
+    throw error
+  }
 }
 
 /** Returns a cloud's status label. `ready` means that machines can be launched there. */

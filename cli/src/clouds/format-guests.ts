@@ -10,6 +10,7 @@ const NOTES: Readonly<Record<GuestState, string>> = {
   waiting: 'not yet synced to the agent',
   ending: 'removal not yet synced to the agent',
   void: 'must be re-signed',
+  former: 'access revoked, machines left',
 }
 
 /** Formats the table of a cloud's users with their limits and current usage. */

@@ -1,10 +1,11 @@
+import { type GuestNotice, MAX_REPORTED_USERS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { CloudUser, Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { AllowedAccount } from '../config/user-settings.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { AgentState } from '../lifecycle/agent-state.ts'
 import { reportedUntil } from '../lifecycle/costs.ts'
-import { type CloudLimits, type ClusterUser, NO_LIMIT } from '../lifecycle/limits.ts'
+import { type ClusterUser, NO_LIMIT } from '../lifecycle/limits.ts'
 import { usageOf, ZERO_USAGE } from '../lifecycle/usage.ts'
 
 /** The owner of a cluster, as signed by the coordinator: account ID and login name. */
@@ -17,26 +18,34 @@ export interface ClusterOwner {
 
 /** Access control for the cloud: which accounts may use it, and within which limits. */
 export interface CloudUsers {
-  /**
-   * Checks whether an account may deploy a cluster here. On first use, the login name is pinned to the account ID,
-   * because the coordinator may reassign the name of a deleted account.
-   *
-   * @returns the reason for denial, or undefined if access is allowed
-   */
+  /** Returns the reason why an account may not deploy a cluster here, or undefined if it may. */
   whyAccessDenied(owner: ClusterOwner): string | undefined
   /**
    * Returns the user that a cluster is charged to. A group counts as one user whose members share its allowance. The
    * allowance is undefined if the user has no access or the cluster is unknown.
    */
-  userOf(cluster: Pick<ClusterOwner, 'owner' | 'groups'> | undefined): ClusterUser
-  /** Returns each user's current usage, for display. */
-  report(state: Pick<AgentState, 'records' | 'spending'>, now: number, userOf: CloudLimits['userOf']): CloudUser[]
+  userOf(cluster: ClusterOwner | undefined): ClusterUser
+  /**
+   * Returns each user's current usage, for display. Accounts that have lost their access are included while they have
+   * machines.
+   *
+   * @param clusters - the owners of the deployed clusters, by cluster ID
+   */
+  report(
+    state: Pick<AgentState, 'records' | 'spending'>,
+    now: number,
+    clusters: ReadonlyMap<string, ClusterOwner>,
+  ): CloudUser[]
+  /** Set if the driver's settings refuse guests, or do not separate them from the owner. */
+  readonly guestNotice: GuestNotice | undefined
 }
 
 const KEY_PREFIX = 'account of '
+const UNKNOWN_USER: ClusterUser = { account: '', allowance: undefined, isGuest: true }
 
 /**
- * Creates the access checks for this cloud.
+ * Creates the access checks for this cloud. A login in the configuration file is pinned to the first account that uses
+ * it here, so that not even the coordinator can give it to another.
  *
  * @param getAllowedAccounts - returns the current list, which the owner may change at any time
  * @param getOwnerId - returns the account ID of the cloud's owner, who has no per-user limits
@@ -45,43 +54,69 @@ export function openCloudUsers(
   getAllowedAccounts: () => readonly AllowedAccount[],
   getOwnerId: () => string,
   journal: Pick<Journal, 'getEntry' | 'setEntry'>,
+  guestNotice?: GuestNotice,
 ): CloudUsers {
-  // Group names and account IDs are never reassigned, so they need no pinning.
-  const idOf = ({ account, id }: AllowedAccount) =>
-    id ?? (/^acc_|[/:]/.test(account) ? account : journal.getEntry(KEY_PREFIX + account))
+  /** The pins that have been read from the journal, which is too slow to read for every machine. */
+  const pins = new Map<string, unknown>()
+  const idOf = ({ account, id }: AllowedAccount) => {
+    if (id !== undefined || /^acc_|[/:]/.test(account)) return id ?? account
+    if (!pins.has(account)) pins.set(account, journal.getEntry(KEY_PREFIX + account))
+    return pins.get(account)
+  }
+  const entryOf = ({ owner, login, groups }: ClusterOwner) => {
+    const allowedAccounts = getAllowedAccounts()
+    const own = allowedAccounts.find((item) => idOf(item) === owner)
+    if (own !== undefined) return own
+    const named = allowedAccounts.find((item) => item.account === login && idOf(item) === undefined)
+    if (named === undefined) return allowedAccounts.find((item) => isGroup(item) && groups.includes(item.account))
+    journal.setEntry(KEY_PREFIX + login, owner)
+    pins.set(login, owner)
+    return named
+  }
+  const userOf: CloudUsers['userOf'] = (cluster) => {
+    if (cluster === undefined) return UNKNOWN_USER
+    if (cluster.owner === getOwnerId()) return { account: cluster.owner, allowance: NO_LIMIT }
+    const entry = entryOf(cluster)
+    const allowance = guestNotice?.isRefused === true ? undefined : entry?.allowance
+    return { account: entry === undefined ? cluster.owner : String(idOf(entry)), allowance, isGuest: true }
+  }
   return {
-    whyAccessDenied({ owner: id, login, groups }) {
+    guestNotice,
+    userOf,
+    whyAccessDenied(cluster) {
+      const { owner, login } = cluster
+      if (userOf(cluster).allowance !== undefined) return undefined
+      if (guestNotice?.isRefused === true) return guestNotice.message
+      return getAllowedAccounts().some(({ account }) => account === login)
+        ? `the name ${login} now belongs to a different account than the one with access; the cloud's owner can allow ${owner}`
+        : `the owner of this cloud has not granted access to ${login}`
+    },
+    report(state, now, clusters) {
       const allowedAccounts = getAllowedAccounts()
-      if (id === getOwnerId() || allowedAccounts.some((item) => idOf(item) === id || groups.includes(item.account)))
-        return undefined
-      const entry = allowedAccounts.find(({ account }) => account === login)
-      if (entry === undefined) return `the owner of this cloud has not granted access to ${login}`
-      if (idOf(entry) !== undefined) {
-        return `the name ${login} now belongs to a different account than the one with access; the cloud's owner can allow ${id}`
+      const former = [...clusters.values()].filter((item) => item.owner !== getOwnerId() && entryOf(item) === undefined)
+      if (allowedAccounts.length + former.length === 0) return []
+      const { accounts } = usageOf(state, reportedUntil(now), (cluster) => userOf(clusters.get(cluster)))
+      const usageBy = (id: unknown) => {
+        const { recentLaunches: _, spent, ...usage } = accounts.get(String(id)) ?? ZERO_USAGE
+        return { ...usage, spent: spent.map(roundCosts) }
       }
-      journal.setEntry(KEY_PREFIX + login, id)
-      return undefined
-    },
-    userOf({ owner: account, groups } = { owner: '', groups: [] }) {
-      if (account === getOwnerId()) return { account, allowance: NO_LIMIT }
-      const allowedAccounts = getAllowedAccounts()
-      const allowedAccount = allowedAccounts.find((item) => idOf(item) === account)
-      if (allowedAccount !== undefined) return { account, allowance: allowedAccount.allowance }
-      const group = allowedAccounts.find((item) => groups.includes(item.account))
-      return { account: group?.account ?? account, allowance: group?.allowance }
-    },
-    report(state, now, userOf) {
-      const allowedAccounts = getAllowedAccounts()
-      if (allowedAccounts.length === 0) return []
-      const { accounts } = usageOf(state, reportedUntil(now), userOf)
-      return allowedAccounts.map((item) => {
-        const { recentLaunches: _, spent, ...usage } = accounts.get(String(idOf(item))) ?? ZERO_USAGE
-        const { account, isSigned } = item
-        const entry = isSigned === undefined ? { account } : { account, isSigned }
-        return { ...entry, allowance: withoutUndefined(item.allowance), ...usage, spent: spent.map(roundCosts) }
-      })
+      const current = allowedAccounts.map((item) => ({
+        ...withoutUndefined({ isSigned: item.isSigned }),
+        account: item.account,
+        allowance: withoutUndefined(item.allowance),
+        ...usageBy(idOf(item)),
+      }))
+      const withMachines = [...new Map(former.map(({ owner, login }) => [owner, login]))]
+        .map(([id, account]) => ({ account, isFormer: true, allowance: { machines: 0 }, ...usageBy(id) }))
+        .filter(({ machines }) => machines > 0)
+      return [...current, ...withMachines].slice(0, MAX_REPORTED_USERS)
     },
   }
+}
+
+/** Only these entries can match a cluster's groups, which the coordinator supplies. */
+function isGroup({ account }: AllowedAccount): boolean {
+  return /[/:]/.test(account)
 }
 
 function roundCosts({ amount, currency }: Price): Price {

@@ -8,12 +8,14 @@ import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { type CloudOwner, openCloudOwner } from '../access/cloud-owner.ts'
 import { type CloudUsers, openCloudUsers } from '../access/cloud-users.ts'
+import { createGuestRateLimit, GUEST_EVENTS } from '../access/guest-rate-limit.ts'
 import { type OwnerKeyrings, openOwnerKeyrings } from '../access/owner-keyrings.ts'
 import { mergeSignedUsers, openSignedUsers, type SignedUsers } from '../access/signed-users.ts'
 import { type Assignments, createAssignments } from '../assignments/assignments.ts'
 import { type ContextNotices, openContextNotices } from '../assignments/context-notices.ts'
 import { type BudgetController, createBudgetController } from '../budget/budget-controller.ts'
 import { type CatalogPoller, createCatalogPoller } from '../catalog/catalog-poller.ts'
+import { createCatalogCheck } from '../catalog/offered.ts'
 import type { Cloud } from '../cloud/cloud.ts'
 import { createInstanceCache, type InstanceCache } from '../cloud/instance-cache.ts'
 import type { AgentSettings, ConfiguredDriver } from '../config/agent-settings.ts'
@@ -22,6 +24,7 @@ import { createConsoleReader } from '../consoles/read-console.ts'
 import { createReplayGuard } from '../consoles/replay-guard.ts'
 import { buildClusterReport } from '../coordinator-sync/agent-status.ts'
 import { type Deployments, openDeployments } from '../deployments/deployments.ts'
+import { machinesHere } from '../deployments/desired-state.ts'
 import type { Recipient } from '../deployments/open-deployment.ts'
 import type { AgentKeys } from '../enrollment/agent-keys.ts'
 import { agentTagOf, type Enrollment } from '../enrollment/enrollment.ts'
@@ -32,7 +35,7 @@ import { capacityFor } from '../failover/singleton-capacity.ts'
 import type { Journal } from '../journal/journal.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
 import { clusterCosts } from '../lifecycle/costs.ts'
-import type { CloudLimits } from '../lifecycle/limits.ts'
+import { type CloudLimits, guestAccountOf } from '../lifecycle/limits.ts'
 import { evictionEvent } from '../lifecycle/spot-eviction.ts'
 import { usageOf } from '../lifecycle/usage.ts'
 import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
@@ -61,8 +64,8 @@ export interface AgentDeps {
   readonly folder: string
   /** Unauthenticated client for the coordinator. */
   readonly api: ApiClient
-  /** @param relays - see `openHost` */
-  openHost(relays: () => readonly string[]): Promise<NetworkHost>
+  /** See `openHost` for the parameters. */
+  openHost(relays: () => readonly string[], trustedAddresses: () => readonly string[]): Promise<NetworkHost>
 }
 
 /** The components of a running agent. They wake each other through the shared `changeNotifier` notifier. */
@@ -102,14 +105,23 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const changeNotifier = createNotifier()
   const instanceCache = createInstanceCache(deps.cloud, changeNotifier.notify)
   const onFault = (error: unknown) => log.error({ error }, 'failed to write an event to the journal')
-  const events = openEventLog(journal.events, onFault, clock.now())
+  const eventLog = openEventLog(journal.events, onFault, clock.now())
+  const mayEmit = createGuestRateLimit(clock, GUEST_EVENTS, (cluster) => guestAccountOf(userOf(cluster)))
+  const events: EventLog = { ...eventLog, add: (event) => (mayEmit(event.cluster) ? eventLog.add(event) : undefined) }
   const { owner, keyrings, signedUsers, users } = openUsers(deps)
   const userOf = (cluster: string) => users.userOf(deployments.all().get(cluster))
   const suspensionOf: CloudLimits['suspensionOf'] = (cluster, service, price) => {
     const deployment = deployments.all().get(cluster)
     return deployment && whySuspended(deployment, service, price, components)
   }
-  const launchPolicy = openLaunchPolicy(journal, { ...deps.settings.limits, userOf, suspensionOf })
+  const checkCatalog = createCatalogCheck(() => components.catalogPoller.latest(), deps.settings)
+  const whyNotOffered: CloudLimits['whyNotOffered'] = (cluster, service, size) => {
+    const deployment = deployments.all().get(cluster)
+    const machines = deployment && machinesHere(deployment, service)
+    if (machines === undefined) return 'the deployment has no flavor and image for this service in this cloud'
+    return checkCatalog({ ...machines, isGuest: userOf(cluster).isGuest === true }, size)
+  }
+  const launchPolicy = openLaunchPolicy(journal, { ...deps.settings.limits, userOf, suspensionOf, whyNotOffered })
   const agentTag = agentTagOf(enrollment.agent)
   const coordinator = createCoordinatorMesh(deps.api, journal, log)
   const scaling = openScalingTargets(journal)
@@ -173,7 +185,12 @@ function openUsers({
   const keyrings = openOwnerKeyrings(journal, clock, owner.id)
   const signedUsersDeps = { journal, keyrings, cloudId, log, owner: owner.id }
   const signedUsers = settings.hasRemoteUsers ? openSignedUsers(signedUsersDeps) : undefined
-  const users = openCloudUsers(mergeSignedUsers(settings.users, signedUsers), owner.id, journal)
+  const users = openCloudUsers(
+    mergeSignedUsers(settings.users, signedUsers),
+    owner.id,
+    journal,
+    settings.driver.guestNotice(settings.driver.settings),
+  )
   return { owner, keyrings, signedUsers, users }
 }
 

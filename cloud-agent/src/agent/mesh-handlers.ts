@@ -1,3 +1,4 @@
+import { MeshError } from '@muster/mesh/mesh-error.ts'
 import {
   AGENT_PROTOCOL,
   BACKUP_PROTOCOL,
@@ -5,8 +6,10 @@ import {
   DEFINITION_PROTOCOL,
   SCALING_PROTOCOL,
 } from '@muster/mesh/rpc/program-requests.ts'
+import { createGuestRateLimit, GUEST_SCALE_REQUESTS } from '../access/guest-rate-limit.ts'
 import { createBackupHandler } from '../backups/backup-handler.ts'
 import { instanceName } from '../cloud/instance-name.ts'
+import { guestAccountOf } from '../lifecycle/limits.ts'
 import { mayJoin } from '../lifecycle/next-record.ts'
 import { clusterFolder } from '../mesh/cluster-node.ts'
 import { type ClusterNodes, createClusterNodes } from '../mesh/cluster-nodes.ts'
@@ -35,6 +38,8 @@ export function openClusterNodes(
     deploymentOf: (cluster) => deployments.all().get(cluster),
     folderOf: (cluster) => clusterFolder(deps, cluster),
   })
+  const guestOf = (cluster: string) => guestAccountOf(getComponents().launchPolicy.limits().userOf(cluster))
+  const mayScale = createGuestRateLimit(deps.clock, GUEST_SCALE_REQUESTS, guestOf)
   const { announce } = deps.settings
   const relays = createCoordinatorRelay(coordinator, { peer: enrollment.agent.coordinator, announce })
   return createClusterNodes({
@@ -44,7 +49,11 @@ export function openClusterNodes(
     coordinator: enrollment.agent.coordinator,
     coordinatorAddresses: coordinator.addresses,
     relays,
-    openHost: () => deps.openHost(relays),
+    async openHost() {
+      const host = await deps.openHost(relays, coordinator.addresses)
+      // As a tenant, a guest cannot make this agent dial its own host or networks that it is not part of.
+      return { ...host, attach: (cluster, gate, handle) => host.attach(cluster, gate, handle, guestOf(cluster)) }
+    },
     mayJoin(cluster, slot, peer) {
       const record = reconciler.state().records.get(instanceName(cluster, slot))
       return record !== undefined && mayJoin(record, peer)
@@ -63,10 +72,11 @@ export function openClusterNodes(
       programs.serve(AGENT_PROTOCOL, (request, peer, signal) =>
         getComponents().orderHandler.handlePeerRequest(mesh.cluster, request, peer, signal),
       )
-      programs.serve(
-        SCALING_PROTOCOL,
-        scalingProtocolHandler(createScaleRequestHandler(node, { ...getComponents(), ...deps })),
-      )
+      const handleScaling = scalingProtocolHandler(createScaleRequestHandler(node, { ...getComponents(), ...deps }))
+      programs.serve(SCALING_PROTOCOL, async (request, peer, signal) => {
+        if (!mayScale(mesh.cluster)) throw new MeshError('unreachable', 'Too many scale requests; try again later')
+        return await handleScaling(request, peer, signal)
+      })
     },
     onMeshChange: () => changeNotifier.notify(),
   })

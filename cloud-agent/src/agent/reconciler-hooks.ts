@@ -1,5 +1,6 @@
 import { machineName } from '@muster/clusters/definition/slots.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { CloudError } from '../cloud/cloud-error.ts'
 import { eventOfChange } from '../events/instance-events.ts'
 import type { InstanceRecord, Phase } from '../lifecycle/instance-record.ts'
 import { buildLaunchSpec } from '../provisioning/launch-spec.ts'
@@ -24,7 +25,7 @@ export function createReconcilerHooks(
     deployments,
     scaling,
   }: Pick<AgentComponents, 'changeNotifier' | 'instanceCache' | 'events' | 'deployments' | 'scaling'>,
-  getComponents: () => Pick<AgentComponents, 'clusterNodes' | 'catalogPoller'>,
+  getComponents: () => Pick<AgentComponents, 'clusterNodes' | 'catalogPoller' | 'launchPolicy'>,
 ): ReconcilerHooks {
   /** Notifies the mesh that a machine is gone. */
   const removeFromMesh = ({ cluster, slot, peer }: InstanceRecord) => {
@@ -45,8 +46,13 @@ export function createReconcilerHooks(
       )
   }
   return {
-    launchSpecFor(record) {
-      const { clusterNodes } = getComponents()
+    async launchSpecFor(record) {
+      const { clusterNodes, launchPolicy } = getComponents()
+      const { whyNotOffered, userOf } = launchPolicy.limits()
+      // The deployment may have changed since the launch was approved.
+      const refusal = whyNotOffered(record.cluster, record.slot.service, record.size)
+      if (refusal !== undefined) throw new CloudError('not-admitted', refusal)
+      const isGuest = userOf(record.cluster).isGuest === true
       const node = clusterNodes.nodeOf(record.cluster)
       const endpoint = node && {
         node,
@@ -54,7 +60,7 @@ export function createReconcilerHooks(
         addresses: clusterNodes.addresses(),
         maxUserDataBytes: instanceCache.cloud.traits.maxUserDataBytes,
       }
-      return buildLaunchSpec(record, deployments.all().get(record.cluster), endpoint)
+      return { ...(await buildLaunchSpec(record, deployments.all().get(record.cluster), endpoint)), isGuest }
     },
     // Machines long-poll for their assignment, so waking those requests is enough.
     notifyMachine: () => changeNotifier.notify(),

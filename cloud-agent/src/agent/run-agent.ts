@@ -103,6 +103,7 @@ function createSyncServices(
     driver: settings.driver.name,
     runId,
     defaultImage: settings.defaultImage,
+    guestImages: settings.guestImages,
     deployments: deployments.all,
     rejectionReasonOf: (cluster: string) => deploymentRejections.get(cluster),
     now,

@@ -26,6 +26,8 @@ export interface CatalogPoller {
   readonly service: Service
   /** The latest catalog, with the quota adjusted for launches since then. Undefined until the first successful poll. */
   current(): CloudCatalog | undefined
+  /** Like `current`, but as it was fetched. It is the same object until the next poll. */
+  latest(): CloudCatalog | undefined
   /** The flavor sizes. Until the first successful poll, these are the ones stored by the previous run. */
   flavors(): readonly MachineSize[]
   problem(): CatalogProblem | undefined
@@ -121,6 +123,7 @@ export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
       })
       return { ...catalog, quota }
     },
+    latest: () => last?.catalog,
     flavors: () => flavors,
     problem: () => problem,
     refresh: () => refreshRequested.notify(),

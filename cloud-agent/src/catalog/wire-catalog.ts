@@ -1,11 +1,12 @@
-import type { CloudCatalog as WireCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { Price, CloudCatalog as WireCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { CloudCatalog, Flavor, Image } from '../cloud/cloud.ts'
+import { findDefaultImage, guestImageIds, type ImageSettings } from './offered.ts'
 
 /** Catalog fields that come from the settings and the driver's traits. */
-export interface CatalogExtras {
-  /** Image ID or name, as configured. */
-  readonly defaultImage: string | undefined
+export interface CatalogExtras extends ImageSettings {
+  /** The spending limit for all users together. */
+  readonly moneyPerMonth?: Price | undefined
   readonly maxUserDataBytes: number
   readonly hasSpot: boolean
 }
@@ -21,13 +22,18 @@ const MAX_TAG_CHARS = 60
  * truncated.
  */
 export function toWireCatalog({ flavors, images, quota }: CloudCatalog, extras: CatalogExtras): WireCatalog {
-  const { defaultImage: requested, maxUserDataBytes, hasSpot } = extras
-  const image = images.find(({ id }) => id === requested) ?? images.find(({ name }) => name === requested)
+  const { defaultImage: requested, maxUserDataBytes, hasSpot, moneyPerMonth } = extras
+  const image = findDefaultImage(images, requested)
+  const forGuests = guestImageIds(images, extras)
   return {
     flavors: flavors.filter(hasValidIdAndName).slice(0, MAX_FLAVORS).map(toFlavor),
-    images: images.filter(hasValidIdAndName).slice(0, MAX_IMAGES).map(toImage),
+    images: images
+      .filter(hasValidIdAndName)
+      .slice(0, MAX_IMAGES)
+      .map((one) => ({ ...toImage(one), ...(forGuests.has(one.id) ? {} : { isOwnerOnly: true }) })),
     ...(image === undefined ? {} : { defaultImage: image.id }),
     quota: withoutUndefined(quota),
+    ...withoutUndefined({ moneyPerMonth }),
     ...(hasSpot ? { hasSpot } : {}),
     maxUserDataBytes,
   }

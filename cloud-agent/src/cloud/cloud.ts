@@ -114,6 +114,8 @@ export interface CreateRequest {
    * cannot guarantee that, as for a spot instance. @default false
    */
   readonly keepsDisk?: boolean
+  /** Whether the machine belongs to a guest, so that the driver's settings for guests apply. @default false */
+  readonly isGuest?: boolean
   /** The reservation from an earlier attempt for the same record, if any. */
   readonly reservation: Reservation | undefined
   reserve(reservation: Reservation): Promise<void>
@@ -180,6 +182,8 @@ export interface Image {
   readonly id: string
   readonly name: string
   readonly tags: readonly string[]
+  /** True if every account of the cloud can use it. Any other image may contain the owner's data. */
+  readonly isPublic?: boolean
   /** Minimum disk and memory that the image requires. Undefined if not reported. */
   readonly minDiskGiB: number | undefined
   readonly minMemoryMiB: number | undefined

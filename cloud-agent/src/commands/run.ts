@@ -58,7 +58,8 @@ async function run(io: AgentIo, flags: AgentFlags): Promise<ExitCode> {
       journal,
       folder,
       api: openApi(enrollment.coordinatorUrl),
-      openHost: (relays: () => readonly string[]) => openHost(settings, keys, log, relays),
+      openHost: (relays: () => readonly string[], trusted: () => readonly string[]) =>
+        openHost(settings, keys, log, relays, trusted),
     }
     await runAgent(deps, { notify: notifyEnvironmentOf(io), signal: io.signal })
   } finally {

@@ -17,7 +17,7 @@ import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { PriceTable } from '../catalog/catalog-poller.ts'
 import type { Driver } from '../drivers/driver.ts'
 import { DRIVERS } from '../drivers/drivers.ts'
-import { currency, type FlavorPrices, flavorPrices } from '../drivers/settings/setting-decoders.ts'
+import { currency, type FlavorPrices, flavorPrices, names } from '../drivers/settings/setting-decoders.ts'
 import { type CloudLimits, DEFAULT_LIMITS } from '../lifecycle/limits.ts'
 import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../lifecycle/liveness.ts'
 import {
@@ -36,8 +36,10 @@ export interface AgentSettings {
   readonly driver: ConfiguredDriver | undefined
   /** ID or name of the image for services that do not specify one. */
   readonly defaultImage: string | undefined
+  /** IDs, names or patterns with `*` of the images that guests may use besides the default image and public ones. */
+  readonly guestImages: readonly string[]
   /** Limits on the total across all accounts. */
-  readonly limits: Omit<CloudLimits, 'userOf' | 'suspensionOf'>
+  readonly limits: Omit<CloudLimits, 'userOf' | 'suspensionOf' | 'whyNotOffered'>
   /** Accounts other than the owner that may use the cloud. */
   readonly users: readonly AllowedAccount[]
   /** Whether the owner may also grant access from the web UI and the CLI. */
@@ -90,6 +92,7 @@ const FIELDS = {
   driver: { decode: oneOf(...DRIVERS.keys()), default: undefined } as Field<string | undefined>,
   state: { decode: absolutePath, default: DEFAULT_STATE_FOLDER } as Field<string>,
   default_image: { decode: text, default: undefined } as Field<string | undefined>,
+  guest_images: { decode: names, default: [] } as Field<readonly string[]>,
   ...ALLOWANCE_FIELDS,
   users: { decode: accounts, default: [] } as Field<readonly string[]>,
   remote_users: { decode: flag, default: true } as Field<boolean>,
@@ -130,6 +133,7 @@ export function decodeAgentSettings(content: string, path: string): AgentSetting
     stateFolder: file.state,
     driver: driver && { ...driver, name, settings: sectionValues(name, driver.fields, values) },
     defaultImage: file.default_image,
+    guestImages: file.guest_images,
     limits: {
       ...toAllowance(file),
       launchesPerMinute: file.launches_per_minute ?? DEFAULT_LIMITS.launchesPerMinute,

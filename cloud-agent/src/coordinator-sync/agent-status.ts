@@ -16,7 +16,7 @@ import type { EventLog } from '../events/event-log.ts'
 import { outageOf } from '../health/outages.ts'
 import { clusterCosts, reportedUntil } from '../lifecycle/costs.ts'
 import { type InstanceRecord, mayExist } from '../lifecycle/instance-record.ts'
-import { type CloudLimits, whyOverSpendingLimit } from '../lifecycle/limits.ts'
+import { type CloudLimits, isSpent, whyOverSpendingLimit } from '../lifecycle/limits.ts'
 import { type Usage, usageOf } from '../lifecycle/usage.ts'
 import { whyPending } from '../lifecycle/why-pending.ts'
 import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
@@ -36,6 +36,7 @@ export interface StatusSources {
   /** Random ID of this run of the agent; see `CloudReport`. */
   readonly runId: string
   readonly defaultImage: string | undefined
+  readonly guestImages: readonly string[]
   readonly reconciler: Pick<Reconciler, 'state'>
   readonly instanceCache: InstanceCache
   readonly clusterNodes: Pick<ClusterNodes, 'addresses' | 'problemOf' | 'nodeOf'>
@@ -51,7 +52,7 @@ export interface StatusSources {
   rejectionReasonOf(cluster: string): string | undefined
   /** Whether the owner has enabled launches in this cloud, and the owner's limits. */
   readonly launchPolicy: { isEnabled(): boolean; limits(): CloudLimits }
-  readonly users: Pick<CloudUsers, 'report'>
+  readonly users: Pick<CloudUsers, 'report' | 'guestNotice'>
   /** Epoch milliseconds. */
   now(): number
 }
@@ -67,14 +68,25 @@ export function collectStatus(sources: StatusSources): AgentStatus {
   const state = reconciler.state()
   const { records } = state
   const limits = launchPolicy.limits()
-  const inputs = { defaultImage, maxUserDataBytes, hasSpot }
+  const inputs = {
+    defaultImage,
+    guestImages: sources.guestImages,
+    maxUserDataBytes,
+    hasSpot,
+    moneyPerMonth: limits.moneyPerMonth,
+  }
   const now = sources.now()
   const usage = usageOf(state, now, limits.userOf)
   // Group once, instead of scanning all records for each cluster.
   const byCluster = Map.groupBy(records.values(), ({ cluster }) => cluster)
   return {
     report: cloudReport(sources),
-    catalog: catalog && toWireCatalog(catalog, inputs),
+    catalog:
+      catalog &&
+      toWireCatalog(
+        isSpent(limits, usage) ? { ...catalog, quota: { ...catalog.quota, instances: 0 } } : catalog,
+        inputs,
+      ),
     clusters: deployments.map((deployment) =>
       buildClusterReport(deployment, byCluster.get(deployment.cluster) ?? [], usage, sources),
     ),
@@ -99,7 +111,7 @@ export function collectStatus(sources: StatusSources): AgentStatus {
 }
 
 function cloudReport(sources: StatusSources): CloudReport {
-  const { driver, runId, clusterNodes, reconciler, catalogPoller, users, signedUsers, launchPolicy, now } = sources
+  const { driver, runId, clusterNodes, reconciler, catalogPoller, users, signedUsers, now } = sources
   const state = reconciler.state()
   const { account } = state
   return {
@@ -112,7 +124,8 @@ function cloudReport(sources: StatusSources): CloudReport {
       : { account: { id: account.id, ...(account.region === undefined ? {} : { region: account.region }) } }),
     problems: cloudProblems(state, catalogPoller.problem()),
     machines: [...state.records.values()].filter(mayExist).length,
-    users: users.report(state, now(), launchPolicy.limits().userOf),
+    users: users.report(state, now(), sources.deployments()),
+    ...withoutUndefined({ guestNotice: users.guestNotice }),
     ...(signedUsers === undefined ? {} : { access: signedUsers.version() }),
   }
 }

@@ -19,7 +19,7 @@ export function machinesHere(
 /**
  * Computes a cluster's desired state in this cloud from its deployment.
  *
- * @param flavors - from the latest catalog; a flavor that is missing there counts as zero CPUs and memory
+ * @param flavors - from the latest catalog; a flavor that is missing there gets no CPUs and memory, and never launches
  * @param hasSpot - whether the cloud supports spot instances
  * @param readyIn - returns how many machines of a service are ready in another cloud
  */

@@ -1,3 +1,4 @@
+import type { GuestNotice } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ConfigOf, Fields } from '@muster/runtime/config/config.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Cloud } from '../cloud/cloud.ts'
@@ -22,12 +23,19 @@ export interface Driver {
    * @throws {ConfigError} if the credentials or certificates cannot be read
    */
   open(settings: Readonly<Record<string, unknown>>, context: DriverContext): Promise<Cloud>
+  /** Returns a notice if these settings refuse guests, or do not separate their machines from the owner's. */
+  guestNotice(settings: Readonly<Record<string, unknown>>): GuestNotice | undefined
 }
 
 /** Builds a `Driver` from its configuration fields and a typed `open` function. */
 export function driverOf<F extends Fields>(
   fields: F,
   open: (settings: ConfigOf<F>, context: DriverContext) => Promise<Cloud>,
+  guestNotice: (settings: ConfigOf<F>) => GuestNotice | undefined = () => undefined,
 ): Driver {
-  return { fields, open: (settings, context) => open(settings as ConfigOf<F>, context) }
+  return {
+    fields,
+    open: (settings, context) => open(settings as ConfigOf<F>, context),
+    guestNotice: (settings) => guestNotice(settings as ConfigOf<F>),
+  }
 }

@@ -5,24 +5,33 @@ import { EC2_FIELDS } from './ec2/ec2-settings.ts'
 import { INCUS_FIELDS } from './incus/incus-settings.ts'
 import { OPENNEBULA_FIELDS } from './opennebula/opennebula-settings.ts'
 import { OPENSTACK_FIELDS } from './openstack/openstack-settings.ts'
-import { PROCESS_FIELDS } from './process/process-settings.ts'
+import { PROCESS_FIELDS, processGuestNotice } from './process/process-settings.ts'
+import { securityGroupNotice } from './settings/guest-settings.ts'
 
 /** The registry of drivers, by name. Each is imported lazily, because an agent uses only one. */
 export const DRIVERS: ReadonlyMap<string, Driver> = new Map([
   [
     'process',
-    driverOf(PROCESS_FIELDS, async ({ folder, agent_program, max_machines }, { clock, stateFolder }) => {
-      const { createProcessCloud } = await import('./process/process-cloud.ts')
-      const machines = folder ?? join(stateFolder, 'machines')
-      return createProcessCloud({ folder: machines, agentProgram: agent_program, maxInstances: max_machines }, clock)
-    }),
+    driverOf(
+      PROCESS_FIELDS,
+      async ({ folder, agent_program, max_machines }, { clock, stateFolder }) => {
+        const { createProcessCloud } = await import('./process/process-cloud.ts')
+        const machines = folder ?? join(stateFolder, 'machines')
+        return createProcessCloud({ folder: machines, agentProgram: agent_program, maxInstances: max_machines }, clock)
+      },
+      processGuestNotice,
+    ),
   ],
   [
     'openstack',
-    driverOf(OPENSTACK_FIELDS, async (settings, context) => {
-      const { openOpenstackCloud } = await import('./openstack/openstack-cloud.ts')
-      return openOpenstackCloud(settings, context)
-    }),
+    driverOf(
+      OPENSTACK_FIELDS,
+      async (settings, context) => {
+        const { openOpenstackCloud } = await import('./openstack/openstack-cloud.ts')
+        return openOpenstackCloud(settings, context)
+      },
+      securityGroupNotice,
+    ),
   ],
   [
     'opennebula',
@@ -33,17 +42,26 @@ export const DRIVERS: ReadonlyMap<string, Driver> = new Map([
   ],
   [
     'ec2',
-    driverOf(EC2_FIELDS, async (settings, { clock }) => {
-      const { openEc2Cloud } = await import('./ec2/ec2-cloud.ts')
-      return openEc2Cloud(settings, clock)
-    }),
+    driverOf(
+      EC2_FIELDS,
+      async (settings, { clock }) => {
+        const { openEc2Cloud } = await import('./ec2/ec2-cloud.ts')
+        return openEc2Cloud(settings, clock)
+      },
+      securityGroupNotice,
+    ),
   ],
   [
     'cloudstack',
-    driverOf(CLOUDSTACK_FIELDS, async (settings, { clock }) => {
-      const { openCloudstackCloud } = await import('./cloudstack/cloudstack-cloud.ts')
-      return openCloudstackCloud(settings, clock)
-    }),
+    driverOf(
+      CLOUDSTACK_FIELDS,
+      async (settings, { clock }) => {
+        const { openCloudstackCloud } = await import('./cloudstack/cloudstack-cloud.ts')
+        return openCloudstackCloud(settings, clock)
+      },
+      // Many zones have no security groups at all.
+      (settings) => (settings.security_groups.length === 0 ? undefined : securityGroupNotice(settings)),
+    ),
   ],
   [
     'incus',

@@ -8,10 +8,11 @@ import { addIdleTime, type CostsByCluster } from './costs.ts'
 import { type DesiredState, type DiffInputs, diffDesiredState } from './diff-desired-state.ts'
 import { reconcileWithPoll } from './garbage-collection.ts'
 import type { InstanceRecord } from './instance-record.ts'
-import { type CloudLimits, hasSpendingLimit, whyOverSpendingLimit } from './limits.ts'
+import { type CloudLimits, hasSpendingLimit, whyOverSpendingLimit, whyRefused } from './limits.ts'
 import { applyUnreachableReport, isLost, type UnreachableReport, type UnreachableSince } from './liveness.ts'
 import type { SpendingByAccount } from './monthly-spending.ts'
 import type { RecordEffect, RecordInputs, RecordUpdate } from './next-record.ts'
+import { rationRecords, withCatalogSizes } from './pending-records.ts'
 import { preemptWorkers } from './preemption.ts'
 import { usageOf, withLaunch } from './usage.ts'
 import { whyPending, withSpotFallback } from './why-pending.ts'
@@ -142,8 +143,10 @@ export function nextState(state: AgentState, event: StateEvent, inputs: StateInp
       return checkAccount(state, event.account, inputs)
     case 'duplicate-agent':
       return stateOnly(withDuplicateAgent(state, event.isPresent, inputs))
-    case 'desired-state':
-      return reconcileCluster(state, event, inputs)
+    case 'desired-state': {
+      const records = withCatalogSizes(state.records, event.desired)
+      return reconcileCluster(records === state.records ? state : { ...state, records }, event, inputs)
+    }
     case 'deployed':
     case 'terminated':
       return stateOnly(withClusterEvent(state, event))
@@ -216,7 +219,10 @@ function reconcileCluster(
   const { added, updates } = diffDesiredState(desired, recordsOf(first.state, cluster), {
     now: inputs.now,
     isReady: event.readiness.isReady,
-    isSuspended: ({ service, size }) => inputs.limits.suspensionOf(cluster, service, size.price) !== undefined,
+    isSuspended: ({ service, size }) =>
+      (inputs.limits.suspensionOf(cluster, service, size.price) ??
+        whyRefused(inputs.limits, cluster, service, size)) !== undefined,
+    ration: rationRecords(first.state.records, cluster, inputs.limits),
     isLost: (record) => isLost(state, record, inputs),
     hasOrphans: orphanedMachines.length > 0,
     generationOf: (service, slot) => generationOf(state, cluster, service, slot),
@@ -301,7 +307,9 @@ function launchUpdates(state: AgentState, inputs: StateInputs): readonly RecordU
   if (pending.length === 0) return []
   const started: RecordUpdate[] = []
   let usage = usageOf(state, inputs.now, inputs.limits.userOf)
-  for (const item of pending) {
+  // The owner goes first, so that guests cannot use up the launch rate or the last capacity ahead of her.
+  const byGuest = Map.groupBy(pending, ({ cluster }) => inputs.limits.userOf(cluster).isGuest === true)
+  for (const item of [...(byGuest.get(false) ?? []), ...(byGuest.get(true) ?? [])]) {
     if (whyPending(state, usage, item, inputs) !== undefined) continue
     const record = withSpotFallback(item, state.backoffs, usage, inputs.now)
     usage = withLaunch(usage, record, inputs.limits.userOf(record.cluster).account)

@@ -88,6 +88,8 @@ export interface DiffInputs {
   isLost(record: InstanceRecord): boolean
   /** Whether the cloud has instances of this cluster without a record, such as those of a previous agent. */
   readonly hasOrphans: boolean
+  /** How many of the requested new records a service may add now. @default all */
+  ration?(service: string, requested: number): number
   /** The highest generation that a service's slot has had, or 0 if it was never used. */
   generationOf(service: string, slot: number): number
 }
@@ -151,7 +153,11 @@ function diffService(
   const areDependenciesReady = service.dependsOn.every(inputs.isReady)
   const mayStart = areDependenciesReady && !(service.isSingleton && inputs.hasOrphans)
   const toLaunch = mayStart ? Math.min(shortfall - resumed.length, headroom) : 0
-  const slots = freeSlots(service, serviceRecords.filter(occupiesSlot), toLaunch)
+  const slots = freeSlots(
+    service,
+    serviceRecords.filter(occupiesSlot),
+    inputs.ration?.(service.service, toLaunch) ?? toLaunch,
+  )
   const added = newRecords(desired, service, slots, { ...inputs, serviceRecords, staying: [...current, ...resumed] })
   const isRetainedForDependents =
     service.count === 0 && service.isFailingOver !== true && hasDependents(desired, service, records)
@@ -315,7 +321,7 @@ function freeSlots(
 ): readonly number[] {
   if (toLaunch <= 0) return []
   const taken = new Set(records.map(slotNumberOf))
-  const highest = isFixed ? count : taken.size + toLaunch
+  const highest = Math.min(taken.size + toLaunch, isFixed ? count : Number.POSITIVE_INFINITY)
   const free = Array.from({ length: highest }, (_, slot) => slot).filter((slot) => !taken.has(slot))
   return free.slice(0, toLaunch)
 }

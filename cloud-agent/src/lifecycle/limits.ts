@@ -1,7 +1,8 @@
 import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
+import { whyUncountable } from '@muster/clusters/planning/countable-flavors.ts'
 import { formatAllowance } from '@muster/clusters/planning/format-catalog.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
-import { type InstanceRecord, priceOf } from './instance-record.ts'
+import { type InstanceRecord, type MachineSize, priceOf } from './instance-record.ts'
 import { type ResourceUsage, type Usage, ZERO_USAGE } from './usage.ts'
 
 /** Resource limits. Undefined means unlimited. */
@@ -23,6 +24,12 @@ export interface CloudLimits extends Allowance {
   userOf(cluster: string): ClusterUser
   /** Why launches of a service are suspended, or undefined if they are allowed. */
   suspensionOf(cluster: string, service: string, price: Price | undefined): string | undefined
+  /**
+   * Why the cloud does not offer a service's flavor or image to the cluster's owner, or undefined if it does.
+   *
+   * @param size - of the record that is about to launch; it must match the catalog
+   */
+  whyNotOffered(cluster: string, service: string, size?: MachineSize): string | undefined
 }
 
 /** An account or group that uses the cloud. */
@@ -30,6 +37,13 @@ export interface ClusterUser {
   readonly account: string
   /** Undefined if the user has no access, which blocks all launches. */
   readonly allowance: Allowance | undefined
+  /** True for everyone but the cloud's owner. */
+  readonly isGuest?: boolean
+}
+
+/** The account of a guest, or undefined for the cloud's owner. */
+export function guestAccountOf({ account, isGuest }: ClusterUser): string | undefined {
+  return isGuest === true ? account : undefined
 }
 
 export const NO_LIMIT: Allowance = {
@@ -46,24 +60,52 @@ export const DEFAULT_LIMITS: CloudLimits = {
   maxConcurrentRequests: 5,
   userOf: () => ({ account: '', allowance: NO_LIMIT }),
   suspensionOf: () => undefined,
+  whyNotOffered: () => undefined,
 }
 
 const OWNER_ALLOWS = 'the owner of this cloud allows'
+/** Why a former guest can launch nothing. */
+export const ACCESS_REVOKED = 'the owner of this cloud has revoked your access'
 
 /** Describes the limit that blocks launching this record, or returns undefined if none does. */
 export function whyOverLimit(limits: CloudLimits, usage: Usage, record: InstanceRecord): string | undefined {
   const suspension = limits.suspensionOf(record.cluster, record.slot.service, priceOf(record))
   if (suspension !== undefined) return suspension
   const { account, allowance } = limits.userOf(record.cluster)
-  if (allowance === undefined) return 'the owner of this cloud has revoked your access'
+  if (allowance === undefined) return ACCESS_REVOKED
   const accountUsage = usage.accounts.get(account) ?? ZERO_USAGE
   const reached =
+    whyRefused(limits, record.cluster, record.slot.service, record.size) ??
+    limits.whyNotOffered(record.cluster, record.slot.service, record.size) ??
     whyOverAllowance(limits, usage, record, OWNER_ALLOWS) ??
     whyOverAllowance(allowance, accountUsage, record, `${OWNER_ALLOWS} you`)
   if (reached !== undefined) return reached
   return usage.requestsInFlight < limits.maxConcurrentRequests
     ? undefined
     : `${usage.requestsInFlight} create requests are already in flight`
+}
+
+/**
+ * Explains why machines of this size can never launch for a service, however few others there are: the cloud does not
+ * offer them, or a limit applies that they cannot be counted against.
+ */
+export function whyRefused(
+  limits: CloudLimits,
+  cluster: string,
+  service: string,
+  size: MachineSize,
+): string | undefined {
+  const flavor = { ...size, name: size.flavor }
+  return (
+    limits.whyNotOffered(cluster, service) ??
+    whyUncountable(limits, flavor, OWNER_ALLOWS) ??
+    whyUncountable(limits.userOf(cluster).allowance ?? NO_LIMIT, flavor, `${OWNER_ALLOWS} you`)
+  )
+}
+
+/** Whether the spending limit for all users together is reached. */
+export function isSpent(limits: CloudLimits, usage: Usage): boolean {
+  return whyOverMonthlyLimit(limits, usage, OWNER_ALLOWS) !== undefined
 }
 
 /** Whether a monthly spending limit applies to a cluster. */
@@ -94,10 +136,6 @@ function whyOverAllowance(
   if (used.memoryMiB + size.memoryMiB > memoryMiB) return `${messagePrefix} ${formatAllowance({ memoryMiB })}`
   if (used.recentLaunches >= launchesPerMinute)
     return `the launch rate limit was reached: ${used.recentLaunches} machines were requested within the last minute`
-  const { moneyPerMonth: budget } = allowance
-  if (budget !== undefined && priceOf(record)?.currency !== budget.currency) {
-    return `${messagePrefix} ${formatPrice(budget)} a month, but the price of ${size.flavor} in ${budget.currency} is unknown`
-  }
   return whyOverMonthlyLimit(allowance, used, messagePrefix)
 }
 

@@ -9,6 +9,7 @@ import type { AgentKeys } from '../enrollment/agent-keys.ts'
  * Opens the port that machines and members connect to.
  *
  * @param relays - returns multiaddrs (with `/p2p/`) of relays for peers that cannot connect directly
+ * @param trustedAddresses - returns the coordinator's multiaddrs, which guests' clusters may dial on any network
  * @throws {MeshError} if no listen address is usable
  */
 export async function openHost(
@@ -16,9 +17,10 @@ export async function openHost(
   { seed }: Pick<AgentKeys, 'seed'>,
   log: Log,
   relays: () => readonly string[] = () => [],
+  trustedAddresses: () => readonly string[] = () => [],
 ): Promise<NetworkHost> {
   // Imported lazily: libp2p dominates startup time, and most commands do not need it.
   const { createLibp2pHost } = await import('@muster/mesh/transport/libp2p/create-host.ts')
-  const options = { listen, announce, isRelay, isMulticastEnabled: false, relays }
+  const options = { listen, announce, isRelay, isMulticastEnabled: false, relays, trustedAddresses }
   return createLibp2pHost({ seed, options, clock: systemClock, random: systemRandom, log })
 }

@@ -51,6 +51,7 @@ export async function buildLaunchSpec(
     })
   }
   const service = deployment.definition.services.find(({ name }) => name === record.slot.service)
-  const { flavor, image } = machines
+  // Limits were checked against the record's flavor, so no other may launch.
+  const [{ flavor }, { image }] = [record.size, machines]
   return { flavor, image, userData, isPublic: service?.access === 'public', isSpot: isSpot(record) }
 }

@@ -15,6 +15,7 @@ export interface LaunchSpec {
   readonly userData: Secret
   readonly isPublic: boolean
   readonly isSpot: boolean
+  readonly isGuest?: boolean
 }
 
 /** Dependencies of `callCloud`. */

@@ -32,7 +32,9 @@ export function countInstances(
   const unjoined = reachable.length - joined.length
   return {
     live: working - Math.min(working, countSurplus(service, joined.length, context)),
-    provisioning: unjoined - blockedCount + (context.isReady ? Math.max(0, desired - reachable.length) : 0),
+    // Machines without a record wait behind the pending ones, so they are blocked if those are.
+    provisioning:
+      unjoined - blockedCount + (context.isReady && blockedCount === 0 ? Math.max(0, desired - reachable.length) : 0),
     draining: records.filter(({ phase }) => phase === 'draining').length,
     drained: joined.length - working,
     allowed: Math.max(desired, active.length - blockedCount),

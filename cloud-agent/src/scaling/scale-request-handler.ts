@@ -119,7 +119,8 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
       isLost: reconciler.isLost,
       bootTimeoutMs: reconciler.bootTimeoutMs(),
       whyPending: (record) => whyPending(state, usage(), record, { limits, now }),
-      whySuspended: (service, price) => limits.suspensionOf(cluster, service, price),
+      whySuspended: (service, price) =>
+        limits.suspensionOf(cluster, service, price) ?? limits.whyNotOffered(cluster, service),
       backoffOf(service) {
         if (state.backoffs.size === 0) return undefined
         const flavor = machinesHere(deployment, service)?.flavor ?? ''

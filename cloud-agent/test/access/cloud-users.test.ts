@@ -19,8 +19,13 @@ function open(text: string, entries = new Map<string, unknown>(), signed: readon
     getEntry: (name: string) => entries.get(name),
     setEntry: (name: string, value: unknown) => void entries.set(name, value),
   }
-  const { users } = decodeAgentSettings(text, 'agent.conf')
-  return openCloudUsers(mergeSignedUsers(users, { all: () => signed }), () => OWNER.owner, journal)
+  const { users, driver } = decodeAgentSettings(text, 'agent.conf')
+  return openCloudUsers(
+    mergeSignedUsers(users, { all: () => signed }),
+    () => OWNER.owner,
+    journal,
+    driver?.guestNotice(driver.settings),
+  )
 }
 
 test('by default, only the owner can use a cloud', () => {
@@ -59,7 +64,7 @@ test('users on the signed access list are also allowed, and the config file take
   expect([users.userOf(ALICE).allowance?.machines, users.userOf(CAROL).allowance?.machines]).toEqual([5, 50])
   // Another account has taken her login name.
   expect(users.whyAccessDenied({ ...CAROL, owner: 'acc_heir' })).toContain("the cloud's owner can allow acc_heir")
-  const report = users.report({ records: new Map(), spending: new Map() }, NOW, () => ({ account: '', allowance }))
+  const report = users.report({ records: new Map(), spending: new Map() }, NOW, new Map())
   expect(report.map(({ account, isSigned }) => [account, isSigned])).toEqual([
     ['alice', undefined],
     ['carol', true],
@@ -73,11 +78,15 @@ test("group members share the group's limits unless they have their own", () => 
   const groups = ['bob/pool', 'other/pool']
   expect(users.whyAccessDenied({ ...CAROL, groups: ['other/pool'] })).toBeDefined()
   expect(users.whyAccessDenied({ ...CAROL, groups })).toBeUndefined()
-  expect(users.userOf({ ...CAROL, groups })).toEqual({ account: 'bob/pool', allowance: { ...NO_LIMIT, machines: 5 } })
+  expect(users.userOf({ ...CAROL, groups })).toEqual({
+    account: 'bob/pool',
+    allowance: { ...NO_LIMIT, machines: 5 },
+    isGuest: true,
+  })
   const ofAtlas = users.userOf({ ...CAROL, groups: ['cern:atlas users'] })
-  expect(ofAtlas).toEqual({ account: 'cern:atlas users', allowance: { ...NO_LIMIT, cpus: 8 } })
+  expect(ofAtlas).toEqual({ account: 'cern:atlas users', allowance: { ...NO_LIMIT, cpus: 8 }, isGuest: true })
   users.whyAccessDenied(ALICE)
-  expect(users.userOf({ ...ALICE, groups })).toEqual({ account: ALICE.owner, allowance: NO_LIMIT })
+  expect(users.userOf({ ...ALICE, groups })).toEqual({ account: ALICE.owner, allowance: NO_LIMIT, isGuest: true })
 })
 
 test("the cloud's owner sees each user's usage, updated in ten-minute steps", () => {
@@ -91,11 +100,8 @@ test("the cloud's owner sees each user's usage, updated in ten-minute steps", ()
     size: { ...SAMPLE_SIZE, price },
   })
   const usage = { records: new Map([[record.name, record]]), spending: new Map() }
-  const userOf = (cluster: string) => ({
-    account: cluster === SAMPLE_CLUSTER ? ALICE.owner : '',
-    allowance: NO_LIMIT,
-  })
-  const report = users.report(usage, NOW, userOf)
+  const clusters = new Map([[SAMPLE_CLUSTER, ALICE]])
+  const report = users.report(usage, NOW, clusters)
   expect(report).toEqual([
     {
       account: 'alice',
@@ -108,5 +114,30 @@ test("the cloud's owner sees each user's usage, updated in ten-minute steps", ()
     { account: 'dave', allowance: {}, machines: 0, cpus: 0, memoryMiB: 0, spent: [] },
   ])
   expect(report.every((user) => Value.Check(CloudUser, user))).toBe(true)
-  expect(users.report(usage, NOW + 0.1 * HOUR, userOf)).toEqual(report)
+  expect(users.report(usage, NOW + 0.1 * HOUR, clusters)).toEqual(report)
+})
+
+test('a former guest stays listed while she has machines', () => {
+  const record = sampleRecord({ phase: 'joined', instance: 'vm' })
+  const listed = (records: readonly (typeof record)[]) =>
+    open('').report(
+      { records: new Map(records.map((one) => [one.name, one])), spending: new Map() },
+      NOW,
+      new Map([[SAMPLE_CLUSTER, ALICE]]),
+    )
+  expect(listed([record])).toMatchObject([{ account: 'alice', isFormer: true, machines: 1, cpus: 2 }])
+  expect(listed([])).toEqual([])
+})
+
+test("a group named like a login gets nothing of that user's allowance", () => {
+  expect(open('users = alice').userOf({ ...CAROL, groups: ['alice'] }).allowance).toBeUndefined()
+})
+
+test('the process driver refuses guests unless its settings allow them', () => {
+  const text = 'driver = process\nusers = alice\n'
+  const refusing = open(text)
+  expect(refusing.whyAccessDenied(ALICE)).toContain('accepts no guests')
+  expect(refusing.userOf(ALICE).allowance).toBeUndefined()
+  expect(refusing.whyAccessDenied(OWNER)).toBeUndefined()
+  expect(open(`${text}[process]\nallow_guests = on`).whyAccessDenied(ALICE)).toBeUndefined()
 })

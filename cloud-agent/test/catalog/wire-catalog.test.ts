@@ -11,7 +11,7 @@ const CATALOG: CloudCatalog = {
   images: [IMAGE],
   quota: { instances: 10, cpus: undefined, memoryMiB: 4096 },
 }
-const inputs = { defaultImage: undefined, maxUserDataBytes: 1000, hasSpot: false }
+const inputs = { defaultImage: undefined, guestImages: [], maxUserDataBytes: 1000, hasSpot: false }
 
 test('the default image can be set by ID or name', () => {
   expect(toWireCatalog(CATALOG, { ...inputs, defaultImage: 'Debian' }).defaultImage).toBe('i-1')

@@ -5,6 +5,7 @@ import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterCloud } from '@muster/protocol/wire/clusters/clusters.ts'
 import { resolveCloud } from '../definition/definition-clouds.ts'
+import { whyUncountable } from './countable-flavors.ts'
 import { formatAllowance } from './format-catalog.ts'
 import type { CatalogResult } from './plan-deployment.ts'
 import { guestUsageIn, quotaIn } from './shared-cloud-quota.ts'
@@ -62,7 +63,8 @@ export async function fetchCatalogs(
   return new Map(await Promise.all(clouds.map(async (cloud) => [cloud.name, await resultOf(cloud)] as const)))
 }
 
-function unavailableReason({ isEnabled, isEnrolled, isOnline }: Cloud): string | undefined {
+function unavailableReason({ isEnabled, isEnrolled, isOnline, owner, report }: Cloud): string | undefined {
+  if (owner !== undefined && report?.guestNotice?.isRefused === true) return `its agent accepts no guests; ask ${owner}`
   if (!isEnabled) return 'it is turned off'
   if (!isEnrolled) return 'it has no agent yet; start one first'
   return isOnline ? undefined : 'its agent is offline'
@@ -81,10 +83,20 @@ function formatKnownClouds(names: readonly string[]): string {
   return `; you have ${names.slice(0, 3).join(', ')}${names.length > 3 ? ', …' : ''}`
 }
 
-/** Caps a shared cloud's quota at this account's allowance. */
+/** Applies the limits of the cloud's owner: those for this account, and those for all users together. */
 function withAllowance(cloud: Cloud, catalog: CloudCatalog): CatalogResult {
-  const guestUsage = guestUsageIn(cloud)
-  if (guestUsage === undefined || Object.keys(guestUsage.allowance).length === 0) return { catalog }
-  const limit = `${cloud.owner} allows you ${formatAllowance(guestUsage.allowance)}`
-  return { catalog: { ...catalog, quota: quotaIn(cloud, catalog.quota) }, limit }
+  const { allowance = {} } = guestUsageIn(cloud) ?? {}
+  const { moneyPerMonth } = catalog
+  if (Object.keys(allowance).length === 0 && moneyPerMonth === undefined) return { catalog }
+  const [allowsAll, allowsYou] = ['the owner of this cloud allows', `${cloud.owner} allows you`]
+  const limits = [
+    ...(Object.keys(allowance).length === 0 ? [] : [`${allowsYou} ${formatAllowance(allowance)}`]),
+    ...(moneyPerMonth === undefined ? [] : [`${allowsAll} ${formatAllowance({ moneyPerMonth })} in total`]),
+  ]
+  return {
+    catalog: { ...catalog, quota: quotaIn(cloud, catalog.quota) },
+    limit: limits.join(', and '),
+    whyRefused: (flavor) =>
+      whyUncountable({ moneyPerMonth }, flavor, allowsAll) ?? whyUncountable(allowance, flavor, allowsYou),
+  }
 }

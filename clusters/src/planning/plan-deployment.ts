@@ -24,9 +24,14 @@ import { spreadMachines, sumOf } from './spread-machines.ts'
 
 /**
  * A cloud's catalog, or the reason why it is unavailable. `limit` describes this account's allowance in a shared cloud.
+ * `whyRefused` explains why the cloud's agent would never launch a flavor for this account.
  */
 export type CatalogResult =
-  | { readonly catalog: CloudCatalog; readonly limit?: string }
+  | {
+      readonly catalog: CloudCatalog
+      readonly limit?: string
+      readonly whyRefused?: (flavor: CatalogFlavor) => string | undefined
+    }
   | { readonly unavailable: string }
 
 /** The planned machines of one service in one cloud. */
@@ -273,19 +278,28 @@ function allocationIn(
   const deployedService = running?.definition?.services.find(({ name }) => name === service.name)
   const reason = result === undefined ? 'it has no agent' : 'unavailable' in result ? result.unavailable : undefined
   const catalog = result !== undefined && 'catalog' in result ? result.catalog : undefined
+  const whyRefused = result !== undefined && 'catalog' in result ? result.whyRefused : undefined
   // If the spec is unchanged, do not replace running machines just because a cheaper flavor or newer image has
   // appeared.
   const isSpecUnchanged =
     deployedService !== undefined && serializeSpec(deployedService, cloud) === serializeSpec(service, cloud)
   if (runningEntry !== undefined && (catalog === undefined || isSpecUnchanged)) {
-    return { ...base, ...runningFlavorAndImage(runningEntry, catalog), ...runningCounts(runningEntry.count), reason }
+    const kept = runningFlavorAndImage(runningEntry, catalog)
+    return { ...base, ...kept, ...runningCounts(runningEntry.count), reason: reason ?? whyRefused?.(kept.flavor) }
   }
   if (catalog === undefined) return { ...base, flavor: undefined, image: undefined, ...runningCounts(0), reason }
-  const choice = chooseFlavorAndImage(service, cloud, catalog)
+  const flavors = catalog.flavors.filter((flavor) => whyRefused?.(flavor) === undefined)
+  const allowedChoice = chooseFlavorAndImage(service, cloud, { ...catalog, flavors })
+  const choice = 'refusal' in allowedChoice ? chooseFlavorAndImage(service, cloud, catalog) : allowedChoice
   if ('refusal' in choice)
     return { ...base, flavor: undefined, image: undefined, ...runningCounts(0), reason: choice.refusal }
   const hasSameFlavorAndImage = runningEntry?.flavor === choice.flavor.id && runningEntry.image === choice.image.id
-  return { ...base, ...choice, ...runningCounts(hasSameFlavorAndImage ? runningEntry.count : 0), reason: undefined }
+  return {
+    ...base,
+    ...choice,
+    ...runningCounts(hasSameFlavorAndImage ? runningEntry.count : 0),
+    reason: whyRefused?.(choice.flavor),
+  }
 }
 
 /**

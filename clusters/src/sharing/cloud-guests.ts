@@ -1,6 +1,7 @@
 import type { CloudUsers } from '@muster/protocol/orders/cloud-users.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
-import type { CloudAllowance, CloudUser } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { CloudAllowance, CloudCatalog, CloudUser } from '@muster/protocol/wire/clusters/clouds.ts'
+import { whyUncountable } from '../planning/countable-flavors.ts'
 import { formatAllowance } from '../planning/format-catalog.ts'
 
 /**
@@ -11,8 +12,9 @@ import { formatAllowance } from '../planning/format-catalog.ts'
  * - `waiting`: the agent has not yet received the grant or its new limits
  * - `ending`: the agent has not yet received the revocation
  * - `void`: on an access list that is no longer valid
+ * - `former`: revoked, but machines are left
  */
-export type GuestState = 'open' | 'in-file' | 'waiting' | 'ending' | 'void'
+export type GuestState = 'open' | 'in-file' | 'waiting' | 'ending' | 'void' | 'former'
 
 /** A user other than the owner who may use a cloud. */
 export interface CloudGuest {
@@ -34,13 +36,15 @@ export function guestsOf(
   { owner, report }: Pick<Cloud, 'owner' | 'report'>,
   list: (Pick<CloudUsers, 'version' | 'users' | 'void'> & Partial<Pick<CloudUsers, 'declined'>>) | undefined,
 ): readonly CloudGuest[] {
-  const reported = report?.users ?? []
+  const reported = (report?.users ?? []).filter(({ isFormer }) => isFormer !== true)
+  const former = (report?.users ?? []).filter(({ isFormer }) => isFormer === true).map((use) => guestOf(use, 'former'))
   if (list === undefined) {
-    return reported.map((use) => guestOf(use, owner === undefined && use.isSigned !== true ? 'in-file' : 'open'))
+    const stateOf = ({ isSigned }: CloudUser) => (owner === undefined && isSigned !== true ? 'in-file' : 'open')
+    return [...reported.map((use) => guestOf(use, stateOf(use))), ...former]
   }
   const inFile = reported.filter(({ isSigned }) => isSigned !== true)
   const isInFile = ({ account }: { readonly account: string }) => inFile.some((user) => user.account === account)
-  const usageOf = (account: string) => reported.find((user) => user.account === account)
+  const usageOf = (account: string) => report?.users?.find((user) => user.account === account)
   const isAgentUpToDate = (report?.access ?? 0) >= list.version
   const signed = list.users.map(({ account, allowance }): CloudGuest => {
     const use = usageOf(account)
@@ -56,6 +60,7 @@ export function guestsOf(
     ...inFile.map((use) => guestOf(use, 'in-file')),
     ...[...signed, ...voided].filter((guest) => !isInFile(guest)),
     ...ending.map((use) => guestOf(use, 'ending')),
+    ...former.filter(({ account }) => !listed.has(account)),
   ]
   const declined = (list.declined ?? []).filter(({ right }) => right === 'use')
   // The agent's configuration file may identify a user by account id.
@@ -65,4 +70,42 @@ export function guestsOf(
 
 function guestOf(use: CloudUser, state: GuestState): CloudGuest {
   return { account: use.account, allowance: use.allowance, state, use }
+}
+
+/** The part of a catalog that guests may see and use. */
+export function catalogForGuests(catalog: CloudCatalog): CloudCatalog {
+  return { ...catalog, images: catalog.images.filter(({ isOwnerOnly }) => isOwnerOnly !== true) }
+}
+
+/**
+ * What a cloud's owner should know before sharing it with these limits: why the guest could launch nothing, or would not
+ * be separated from her. Each warning includes the next step.
+ *
+ * @param catalog - undefined if the agent has not reported one
+ */
+export function shareWarnings(
+  { report }: Pick<Cloud, 'report'>,
+  catalog: CloudCatalog | undefined,
+  { moneyPerMonth }: Pick<CloudAllowance, 'moneyPerMonth'>,
+): readonly string[] {
+  const notice = report?.guestNotice
+  const warnings = notice === undefined ? [] : [`${notice.message} ${notice.hint}`]
+  if (catalog === undefined) return warnings
+  const unpriced = catalog.flavors.filter((flavor) => whyUncountable({ moneyPerMonth }, flavor, '') !== undefined)
+  if (moneyPerMonth !== undefined && unpriced.length > 0) {
+    const { currency } = moneyPerMonth
+    const effect =
+      unpriced.length === catalog.flavors.length
+        ? `This cloud has no prices in ${currency}, so nothing can launch under a spending limit.`
+        : `Flavors without a price in ${currency} cannot launch under a spending limit: ${unpriced.length} of ${catalog.flavors.length}, such as ${unpriced[0]?.name}.`
+    warnings.push(
+      `${effect} Set "prices" and "currency" in the agent's config file, or limit machines or CPUs instead.`,
+    )
+  }
+  if (catalogForGuests(catalog).images.length === 0) {
+    warnings.push(
+      `Guests can use none of this cloud's images, because all are private. Set "default_image" or "guest_images" in the agent's config file.`,
+    )
+  }
+  return warnings
 }

@@ -3,6 +3,7 @@ import { sendJson, startServer } from '@muster/protocol/test/api/http-server.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { expect, test } from 'vitest'
 import { fetchCatalogs } from '../../src/planning/fetch-catalogs.ts'
+import { planDeployment } from '../../src/planning/plan-deployment.ts'
 
 const NOW = '2026-01-31T12:00:00Z'
 const CATALOG = { flavors: [], images: [], quota: {}, maxUserDataBytes: 1000 }
@@ -80,5 +81,39 @@ test("another user's cloud is used only when the definition names its owner", as
   expect(Object.fromEntries(catalogs)).toEqual({
     desy: { unavailable: 'it belongs to bob: to use it, set "cloud: bob/desy"' },
     north: { unavailable: 'carol/desy is not shared with you' },
+  })
+})
+
+test('a plan under a spending limit uses only flavors with a price in its currency', async () => {
+  const moneyPerMonth = { amount: 200, currency: 'EUR' }
+  const unpriced = { id: 'small', name: 'small', cpus: 1, memoryMiB: 1024, tags: [] }
+  const priced = { ...unpriced, id: 'large', name: 'large', cpus: 4, price: { amount: 1, currency: 'EUR' } }
+  const users = [{ account: 'alice', machines: 0, cpus: 0, memoryMiB: 0, spent: [], allowance: { moneyPerMonth } }]
+  const shared = cloud('desy', {
+    owner: 'bob',
+    report: { driver: 'incus', program: 'agent', addresses: [], problems: [], machines: 0, users },
+  })
+  const planIn = async (known: Cloud, fields: object) => {
+    const catalog = { ...CATALOG, images: [{ id: 'debian', name: 'debian', tags: [] }], ...fields }
+    await using server = await startServer((_request, response) =>
+      sendJson(response, 200, { catalog, reportedAt: NOW }),
+    )
+    const clouds = [known.owner === undefined ? { name: 'desy' } : { name: 'desy', cloud: 'bob/desy' }]
+    const catalogs = await fetchCatalogs(createApiClient(server.options()).clouds, clouds, [known], {
+      userDataBytes: 0,
+    })
+    return planDeployment({ services: [{ name: 'head', kind: 'singleton' }], clouds }, catalogs)
+  }
+  const blocked = (allows: string) => ({
+    machines: [{ count: 0, reason: `${allows} 200.00 EUR a month, but the price of small in EUR is unknown` }],
+    missing: [{ service: 'head', count: 1 }],
+  })
+  expect(await planIn(shared, { flavors: [unpriced] })).toMatchObject(blocked('bob allows you'))
+  expect(await planIn(cloud('desy'), { flavors: [unpriced], moneyPerMonth })).toMatchObject(
+    blocked('the owner of this cloud allows'),
+  )
+  expect(await planIn(shared, { flavors: [unpriced, priced] })).toMatchObject({
+    machines: [{ count: 1, flavor: priced }],
+    missing: [],
   })
 })

@@ -1,7 +1,7 @@
 import type { CloudReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { CloudAllowance, CloudUser } from '@muster/protocol/wire/clusters/clouds.ts'
 import { expect, test } from 'vitest'
-import { guestsOf } from '../../src/sharing/cloud-guests.ts'
+import { guestsOf, shareWarnings } from '../../src/sharing/cloud-guests.ts'
 
 const userOf = (account: string, allowance: CloudAllowance, isSigned?: true): CloudUser => ({
   ...{ account, allowance, machines: 1, cpus: 1, memoryMiB: 1024, spent: [] },
@@ -58,4 +58,30 @@ test('users on a void access list are shown, and a guest sees their own entry un
   expect(guestsOf({ owner: 'alice', report: reportOf(1, userOf('bob', FEW)) }, undefined)).toMatchObject([
     { state: 'open' },
   ])
+})
+
+test('a former guest is listed as such, unless access has just been granted again', () => {
+  const report = reportOf(1, { ...userOf('ann', { machines: 0 }), isFormer: true })
+  const statesWith = (list: Parameters<typeof guestsOf>[1]) => guestsOf({ report }, list).map(({ state }) => state)
+  expect(statesWith(undefined)).toEqual(['former'])
+  expect(statesWith({ version: 1, users: [], void: [] })).toEqual(['former'])
+  expect(statesWith({ version: 2, users: [{ account: 'ann', allowance: FEW }], void: [] })).toEqual(['waiting'])
+})
+
+test('the owner is warned about a share under which nothing could launch', () => {
+  const flavor = { id: 'small', name: 'small', cpus: 1, memoryMiB: 1024, tags: [] }
+  const image = { id: 'debian', name: 'debian', tags: [] }
+  const catalog = { flavors: [flavor], images: [image], quota: {}, maxUserDataBytes: 1 }
+  const money = { moneyPerMonth: { amount: 200, currency: 'EUR' } }
+  const priced = { ...flavor, price: { amount: 1, currency: 'EUR' } }
+  const saying = (text: string) => [expect.stringContaining(text)]
+  expect(shareWarnings({}, catalog, {})).toEqual([])
+  expect(shareWarnings({}, { ...catalog, flavors: [priced] }, money)).toEqual([])
+  expect(shareWarnings({}, catalog, money)).toEqual(saying('no prices in EUR, so nothing can launch'))
+  expect(shareWarnings({}, { ...catalog, flavors: [flavor, priced] }, money)).toEqual(saying('1 of 2, such as small'))
+  expect(shareWarnings({}, { ...catalog, images: [{ ...image, isOwnerOnly: true }] }, {})).toEqual(
+    saying('guest_images'),
+  )
+  const guestNotice = { isRefused: true, message: 'No guests.', hint: 'Allow them.' }
+  expect(shareWarnings({ report: { ...reportOf(1), guestNotice } }, catalog, {})).toEqual(['No guests. Allow them.'])
 })

@@ -67,11 +67,12 @@ export async function presentClouds(
 /** Redacts a report for a guest: provider messages can reveal the cloud account, and other users are private. */
 function reportFor(
   names: readonly string[],
-  { account: _account, access: _access, problems: problem, users = [], ...rest }: CloudReport,
+  { account: _account, access: _access, guestNotice, problems: problem, users = [], ...rest }: CloudReport,
 ): CloudReport {
   const message = 'The cloud agent has a problem. Only the cloud’s owner can see the details.'
   return {
     ...rest,
+    ...(guestNotice?.isRefused === true ? { guestNotice } : {}),
     problems: problem.slice(0, 1).map(({ code, since }) => ({ code, since, message })),
     users: users.filter(({ account }) => names.includes(account)),
   }

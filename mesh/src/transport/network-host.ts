@@ -83,7 +83,8 @@ export interface NetworkHost {
   /**
    * Joins a cluster. `handle` receives the events of its transport, one after the other.
    *
-   * @param tenant - owner of the cluster on a shared host; each tenant may only dial a few peers immediately
+   * @param tenant - owner of the cluster on a shared host; each tenant may only dial a few peers immediately, and only
+   * addresses that `isShared` would allow
    */
   attach(
     cluster: string,
@@ -114,4 +115,6 @@ export interface NetworkHostOptions {
    * @default false
    */
   readonly isShared?: boolean
+  /** Multiaddrs from the host's own operator, which its tenants may dial wherever they are. */
+  readonly trustedAddresses?: () => readonly string[]
 }

@@ -1,5 +1,5 @@
 import { formatAllowance } from '@muster/clusters/planning/format-catalog.ts'
-import { guestsOf } from '@muster/clusters/sharing/cloud-guests.ts'
+import { guestsOf, shareWarnings } from '@muster/clusters/sharing/cloud-guests.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -20,7 +20,7 @@ import { type Command, Option } from 'commander'
 import { openOwnerClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
 import { CliError } from '../../cli-error.ts'
-import { findCloud } from '../../clouds/cloud.ts'
+import { findCatalog, findCloud } from '../../clouds/cloud.ts'
 import { guestTable } from '../../clouds/format-guests.ts'
 import { type LimitOptions, readLimits } from '../../clouds/parse-limits.ts'
 import type { CommandHost } from '../../command-host.ts'
@@ -137,7 +137,9 @@ async function open(deps: CliDeps, name: string, person: string, limits: ShareOp
   deps.terminal.print(
     `${printable(person)} can use ${cloud.name}, ${formatAllowance(user.allowance)}${formatSyncDelay(cloud)}`,
   )
-  deps.terminal.printJson({ cloudId: cloud.id, user })
+  const warnings = shareWarnings(cloud, (await findCatalog(client.api, cloud, deps.signal))?.catalog, user.allowance)
+  for (const warning of warnings) deps.terminal.warn(printable(warning))
+  deps.terminal.printJson({ cloudId: cloud.id, user, ...(warnings.length === 0 ? {} : { warnings }) })
   return EXIT.done
 }
 

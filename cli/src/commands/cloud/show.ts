@@ -3,8 +3,6 @@ import { formatQuota } from '@muster/clusters/planning/format-catalog.ts'
 import { quotaIn } from '@muster/clusters/planning/shared-cloud-quota.ts'
 import { guestsOf } from '@muster/clusters/sharing/cloud-guests.ts'
 import { withPeer } from '@muster/contexts/join/multiaddr.ts'
-import { ApiError } from '@muster/protocol/api/api-error.ts'
-import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
@@ -13,7 +11,7 @@ import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openServer } from '../../auth/server.ts'
-import { findCloud, stateOfCloud } from '../../clouds/cloud.ts'
+import { findCatalog, findCloud, stateOfCloud } from '../../clouds/cloud.ts'
 import { guestTable } from '../../clouds/format-guests.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
@@ -44,15 +42,6 @@ async function show(deps: CliDeps, reference: string): Promise<ExitCode> {
   deps.terminal.print(parts.join('\n\n'))
   deps.terminal.printJson({ cloud, ...stored, clusters: users })
   return EXIT.done
-}
-
-async function findCatalog(api: ApiClient, { id }: Cloud, signal: AbortSignal): Promise<StoredCatalog | undefined> {
-  try {
-    return await api.clouds.catalog(id, { signal })
-  } catch (error) {
-    if (error instanceof ApiError && error.code === 'no-catalog') return undefined
-    throw error
-  }
 }
 
 function uses({ definition }: Cluster, { peer }: Cloud): boolean {
@@ -109,10 +98,10 @@ function catalogTables({ terminal }: CliDeps, { catalog }: StoredCatalog): reado
     ...[String(cpus), String(memoryMiB), diskGiB === undefined ? '' : String(diskGiB)],
     ...[price === undefined ? '' : formatPrice(price), tags.join(', ')],
   ])
-  const images = catalog.images.map(({ id, name, tags }) => [
+  const images = catalog.images.map(({ id, name, tags, isOwnerOnly }) => [
     name,
     id === catalog.defaultImage ? 'yes' : '',
-    tags.join(', '),
+    [...tags, ...(isOwnerOnly === true ? ['not for guests'] : [])].join(', '),
   ])
   return [
     formatTable(terminal, ['FLAVOR', 'CPUS', 'MEMORY MIB', 'DISK GIB', 'PRICE PER HOUR', 'TAGS'], flavors),

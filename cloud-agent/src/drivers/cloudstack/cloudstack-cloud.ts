@@ -8,6 +8,7 @@ import { powerOperations } from '../../cloud/power.ts'
 import { createCloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { readKeys } from '../settings/credentials-file.ts'
+import { securityGroupsFor } from '../settings/guest-settings.ts'
 import { type CloudstackClient, createCloudstackClient, isNotFound, type Parameters } from './cloudstack-client.ts'
 import { jobError } from './cloudstack-error.ts'
 import type { CloudstackSettings } from './cloudstack-settings.ts'
@@ -126,10 +127,11 @@ export function createCloudstackCloud(client: CloudstackClient, settings: Clouds
 }
 
 function deployRequest(
-  { tags, flavor, image, userData, isPublic }: CreateRequest,
+  { tags, flavor, image, userData, isPublic, isGuest = false }: CreateRequest,
   settings: CloudstackSettings,
 ): Parameters {
-  const { networks, public_networks: external, security_groups: groups, disk_gib: disk } = settings
+  const { networks, public_networks: external, disk_gib: disk } = settings
+  const groups = securityGroupsFor({ isGuest }, settings)
   const networkIds = isPublic && external.length > 0 ? external : networks
   return {
     name: tags.name,

@@ -1,4 +1,5 @@
 import { type ConfigOf, type Field, integer, oneOf, text } from '@muster/runtime/config/config.ts'
+import { guestNames } from '../settings/guest-settings.ts'
 import { apiUrl, currency, type FlavorPrices, flavorPrices, names, optionalText } from '../settings/setting-decoders.ts'
 
 /** Settings of the `cloudstack` driver. */
@@ -19,6 +20,8 @@ export const CLOUDSTACK_FIELDS = {
   public_networks: { decode: names, default: [] } as Field<readonly string[]>,
   /** Security group IDs, for zones that support them. */
   security_groups: { decode: names, default: [] } as Field<readonly string[]>,
+  /** Replaces `security_groups` for the machines of guests. */
+  guest_security_groups: guestNames,
   /** Service offerings to use, with optional hourly prices. Defaults to all. */
   flavors: { decode: flavorPrices, default: new Map() } as Field<FlavorPrices>,
   currency: { decode: currency, default: 'EUR' } as Field<string>,

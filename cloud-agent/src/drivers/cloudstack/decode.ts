@@ -32,6 +32,7 @@ export const ServiceOffering = Type.Object({
 export const Template = Type.Object({
   id: Type.String({ minLength: 1 }),
   name: Type.String(),
+  ispublic: Type.Optional(Type.Boolean()),
   isready: Type.Optional(Type.Boolean()),
   size: number,
 })
@@ -102,9 +103,9 @@ const GIB = 1024 ** 3
 /** Converts the templates that are ready to images. */
 export function decodeImages(templates: readonly Static<typeof Template>[]): readonly Image[] {
   const ready = templates.filter(({ isready }) => isready !== false)
-  return ready.map(({ id, name, size }) => {
+  return ready.map(({ id, name, size, ispublic }) => {
     const minDiskGiB = size === undefined ? undefined : Math.ceil(size / GIB)
-    return { id, name, tags: [], minDiskGiB, minMemoryMiB: undefined }
+    return { id, name, tags: [], minDiskGiB, minMemoryMiB: undefined, ...(ispublic === true ? { isPublic: true } : {}) }
   })
 }
 

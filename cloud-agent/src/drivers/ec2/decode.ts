@@ -118,6 +118,15 @@ export function decodeImages(images: readonly Ec2Image[] = []): readonly Image[]
     if (id === undefined) return []
     const root = BlockDeviceMappings.find(({ DeviceName }) => DeviceName === RootDeviceName)
     const tags = Architecture === undefined ? [] : [Architecture]
-    return [{ id, name: name ?? id, tags, minDiskGiB: root?.Ebs?.VolumeSize, minMemoryMiB: undefined }]
+    return [
+      {
+        id,
+        name: name ?? id,
+        tags,
+        minDiskGiB: root?.Ebs?.VolumeSize,
+        minMemoryMiB: undefined,
+        ...(image.Public === true ? { isPublic: true } : {}),
+      },
+    ]
   })
 }

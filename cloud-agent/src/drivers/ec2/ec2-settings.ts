@@ -1,4 +1,5 @@
 import { type ConfigOf, type Field, type FieldDecoder, integer, oneOf } from '@muster/runtime/config/config.ts'
+import { guestNames } from '../settings/guest-settings.ts'
 import { apiUrl, currency, flavorPrices, money, names, optionalText } from '../settings/setting-decoders.ts'
 
 const region: FieldDecoder<string> = (value) =>
@@ -32,6 +33,8 @@ export const EC2_FIELDS = {
   subnet: optionalText,
   /** Security group IDs. Defaults to the VPC's default group. */
   security_groups: { decode: names, default: [] } as Field<readonly string[]>,
+  /** Replaces `security_groups` for the machines of guests. */
+  guest_security_groups: guestNames,
   /** Root volume size. Defaults to the size of the image. */
   disk_gib: { decode: integer(1, 16_384), default: undefined } as Field<number | undefined>,
   disk_type: { decode: oneOf('gp2', 'gp3', 'standard'), default: undefined } as Field<

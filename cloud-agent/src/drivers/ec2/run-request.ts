@@ -1,6 +1,7 @@
 import type { Image as Ec2Image, RunInstancesCommandInput, TagSpecification } from '@aws-sdk/client-ec2'
 import type { CreateRequest } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
+import { securityGroupsFor } from '../settings/guest-settings.ts'
 import { AGENT_TAG } from './decode.ts'
 import type { Ec2Settings } from './ec2-settings.ts'
 
@@ -58,13 +59,15 @@ function disksOf(image: Ec2Image, { disk_gib: size, disk_type: type }: Ec2Settin
  * For private machines the subnet decides whether to assign a public IP, since many subnets have no other route to the
  * internet.
  */
-function networkOf({ isPublic }: CreateRequest, { subnet, security_groups: groups }: Ec2Settings) {
+function networkOf(request: CreateRequest, settings: Ec2Settings) {
+  const { subnet } = settings
+  const groups = securityGroupsFor(request, settings)
   return {
     DeviceIndex: 0,
     DeleteOnTermination: true,
     ...(subnet === undefined ? {} : { SubnetId: subnet }),
     ...(groups.length === 0 ? {} : { Groups: [...groups] }),
-    ...(isPublic ? { AssociatePublicIpAddress: true } : {}),
+    ...(request.isPublic ? { AssociatePublicIpAddress: true } : {}),
   }
 }
 

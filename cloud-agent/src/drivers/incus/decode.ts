@@ -37,6 +37,7 @@ export const InstanceRow = Type.Object({
 export const ImageRow = Type.Object({
   fingerprint: Type.String({ minLength: 1 }),
   type: text,
+  public: Type.Optional(Type.Boolean()),
   aliases: Type.Optional(Type.Union([Type.Null(), Type.Array(Type.Object({ name: Type.String() }))])),
   properties: Type.Optional(Type.Union([Type.Null(), StringMap])),
 })
@@ -88,11 +89,24 @@ function tagsOf(name: string, agent: string | undefined): InstanceTags | undefin
 }
 
 /** Decodes an image. Its first alias becomes the name; the other aliases and the type become tags. */
-export function decodeImage({ fingerprint, type, aliases, properties }: Static<typeof ImageRow>): Image {
+export function decodeImage({
+  fingerprint,
+  type,
+  aliases,
+  properties,
+  public: isPublic,
+}: Static<typeof ImageRow>): Image {
   const aliasNames = (aliases ?? []).map(({ name }) => name).filter((name) => name !== '')
   const name = aliasNames[0] ?? properties?.['description'] ?? fingerprint.slice(0, 12)
   const tags = [...aliasNames.slice(1), ...(type === undefined ? [] : [type])]
-  return { id: fingerprint, name, tags, minDiskGiB: undefined, minMemoryMiB: undefined }
+  return {
+    id: fingerprint,
+    name,
+    tags,
+    minDiskGiB: undefined,
+    minMemoryMiB: undefined,
+    ...(isPublic === true ? { isPublic } : {}),
+  }
 }
 
 const MIB = 1024 ** 2

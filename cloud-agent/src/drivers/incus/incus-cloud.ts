@@ -62,7 +62,10 @@ async function readClientCertificate(path: string) {
  */
 export function createIncusCloud(
   client: IncusClient,
-  settings: Pick<IncusSettings, 'project' | 'profiles' | 'network' | 'public_network' | 'flavors' | 'currency'>,
+  settings: Pick<
+    IncusSettings,
+    'project' | 'profiles' | 'guest_profiles' | 'network' | 'public_network' | 'flavors' | 'currency'
+  >,
 ): Cloud {
   /** Instances that are being created. The server reports them as stopped until they are started. */
   const creating = new Set<string>()

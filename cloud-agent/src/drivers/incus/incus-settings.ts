@@ -1,5 +1,6 @@
 import { type ConfigOf, type Field, type FieldDecoder, text } from '@muster/runtime/config/config.ts'
 import type { Flavor } from '../../cloud/cloud.ts'
+import { guestNames } from '../settings/guest-settings.ts'
 import { apiUrl, currency, names, optionalText } from '../settings/setting-decoders.ts'
 
 /** The address of a server's API. */
@@ -64,6 +65,8 @@ export const INCUS_FIELDS = {
   project: { decode: text, default: 'default' } as Field<string>,
   /** Profiles applied to every machine (disk, network, limits). */
   profiles: { decode: names, default: ['default'] } as Field<readonly string[]>,
+  /** Replaces `profiles` for the machines of guests. */
+  guest_profiles: guestNames,
   /** Network to attach machines to. Defaults to that of the profiles. */
   network: optionalText,
   /** Network for public machines. */

@@ -15,8 +15,8 @@ type Devices = Readonly<Record<string, Readonly<Record<string, string>>>>
  */
 export async function instanceRequest(
   client: IncusClient,
-  { tags, flavor: requested, image, userData, isPublic }: CreateRequest,
-  settings: Pick<IncusSettings, 'profiles' | 'network' | 'public_network' | 'flavors'>,
+  { tags, flavor: requested, image, userData, isPublic, isGuest }: CreateRequest,
+  settings: Pick<IncusSettings, 'profiles' | 'guest_profiles' | 'network' | 'public_network' | 'flavors'>,
   signal: AbortSignal,
 ): Promise<object> {
   const flavor = settings.flavors.find(({ id }) => id === requested)
@@ -24,14 +24,15 @@ export async function instanceRequest(
     throw new CloudError('invalid', `Flavor ${requested} is not defined in the agent's settings`)
   const { fingerprint, type = 'container' } = await findImage(client, image, signal)
   const network = isPublic ? (settings.public_network ?? settings.network) : settings.network
-  const disk = flavor.diskGiB === undefined ? {} : await diskOf(client, settings.profiles, flavor.diskGiB, signal)
+  const profiles = (isGuest === true ? settings.guest_profiles : undefined) ?? settings.profiles
+  const disk = flavor.diskGiB === undefined ? {} : await diskOf(client, profiles, flavor.diskGiB, signal)
   return {
     name: tags.name,
     type,
     // An ephemeral instance would be deleted when it stops.
     ephemeral: false,
     source: { type: 'image', fingerprint },
-    profiles: settings.profiles,
+    profiles,
     config: {
       'limits.cpu': String(flavor.cpus),
       'limits.memory': `${flavor.memoryMiB}MiB`,

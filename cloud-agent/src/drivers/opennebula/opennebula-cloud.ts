@@ -140,7 +140,15 @@ async function readUser(client: OpennebulaClient, signal: AbortSignal): Promise<
 }
 
 function imageOf({ id, element }: PoolEntry): Image {
-  return { id, name: textAt(element, 'NAME') ?? id, tags: [], minDiskGiB: undefined, minMemoryMiB: undefined }
+  const access = textAt(element, 'PERMISSIONS', 'OTHER_U') === '1' ? { isPublic: true } : {}
+  return {
+    id,
+    name: textAt(element, 'NAME') ?? id,
+    tags: [],
+    minDiskGiB: undefined,
+    minMemoryMiB: undefined,
+    ...access,
+  }
 }
 
 /** Returns the user's remaining quota. A limit of -1 means that the cloud's default applies, and -2 means unlimited. */

@@ -14,6 +14,7 @@ const ImageRow = Type.Object({
   id: Type.String(),
   name: Type.Optional(Type.Union([Type.String(), Type.Null()])),
   tags: Type.Optional(Type.Array(Type.String())),
+  visibility: Type.Optional(Type.String()),
   min_disk: Type.Optional(Type.Number()),
   min_ram: Type.Optional(Type.Number()),
 })
@@ -36,8 +37,15 @@ function flavorOf(row: unknown): Flavor {
 }
 
 function imageOf(row: unknown): Image {
-  const { id, name, tags = [], min_disk, min_ram } = decodeResponse(ImageRow, row, 'image')
-  return { id, name: name ?? id, tags, minDiskGiB: min_disk || undefined, minMemoryMiB: min_ram || undefined }
+  const { id, name, tags = [], min_disk, min_ram, visibility } = decodeResponse(ImageRow, row, 'image')
+  return {
+    id,
+    name: name ?? id,
+    tags,
+    minDiskGiB: min_disk || undefined,
+    minMemoryMiB: min_ram || undefined,
+    ...(visibility === 'public' ? { isPublic: true } : {}),
+  }
 }
 
 /** Returns the remaining quota. A limit of -1 means unlimited. */

@@ -91,7 +91,7 @@ export function createOpenstackCloud(
       if (request.reservation !== undefined) {
         throw new CloudError('ambiguous', 'An earlier request for this machine may still be in progress')
       }
-      const port = await ports.create(request.tags, signal)
+      const port = await ports.create(request, signal)
       await request.reserve({ port })
       if (request.isPublic) await ports.attachFloatingIp(request, port, signal)
       return createServer(client, request, port, signal)

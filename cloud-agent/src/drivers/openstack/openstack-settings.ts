@@ -1,4 +1,5 @@
 import { type ConfigOf, type Field, oneOf } from '@muster/runtime/config/config.ts'
+import { guestNames } from '../settings/guest-settings.ts'
 import { names, optionalText } from '../settings/setting-decoders.ts'
 
 /** Settings of the `openstack` driver. Networks and security groups are given by name or ID. */
@@ -19,6 +20,8 @@ export const OPENSTACK_FIELDS = {
   public_network: optionalText,
   /** Defaults to the project's `default` group. */
   security_groups: { decode: names, default: [] } as Field<readonly string[]>,
+  /** Replaces `security_groups` for the machines of guests. */
+  guest_security_groups: guestNames,
   /** Path of a CA bundle (PEM) for the cloud's endpoints. */
   certificates: optionalText,
 } as const

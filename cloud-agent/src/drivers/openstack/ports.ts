@@ -1,7 +1,8 @@
 import { Type } from 'typebox'
-import type { CreateRequest, InstanceTags } from '../../cloud/cloud.ts'
+import type { CreateRequest } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
+import { type SecurityGroupSettings, securityGroupsFor } from '../settings/guest-settings.ts'
 import type { OpenstackClient } from './openstack-client.ts'
 import type { OpenstackSettings } from './openstack-settings.ts'
 
@@ -26,7 +27,7 @@ const CreateResponse = Type.Object({ id: Type.String() })
 /** Manages the Neutron port of each server, and a floating IP for public ones. */
 export interface Ports {
   /** Creates the port for an instance and returns its ID. */
-  create(tags: InstanceTags, signal: AbortSignal): Promise<string>
+  create(request: Pick<CreateRequest, 'tags' | 'isGuest'>, signal: AbortSignal): Promise<string>
   /** Attaches a floating IP to a port, unless its network is already external. */
   attachFloatingIp(request: CreateRequest, port: string, signal: AbortSignal): Promise<void>
   /** Returns the ID of the server that uses a port, if any. */
@@ -35,7 +36,7 @@ export interface Ports {
   release(name: string, port: string | undefined, signal: AbortSignal): Promise<void>
 }
 
-type NetworkSettings = Pick<OpenstackSettings, 'network' | 'public_network' | 'security_groups'>
+type NetworkSettings = Pick<OpenstackSettings, 'network' | 'public_network'> & SecurityGroupSettings
 
 export function createPorts(client: OpenstackClient, settings: NetworkSettings): Ports {
   const list = async (path: string, key: string, signal: AbortSignal) =>
@@ -60,9 +61,11 @@ export function createPorts(client: OpenstackClient, settings: NetworkSettings):
     client.call({ service: 'network', method: 'DELETE', path, toleratedStatuses: [404] }, signal)
 
   return {
-    async create({ name, agent }, signal) {
+    async create({ tags: { name, agent }, ...request }, signal) {
       const network = chooseNetwork(await networks(signal), settings.network)
-      const groups = await groupIds(settings.security_groups, (path) => list(path, 'security_groups', signal))
+      const groups = await groupIds(securityGroupsFor(request, settings), (path) =>
+        list(path, 'security_groups', signal),
+      )
       const security = groups.length === 0 ? {} : { security_groups: groups }
       const port = { name, description: `Muster, agent ${agent}`, network_id: network.id, ...security }
       return createResource('/ports', 'port', port, signal)

@@ -1,3 +1,4 @@
+import { catalogForGuests } from '@muster/clusters/sharing/cloud-guests.ts'
 import {
   AgentExchange,
   AgentExchangeResponse,
@@ -124,10 +125,11 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
     },
     handler: async (request) => {
       const access = decideAccess(await readPerson(read, accountOf(request)), 'use')
-      const { id } = await findCloud(read, access, request.params.id)
+      const { id, ownerId } = await findCloud(read, access, request.params.id)
       const last = await read.clouds.catalog(id)
       if (last === undefined) throw new ApiError('no-catalog')
-      return { catalog: last.catalog, reportedAt: wireTime(last.reportedAt) }
+      const catalog = ownerId === access.owner ? last.catalog : catalogForGuests(last.catalog)
+      return { catalog, reportedAt: wireTime(last.reportedAt) }
     },
   })
 

@@ -196,3 +196,15 @@ test("neither a cloud nor its owner's account can be deleted while a guest has m
   await reportMachines(0)
   expect((await removeAccount()).status).toBe(204)
 })
+
+test("guests do not see the owner's private images", async () => {
+  const { alice, bob, cloud } = await start()
+  const catalog = {
+    ...CATALOG,
+    images: [...CATALOG.images, { id: 'backup', name: 'Backup', tags: [], isOwnerOnly: true }],
+  }
+  await sendReport(cloud, { report: { ...REPORT, users: [userOf('alice')] }, catalog })
+  const imagesFor = async ({ call }: TestPerson) =>
+    listAt(await call('GET', `${PATH}/${cloud.id}/catalog`), 'catalog.images').map(({ id }) => id)
+  expect([await imagesFor(bob), await imagesFor(alice)]).toEqual([['debian', 'backup'], ['debian']])
+})

@@ -1,11 +1,12 @@
-import { Autocomplete, Button, Group, NumberInput, SimpleGrid, Stack, Text, TextInput } from '@mantine/core'
+import { Alert, Autocomplete, Button, Group, NumberInput, SimpleGrid, Stack, Text, TextInput } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { parseBudget } from '@muster/clusters/costs/parse-budget.ts'
-import type { CloudGuest } from '@muster/clusters/sharing/cloud-guests.ts'
+import { type CloudGuest, shareWarnings } from '@muster/clusters/sharing/cloud-guests.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { useQuery } from '@tanstack/react-query'
 import { type FormEvent, useState } from 'react'
+import { catalogQuery, cloudQuery } from '../api/cloud-queries.ts'
 import { groupsQuery } from '../groups/group-queries.ts'
 import { Dialog } from '../shell/dialog.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
@@ -58,6 +59,9 @@ function LimitForm({ cloudId, guests, guest, onClose }: ShareCloudProps & { read
   const isInFile = guests.some((one) => one.account === account && one.state === 'in-file')
   const budget = parseBudget(money.trim())
   const isMoneyWrong = money.trim() !== '' && budget === undefined
+  const { data: cloud = {} } = useQuery(cloudQuery(cloudId))
+  const { data: stored } = useQuery(catalogQuery(cloudId))
+  const warnings = shareWarnings(cloud, stored?.catalog, withoutUndefined({ moneyPerMonth: budget }))
   const submit = (event: FormEvent) => {
     event.preventDefault()
     const allowance = withoutUndefined({
@@ -97,6 +101,11 @@ function LimitForm({ cloudId, guests, guest, onClose }: ShareCloudProps & { read
             error={isMoneyWrong ? 'Enter an amount and a currency, such as 200 EUR.' : undefined}
           />
         </SimpleGrid>
+        {warnings.map((warning) => (
+          <Alert key={warning} color="yellow" variant="light" role="status">
+            {warning}
+          </Alert>
+        ))}
         <Group justify="flex-end">
           <Button variant="default" onClick={onClose}>
             Cancel

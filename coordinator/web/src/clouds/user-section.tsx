@@ -45,6 +45,7 @@ const NOTES: Readonly<Partial<Record<GuestState, string>>> = {
   waiting: 'waiting for the agent to sync',
   ending: 'will be revoked when the agent syncs',
   void: 'must be signed again',
+  former: 'access revoked, machines left',
 }
 
 const COLUMNS: readonly Column<CloudGuest>[] = [

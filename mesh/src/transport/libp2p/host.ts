@@ -55,6 +55,8 @@ interface HostState extends HostDeps {
   readonly links: Map<string, HostLink>
   readonly served: ClusterStreams
   readonly dialer: Dialer
+  /** Dials for tenants, whose addresses are never trusted. */
+  readonly tenantDialer: Dialer
   readonly limitDials: DialLimiter
   readonly relays: RelayClient
   readonly session: SessionDeps
@@ -90,13 +92,15 @@ export async function startHost(deps: HostDeps): Promise<NetworkHost> {
 function createState(deps: HostDeps): HostState {
   const { libp2p, clock, random, log, sessions } = deps
   const links = new Map<string, HostLink>()
-  const { listen, isShared } = deps.options
-  const dialer = createDialer(libp2p, log, isShared === true ? createDialRule(listen, networkInterfaces()) : undefined)
+  const { listen, isShared, trustedAddresses } = deps.options
+  const tenantDialer = createDialer(libp2p, log, createDialRule(listen, networkInterfaces()), trustedAddresses)
+  const dialer = isShared === true ? tenantDialer : createDialer(libp2p, log)
   const relays = createRelayClient({ ...deps, relays: deps.options.relays, dialer })
   return {
     ...deps,
     links,
     dialer,
+    tenantDialer,
     relays,
     self: libp2p.peerId.toString(),
     served: createClusterStreams(libp2p, sessions, clock, log),
@@ -169,7 +173,7 @@ function hostOf(state: HostState): NetworkHost {
   }
 }
 
-function limitedDialer({ dialer, limitDials }: HostState, tenant: string): Dialer {
+function limitedDialer({ tenantDialer: dialer, limitDials }: HostState, tenant: string): Dialer {
   return {
     connect: (peer, addresses, signal) => limitDials(tenant, signal, () => dialer.connect(peer, addresses, signal)),
     connectDirectly: (peer, addresses, signal) =>

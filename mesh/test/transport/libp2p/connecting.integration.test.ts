@@ -62,3 +62,24 @@ describe('two members', () => {
     expect(right.events).toEqual([])
   })
 })
+
+describe('an internal address', () => {
+  test.each([
+    ['is dialed for the clusters of the host itself', undefined, false, 'connected'],
+    ["is not dialed for a tenant's cluster", 'guest', false, 'dial-failed'],
+    ["is dialed for a tenant's cluster if the host trusts it", 'guest', true, 'connected'],
+  ] as const)('%s', async (_title, tenant, isTrusted, outcome) => {
+    const target = await startHost()
+    // Linux routes the unspecified address to this host.
+    const addresses = target.addresses().map((address) => address.replace('127.0.0.1', '0.0.0.0'))
+    const host = await startHost({ trustedAddresses: () => (isTrusted ? addresses : []) })
+    const members = new Set([host.self, target.self])
+    attach(target, members)
+    const node = attach(host, members, CLUSTER, tenant)
+    node.link.transport.dial(target.self, addresses)
+    const result = await until('the dial', () =>
+      node.events.find(({ type }) => type === 'connected' || type === 'dial-failed'),
+    )
+    expect(result.type).toBe(outcome)
+  })
+})

@@ -93,10 +93,10 @@ export interface TestNode {
   ): Promise<Extract<MemberTransportEvent, { type: T }>>
 }
 
-export function attach(host: TestHost, members: Set<PeerId>, cluster = CLUSTER): TestNode {
+export function attach(host: TestHost, members: Set<PeerId>, cluster = CLUSTER, tenant?: string): TestNode {
   const events: MemberTransportEvent[] = []
   const gate = gateOf(host.self, members)
-  const link = host.attach(cluster, gate, (event) => events.push(event))
+  const link = host.attach(cluster, gate, (event) => events.push(event), tenant)
   const isOf = <T extends MemberTransportEvent['type']>(
     event: MemberTransportEvent,
     type: T,

@@ -32,6 +32,12 @@ export const MAX_CLOUD_USERS = 200
 /** Maximum number of clusters per agent. */
 export const MAX_AGENT_CLUSTERS = 200
 
+/** Maximum number of clusters of one guest per agent, and of all guests together. The rest is kept for the owner. */
+export const MAX_GUEST_CLUSTERS = { each: 50, total: 150 } as const
+
+/** Maximum number of users in a report: those with access, and former guests who still have machines. */
+export const MAX_REPORTED_USERS = MAX_CLOUD_USERS + MAX_AGENT_CLUSTERS
+
 /** Maximum number of amendments per exchange. The rest follow once these have become deployments. */
 export const MAX_AMENDMENTS = 20
 
@@ -57,6 +63,10 @@ export const CloudProblem = Type.Object({
 })
 export type CloudProblem = Static<typeof CloudProblem>
 
+/** Why an agent's configuration refuses guests or does not separate them from the owner, and how to change that. */
+export const GuestNotice = Type.Object({ isRefused: Type.Boolean(), message: Message, hint: Message })
+export type GuestNotice = Static<typeof GuestNotice>
+
 /** An agent's status report about its cloud. */
 export const CloudReport = Type.Object({
   driver: ClusterLabel,
@@ -71,7 +81,8 @@ export const CloudReport = Type.Object({
   /** Number of machines that may exist, across all clusters. */
   machines: Type.Integer({ minimum: 0 }),
   /** The accounts other than the owner that may use the cloud. */
-  users: Type.Optional(Type.Array(CloudUser, { maxItems: MAX_CLOUD_USERS })),
+  users: Type.Optional(Type.Array(CloudUser, { maxItems: MAX_REPORTED_USERS })),
+  guestNotice: Type.Optional(GuestNotice),
   /**
    * Version of the `CloudAccess` in effect; 0 before the first. Absent if the agent is too old for signed lists or has
    * them disabled.

@@ -31,6 +31,8 @@ export const CatalogImage = Type.Object({
   id: Text(255),
   name: Text(255),
   tags: Tags,
+  /** True if only the cloud's owner may use it. Guests do not see it. */
+  isOwnerOnly: Type.Optional(Type.Boolean()),
   minDiskGiB: Type.Optional(Amount),
   minMemoryMiB: Type.Optional(Amount),
 })
@@ -80,6 +82,8 @@ export const CloudCatalog = Type.Object({
   /** Id of the image for services that specify none. */
   defaultImage: Type.Optional(Text(255)),
   quota: CloudQuota,
+  /** The monthly spending limit for all users together, including the owner. */
+  moneyPerMonth: Type.Optional(Price),
   /** Whether the cloud supports spot instances. */
   hasSpot: Type.Optional(Type.Boolean()),
   /** Maximum size of user-data, in bytes. */

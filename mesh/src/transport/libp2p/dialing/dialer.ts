@@ -29,8 +29,9 @@ export interface Dialer {
  * Creates a dialer that remembers the addresses of up to `MAX_KNOWN_PEERS` peers.
  *
  * @param rule - restricts the dialed addresses; all are dialed if undefined
+ * @param trusted - multiaddrs that are exempt from the rule
  */
-export function createDialer(libp2p: Libp2p, log: Log, rule?: DialRule): Dialer {
+export function createDialer(libp2p: Libp2p, log: Log, rule?: DialRule, trusted?: () => readonly string[]): Dialer {
   const known = new Map<PeerId, readonly Multiaddr[]>()
   const remember = (peer: PeerId, addresses: readonly Multiaddr[]) => {
     known.delete(peer)
@@ -43,7 +44,10 @@ export function createDialer(libp2p: Libp2p, log: Log, rule?: DialRule): Dialer 
     candidates: readonly Multiaddr[],
     options: { signal: AbortSignal; force?: boolean },
   ) => {
-    const targets = rule === undefined ? candidates : await allowedAddresses(candidates, rule)
+    const isExempt = (address: Multiaddr) => trusted?.().some((known) => `${address}/`.startsWith(`${known}/`)) === true
+    const others = candidates.filter((address) => !isExempt(address))
+    const targets =
+      rule === undefined ? candidates : [...candidates.filter(isExempt), ...(await allowedAddresses(others, rule))]
     if (targets.length === 0) throw new MeshError('unreachable', `No address known for ${peer}`)
     try {
       await libp2p.dial([...targets], options)
