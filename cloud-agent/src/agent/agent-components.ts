@@ -14,8 +14,8 @@ import { mergeSignedUsers, openSignedUsers, type SignedUsers } from '../access/s
 import { type Assignments, createAssignments } from '../assignments/assignments.ts'
 import { type ContextNotices, openContextNotices } from '../assignments/context-notices.ts'
 import { type BudgetController, createBudgetController } from '../budget/budget-controller.ts'
+import { createCatalogCheck } from '../catalog/catalog-check.ts'
 import { type CatalogPoller, createCatalogPoller } from '../catalog/catalog-poller.ts'
-import { createCatalogCheck } from '../catalog/offered.ts'
 import type { Cloud } from '../cloud/cloud.ts'
 import { createInstanceCache, type InstanceCache } from '../cloud/instance-cache.ts'
 import type { AgentSettings, ConfiguredDriver } from '../config/agent-settings.ts'
@@ -115,13 +115,13 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     return deployment && whySuspended(deployment, service, price, components)
   }
   const checkCatalog = createCatalogCheck(() => components.catalogPoller.latest(), deps.settings)
-  const whyNotOffered: CloudLimits['whyNotOffered'] = (cluster, service, size) => {
+  const whyNotInCatalog: CloudLimits['whyNotInCatalog'] = (cluster, service, size) => {
     const deployment = deployments.all().get(cluster)
     const machines = deployment && machinesHere(deployment, service)
     if (machines === undefined) return 'the deployment has no flavor and image for this service in this cloud'
     return checkCatalog({ ...machines, isGuest: userOf(cluster).isGuest === true }, size)
   }
-  const launchPolicy = openLaunchPolicy(journal, { ...deps.settings.limits, userOf, suspensionOf, whyNotOffered })
+  const launchPolicy = openLaunchPolicy(journal, { ...deps.settings.limits, userOf, suspensionOf, whyNotInCatalog })
   const agentTag = agentTagOf(enrollment.agent)
   const coordinator = createCoordinatorMesh(deps.api, journal, log)
   const scaling = openScalingTargets(journal)

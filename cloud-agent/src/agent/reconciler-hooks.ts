@@ -48,9 +48,9 @@ export function createReconcilerHooks(
   return {
     async launchSpecFor(record) {
       const { clusterNodes, launchPolicy } = getComponents()
-      const { whyNotOffered, userOf } = launchPolicy.limits()
+      const { whyNotInCatalog, userOf } = launchPolicy.limits()
       // The deployment may have changed since the launch was approved.
-      const refusal = whyNotOffered(record.cluster, record.slot.service, record.size)
+      const refusal = whyNotInCatalog(record.cluster, record.slot.service, record.size)
       if (refusal !== undefined) throw new CloudError('not-admitted', refusal)
       const isGuest = userOf(record.cluster).isGuest === true
       const node = clusterNodes.nodeOf(record.cluster)

@@ -1,7 +1,7 @@
 import type { Price, CloudCatalog as WireCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { CloudCatalog, Flavor, Image } from '../cloud/cloud.ts'
-import { findDefaultImage, guestImageIds, type ImageSettings } from './offered.ts'
+import { findDefaultImage, guestImageIds, type ImageSettings } from './catalog-check.ts'
 
 /** Catalog fields that come from the settings and the driver's traits. */
 export interface CatalogExtras extends ImageSettings {

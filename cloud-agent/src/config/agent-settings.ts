@@ -39,7 +39,7 @@ export interface AgentSettings {
   /** IDs, names or patterns with `*` of the images that guests may use besides the default image and public ones. */
   readonly guestImages: readonly string[]
   /** Limits on the total across all accounts. */
-  readonly limits: Omit<CloudLimits, 'userOf' | 'suspensionOf' | 'whyNotOffered'>
+  readonly limits: Omit<CloudLimits, 'userOf' | 'suspensionOf' | 'whyNotInCatalog'>
   /** Accounts other than the owner that may use the cloud. */
   readonly users: readonly AllowedAccount[]
   /** Whether the owner may also grant access from the web UI and the CLI. */

@@ -29,7 +29,7 @@ export interface CloudLimits extends Allowance {
    *
    * @param size - of the record that is about to launch; it must match the catalog
    */
-  whyNotOffered(cluster: string, service: string, size?: MachineSize): string | undefined
+  whyNotInCatalog(cluster: string, service: string, size?: MachineSize): string | undefined
 }
 
 /** An account or group that uses the cloud. */
@@ -60,7 +60,7 @@ export const DEFAULT_LIMITS: CloudLimits = {
   maxConcurrentRequests: 5,
   userOf: () => ({ account: '', allowance: NO_LIMIT }),
   suspensionOf: () => undefined,
-  whyNotOffered: () => undefined,
+  whyNotInCatalog: () => undefined,
 }
 
 const OWNER_ALLOWS = 'the owner of this cloud allows'
@@ -76,7 +76,7 @@ export function whyOverLimit(limits: CloudLimits, usage: Usage, record: Instance
   const accountUsage = usage.accounts.get(account) ?? ZERO_USAGE
   const reached =
     whyRefused(limits, record.cluster, record.slot.service, record.size) ??
-    limits.whyNotOffered(record.cluster, record.slot.service, record.size) ??
+    limits.whyNotInCatalog(record.cluster, record.slot.service, record.size) ??
     whyOverAllowance(limits, usage, record, OWNER_ALLOWS) ??
     whyOverAllowance(allowance, accountUsage, record, `${OWNER_ALLOWS} you`)
   if (reached !== undefined) return reached
@@ -97,7 +97,7 @@ export function whyRefused(
 ): string | undefined {
   const flavor = { ...size, name: size.flavor }
   return (
-    limits.whyNotOffered(cluster, service) ??
+    limits.whyNotInCatalog(cluster, service) ??
     whyUncountable(limits, flavor, OWNER_ALLOWS) ??
     whyUncountable(limits.userOf(cluster).allowance ?? NO_LIMIT, flavor, `${OWNER_ALLOWS} you`)
   )

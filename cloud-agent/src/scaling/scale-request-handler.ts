@@ -120,7 +120,7 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
       bootTimeoutMs: reconciler.bootTimeoutMs(),
       whyPending: (record) => whyPending(state, usage(), record, { limits, now }),
       whySuspended: (service, price) =>
-        limits.suspensionOf(cluster, service, price) ?? limits.whyNotOffered(cluster, service),
+        limits.suspensionOf(cluster, service, price) ?? limits.whyNotInCatalog(cluster, service),
       backoffOf(service) {
         if (state.backoffs.size === 0) return undefined
         const flavor = machinesHere(deployment, service)?.flavor ?? ''

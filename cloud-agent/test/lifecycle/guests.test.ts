@@ -92,11 +92,11 @@ describe('what is unknown is forbidden', () => {
   })
 
   test('a change to a flavor that is not offered launches nothing, and keeps the existing machine', () => {
-    const offer = { refusal: undefined as string | undefined }
-    const agent = createAgent({}, { whyNotOffered: () => offer.refusal })
+    const catalog = { refusal: undefined as string | undefined }
+    const agent = createAgent({}, { whyNotInCatalog: () => catalog.refusal })
     agent.desire('own', {})
     agent.tick()
-    offer.refusal = 'this cloud does not offer the flavor huge'
+    catalog.refusal = 'this cloud does not offer the flavor huge'
     agent.desire('own', { specHash: 'other', size: { ...SIZE, flavor: 'huge' } })
     agent.tick()
     expect(agent.phases('own')).toEqual(['requested', 'pending'])

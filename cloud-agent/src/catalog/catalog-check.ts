@@ -59,17 +59,17 @@ export function createCatalogCheck(
     const catalog = latest()
     if (catalog === undefined) return CATALOG_PENDING
     if (index?.catalog !== catalog) index = indexCatalog(catalog, settings)
-    const offered = index.flavors.get(flavor)
-    if (offered === undefined) return `this cloud does not offer the flavor ${flavor}`
+    const listed = index.flavors.get(flavor)
+    if (listed === undefined) return `this cloud does not offer the flavor ${flavor}`
     // The message is the same for a private image and a missing one, so that guests cannot probe for snapshots.
     if (!(isGuest ? index.guestImages : index.images).has(image)) return `this cloud does not offer the image ${image}`
     if (size === undefined) return undefined
     const isSame =
       size.flavor === flavor &&
-      size.cpus === offered.cpus &&
-      size.memoryMiB === offered.memoryMiB &&
-      size.price?.amount === offered.price?.amount &&
-      size.price?.currency === offered.price?.currency
+      size.cpus === listed.cpus &&
+      size.memoryMiB === listed.memoryMiB &&
+      size.price?.amount === listed.price?.amount &&
+      size.price?.currency === listed.price?.currency
     return isSame ? undefined : 'its flavor has changed since it was requested'
   }
 }

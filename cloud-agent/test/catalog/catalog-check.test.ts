@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { CATALOG_PENDING, createCatalogCheck, guestImageIds } from '../../src/catalog/offered.ts'
+import { CATALOG_PENDING, createCatalogCheck, guestImageIds } from '../../src/catalog/catalog-check.ts'
 import { toWireCatalog } from '../../src/catalog/wire-catalog.ts'
 import type { CloudCatalog, Image } from '../../src/cloud/cloud.ts'
 
