@@ -11,6 +11,7 @@ import type { SimulatedCloud } from './simulated-cloud.ts'
  * - `token`: any machine with a record's name may join
  * - `first-list`: an agent without its journal assumes that the cloud is empty until the first list
  * - `duplicate-agent`: the agent keeps working although another agent uses its key
+ * - `confirmation`: a head that is no longer desired is deleted without a confirmation
  */
 export type DisabledSafeguard =
   | 'journal'
@@ -21,6 +22,7 @@ export type DisabledSafeguard =
   | 'token'
   | 'first-list'
   | 'duplicate-agent'
+  | 'confirmation'
 
 /** Rewrites an event as an agent without the given safeguard would see it. */
 export function distortEvent(
@@ -31,6 +33,14 @@ export function distortEvent(
 ): StateEvent {
   if (disabledSafeguard === 'duplicate-agent' && event.type === 'duplicate-agent')
     return { type: 'duplicate-agent', isPresent: false }
+  if (
+    disabledSafeguard === 'confirmation' &&
+    event.type === 'desired-state' &&
+    event.desired.services[0]?.count === 0
+  ) {
+    const controls = { deleteData: 'all', stopped: new Set<string>(), restarts: new Map<string, number>() } as const
+    return { ...event, desired: { ...event.desired, controls } }
+  }
   if (disabledSafeguard === 'alarm' && event.type === 'unreachable') {
     return {
       type: 'unreachable',

@@ -36,6 +36,13 @@ export function callDriver(
       const current = cloud.get(instance, now)
       return current === undefined ? { type: 'confirmed-gone', instance } : { type: 'seen', instance: current }
     }
+    case 'start':
+    case 'stop':
+    case 'reboot':
+      if (record.power?.action !== effect) return undefined
+      if (cloud.isRefusingPowerActions) return { type: 'power-result', action: effect, error: 'the host is down' }
+      cloud[effect](instance)
+      return { type: 'power-result', action: effect }
     case 'release':
       return { type: 'released' }
     default:

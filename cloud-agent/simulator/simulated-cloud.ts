@@ -56,6 +56,8 @@ export class SimulatedCloud {
   hasSpotCapacity = true
   /** If true, new machines never boot. */
   isImageBroken = false
+  /** If true, every start, stop and reboot fails. */
+  isRefusingPowerActions = false
   /** Times at which a create was rejected for exceeding the quota. */
   readonly quotaRejectionTimes: number[] = []
 
@@ -133,12 +135,17 @@ export class SimulatedCloud {
     this.#setPower(id, 'running')
   }
 
-  #setPower(id: string, state: 'running' | 'stopped'): void {
+  /** Puts a machine into the error state, with its disk intact. */
+  fail(id: string): void {
+    this.#setPower(id, 'failed')
+  }
+
+  #setPower(id: string, state: 'running' | 'stopped' | 'failed'): void {
     const machine = this.machines.get(id)
     if (machine === undefined || machine.state === 'ending') return
     this.changes += 1
     machine.state = state
-    machine.silentUntil = state === 'stopped' ? Number.POSITIVE_INFINITY : 0
+    machine.silentUntil = state === 'running' ? 0 : Number.POSITIVE_INFINITY
   }
 
   delete(id: string, now: number): void {

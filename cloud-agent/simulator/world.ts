@@ -15,6 +15,7 @@ import type { InstanceRecord } from '../src/lifecycle/instance-record.ts'
 import { DEFAULT_LIMITS } from '../src/lifecycle/limits.ts'
 import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../src/lifecycle/liveness.ts'
 import { mayJoin, type RecordEffect, type RecordEvent } from '../src/lifecycle/next-record.ts'
+import type { MachineControls } from '../src/lifecycle/retention.ts'
 import { evictionEvent } from '../src/lifecycle/spot-eviction.ts'
 import { type DisabledSafeguard, distortEvent } from './disabled-safeguard.ts'
 import { callDriver } from './driver-calls.ts'
@@ -55,6 +56,10 @@ export class World {
   specs: readonly ServiceSpec[] = []
   /** Names of the records whose machines are cordoned. */
   cordoned: ReadonlySet<string> = new Set()
+  /** Whether `desired` makes the head stateful. */
+  isHeadStateful = false
+  #controls: MachineControls = { deleteData: new Set(), stopped: new Set(), restarts: new Map() }
+  readonly #everConfirmed = new Set<string>()
   /** Spot policy of the workers. */
   spot: SpotSpec | undefined
   /** Whether a record's machine is running a job. Undefined if the simulation has no jobs. */
@@ -109,9 +114,15 @@ export class World {
     this.#dispatch({ type: 'duplicate-agent', isPresent })
   }
 
-  /** Replaces the agent with one that has no journal, then deploys the cluster again. */
-  replaceAgent(): void {
-    this.state = this.#disabledSafeguard === 'first-list' ? { ...EMPTY_STATE, orphans: new Map() } : EMPTY_STATE
+  /** Signs the owner's instructions for individual machines. Omitted ones stay as they are. */
+  control(change: Partial<MachineControls> & { readonly deleteData?: ReadonlySet<string> }): void {
+    this.#controls = { ...this.#controls, ...change }
+    for (const name of change.deleteData ?? []) this.#everConfirmed.add(name)
+  }
+
+  /** Replaces the agent with one that has no journal, or a backup of it, then deploys the cluster again. */
+  replaceAgent(backup: AgentState = EMPTY_STATE): void {
+    this.state = this.#disabledSafeguard === 'first-list' ? { ...EMPTY_STATE, orphans: new Map() } : backup
     // The new agent rediscovers the members through the mesh.
     this.joined.clear()
     for (const machine of this.cloud.machines.values()) machine.hasTriedToJoin = false
@@ -120,11 +131,17 @@ export class World {
     this.#effects = []
     this.#responses.clear()
     this.#listAt = 0
+    for (const { name: record, phase } of backup.records.values()) {
+      this.#dispatch({
+        type: 'record',
+        update: { record, event: { type: 'restarted', wasRequested: phase !== 'pending' } },
+      })
+    }
     this.#dispatch({ type: 'deployed', cluster: CLUSTER })
   }
 
   desired(count: number, specHash = 'one'): void {
-    this.specs = headAndWorkers(count, specHash, this.spot)
+    this.specs = headAndWorkers(count, specHash, this.spot, this.isHeadStateful)
   }
 
   /** Cordons roughly this fraction of the members and resumes all others. */
@@ -161,7 +178,13 @@ export class World {
     const { updates, unreachable, suspected } = observeMembership(this)
     for (const update of updates) this.#dispatch({ type: 'record', update })
     this.#dispatch({ type: 'unreachable', ...this.#watchUnreachable({ unreachable, suspected }, this.now) })
-    const desired = { cluster: CLUSTER, cloud: this.name, services: this.specs, cordoned: this.cordoned }
+    const desired = {
+      cluster: CLUSTER,
+      cloud: this.name,
+      services: this.specs,
+      cordoned: this.cordoned,
+      controls: this.#controls,
+    }
     this.#dispatch({ type: 'desired-state', desired, readiness: { isReady: this.isReady } })
     this.#dispatch({ type: 'tick' })
     if (this.state === before && this.#effects.length + unreachable.length + suspected.length === 0)
@@ -193,7 +216,18 @@ export class World {
     const isBusy = this.#draining.every((record) => this.#isWorking(record))
     const ready = this.specs.flatMap(({ dependsOn }) => dependsOn.map((service) => this.isReady(service)))
     const { state, specs, cordoned, isCutOff, cloud, evictions, meshView } = this
-    return [state, specs, cordoned, isCutOff, cloud.changes, evictions.hasPending, meshView, isBusy, ...ready]
+    return [
+      state,
+      specs,
+      cordoned,
+      this.#controls,
+      isCutOff,
+      cloud.changes,
+      evictions.hasPending,
+      meshView,
+      isBusy,
+      ...ready,
+    ]
   }
 
   /** Makes a member unreachable while the cloud still reports it as running. @param forMs - duration, starting now */
@@ -302,6 +336,7 @@ export class World {
   #deleteOrphan(instance: string): void {
     const owner = [...this.state.records.values()].find(({ name }) => this.joined.get(name) === instance)
     this.#violations.checkOrphan(instance, owner)
+    this.#violations.checkDeleted(instance, this.#everConfirmed)
     this.cloud.delete(instance, this.now)
   }
 
@@ -322,6 +357,7 @@ export class World {
     if (record === undefined) return undefined
     if (effect === 'drain') return this.#isWorking(record) ? undefined : { type: 'drained' }
     if (effect === 'create') this.#requests.add(name)
+    if (effect === 'delete') this.#violations.checkDeleted(record.instance ?? '', this.#everConfirmed)
     const event = callDriver(this.cloud, record, effect, { now: this.now, agent: AGENT })
     if (effect === 'create') this.#violations.checkCreated(name)
     return event

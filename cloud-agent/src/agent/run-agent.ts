@@ -69,7 +69,7 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
       limits: components.launchPolicy.limits,
     }),
     components.budgets.service,
-    createClusterController({ ...components, clock, remoteReadinessPoller }),
+    createClusterController({ ...components, journal: deps.journal, clock, remoteReadinessPoller }),
     createOrderService({ ...components, clock }),
     ...createSyncServices(deps, components, connection),
     createNotifyService({

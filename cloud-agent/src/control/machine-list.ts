@@ -2,7 +2,6 @@ import { machineName } from '@muster/clusters/definition/slots.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { type Static, Type } from 'typebox'
 import type { Instance } from '../cloud/cloud.ts'
-import { parseInstanceName } from '../cloud/instance-name.ts'
 import type { AgentState } from '../lifecycle/agent-state.ts'
 
 /**
@@ -10,7 +9,7 @@ import type { AgentState } from '../lifecycle/agent-state.ts'
  * - `own`: it has a record
  * - `missing`: it has a record, but the cloud does not list it
  * - `surplus`: an orphan (it has this agent's tag but no record) that will be deleted
- * - `former`: an orphan that is kept, because its cluster is not deployed to this agent
+ * - `former`: an orphan that is kept until its cluster is deployed to this agent, because it may hold data
  * - `foreign`: it belongs to another agent
  */
 export const ListedMachine = Type.Object({
@@ -28,7 +27,7 @@ export type ListedMachine = Static<typeof ListedMachine>
 
 /** Joins the journal's records with the cloud's instances. @param agentTag - this agent's tag */
 export function listMachines(
-  { records, managedClusterTags }: Pick<AgentState, 'records' | 'managedClusterTags'>,
+  { records, discarded }: Pick<AgentState, 'records' | 'discarded'>,
   instances: readonly Instance[],
   agentTag: string,
 ): readonly ListedMachine[] {
@@ -50,8 +49,7 @@ export function listMachines(
   const names = new Set(allRecords.map(({ name }) => name))
   const unrecorded = instances.flatMap(({ id, tags, state, addresses }): ListedMachine[] => {
     if (tags === undefined || recordedIds.has(id) || (tags.agent === agentTag && names.has(tags.name))) return []
-    const isClusterManaged = managedClusterTags.has(parseInstanceName(tags.name)?.clusterTag ?? '')
-    const kind = tags.agent !== agentTag ? 'foreign' : isClusterManaged ? 'surplus' : 'former'
+    const kind = tags.agent !== agentTag ? 'foreign' : discarded.has(tags.name) ? 'surplus' : 'former'
     return [{ kind, name: tags.name, instance: id, state, addresses: [...addresses] }]
   })
   return [...recorded.toSorted(byMachine), ...unrecorded.toSorted(byMachine)]

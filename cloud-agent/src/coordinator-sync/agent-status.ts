@@ -17,6 +17,7 @@ import { outageOf } from '../health/outages.ts'
 import { clusterCosts, reportedUntil } from '../lifecycle/costs.ts'
 import { type InstanceRecord, mayExist } from '../lifecycle/instance-record.ts'
 import { type CloudLimits, isSpent, whyOverSpendingLimit } from '../lifecycle/limits.ts'
+import { conditionOf } from '../lifecycle/power.ts'
 import { type Usage, usageOf } from '../lifecycle/usage.ts'
 import { whyPending } from '../lifecycle/why-pending.ts'
 import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
@@ -166,6 +167,7 @@ export function buildClusterReport(
     instance: instanceCache.instance,
     contextOf,
     outageOf: (record) => outageOf(record, { unreachableSince: state.unreachableSince, mesh, contextOf }),
+    conditionOf: (record) => conditionOf(record, state.unreachableSince.get(record.name), sources.now()),
     whyPending: (record) => whyPending(state, usage, record, { limits, now: sources.now() }),
     conditionsOf: (record) => [...recordConditions(record)],
   }

@@ -1,13 +1,14 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
-import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { MachineCondition, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { type Condition, MAX_CONDITIONS } from '@muster/protocol/wire/clusters/status.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Instance } from '../cloud/cloud.ts'
 import { formatTermination } from '../events/instance-events.ts'
-import type { InstanceRecord } from '../lifecycle/instance-record.ts'
+import { hasData, type InstanceRecord } from '../lifecycle/instance-record.ts'
+import type { RecordCondition } from '../lifecycle/power.ts'
 
 /** Machine information that is not in the instance records. */
 export interface MachineLookups {
@@ -17,6 +18,8 @@ export interface MachineLookups {
   outageOf(record: InstanceRecord): string | undefined
   /** Why a pending machine is not being launched, if anything blocks it. */
   whyPending(record: InstanceRecord): string | undefined
+  /** Why a joined machine is not running normally, if it is not. */
+  conditionOf?(record: InstanceRecord): RecordCondition | undefined
   /** What keeps a machine from being ready. */
   conditionsOf?(record: InstanceRecord): readonly Condition[]
 }
@@ -41,6 +44,7 @@ function machineReport(record: InstanceRecord, lookups: MachineLookups): Machine
   // The cached instance often predates its IP assignment, so fall back to the address that the member reported.
   const addresses = cached.length === 0 && record.address !== undefined ? [record.address] : cached
   const context = lookups.contextOf(record.name)
+  const condition = lookups.conditionOf?.(record)
   const reason =
     termination === undefined
       ? (lookups.outageOf(record) ?? pendingReason(record, lookups))
@@ -54,6 +58,8 @@ function machineReport(record: InstanceRecord, lookups: MachineLookups): Machine
     generation: slot.generation,
     phase: phase === 'gone' ? 'deleting' : phase,
     ...(maintenance === undefined ? {} : { maintenance }),
+    ...(hasData(record) ? { hasData: true } : {}),
+    ...(condition === undefined ? {} : { condition: conditionReport(condition) }),
     since: isoTime(since),
     ...(instance === undefined ? {} : { instance }),
     addresses: addresses.filter(({ length }) => length <= MAX_ADDRESS_CHARS).slice(0, MAX_ADDRESSES),
@@ -61,6 +67,10 @@ function machineReport(record: InstanceRecord, lookups: MachineLookups): Machine
     ...(reason === undefined ? {} : { reason: reason.slice(0, MAX_MESSAGE_LENGTH) }),
     ...(conditions.length === 0 ? {} : { conditions }),
   }
+}
+
+function conditionReport({ since, message, ...rest }: RecordCondition): MachineCondition {
+  return { ...rest, since: isoTime(since), ...withoutUndefined({ message: message?.slice(0, MAX_MESSAGE_LENGTH) }) }
 }
 
 function pendingReason(record: InstanceRecord, { whyPending }: MachineLookups): string | undefined {

@@ -163,7 +163,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
         ({ isTerminating, definition }) => !isTerminating && isPastEndTime(definition, now),
       )
       for (const deployment of overdue) {
-        effective.set(deployment.cluster, { ...deployment, isTerminating: true })
+        effective.set(deployment.cluster, { ...deployment, isTerminating: true, isExpired: true })
         deps.onChange(deployment.cluster)
       }
       return overdue

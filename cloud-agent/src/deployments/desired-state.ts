@@ -1,10 +1,13 @@
 import { hash } from 'node:crypto'
+import { isOverflowCloud } from '@muster/clusters/definition/cloud-phase.ts'
+import { isStateful } from '@muster/clusters/definition/stateful.ts'
 import { lastMoveGeneration } from '@muster/clusters/failover/failovers.ts'
-import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ClusterService, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { instanceName } from '../cloud/instance-name.ts'
 import type { DesiredState, ServiceSpec } from '../lifecycle/diff-desired-state.ts'
 import type { MachineSize } from '../lifecycle/instance-record.ts'
+import type { MachineControls } from '../lifecycle/retention.ts'
 import { lastFailoverGeneration } from './effective-deployment.ts'
 import type { Deployment } from './open-deployment.ts'
 
@@ -30,6 +33,7 @@ export function desiredStateOf(
 ): DesiredState {
   const { cluster, cloud, definition } = deployment
   const isEvacuating = !deployment.isTerminating && deployment.evacuatingClouds.includes(cloud)
+  const isOverflow = !deployment.isTerminating && isOverflowCloud(deployment, cloud)
   const services = definition.services.map((service): ServiceSpec => {
     const here = machinesHere(deployment, service.name)
     const flavor = here?.flavor ?? ''
@@ -37,12 +41,17 @@ export function desiredStateOf(
       service: service.name,
       isFixed: service.kind !== 'scalable',
       isSingleton: service.kind === 'singleton',
+      ...(isStateful(service) ? { isStateful: true } : {}),
+      ...(isOverflow && service.kind === 'per-cloud' && here?.count === 0 ? { isUnused: true } : {}),
       // A service with no machines here stays in the list, so its remaining machines terminate after their dependents.
       count: deployment.isTerminating ? 0 : (here?.count ?? 0),
       notReadyElsewhere: service.kind === 'scalable' ? countNotReadyElsewhere(deployment, service.name, readyIn) : 0,
       ...(hasMoved(deployment, service.name) ? { isFailingOver: !deployment.isTerminating } : {}),
       ...(isEvacuating && service.kind === 'scalable' ? { isEvacuating: true } : {}),
-      lastUsedGeneration: lastUsedGeneration(deployment, service.name),
+      lastUsedGeneration: Math.max(
+        lastUsedGeneration(deployment, service.name),
+        lastConfirmedGeneration(deployment, service.name),
+      ),
       dependsOn: service.dependsOn ?? [],
       specHash: here === undefined ? '' : specHashOf(service, here),
       size: flavors.find((item) => item.flavor === flavor) ?? { flavor, cpus: 0, memoryMiB: 0 },
@@ -50,7 +59,30 @@ export function desiredStateOf(
     }
   })
   const cordoned = new Set(deployment.drained.map((slot) => instanceName(cluster, slot)))
-  return { cluster, cloud, services, cordoned }
+  const expiry = deployment.isExpired === true ? { isExpired: true } : {}
+  return { cluster, cloud, services, cordoned, controls: controlsOf(deployment), ...expiry }
+}
+
+function controlsOf({
+  cluster,
+  deleteData,
+  deleteDataAtEnd,
+  isExpired,
+  stopped,
+  restarts,
+}: Deployment): MachineControls {
+  const nameOf = (slot: ClusterSlot) => instanceName(cluster, slot)
+  return {
+    deleteData: isExpired === true && deleteDataAtEnd ? 'all' : new Set(deleteData.map(nameOf)),
+    stopped: new Set(stopped.map(nameOf)),
+    restarts: new Map(restarts.map((restart) => [nameOf(restart), Date.parse(restart.at)])),
+  }
+}
+
+/** New machines exceed this generation, so that a confirmation never covers a machine that is launched after it. */
+function lastConfirmedGeneration({ deleteData, cloud }: Deployment, service: string): number {
+  const confirmed = deleteData.filter((slot) => slot.service === service && slot.cloud === cloud)
+  return Math.max(0, ...confirmed.map(({ generation }) => generation))
 }
 
 /** Whether a singleton that used to be here has moved to another cloud. */

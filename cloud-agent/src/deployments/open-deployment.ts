@@ -6,7 +6,7 @@ import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { openSealed } from '@muster/protocol/orders/sealed.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
-import { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { ClusterDefinition, type ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import {
   ContextBundle,
   type DeployedMachines,
@@ -57,6 +57,16 @@ export interface Deployment {
    * The cordoned machines, which keep running but take no new work. Some may no longer exist.
    */
   readonly drained: Readonly<DrainedMachines>
+  /** The stateful machines that the owner has confirmed are to be deleted with their data. */
+  readonly deleteData: readonly ClusterSlot[]
+  /** Whether the owner has confirmed that all data is deleted at `endsAt`. */
+  readonly deleteDataAtEnd: boolean
+  /** The machines that the owner keeps powered off. */
+  readonly stopped: readonly ClusterSlot[]
+  /** The owner's restart requests. A machine reboots once for each later `at`. */
+  readonly restarts: readonly (ClusterSlot & { readonly at: string })[]
+  /** Whether the cluster is terminating because it is past its `endsAt`. Tracked by this agent and not signed. */
+  readonly isExpired?: boolean
   /** Whether launches are paused. Running machines stay, and still scale down when idle. */
   readonly isPaused: boolean
   /** Names of the clouds that workers are being moved out of. */
@@ -115,6 +125,10 @@ export async function openDeployment(request: DeploymentRequest, recipient: Reci
     cloud: cloud.name,
     machines: signed.machines,
     drained: signed.drained ?? [],
+    deleteData: [],
+    deleteDataAtEnd: false,
+    stopped: [],
+    restarts: [],
     isPaused: signed.isPaused ?? false,
     evacuatingClouds: signed.leaving ?? [],
     preferredCloud: signed.destination,

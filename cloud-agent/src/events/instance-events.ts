@@ -1,9 +1,15 @@
 import { machineName } from '@muster/clusters/definition/slots.ts'
 import type { AgentEvent } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { MachineStatus } from '../assignments/machine-statuses.ts'
 import type { RecordChange } from '../lifecycle/agent-state.ts'
-import type { InstanceRecord, Termination, TerminationReason } from '../lifecycle/instance-record.ts'
+import {
+  type InstanceRecord,
+  type Termination,
+  type TerminationReason,
+  UNIDENTIFIED_SERVICE,
+} from '../lifecycle/instance-record.ts'
 
 const EXPECTED_REASONS: ReadonlySet<TerminationReason> = new Set([
   'scale-down',
@@ -56,6 +62,46 @@ function formatMaintenance(
   return { text, isProblem: false }
 }
 
+const STOP_REASONS: Readonly<Record<StopReason, string>> = {
+  owner: 'its owner requested it',
+  'cloud-owner': "the cloud's owner requested it",
+  expired: 'the cluster has expired',
+  unused: 'this overflow cloud is not in use',
+  removed: 'it is no longer deployed, and the deletion of its data was not confirmed',
+}
+
+/** Why a machine with data is kept although its spec has changed. */
+const OUTDATED_MESSAGE =
+  'it keeps its old flavor, image or access, because replacing it would delete its data. To confirm that, run "muster cluster replace CLUSTER MACHINE --delete-data"'
+
+/** Describes a change of a machine's power state, or of the reason why it is kept. */
+function formatRetention(
+  before: InstanceRecord,
+  { stop, power, failure, isOutdated }: InstanceRecord,
+): Pick<AgentEvent, 'text' | 'isProblem'> | undefined {
+  if (stop !== undefined && stop.reason !== before.stop?.reason) {
+    const isProblem = stop.reason === 'removed' || stop.reason === 'cloud-owner'
+    return { text: `is being stopped and keeps its disk: ${STOP_REASONS[stop.reason]}`, isProblem }
+  }
+  if (failure !== undefined && before.failure === undefined) {
+    const details = failure.message === '' ? '' : `: ${failure.message}`
+    return { text: `is in the cloud's error state, and is kept because it holds data${details}`, isProblem: true }
+  }
+  if (power?.error !== undefined && power.error !== before.power?.error) {
+    return { text: `failed to ${power.action}: ${power.error}`, isProblem: true }
+  }
+  if (power?.action === 'reboot' && before.power?.action !== 'reboot') {
+    return { text: 'is being restarted: its owner requested it', isProblem: false }
+  }
+  if (power?.action === 'start' && before.power?.action !== 'start') {
+    const isProblem = before.stop === undefined
+    return { text: isProblem ? 'was powered off and is being started again' : 'is being started again', isProblem }
+  }
+  if (stop !== undefined && power === undefined && before.power !== undefined)
+    return { text: 'is stopped', isProblem: false }
+  return isOutdated && !before.isOutdated ? { text: `is outdated: ${OUTDATED_MESSAGE}`, isProblem: true } : undefined
+}
+
 function describeChange(
   before: InstanceRecord | undefined,
   after: InstanceRecord,
@@ -68,9 +114,13 @@ function describeChange(
       isProblem,
     }
   }
-  if (before?.phase === phase) return formatMaintenance(before, after)
+  if (before?.phase === phase) return formatRetention(before, after) ?? formatMaintenance(before, after)
   if (phase === 'requested' && before?.capacityType === 'spot-first' && after.capacityType === 'on-demand') {
     return { text: 'is falling back to on-demand: no spot capacity is available', isProblem: false }
+  }
+  if (before === undefined && after.slot.service === UNIDENTIFIED_SERVICE) {
+    const text = `is instance ${after.instance}, which belongs to none of the cluster's services. It is kept, because it may hold data`
+    return { text, isProblem: true }
   }
   if (phase === 'joined' && before === undefined) {
     return { text: 'was found in the cloud and adopted back into the cluster', isProblem: false }
@@ -102,6 +152,7 @@ const REASONS: Readonly<Record<TerminationReason, string>> = {
   failed: 'the cloud reports that it failed',
   'not-joined': 'it did not join the cluster in time',
   evicted: 'the cloud is evicting it',
+  unhealthy: 'it keeps failing its probe',
   silent: 'it is no longer reachable',
   stopped: 'it was powered off',
   deleted: 'it was deleted outside of Muster',

@@ -34,7 +34,10 @@ export function memberUpdates(
   const statusOf = ({ peer = '' }: InstanceRecord) => statuses.get(peer)
   // An agent that sees no other member, not even the coordinator, is itself partitioned.
   const isPartitioned = members.every(({ isSelf, status }) => isSelf || status !== 'alive')
-  const notAliveRecords = records.filter((record) => record.phase === 'joined' && statusOf(record) !== 'alive')
+  // A machine that Muster has stopped gets the full timeout when it is started again.
+  const notAliveRecords = records.filter(
+    (record) => record.phase === 'joined' && record.stop === undefined && statusOf(record) !== 'alive',
+  )
   const isSuspected = (record: InstanceRecord) => isPartitioned || statusOf(record) === 'suspect'
   return {
     updates: members.flatMap((member) =>
@@ -55,7 +58,7 @@ function updatesOf(
 ): readonly RecordUpdate[] {
   if (record === undefined) return []
   if (hasDeparted({ status })) {
-    const isNew = record.peer === peer && !unreachableSince.has(record.name)
+    const isNew = record.peer === peer && record.stop === undefined && !unreachableSince.has(record.name)
     return isNew ? [{ record: record.name, event: { type: 'unlisted' } }] : []
   }
   // Without an instance ID, wait for the member's address, which distinguishes it from a duplicate instance.

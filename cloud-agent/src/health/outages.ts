@@ -26,6 +26,7 @@ export function outageOf(
   record: InstanceRecord,
   { unreachableSince, mesh, contextOf }: OutageInputs,
 ): string | undefined {
+  if (record.stop !== undefined) return undefined
   if (unreachableSince.has(record.name)) return 'it is unreachable'
   // While the context is being applied, the service may not have started yet.
   if (!isWorking(record) || contextOf(record.name)?.state === 'applying') return undefined
@@ -47,14 +48,16 @@ export function createOutageWatch() {
   ) => {
     const before = outages
     outages = new Map()
-    return [...records].filter(isWorking).flatMap((record): readonly OutageEvent[] => {
-      const outage = outageFor(record)
-      const { since, reported } = before.get(record.name) ?? { since: now, reported: undefined }
-      if (outage === undefined)
-        return reported === undefined ? [] : [{ record, text: 'is healthy again', isProblem: false }]
-      const hasChanged = outage !== reported && now - since >= GRACE_PERIOD_MS
-      outages.set(record.name, { since, reported: hasChanged ? outage : reported })
-      return hasChanged ? [{ record, text: `is unhealthy: ${outage}`, isProblem: true }] : []
-    })
+    return [...records]
+      .filter((record) => isWorking(record) && record.stop === undefined)
+      .flatMap((record): readonly OutageEvent[] => {
+        const outage = outageFor(record)
+        const { since, reported } = before.get(record.name) ?? { since: now, reported: undefined }
+        if (outage === undefined)
+          return reported === undefined ? [] : [{ record, text: 'is healthy again', isProblem: false }]
+        const hasChanged = outage !== reported && now - since >= GRACE_PERIOD_MS
+        outages.set(record.name, { since, reported: hasChanged ? outage : reported })
+        return hasChanged ? [{ record, text: `is unhealthy: ${outage}`, isProblem: true }] : []
+      })
   }
 }

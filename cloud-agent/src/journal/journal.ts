@@ -20,6 +20,7 @@ const TABLES = `
 CREATE TABLE IF NOT EXISTS instance_record (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS request (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS generation (slot TEXT PRIMARY KEY, value INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS discarded (name TEXT PRIMARY KEY, value INTEGER NOT NULL) STRICT, WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS costs (cluster TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
 CREATE TABLE IF NOT EXISTS event (number INTEGER PRIMARY KEY AUTOINCREMENT, value TEXT NOT NULL) STRICT;
 CREATE TABLE IF NOT EXISTS fact (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
@@ -129,6 +130,10 @@ function createJournal(database: DatabaseSync): Journal {
     write: write('generation', 'slot'),
     remove: database.prepare('DELETE FROM generation WHERE slot = ?'),
   }
+  const discarded = {
+    write: write('discarded', 'name'),
+    remove: database.prepare('DELETE FROM discarded WHERE name = ?'),
+  }
   const costs = { write: write('costs', 'cluster'), remove: database.prepare('DELETE FROM costs WHERE cluster = ?') }
   const entries = { write: write('fact', 'name'), read: database.prepare('SELECT value FROM fact WHERE name = ?') }
   const entryKeys = database.prepare('SELECT name FROM fact WHERE substr(name, 1, length(?1)) = ?1 ORDER BY name')
@@ -149,6 +154,10 @@ function createJournal(database: DatabaseSync): Journal {
         saveChanged(before.generations, after.generations, {
           write: (slot, generation) => void generations.write.run(slot, generation),
           remove: (slot) => void generations.remove.run(slot),
+        })
+        saveChanged(before.discarded, after.discarded, {
+          write: (name, at) => void discarded.write.run(name, Math.round(at)),
+          remove: (name) => void discarded.remove.run(name),
         })
         saveChanged(before.costs, after.costs, {
           write: (cluster, days) => void costs.write.run(cluster, JSON.stringify(days)),
@@ -210,6 +219,7 @@ function saveStateEntries(write: StatementSync, before: AgentState, after: Agent
 function readState(database: DatabaseSync, getEntry: (name: string) => unknown): AgentState {
   const recordRows = database.prepare('SELECT name, value FROM instance_record ORDER BY name').all()
   const generationRows = database.prepare('SELECT slot, value FROM generation').all()
+  const discardedRows = database.prepare('SELECT name, value FROM discarded ORDER BY value').all()
   const costRows = database.prepare('SELECT cluster, value FROM costs').all()
   const orphans = (getEntry('orphans') ?? null) as readonly (readonly [string, ClusterOrphans])[] | null
   const backoffs = (getEntry('backoffs') ?? []) as readonly (readonly [
@@ -220,6 +230,7 @@ function readState(database: DatabaseSync, getEntry: (name: string) => unknown):
     ...EMPTY_STATE,
     records: new Map(recordRows.map(({ name, value }) => [String(name), decodeRecord(parse(value, String(name)))])),
     generations: new Map(generationRows.map(({ slot, value }) => [String(slot), Number(value)])),
+    discarded: new Map(discardedRows.map(({ name, value }) => [String(name), Number(value)])),
     managedClusterTags: new Set((getEntry('deployed') ?? []) as readonly string[]),
     // Earlier versions stored only a count. In that case the next poll rediscovers the orphans.
     orphans: orphans?.every(([, { machines }]) => Array.isArray(machines)) === true ? new Map(orphans) : undefined,
@@ -250,6 +261,11 @@ const RECORD_DEFAULTS = {
   maintenance: undefined,
   stoppedSince: undefined,
   stop: undefined,
+  power: undefined,
+  restartedAt: undefined,
+  restartRequestedAt: undefined,
+  dataSince: undefined,
+  failure: undefined,
 } as const
 
 function inTransaction(database: DatabaseSync, write: () => void): void {

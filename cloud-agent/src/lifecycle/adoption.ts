@@ -1,7 +1,8 @@
+import { hash } from 'node:crypto'
 import { instanceName, parseInstanceName } from '../cloud/instance-name.ts'
 import type { DesiredState } from './diff-desired-state.ts'
 import type { Orphan } from './garbage-collection.ts'
-import { type InstanceRecord, newRecord } from './instance-record.ts'
+import { type InstanceRecord, newRecord, type RecordSeed, UNIDENTIFIED_SERVICE } from './instance-record.ts'
 
 /**
  * Instances without a record, by cluster tag. They are duplicates, or were created by a previous agent of this cloud.
@@ -37,43 +38,60 @@ function isSame(left: Orphans, right: Orphans): boolean {
   return left.size === right.size && textOf(left) === textOf(right)
 }
 
-/** The result of adopting a cluster's instances after the journal was lost. */
-export interface AdoptedMachines {
-  /**
-   * Recreated records in phase `joined`. The mesh later supplies their peer IDs, and machines that never appear there
-   * are replaced.
-   */
-  readonly records: readonly InstanceRecord[]
-  /** Orphans that cannot be adopted, because their names match no slot that the cluster can have now. */
-  readonly remainingOrphans: readonly Orphan[]
-}
-
 /** Extra slots to search. Slots are allocated lowest first, so few lie above the machine count. */
 const EXTRA_SLOTS = 64
+/** Number of slots for unidentified instances. */
+const UNIDENTIFIED_SLOTS = 100_000
+const UNKNOWN_SIZE = { flavor: '', cpus: 0, memoryMiB: 0 }
+/** An adopted machine is assumed to have joined this long after its creation, which is sooner than most do. */
+const ASSUMED_BOOT_MS = 10_000
 
 /**
- * Recreates the records of orphaned instances. Names are hashes, so it computes the name of every plausible slot and
- * matches those. The original spec is unknown, so each instance is assumed to be up to date and on-demand.
+ * Recreates the records of orphaned instances, in phase `joined`. The mesh later supplies their peer IDs, and stateless
+ * machines that never appear there are replaced.
+ *
+ * Names are hashes, so it computes the name of every plausible slot and matches those. The original spec is unknown, so
+ * each instance is assumed to be up to date and on-demand. An instance that matches no slot may be the head of a
+ * service that was renamed, so it is treated as a removed stateful machine.
  */
 export function adoptMachines(
-  { cluster, cloud, services }: DesiredState,
+  desired: DesiredState,
   machines: readonly Orphan[],
   now: number,
-): AdoptedMachines {
-  const unmatched = new Map(machines.filter(({ isEnding }) => !isEnding).map((item) => [item.name, item]))
+): readonly InstanceRecord[] {
+  const { cluster, cloud, services, controls } = desired
+  // Of several instances with one name, the oldest is adopted.
+  const newestFirst = machines.toSorted((left, right) => (right.createdAt ?? 0) - (left.createdAt ?? 0))
+  const unmatched = new Map(newestFirst.map((item) => [item.name, item]))
   const generations = new Set([...unmatched.keys()].map((name) => parseInstanceName(name)?.generation ?? 0))
+  const adopt = (seed: RecordSeed, { id: instance, name, createdAt }: Orphan): InstanceRecord => ({
+    ...newRecord(seed, now),
+    name,
+    phase: 'joined',
+    instance,
+    requestedAt: createdAt,
+    dataSince: seed.isStateful === true ? (createdAt ?? now) + ASSUMED_BOOT_MS : undefined,
+    // The previous agent has probably carried out the last restart already.
+    restartRequestedAt: controls?.restarts.get(name),
+  })
   const records: InstanceRecord[] = []
-  for (const { service, count, specHash, size } of unmatched.size === 0 ? [] : services) {
+  for (const { service, count, specHash, size, isStateful = false } of services) {
     for (let slot = 0; slot < 2 * machines.length + count + EXTRA_SLOTS; slot += 1) {
       for (const generation of generations) {
-        const seed = { cluster, slot: { service, cloud, slot, generation }, specHash, size }
+        const seed = { cluster, slot: { service, cloud, slot, generation }, specHash, size, isStateful }
         const found = unmatched.get(instanceName(cluster, seed.slot))
         if (found === undefined) continue
         unmatched.delete(found.name)
-        const { id: instance, createdAt: requestedAt } = found
-        records.push({ ...newRecord(seed, now), phase: 'joined', instance, requestedAt })
+        records.push(adopt(seed, found))
       }
     }
   }
-  return { records, remainingOrphans: [...unmatched.values()] }
+  const unidentified = Array.from(unmatched.values(), (orphan) => {
+    // The slot is derived from the name, so that a confirmation for one instance does not cover a later one.
+    const slot = hash('sha256', orphan.name, 'buffer').readUInt32BE() % UNIDENTIFIED_SLOTS
+    const generation = parseInstanceName(orphan.name)?.generation ?? 0
+    const location = { service: UNIDENTIFIED_SERVICE, cloud, slot, generation }
+    return adopt({ cluster, slot: location, specHash: '', size: UNKNOWN_SIZE, isStateful: true }, orphan)
+  })
+  return [...records, ...unidentified]
 }

@@ -6,6 +6,7 @@ import { applyUpdates } from './apply-updates.ts'
 import { type Backoffs, clearClusterBackoffs, clearOperatorBackoffs } from './backoffs.ts'
 import { addIdleTime, type CostsByCluster } from './costs.ts'
 import { type DesiredState, type DiffInputs, diffDesiredState } from './diff-desired-state.ts'
+import { type Discarded, withDiscarded } from './discarded.ts'
 import { reconcileWithPoll } from './garbage-collection.ts'
 import type { InstanceRecord } from './instance-record.ts'
 import { type CloudLimits, hasSpendingLimit, whyOverSpendingLimit, whyRefused } from './limits.ts'
@@ -23,7 +24,8 @@ export interface AgentState {
   readonly records: ReadonlyMap<string, InstanceRecord>
   /** The highest generation that each slot has had, by `slotKey`. It never decreases. */
   readonly generations: ReadonlyMap<string, number>
-  /** Tags of the clusters whose orphans this agent deletes: those that it runs and those that it has terminated. */
+  readonly discarded: Discarded
+  /** Tags of the clusters that this agent runs or has terminated. */
   readonly managedClusterTags: ReadonlySet<string>
   /** Orphans (instances without a record), by cluster tag. Undefined until the first poll of the cloud. */
   readonly orphans: Orphans | undefined
@@ -54,6 +56,7 @@ export interface Alarm {
 export const EMPTY_STATE: AgentState = {
   records: new Map(),
   generations: new Map(),
+  discarded: new Map(),
   managedClusterTags: new Set(),
   orphans: undefined,
   unreachableSince: new Map(),
@@ -200,16 +203,24 @@ function reconcileCluster(
   event: Extract<StateEvent, { type: 'desired-state' }>,
   inputs: StateInputs,
 ): StateStep {
-  const { cluster } = event.desired
   // Wait for the first poll of the cloud, which reveals the generations already in use.
   if (state.orphans === undefined) return stateOnly(state)
-  const tag = clusterTag(cluster)
-  if (!state.managedClusterTags.has(tag)) {
-    const first = adoptCluster(state, event, inputs)
-    const { state: next, effects, changes } = reconcileCluster(first.state, event, inputs)
-    return { state: next, effects: [...first.effects, ...effects], changes: [...first.changes, ...changes] }
+  const first = adoptOrphans(state, event.desired, inputs)
+  const second = diffCluster(first.state, event, inputs)
+  return {
+    state: second.state,
+    effects: [...first.effects, ...second.effects],
+    changes: [...first.changes, ...second.changes],
   }
-  const orphanedMachines = state.orphans.get(tag)?.machines ?? []
+}
+
+function diffCluster(
+  state: AgentState,
+  event: Extract<StateEvent, { type: 'desired-state' }>,
+  inputs: StateInputs,
+): StateStep {
+  const { cluster } = event.desired
+  const orphanedMachines = state.orphans?.get(clusterTag(cluster))?.machines ?? []
   const cappedDesired = isOverSpendingLimit(state, cluster, inputs) ? withoutWorkers(event.desired) : event.desired
   const { desired, updates: preemptions } = preemptWorkers(cappedDesired, recordsOf(state, cluster), {
     ...inputs,
@@ -235,21 +246,29 @@ function reconcileCluster(
   }
 }
 
-/** Adopts the instances of a cluster that were created without this journal. */
-function adoptCluster(
-  state: AgentState,
-  { desired }: Extract<StateEvent, { type: 'desired-state' }>,
-  inputs: StateInputs,
-): StateStep {
+/**
+ * Decides about the instances of a cluster that this journal does not know. After the journal was lost, all are adopted.
+ * Later, only those that may hold data are, and the others are discarded.
+ */
+function adoptOrphans(state: AgentState, desired: DesiredState, { now }: StateInputs): StateStep {
   const tag = clusterTag(desired.cluster)
-  const managedClusterTags = new Set([...state.managedClusterTags, tag])
+  const isManaged = state.managedClusterTags.has(tag)
+  const managed = isManaged ? state : { ...state, managedClusterTags: new Set([...state.managedClusterTags, tag]) }
   const clusterOrphans = state.orphans?.get(tag)
-  if (clusterOrphans === undefined) return stateOnly({ ...state, managedClusterTags })
-  const { records, remainingOrphans } = adoptMachines(desired, clusterOrphans.machines, inputs.now)
-  const orphans = new Map(state.orphans).set(tag, { ...clusterOrphans, machines: remainingOrphans })
-  const instances = remainingOrphans.map(({ id }) => id)
+  const unknown = (clusterOrphans?.machines ?? []).filter(
+    ({ name, isEnding }) => !isEnding && !state.records.has(name) && !state.discarded.has(name),
+  )
+  if (clusterOrphans === undefined || unknown.length === 0) return stateOnly(managed)
+  const found = adoptMachines(desired, unknown, now)
+  const records = found.filter(({ isStateful }) => isStateful || !isManaged)
+  const surplus = found.filter(({ isStateful }) => !isStateful && isManaged)
+  const adopted = new Set(records.map(({ name }) => name))
+  const machines = clusterOrphans.machines.filter(({ name }) => !adopted.has(name))
+  const orphans = new Map(state.orphans).set(tag, { ...clusterOrphans, machines })
+  const discarded = withDiscarded(state.discarded, surplus, now)
+  const instances = surplus.flatMap(({ instance }) => instance ?? [])
   return {
-    state: withRecords({ ...state, managedClusterTags, orphans }, records),
+    state: withRecords({ ...managed, orphans, discarded }, records),
     effects: instances.length === 0 ? [] : [{ type: 'report-orphans', cluster: desired.cluster, instances }],
     changes: records.map((after) => ({ before: undefined, after })),
   }
@@ -260,10 +279,14 @@ function withRecords(state: AgentState, added: readonly InstanceRecord[]): Agent
   const generations = new Map(state.generations)
   for (const record of added) {
     const { service, slot, generation } = record.slot
+    const key = slotKey(record.cluster, service, slot)
     records.set(record.name, record)
-    generations.set(slotKey(record.cluster, service, slot), generation)
+    generations.set(key, Math.max(generation, generations.get(key) ?? 0))
   }
-  return { ...state, records, generations }
+  // Names are reused when a terminated cluster is deployed again.
+  const isReused = added.some(({ name }) => state.discarded.has(name))
+  const discarded = isReused ? new Map([...state.discarded].filter(([name]) => !records.has(name))) : state.discarded
+  return { ...state, records, generations, discarded }
 }
 
 /**

@@ -1,7 +1,8 @@
 import type { AgentState, RecordChange, StateEffect, StateInputs, StateStep } from './agent-state.ts'
 import { type Backoffs, backOffAfter, clearAfterCreate, clearAfterJoin, expireCapacityBackoffs } from './backoffs.ts'
 import { addMachineCosts } from './costs.ts'
-import { type InstanceRecord, isSpot } from './instance-record.ts'
+import { withDiscarded } from './discarded.ts'
+import { hasData, type InstanceRecord, isSpot, mayExist } from './instance-record.ts'
 import { addCost } from './monthly-spending.ts'
 import { nextRecord, type RecordUpdate } from './next-record.ts'
 import { toLaunchKey } from './usage.ts'
@@ -33,11 +34,22 @@ export function applyUpdates(state: AgentState, updates: readonly RecordUpdate[]
     else copy.set(name, record)
     changes.push({ before, after: record })
   }
+  const discarded = withDiscarded(
+    state.discarded,
+    changes.filter(isDiscarded).map(({ after }) => after),
+    inputs.now,
+  )
   return {
-    state: copy === undefined ? state : { ...state, records: copy, backoffs, spending, costs },
+    state: copy === undefined ? state : { ...state, records: copy, backoffs, spending, costs, discarded },
     effects,
     changes,
   }
+}
+
+/** Whether a machine is gone for good. One with data that vanished from its cloud is adopted if it reappears. */
+function isDiscarded({ before, after }: RecordChange): boolean {
+  const hasVanished = hasData(after) && after.termination?.reason === 'deleted'
+  return after.phase === 'gone' && before !== undefined && mayExist(before) && !hasVanished
 }
 
 /** Updates the backoffs from one record's transition. */

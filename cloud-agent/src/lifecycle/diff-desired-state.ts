@@ -3,6 +3,7 @@ import type { SpotSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
 import {
   type CapacityType,
+  hasData,
   type InstanceRecord,
   isActive,
   isSpot,
@@ -11,8 +12,10 @@ import {
   newRecord,
   slotNumberOf,
   terminationOf,
+  UNIDENTIFIED_SERVICE,
 } from './instance-record.ts'
 import type { RecordUpdate } from './next-record.ts'
+import { controlUpdates, isDeletionConfirmed, isRemoved, type MachineControls, retainUpdates } from './retention.ts'
 import { isEvicting } from './spot-eviction.ts'
 
 /** The desired state of one service in this cloud. */
@@ -28,6 +31,10 @@ export interface ServiceSpec {
    * the cloud confirms that it is gone.
    */
   readonly isSingleton: boolean
+  /** Whether the disks of its machines hold data; see `retention.ts`. @default false */
+  readonly isStateful?: boolean
+  /** Whether this per-cloud service has no machines only because its overflow cloud is not in use. */
+  readonly isUnused?: boolean
   readonly count: number
   /**
    * Number of the service's machines in other clouds that are not ready yet. Up to that many surplus machines keep
@@ -66,6 +73,10 @@ export interface DesiredState {
   readonly cordoned: ReadonlySet<string>
   /** Names of the records whose machines have requested replacement. They are treated as outdated. */
   readonly replacementRequested?: ReadonlySet<string>
+  /** Omitted if the owner has given no instructions for individual machines. */
+  readonly controls?: MachineControls
+  /** Whether the counts are zero because the cluster is past its `endsAt`. */
+  readonly isExpired?: boolean
 }
 
 /** Records to add, and events for existing records. */
@@ -120,7 +131,7 @@ export function diffDesiredState(
       ...records
         .filter((record) => isActive(record) && hasCordonChanged(record))
         .map((record) => cordonUpdateFor(desired, record)),
-      ...ofRemovedServices.filter(isActive).map((record) => drainUpdateFor('scale-down', record)),
+      ...ofRemovedServices.filter(isActive).flatMap((record) => removalUpdates(desired, record, inputs)),
       ...changes.flatMap(({ updates }) => updates),
     ],
   }
@@ -136,17 +147,22 @@ function diffService(
   const isCordoned = ({ name }: InstanceRecord) => desired.cordoned.has(name)
   // A cordoned machine is never considered lost, because its owner may have powered it off.
   const isLost = (record: InstanceRecord) => !isCordoned(record) && inputs.isLost(record)
-  const occupiesSlot = (record: InstanceRecord) => service.isSingleton || service.count === 0 || !isLost(record)
-  const active = serviceRecords.filter((record) => isActive(record) && occupiesSlot(record))
-  // An outdated machine that is cordoned is replaced only after its owner resumes it.
-  const isCurrent = (record: InstanceRecord) =>
-    (record.specHash === service.specHash && desired.replacementRequested?.has(record.name) !== true) ||
-    isCordoned(record)
+  const occupiesSlot = (record: InstanceRecord) =>
+    service.isSingleton || service.isStateful === true || record.isStateful || service.count === 0 || !isLost(record)
+  const removed = new Set(serviceRecords.filter((record) => isRemoved(service, record, serviceRecords)))
+  const staying = serviceRecords.filter((record) => isActive(record) && !removed.has(record))
+  const active = staying.filter(occupiesSlot)
+  const isCurrent = (record: InstanceRecord) => {
+    if (service.isStateful === true && isDeletionConfirmed(desired, record)) return false
+    // An outdated machine that is cordoned is replaced only after its owner resumes it.
+    if (hasData(record) || isCordoned(record)) return true
+    return record.specHash === service.specHash && desired.replacementRequested?.has(record.name) !== true
+  }
   const current = active.filter(isCurrent)
   const outdated = active.filter((record) => !isCurrent(record))
   const shortfall = service.count - current.length
   const resumed = serviceRecords
-    .filter((record) => canResume(record, service) && isCurrent(record))
+    .filter((record) => canResume(record, service) && isCurrent(record) && !removed.has(record))
     .slice(0, Math.max(0, shortfall))
   const replacedCount = serviceRecords.filter(({ termination }) => termination?.reason === 'replaced').length
   const headroom = service.count + surgeOf(service) - current.length - outdated.length - replacedCount
@@ -168,14 +184,41 @@ function diffService(
   return {
     added,
     updates: [
+      ...staying.flatMap((record) => controlUpdates(desired, service, record)),
+      ...(isRetainedForDependents ? [] : [...removed].filter(isActive)).flatMap((record) =>
+        removalUpdates(desired, record, inputs),
+      ),
       ...resumed.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'resume' } })),
       ...toScaleDown.map((record) => scaleDownUpdateFor(service, record)),
       ...(isRetainedForDependents || inputs.isSuspended(service)
         ? []
         : outdatedToDrain(service, current, outdated)
-      ).map((record) => drainUpdateFor('replaced', record)),
+      ).map((record) =>
+        isDeletionConfirmed(desired, record)
+          ? confirmedUpdateFor('replaced', record, inputs)
+          : drainUpdateFor('replaced', record),
+      ),
     ],
   }
+}
+
+/** Removes a machine for which the desired state has no slot. Without a confirmation, one with data is only stopped. */
+function removalUpdates(desired: DesiredState, record: InstanceRecord, inputs: DiffInputs): readonly RecordUpdate[] {
+  if (!hasData(record)) return [drainUpdateFor('scale-down', record)]
+  return isDeletionConfirmed(desired, record)
+    ? [confirmedUpdateFor('scale-down', record, inputs)]
+    : retainUpdates(desired, record)
+}
+
+/** Terminates a machine with its data. It drains first, which takes the last backup, unless it cannot respond. */
+function confirmedUpdateFor(
+  reason: 'scale-down' | 'replaced',
+  record: InstanceRecord,
+  { isLost }: DiffInputs,
+): RecordUpdate {
+  const isDown = isLost(record) || record.stoppedSince !== undefined || record.slot.service === UNIDENTIFIED_SERVICE
+  const termination = { ...terminationOf(reason), isConfirmed: true }
+  return { record: record.name, event: { type: isDown ? 'terminate' : 'drain', termination } }
 }
 
 /**
@@ -184,7 +227,7 @@ function diffService(
  */
 function newRecords(
   { cluster, cloud }: DesiredState,
-  { service, specHash, size, spot, count, lastUsedGeneration = 0 }: ServiceSpec,
+  { service, specHash, size, spot, count, lastUsedGeneration = 0, isStateful = false }: ServiceSpec,
   slots: readonly number[],
   {
     serviceRecords,
@@ -199,7 +242,10 @@ function newRecords(
   return slots.map((slot, index) => {
     const generation = Math.max(lastUsedGeneration, generationOf(service, slot)) + 1
     const capacityType = index < spotShortfall ? spotType : 'on-demand'
-    return newRecord({ cluster, slot: { service, cloud, slot, generation }, specHash, size, capacityType }, now)
+    return newRecord(
+      { cluster, slot: { service, cloud, slot, generation }, specHash, size, capacityType, isStateful },
+      now,
+    )
   })
 }
 
@@ -263,7 +309,9 @@ function hasDependents(
   records: readonly InstanceRecord[],
 ): boolean {
   const dependents = services.filter(({ dependsOn }) => dependsOn.includes(service)).map((item) => item.service)
-  return records.some(({ slot, phase }) => phase !== 'gone' && dependents.includes(slot.service))
+  return records.some(
+    ({ slot, phase, stop }) => phase !== 'gone' && stop === undefined && dependents.includes(slot.service),
+  )
 }
 
 /**

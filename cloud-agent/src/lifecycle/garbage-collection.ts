@@ -1,11 +1,10 @@
 import type { Instance } from '../cloud/cloud.ts'
-import { parseInstanceName } from '../cloud/instance-name.ts'
 import { updateOrphans } from './adoption.ts'
 import type { AgentState, StateEffect, StateInputs, StateStep } from './agent-state.ts'
 import { exceedsAlarmThreshold } from './alarms.ts'
 import { applyUpdates } from './apply-updates.ts'
 import { clearAuthBackoffs } from './backoffs.ts'
-import { hasMember, type InstanceRecord, mayExist } from './instance-record.ts'
+import { hasMember, type InstanceRecord, mayExist, predatesLaunch } from './instance-record.ts'
 import type { RecordUpdate } from './next-record.ts'
 
 /** The result of comparing a poll of the cloud's instances with the records. */
@@ -40,7 +39,7 @@ export function reconcileWithPoll(state: AgentState, instances: readonly Instanc
     const alarm = state.alarm ?? { reason: 'many-missing', since: inputs.now }
     const step = isFrozen
       ? { state, effects: [], changes: [] }
-      : deleteDuplicates({ ...state, alarm }, findings, inputs)
+      : deleteDuplicates({ ...state, alarm }, findings, instances, inputs)
     return { ...step, effects: [...step.effects, { type: 'check-account' }] }
   }
   if (isFrozen) return { state, effects: [], changes: [] }
@@ -50,15 +49,16 @@ export function reconcileWithPoll(state: AgentState, instances: readonly Instanc
   // Keep the state's identity in the common case that nothing changed.
   const isSame = alarm === state.alarm && orphans === state.orphans && backoffs === state.backoffs
   const step = applyUpdates(isSame ? state : { ...state, alarm, orphans, backoffs }, events, inputs)
-  // A previous agent's instances are left running until their cluster is deployed again.
-  const collectable = findings.orphans.filter(({ name }) =>
-    state.managedClusterTags.has(parseInstanceName(name)?.clusterTag ?? ''),
-  )
-  return withDeletions(step, collectable)
+  return withDeletions(step, findings.orphans, instances)
 }
 
 /** Deletes duplicate instances during an alarm. Even an incomplete poll can prove that a record has two instances. */
-function deleteDuplicates(state: AgentState, { events, orphans }: PollFindings, inputs: StateInputs): StateStep {
+function deleteDuplicates(
+  state: AgentState,
+  { events, orphans }: PollFindings,
+  instances: readonly Instance[],
+  inputs: StateInputs,
+): StateStep {
   const duplicated = new Set(orphans.map(({ name }) => name))
   const kept = events.filter(({ record: name, event }) => {
     const record = duplicated.has(name) ? state.records.get(name) : undefined
@@ -68,14 +68,36 @@ function deleteDuplicates(state: AgentState, { events, orphans }: PollFindings, 
     )
   })
   const duplicates = orphans.filter(({ name }) => kept.some(({ record }) => record === name))
-  return withDeletions(applyUpdates(state, kept, inputs), duplicates)
+  return withDeletions(applyUpdates(state, kept, inputs), duplicates, instances)
 }
 
-function withDeletions(step: StateStep, orphans: readonly Orphan[]): StateStep {
+function withDeletions(step: StateStep, orphans: readonly Orphan[], instances: readonly Instance[]): StateStep {
   const deletions = orphans
-    .filter(({ isEnding }) => !isEnding)
+    .filter((orphan) => !orphan.isEnding && isDisposable(step.state, orphan, instances))
     .map(({ id }): StateEffect => ({ type: 'delete-orphan', instance: id }))
   return { ...step, effects: [...step.effects, ...deletions] }
+}
+
+/**
+ * Whether an instance that no record owns is known to hold no data. The others are adopted once their cluster is
+ * deployed, except for copies of a machine, which are left alone.
+ *
+ * @param instances - the poll that found it
+ */
+export function isDisposable(
+  { records, discarded }: Pick<AgentState, 'records' | 'discarded'>,
+  { name, createdAt }: Pick<Orphan, 'name' | 'createdAt'>,
+  instances: readonly Instance[],
+): boolean {
+  const record = records.get(name)
+  if (record === undefined) return discarded.has(name)
+  if (predatesLaunch(record, createdAt)) return false
+  const { dataSince } = record
+  if (dataSince === undefined) return true
+  // Only a duplicate from the launch is empty. A later one was copied from the machine, perhaps as a backup.
+  const isFromLaunch = (time: number | undefined) => time !== undefined && time <= dataSince
+  const member = instances.find((instance) => instance.id === record.instance && hasMember(record, instance))
+  return isFromLaunch(createdAt) && isFromLaunch(member?.createdAt)
 }
 
 /**
@@ -97,7 +119,8 @@ export function compareWithRecords(
   const orphans: Orphan[] = []
   for (const [name, instances] of byName) {
     const record = records.get(name)
-    const kept = record === undefined || !mayExist(record) ? undefined : chooseInstance(record, instances)
+    const kept =
+      record !== undefined && (mayExist(record) || record.isStateful) ? chooseInstance(record, instances) : undefined
     if (kept !== undefined) events.push({ record: name, event: { type: 'seen', instance: kept } })
     const isOrphan = ({ id }: Instance) => id !== (kept?.id ?? record?.instance)
     const toOrphan = ({ id, state, createdAt }: Instance) => ({ id, name, createdAt, isEnding: state === 'ending' })

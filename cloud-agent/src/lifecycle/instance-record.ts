@@ -4,6 +4,7 @@ import type { Maintenance, StopReason } from '@muster/protocol/wire/clusters/dep
 import type { Instance, InstanceFailure, Reservation } from '../cloud/cloud.ts'
 import type { CloudErrorCode } from '../cloud/cloud-error.ts'
 import { instanceName } from '../cloud/instance-name.ts'
+import type { PowerAction } from '../cloud/power.ts'
 
 /**
  * The agent's record of one machine (one generation of one slot), similar to a Karpenter NodeClaim. It exists from when
@@ -45,10 +46,36 @@ export interface InstanceRecord {
    * Set while the machine is cordoned for maintenance: it finishes its work and takes no more, but is not deleted.
    */
   readonly maintenance: Maintenance | undefined
-  /** When the cloud first reported the instance as stopped although it should be running. */
+  /** When the cloud first reported the instance as stopped. */
   readonly stoppedSince: number | undefined
   /** Set while Muster keeps the machine powered off. */
   readonly stop: { readonly reason: StopReason; readonly since: number } | undefined
+  /** The start, stop or reboot in progress. */
+  readonly power: PowerOperation | undefined
+  /** When the cloud last accepted a start or a reboot. */
+  readonly restartedAt: number | undefined
+  /** Time of the owner's latest restart request that was accepted, by her clock. */
+  readonly restartRequestedAt: number | undefined
+  /** Whether the machine's disk is to be kept. It outlasts the service's setting until the owner confirms. */
+  readonly isStateful: boolean
+  /** When a stateful machine joined. From then on its disk may hold data; see `mayTerminate`. */
+  readonly dataSince: number | undefined
+  /** Whether the machine's spec has changed, and it is kept only because nobody has confirmed its deletion. */
+  readonly isOutdated: boolean
+  /** Set while a machine that holds data is in the cloud's error state. `message` is the cloud's, and may be empty. */
+  readonly failure: { readonly message: string; readonly since: number } | undefined
+}
+
+/** A power action that is retried until it has taken effect. */
+export interface PowerOperation {
+  readonly action: PowerAction
+  readonly since: number
+  /** Number of calls to the cloud so far. */
+  readonly tries: number
+  /** Earliest time of the next call. */
+  readonly retryAt: number
+  /** The cloud's message from the last failed call. */
+  readonly error?: string
 }
 
 /**
@@ -79,6 +106,8 @@ export interface Termination {
   readonly message: string
   /** The cloud's error code, which determines the backoff for later launches. */
   readonly code: CloudErrorCode | undefined
+  /** True if the owner has confirmed the loss of the machine's data, or the cloud has already destroyed its disk. */
+  readonly isConfirmed?: boolean
 }
 
 /**
@@ -93,6 +122,7 @@ export interface Termination {
  * - `not-joined`: it did not join within the boot timeout
  * - `evicted`: it received a spot eviction notice
  * - `silent`: it stayed unreachable
+ * - `unhealthy`: it kept failing its probe
  * - `stopped`: it was powered off
  * - `deleted`: it was deleted outside of Muster
  * - `cloud-owner`: the cloud's owner deleted it, which needs no confirmation from the cluster's owner
@@ -108,6 +138,7 @@ export type TerminationReason =
   | 'not-joined'
   | 'evicted'
   | 'silent'
+  | 'unhealthy'
   | 'stopped'
   | 'deleted'
   | 'cloud-owner'
@@ -124,13 +155,16 @@ export interface MachineSize {
   readonly spotPrice?: Price | undefined
 }
 
+/** The service of an adopted instance that matches no slot of its cluster. */
+export const UNIDENTIFIED_SERVICE = 'unidentified'
+
 /** The fields needed to create a record. */
 export type RecordSeed = Pick<InstanceRecord, 'cluster' | 'slot' | 'specHash' | 'size'> &
-  Partial<Pick<InstanceRecord, 'capacityType'>>
+  Partial<Pick<InstanceRecord, 'capacityType' | 'isStateful'>>
 
 /** Creates a record in phase `pending`. */
 export function newRecord(
-  { cluster, slot, specHash, size, capacityType = 'on-demand' }: RecordSeed,
+  { cluster, slot, specHash, size, capacityType = 'on-demand', isStateful = false }: RecordSeed,
   now: number,
 ): InstanceRecord {
   return {
@@ -153,6 +187,13 @@ export function newRecord(
     maintenance: undefined,
     stoppedSince: undefined,
     stop: undefined,
+    power: undefined,
+    restartedAt: undefined,
+    restartRequestedAt: undefined,
+    isStateful,
+    dataSince: undefined,
+    isOutdated: false,
+    failure: undefined,
   }
 }
 
@@ -174,6 +215,31 @@ export function isActive({ phase, termination }: InstanceRecord): boolean {
 /** Whether the machine should take work: it has joined, and is neither terminating nor cordoned. */
 export function isWorking({ phase, maintenance }: InstanceRecord): boolean {
   return phase === 'joined' && maintenance === undefined
+}
+
+/** Whether the machine's disk may hold data: it is stateful, and has joined its cluster. */
+export function hasData({ dataSince }: InstanceRecord): boolean {
+  return dataSince !== undefined
+}
+
+/** Tolerated difference between the agent's clock and the cloud's. */
+const CLOUD_CLOCK_SKEW_MS = 300_000
+
+/**
+ * Whether an instance with a stateful record's name is older than the record's launch. It then comes from a launch that
+ * the journal has forgotten, and may have been in use.
+ */
+export function predatesLaunch({ isStateful, requestedAt }: InstanceRecord, createdAt: number | undefined): boolean {
+  return isStateful && createdAt !== undefined && createdAt < (requestedAt ?? 0) - CLOUD_CLOCK_SKEW_MS
+}
+
+/**
+ * The rule that protects data: a machine that holds data is terminated only with its owner's confirmation, or by the
+ * cloud's owner. `nextRecord` applies it to every drain and every deletion, whatever their cause.
+ */
+export function mayTerminate(record: InstanceRecord, { reason, isConfirmed }: Termination): boolean {
+  // An earlier termination has already passed this check.
+  return !hasData(record) || record.termination !== undefined || isConfirmed === true || reason === 'cloud-owner'
 }
 
 /** Whether the record's member is known to run on this instance. */

@@ -1,7 +1,7 @@
 import type { AgentState, StateInputs, StateStep } from './agent-state.ts'
 import { exceedsAlarmThreshold } from './alarms.ts'
 import { applyUpdates } from './apply-updates.ts'
-import { type InstanceRecord, isWorking, terminationOf } from './instance-record.ts'
+import { hasData, type InstanceRecord, isWorking, terminationOf } from './instance-record.ts'
 import type { RecordUpdate } from './next-record.ts'
 
 /** When each joined machine became unreachable, in epoch milliseconds, by record name. */
@@ -34,8 +34,8 @@ const ALARM_AFTER_FRACTION = 1 / 3
 const DELETE_AFTER_FACTOR = 10 / 3
 
 /**
- * Records which machines are unreachable, and deletes those that stay unreachable for too long, even if the cloud
- * reports them as running.
+ * Records which machines are unreachable, and deletes the stateless ones that stay unreachable for too long, even if
+ * the cloud reports them as running.
  *
  * If many machines become unreachable at once, the agent itself is probably partitioned. It then raises an alarm and
  * deletes nothing, and that time does not count toward any timeout.
@@ -46,10 +46,15 @@ export function applyUnreachableReport(state: AgentState, report: UnreachableRep
   const areAllReachable =
     report.unreachableSince.size + report.suspectedSince.size + state.unreachableSince.size === 0 && !wasPartitioned
   if (areAllReachable) return { state, effects: [], changes: [] }
-  // Cordoned machines are exempt, because their owner may power them off.
-  const members = [...state.records.values()].filter(isWorking)
   const hasLasted = (startTimes: UnreachableSince, name: string, timeoutMs: number) =>
     now - (startTimes.get(name) ?? Infinity) >= timeoutMs
+  // A machine that is kept although it stays unreachable must not hold the alarm forever.
+  const isKept = (record: InstanceRecord) =>
+    hasData(record) &&
+    [report.unreachableSince, report.suspectedSince].some((startTimes) =>
+      hasLasted(startTimes, record.name, livenessTimeoutMs * DELETE_AFTER_FACTOR),
+    )
+  const members = [...state.records.values()].filter((record) => shouldBeReachable(record) && !isKept(record))
   const countsTowardAlarm = ({ name }: InstanceRecord) =>
     [report.unreachableSince, report.suspectedSince].some((startTimes) =>
       hasLasted(startTimes, name, livenessTimeoutMs * ALARM_AFTER_FRACTION),
@@ -87,9 +92,14 @@ export function isLost(
 ): boolean {
   return (
     alarm === undefined &&
-    isWorking(record) &&
+    shouldBeReachable(record) &&
     now - (unreachableSince.get(record.name) ?? Infinity) >= livenessTimeoutMs
   )
+}
+
+/** Cordoned machines are exempt, because their owner may power them off. */
+function shouldBeReachable(record: InstanceRecord): boolean {
+  return isWorking(record) && record.stop === undefined
 }
 
 function alarmAfter({ alarm }: AgentState, isPartitioned: boolean, now: number): AgentState['alarm'] {

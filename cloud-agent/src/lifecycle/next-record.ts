@@ -2,15 +2,21 @@ import type { PeerId } from '@muster/mesh/mesh.ts'
 import { backoffMs } from '@muster/protocol/time/backoff.ts'
 import type { StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Instance, InstanceFailure, Reservation } from '../cloud/cloud.ts'
+import type { PowerAction } from '../cloud/power.ts'
 import {
   type CapacityType,
+  hasData,
   hasMember,
   type InstanceRecord,
+  mayExist,
+  mayTerminate,
   type Phase,
+  predatesLaunch,
   type Termination,
   type TerminationReason,
   terminationOf,
 } from './instance-record.ts'
+import { afterPowerCall, pollPower, powerOff, powerOn, reboot, reconcilePower } from './power.ts'
 
 /**
  * The events that drive an instance record. Instance events come from the cloud; `joined` and `drained` come from the
@@ -47,6 +53,13 @@ export type RecordEvent =
   | { readonly type: 'power-off'; readonly reason: StopReason }
   /** Withdraw a `power-off` that had this reason. */
   | { readonly type: 'power-on'; readonly reason: StopReason }
+  /** The owner requests a reboot. `requestedAt` identifies the request. */
+  | { readonly type: 'reboot'; readonly requestedAt: number }
+  /** The cloud has accepted a power action, or refused it with this `error`. */
+  | { readonly type: 'power-result'; readonly action: PowerAction; readonly error?: string }
+  /** The machine's service has become stateful, or is now stateless with its owner's confirmation. */
+  | { readonly type: 'stateful'; readonly isStateful: boolean }
+  | { readonly type: 'outdated'; readonly isOutdated: boolean }
   /** Terminate the machine now, without draining. */
   | { readonly type: 'terminate'; readonly termination: Termination }
   /** The agent has restarted, so responses to earlier requests are lost. */
@@ -79,9 +92,19 @@ interface MachineJoined {
  * - `read-console`: save the last console lines for the user
  * - `delete`: delete the instance, then get it to confirm
  * - `release`: delete the associated resources
+ * - `start`, `stop`, `reboot`: change the instance's power state
  * - `drain`, `resume`: notify the machine
  */
-export type RecordEffect = 'create' | 'find' | 'get' | 'read-console' | 'delete' | 'release' | 'drain' | 'resume'
+export type RecordEffect =
+  | 'create'
+  | 'find'
+  | 'get'
+  | 'read-console'
+  | 'delete'
+  | 'release'
+  | 'drain'
+  | 'resume'
+  | PowerAction
 
 /** The result of an event: the new record and the effects to run. */
 export interface RecordStep {
@@ -107,7 +130,7 @@ const FIND_INTERVAL_MS = 15_000
 const AMBIGUOUS_CREATE_TIMEOUT_MS = 300_000
 /** Grace period in which "not found" is ignored, because a new ID may not have propagated in the cloud yet. */
 const ID_PROPAGATION_MS = 120_000
-/** How long a machine may stay powered off before it is deleted. Someone may power it on again. */
+/** How long a stateless machine may stay powered off before it is deleted. Someone may power it on again. */
 const STOPPED_TIMEOUT_MS = 600_000
 /** Termination reasons for which the console output is saved, because it may explain them. */
 const UNEXPLAINED_REASONS: ReadonlySet<TerminationReason> = new Set(['not-joined', 'failed', 'silent'])
@@ -164,9 +187,18 @@ export function nextRecord(record: InstanceRecord, event: RecordEvent, inputs: R
     case 'cordon':
       return setCordon(record, event.isCordoned)
     case 'power-off':
-      return stay({ ...record, stop: { reason: event.reason, since: inputs.now } })
+      // A draining machine is deleted once it is off, so there is nothing to keep.
+      return record.phase === 'draining' ? onDrained(record, inputs) : powerOff(record, event.reason, inputs.now)
     case 'power-on':
-      return stay(record.stop?.reason === event.reason ? { ...record, stop: undefined } : record)
+      return powerOn(record, event.reason, inputs.now)
+    case 'reboot':
+      return reboot(record, event.requestedAt, inputs.now)
+    case 'power-result':
+      return stay(afterPowerCall(record, event.action, event.error, inputs.now))
+    case 'stateful':
+      return stay(withStateful(record, event.isStateful, inputs))
+    case 'outdated':
+      return stay({ ...record, isOutdated: event.isOutdated })
     case 'terminate':
       return terminate(record, event.termination, inputs)
     case 'restarted':
@@ -195,10 +227,18 @@ function onJoined(
   if (!mayJoin(record, peer)) return stay(record)
   if (record.peer === peer) return stay(address === undefined ? record : { ...record, address })
   if (record.phase === 'draining') return stay({ ...record, peer, address }, ['drain'])
-  const updated = { ...record, peer, address }
+  const dataSince = record.isStateful ? (record.dataSince ?? inputs.now) : undefined
+  const updated = { ...record, peer, address, dataSince }
+  // An adopted record has joined before, and may have a power operation in progress.
+  if (record.phase === 'joined') return stay(updated, isWorker ? [] : ['get'])
   if (record.instance === undefined) return enter(updated, 'joined', inputs, ['find'])
   // Refresh the addresses now, because users may want to log in. Workers can wait for the next poll.
   return enter(updated, 'joined', inputs, isWorker ? [] : ['get'])
+}
+
+function withStateful(record: InstanceRecord, isStateful: boolean, { now }: RecordInputs): InstanceRecord {
+  if (!isStateful) return { ...record, isStateful, dataSince: undefined, isOutdated: false, failure: undefined }
+  return { ...record, isStateful, dataSince: record.dataSince ?? (record.phase === 'joined' ? now : undefined) }
 }
 
 /** Handles the first confirmation that a record's instance exists. */
@@ -224,9 +264,14 @@ function onSeen(record: InstanceRecord, instance: Instance, inputs: RecordInputs
   // A late response about a duplicate must not terminate the instance that was kept.
   if ((record.instance ?? instance.id) !== instance.id && !hasMember(record, instance)) return stay(record)
   // Keep the record's identity if nothing changed, so that frequent polls cause no writes.
-  const updated = record.instance === instance.id ? record : { ...record, instance: instance.id }
+  const identified = record.instance === instance.id ? record : { ...record, instance: instance.id }
+  const updated = predatesLaunch(record, instance.createdAt) ? assumeData(identified, inputs) : identified
   switch (record.phase) {
     case 'pending':
+      // The journal was restored from before the launch, so the machine may have been in use for a long time.
+      return record.isStateful
+        ? enter({ ...updated, requestedAt: instance.createdAt, dataSince: inputs.now }, 'joined', inputs)
+        : stay(record)
     case 'gone':
       return stay(record)
     case 'requested':
@@ -249,19 +294,37 @@ function checkFoundInstance(step: RecordStep, instance: Instance, inputs: Record
   return step.record.phase === 'booting' ? checkInstanceState(step.record, instance, inputs) : step
 }
 
-/** Reacts to the cloud-reported state of an instance that should be running. */
-function checkInstanceState(record: InstanceRecord, { state, failure }: Instance, inputs: RecordInputs): RecordStep {
-  if (state === 'failed') return terminate(record, terminationOf('failed', failure), inputs)
-  if (state === 'ending') return terminate(record, terminationOf('deleted', failure), inputs)
-  if (state === 'stopped' && record.phase === 'draining')
-    return terminate(record, record.termination ?? terminationOf('stopped'), inputs)
-  if (state === 'running')
-    return stay(record.stoppedSince === undefined ? record : { ...record, stoppedSince: undefined })
-  // A cordoned machine may stay powered off indefinitely.
-  if (state !== 'stopped' || record.maintenance !== undefined) return stay(record)
-  const stoppedSince = record.stoppedSince ?? inputs.now
-  if (inputs.now - stoppedSince < STOPPED_TIMEOUT_MS) return stay({ ...record, stoppedSince })
-  return terminate(record, terminationOf('stopped'), inputs)
+/** Reacts to the state of an instance as its cloud reports it. */
+function checkInstanceState(record: InstanceRecord, instance: Instance, inputs: RecordInputs): RecordStep {
+  const { state, failure, isDestroyed } = instance
+  const { now } = inputs
+  if (state === 'failed' || state === 'ending') {
+    const cause = terminationOf(state === 'failed' ? 'failed' : 'deleted', failure)
+    const termination = isDestroyed === true ? { ...cause, isConfirmed: true } : cause
+    if (mayTerminate(record, termination)) return terminate(record, termination, inputs)
+    // Even a deletion may still be undone in the cloud, so wait until the instance is gone.
+    const message = failure?.message ?? (state === 'ending' ? 'it is being deleted outside of Muster' : '')
+    const isKnown = record.failure?.message === message
+    const failed = isKnown ? record : { ...record, failure: { message, since: record.failure?.since ?? now } }
+    return record.phase === 'joined' ? reconcilePower(failed, state, now) : stay(failed)
+  }
+  if (state === 'stopped' && record.phase === 'draining') return onDrained(record, inputs)
+  const observed = withObservedState(record, state, now)
+  const step = record.phase === 'joined' ? reconcilePower(observed, state, now) : stay(observed)
+  const { stop, power, maintenance, stoppedSince = now } = step.record
+  // A machine that is cordoned, or that Muster has stopped, may stay powered off indefinitely.
+  const isAbandoned = stop === undefined && power === undefined && maintenance === undefined
+  return state === 'stopped' && isAbandoned && now - stoppedSince >= STOPPED_TIMEOUT_MS
+    ? terminate(step.record, terminationOf('stopped'), inputs)
+    : step
+}
+
+/** Returns the same object if the state is not new. */
+function withObservedState(record: InstanceRecord, state: Instance['state'], now: number): InstanceRecord {
+  if (state === 'unknown') return record
+  const stoppedSince = state === 'stopped' ? (record.stoppedSince ?? now) : undefined
+  const isSame = stoppedSince === record.stoppedSince && record.failure === undefined
+  return isSame ? record : { ...record, stoppedSince, failure: undefined }
 }
 
 function onNotFound(record: InstanceRecord, inputs: RecordInputs): RecordStep {
@@ -275,7 +338,7 @@ function onNotFound(record: InstanceRecord, inputs: RecordInputs): RecordStep {
     )
   }
   const mayRepeat = inputs.isCreateRepeatable && record.termination === undefined
-  return stay(scheduleFind(record, inputs), mayRepeat ? ['create'] : [])
+  return stay(scheduleFind({ ...record, dataSince: undefined }, inputs), mayRepeat ? ['create'] : [])
 }
 
 function onConfirmedGone(record: InstanceRecord, instance: string, inputs: RecordInputs): RecordStep {
@@ -299,14 +362,18 @@ function onDrained(record: InstanceRecord, inputs: RecordInputs): RecordStep {
 }
 
 function drain(record: InstanceRecord, termination: Termination, inputs: RecordInputs): RecordStep {
-  if (record.maintenance === 'drained') return terminate(record, termination, inputs)
-  if (record.phase === 'joined') return enter({ ...record, termination }, 'draining', inputs, ['drain'])
+  if (!mayTerminate(record, termination)) return stay(record)
+  const isDown = record.stop !== undefined || record.failure !== undefined
+  if (record.maintenance === 'drained' || isDown) return terminate(record, termination, inputs)
+  if (record.phase === 'joined')
+    return enter({ ...record, termination, power: undefined }, 'draining', inputs, ['drain'])
   return record.phase === 'draining' ? stay({ ...record, termination }) : terminate(record, termination, inputs)
 }
 
 /** Starts termination. If an instance may exist but its ID is unknown, it is searched for first. */
 function terminate(record: InstanceRecord, termination: Termination, inputs: RecordInputs): RecordStep {
-  const terminating = { ...record, termination }
+  if (!mayTerminate(record, termination)) return stay(record)
+  const terminating = { ...record, termination, power: undefined }
   if (record.phase === 'pending') return enter(terminating, 'gone', inputs)
   if (record.phase === 'deleting') return stay(record)
   if (record.phase === 'requested') return stay(terminating)
@@ -316,10 +383,13 @@ function terminate(record: InstanceRecord, termination: Termination, inputs: Rec
   return enter(terminating, 'deleting', inputs, isUnexplained ? ['read-console', 'delete'] : ['delete'])
 }
 
-function onRestarted(record: InstanceRecord, wasRequested: boolean, inputs: RecordInputs): RecordStep {
+function onRestarted(stored: InstanceRecord, wasRequested: boolean, inputs: RecordInputs): RecordStep {
+  // A launch that is overdue may come from a backup of the journal, in which case the machine has joined since.
+  const isOverdue = mayExist(stored) && inputs.now > stored.since + inputs.bootTimeoutMs
+  const record = isOverdue ? assumeData(stored, inputs) : stored
   switch (record.phase) {
     case 'requested':
-      return wasRequested ? stay(toAmbiguous(record, inputs), ['find']) : stay(enter(record, 'pending', inputs).record)
+      return wasRequested ? stay(toAmbiguous(record, inputs), ['find']) : stay(enter(stored, 'pending', inputs).record)
     case 'deleting':
       return stay({ ...record, dueAt: inputs.now, tries: 0 })
     case 'draining':
@@ -327,6 +397,13 @@ function onRestarted(record: InstanceRecord, wasRequested: boolean, inputs: Reco
     default:
       return stay(record)
   }
+}
+
+/** Protects a stateful machine that may have joined without this agent's knowledge. */
+function assumeData(record: InstanceRecord, { now }: RecordInputs): InstanceRecord {
+  return record.isStateful && !hasData(record) && record.termination === undefined
+    ? { ...record, dataSince: now }
+    : record
 }
 
 function onTick(record: InstanceRecord, inputs: RecordInputs): RecordStep {
@@ -337,10 +414,13 @@ function onTick(record: InstanceRecord, inputs: RecordInputs): RecordStep {
     case 'booting': {
       // The boot timeout may have grown since the timer was set.
       const dueAt = record.since + inputs.bootTimeoutMs
-      return inputs.now < dueAt ? stay({ ...record, dueAt }) : terminate(record, terminationOf('not-joined'), inputs)
+      if (inputs.now < dueAt) return stay({ ...record, dueAt })
+      return hasData(record) ? enter(record, 'joined', inputs) : terminate(record, terminationOf('not-joined'), inputs)
     }
     case 'deleting':
       return stay(scheduleRetry(record, inputs), record.instance === undefined ? ['release'] : ['delete'])
+    case 'joined':
+      return pollPower(record, inputs.now)
     default:
       return stay({ ...record, dueAt: Number.POSITIVE_INFINITY })
   }

@@ -49,7 +49,7 @@ export function preemptWorkers(
   if (starved.length === 0) return { desired, updates: [] }
   const workers = inPreemptionOrder(
     desired,
-    clusterRecords.filter(({ slot }) => !fixed.has(slot.service)),
+    clusterRecords.filter(({ slot, isStateful }) => !fixed.has(slot.service) && !isStateful),
   )
   for (const record of starved) {
     const victims = workersToPreempt(record, workers, view)

@@ -17,9 +17,11 @@ import { whyDrainTimedOut } from '../health/drain-timeout.ts'
 import { memberUpdates } from '../health/member-updates.ts'
 import { createOutageWatch, outageOf } from '../health/outages.ts'
 import { type ClusterReadiness, clusterReadiness } from '../health/readiness.ts'
+import { createUnhealthyWatch } from '../health/unhealthy-machines.ts'
 import { createUnreachableWatch } from '../health/unreachable-watch.ts'
+import type { Journal } from '../journal/journal.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
-import { type InstanceRecord, terminationOf } from '../lifecycle/instance-record.ts'
+import { hasData, type InstanceRecord, isWorking, terminationOf } from '../lifecycle/instance-record.ts'
 import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
 import type { Reconciler } from '../reconciler/reconciler.ts'
 import { deploymentInPhase } from '../scaling/overflow-cloud.ts'
@@ -32,6 +34,7 @@ export interface ClusterControllerDeps {
   readonly clock: Clock
   /** Fires when members, deployments, instance records or the catalog change. */
   readonly changeNotifier: Notifier
+  readonly journal: Pick<Journal, 'getEntry' | 'setEntry'>
   readonly reconciler: Pick<Reconciler, 'dispatch' | 'state' | 'isLost'>
   readonly clusterNodes: Pick<ClusterNodes, 'nodeOf'>
   readonly assignments: Pick<Assignments, 'statusOf'>
@@ -57,6 +60,7 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
   const watchUnreachable = createUnreachableWatch()
   const watchDependencies = createDependencyWatch()
   const watchOutages = createOutageWatch()
+  const watchUnhealthy = createUnhealthyWatch(deps.journal)
   const agentStartedAt = clock.now()
 
   /** Dispatches joins and unreachable machines. */
@@ -127,9 +131,43 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
     }
   }
 
+  /** The stateless machines of a cluster that fail their probe, and that a replacement could cure. */
+  const failingMachines = (deployment: Deployment): readonly InstanceRecord[] => {
+    const state = reconciler.state()
+    const node = deps.clusterNodes.nodeOf(deployment.cluster)
+    if (node === undefined || deployment.isTerminating || deployment.isPaused || state.alarm !== undefined) return []
+    const { isReady } = clusterReadiness(deployment, node, { state, assignments: deps.assignments })
+    return deployment.definition.services.flatMap(({ name: service, dependsOn = [] }) => {
+      const failing = new Set(
+        node.mesh.resolve(service).flatMap(({ health, owner }) => (health === 'failing' ? owner : [])),
+      )
+      if (failing.size === 0 || !dependsOn.every(isReady)) return []
+      return recordsOf(state, deployment.cluster).filter(
+        (record) =>
+          failing.has(record.peer ?? '') &&
+          isWorking(record) &&
+          !record.isStateful &&
+          record.stop === undefined &&
+          !state.unreachableSince.has(record.name) &&
+          deps.assignments.statusOf(record.name)?.context?.state !== 'applying',
+      )
+    })
+  }
+
+  const replaceUnhealthyMachines = (deployments: readonly Deployment[]) => {
+    const event = { type: 'drain', termination: terminationOf('unhealthy') } as const
+    for (const { name } of watchUnhealthy(deployments.flatMap(failingMachines), clock.now())) {
+      reconciler.dispatch({ type: 'record', update: { record: name, event } })
+    }
+  }
+
   const terminateExpiredClusters = () => {
-    for (const { cluster, definition } of deps.deployments.terminateExpired(clock.now())) {
-      const text = `Terminating all machines: the cluster expired at ${definition.endsAt}`
+    for (const { cluster, definition, deleteDataAtEnd } of deps.deployments.terminateExpired(clock.now())) {
+      const keepsData = !deleteDataAtEnd && recordsOf(reconciler.state(), cluster).some(hasData)
+      const action = keepsData
+        ? 'Stopping the stateful machines and terminating all others'
+        : 'Terminating all machines'
+      const text = `${action}: the cluster expired at ${definition.endsAt}`
       deps.events.add({ cluster, at: isoTime(clock.now()), text, isProblem: false })
     }
   }
@@ -166,6 +204,7 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
         dispatchMembership(deployments)
         reportOutages()
         for (const deployment of deployments) syncCluster(deployment)
+        replaceUnhealthyMachines(deployments)
         terminateTimedOutDrains()
         ready()
         await clock.sleep(DEBOUNCE_MS, signal)

@@ -53,5 +53,7 @@ export async function buildLaunchSpec(
   const service = deployment.definition.services.find(({ name }) => name === record.slot.service)
   // Limits were checked against the record's flavor, so no other may launch.
   const [{ flavor }, { image }] = [record.size, machines]
-  return { flavor, image, userData, isPublic: service?.access === 'public', isSpot: isSpot(record) }
+  // Any fixed service can become stateful while its machines are running.
+  const keepsDisk = service !== undefined && service.kind !== 'scalable' && !isSpot(record)
+  return { flavor, image, userData, isPublic: service?.access === 'public', isSpot: isSpot(record), keepsDisk }
 }

@@ -16,6 +16,8 @@ export interface LaunchSpec {
   readonly isPublic: boolean
   readonly isSpot: boolean
   readonly isGuest?: boolean
+  /** See `CreateRequest`. */
+  readonly keepsDisk?: boolean
 }
 
 /** Dependencies of `callCloud`. */
@@ -50,12 +52,12 @@ export async function callCloud(
     signal.throwIfAborted()
     deps.log.warn({ record: record.name, step: effect, error }, 'cloud request failed')
     if (effect === 'create') return failedCreate(error)
-    if (effect !== 'delete' && effect !== 'release') return undefined
+    if (effect === 'find' || effect === 'get') return undefined
     // Only a `CloudError` is free of secrets.
-    return {
-      type: 'delete-failed',
-      message: error instanceof CloudError ? error.message : 'see the log of the cloud agent',
-    }
+    const message = error instanceof CloudError ? error.message : 'see the log of the cloud agent'
+    return effect === 'delete' || effect === 'release'
+      ? { type: 'delete-failed', message }
+      : { type: 'power-result', action: effect, error: message }
   }
 }
 
@@ -64,7 +66,7 @@ async function perform(
   record: InstanceRecord,
   effect: CloudEffect,
   signal: AbortSignal,
-): Promise<RecordEvent> {
+): Promise<RecordEvent | undefined> {
   const { cloud, agentTag } = deps
   const tags = { name: record.name, agent: agentTag }
   switch (effect) {
@@ -79,6 +81,13 @@ async function perform(
       return get(cloud, record, signal)
     case 'get':
       return get(cloud, record, signal)
+    case 'start':
+    case 'stop':
+    case 'reboot':
+      // The operation may have finished or been replaced while this effect was queued.
+      if (record.power?.action !== effect) return undefined
+      await cloud[effect](record.instance ?? '', signal)
+      return { type: 'power-result', action: effect }
     case 'release':
       await cloud.release(tags, record.reservation, signal)
       return { type: 'released' }

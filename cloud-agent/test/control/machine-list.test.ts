@@ -1,7 +1,7 @@
 import type { Instance } from '@muster/cloud-agent/cloud/cloud.ts'
 import { listMachines } from '@muster/cloud-agent/control/machine-list.ts'
 import { expect, test } from 'vitest'
-import { clusterTag, instanceName } from '../../src/cloud/instance-name.ts'
+import { instanceName } from '../../src/cloud/instance-name.ts'
 import { SAMPLE_CLUSTER, sampleRecord } from '../lifecycle/sample-record.ts'
 
 const recordAt = (slot: number, instance: string | undefined) => sampleRecord({ slot: { slot }, instance })
@@ -23,8 +23,8 @@ test("merges the journal with the cloud's list, including machines that appear i
     instanceOf('vm-9', 'muster-nine', 'them'),
   ]
   const records = new Map([request, lost, found].map((record) => [record.name, record]))
-  const managedClusterTags = new Set([clusterTag(SAMPLE_CLUSTER)])
-  const shown = listMachines({ records, managedClusterTags }, instances, 'us').map(({ kind, machine, instance }) => [
+  const discarded = new Map([[instanceName(SAMPLE_CLUSTER, { ...found.slot, slot: 8 }), 0]])
+  const shown = listMachines({ records, discarded }, instances, 'us').map(({ kind, machine, instance }) => [
     kind,
     machine,
     instance,

@@ -28,6 +28,7 @@ function stateWithRecords(count: number): AgentState {
   return {
     records: new Map(records.map((record) => [record.name, record])),
     generations: new Map([['clu_1/worker/3', 2]]),
+    discarded: new Map([['muster-old', 1000]]),
     managedClusterTags: new Set(['abcdefg']),
     orphans: new Map([
       [

@@ -155,17 +155,25 @@ test('an agent that lost its journal adopts the machines of deployed clusters an
   const first = follow([listed, { type: 'deployed', cluster: 'clu_a' }, listed])
   expect([first.removed, first.state.records.size]).toEqual([[], 0])
   const second = follow([desiredFor('clu_a', 2), desiredFor('clu_a', 2)], first.state)
-  expect([second.reported, second.removed]).toEqual([['clu_a 2'], []])
+  expect([second.reported, second.removed]).toEqual([[], []])
   const records = [...second.state.records.values()]
   expect(records.map(({ instance, phase, slot }) => [instance, phase, slot.slot, slot.generation])).toEqual([
     ['clu_a 0', 'joined', 0, 7],
     ['clu_a 1', 'joined', 3, 2],
+    ['clu_a 2', 'joined', expect.any(Number), 7],
   ])
-  // Only instances that were reported to the owner are deleted.
+  // The instance that matches no service may be a head that was renamed, so it is only stopped.
+  expect(records[2]).toMatchObject({ slot: { service: 'unidentified' }, stop: { reason: 'removed' } })
   const third = follow([listed, desiredFor('clu_a', 3)], second.state)
-  expect([third.removed, third.state.records.size]).toEqual([['clu_a 2'], 3])
-  // A message that the other cluster has ended has the same effect as a deployment.
-  expect(follow([{ type: 'terminated', cluster: 'clu_b' }, listed], third.state).removed).toContain('clu_b 0')
+  expect([third.removed, third.state.records.size]).toEqual([[], 4])
+  expect(follow([{ type: 'terminated', cluster: 'clu_b' }, listed], third.state).removed).toEqual([])
+})
+
+test('a stateless instance that appears without a record is reported first, and then deleted', () => {
+  const listed = { type: 'listed', instances: found('clu_a', [{ slot: 5 }]) } as const
+  const first = follow([{ type: 'listed', instances: [] }, desiredFor('clu_a', 0), listed, desiredFor('clu_a', 0)])
+  expect([first.reported, first.removed]).toEqual([['clu_a 0'], []])
+  expect(follow([listed], first.state).removed).toEqual(['clu_a 0'])
 })
 
 test('an adopted machine drains before it is deleted, even if its peer was not known yet', () => {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { MeshNode } from '@muster/mesh/mesh.ts'
 import { Secret } from '@muster/protocol/secret.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { runServices } from '@muster/runtime/lifecycle/service.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
@@ -22,10 +23,11 @@ import { machines } from '../deployments/signed-deployment.ts'
 import { SAMPLE_SIZE } from '../lifecycle/sample-record.ts'
 
 const MINUTE = 60_000
-const deploymentOf = (workers: number) =>
+const WORKER: ClusterService = { name: 'worker', kind: 'scalable', max: 9, drainSeconds: 15 * 60 }
+const deploymentOf = (workers: number, service: ClusterService) =>
   sampleDeployment({
     definition: {
-      services: [{ name: 'worker', kind: 'scalable', max: 9, drainSeconds: 15 * 60 }],
+      services: [service],
       clouds: [{ name: 'here' }],
     },
     machines: [machines('worker', workers)],
@@ -54,6 +56,7 @@ function openReconciler(clock: Clock) {
   })
   return {
     reconciler,
+    journal,
     instances,
     instanceCache: createInstanceCache(cloud, ignore),
     scaling: openScalingTargets(journal),
@@ -61,7 +64,7 @@ function openReconciler(clock: Clock) {
 }
 
 /** An agent whose machines join immediately and never finish their work. Only the first can become unhealthy. */
-function startAgent() {
+function startAgent(service = WORKER) {
   const clock = createVirtualClock()
   const { instances, ...parts } = openReconciler(clock)
   const records = () => [...parts.reconciler.state().records.values()]
@@ -72,7 +75,8 @@ function startAgent() {
     records().flatMap(({ name, slot, instance }) =>
       instance ? [{ peer: name, slot, status: slot.slot === 0 ? first.status : 'alive' }] : [],
     )
-  const resolve = () => [{ owner: records()[0]?.name, health: first.health }]
+  const resolve = () =>
+    records().flatMap(({ name, slot }) => (slot.slot === 0 ? [{ owner: name, health: first.health }] : []))
   const node = { mesh: { members, resolve }, publish: () => undefined } as unknown as MeshNode
   const controller = createClusterController({
     ...{ ...parts, clock, changeNotifier: createNotifier() },
@@ -81,7 +85,10 @@ function startAgent() {
     catalogPoller: { flavors: () => [SAMPLE_SIZE], current: () => undefined },
     events: { add: (event) => void events.push(event) },
     remoteReadinessPoller: { readyCount: () => 0 },
-    deployments: { all: () => new Map([['clu_1', deploymentOf(desired.workers)]]), terminateExpired: () => [] },
+    deployments: {
+      all: () => new Map([['clu_1', deploymentOf(desired.workers, service)]]),
+      terminateExpired: () => [],
+    },
   })
   const stop = new AbortController()
   const options = { signal: stop.signal, stopTimeoutMs: 1000, clock, log: silentLog }
@@ -90,7 +97,15 @@ function startAgent() {
     stop.abort()
     await ended
   })
-  return { clock, desiredCount: desired, first, events, instances, phases: () => records().map(({ phase }) => phase) }
+  return {
+    clock,
+    records,
+    desiredCount: desired,
+    first,
+    events,
+    instances,
+    phases: () => records().map(({ phase }) => phase),
+  }
 }
 
 test("a busy machine is deleted at its service's drain deadline, not before, and its owner is notified", async () => {
@@ -130,3 +145,26 @@ test.each([
     ])
   },
 )
+
+test('a stateless machine that keeps failing its probe is replaced, at growing intervals', async () => {
+  const { clock, first, records } = startAgent({ name: 'worker', kind: 'per-cloud', count: 2, drainSeconds: 10 })
+  first.health = 'failing'
+  const replacedAfterMinutes: number[] = []
+  for (let minute = 1; minute <= 80; minute += 1) {
+    await clock.advance(MINUTE)
+    const generation = records().find(({ slot }) => slot.slot === 0)?.slot.generation ?? 0
+    if (generation > replacedAfterMinutes.length + 1) replacedAfterMinutes.push(minute)
+  }
+  expect(replacedAfterMinutes).toEqual([6, 16, 36, 76])
+  expect(records().find(({ slot }) => slot.slot === 1)?.slot.generation).toBe(1)
+})
+
+test.each([{ health: 'failing' }, { status: 'gone' }])('a stateful machine with %o is kept', async (fault) => {
+  const { clock, first, records, instances } = startAgent({ name: 'worker', kind: 'singleton', count: 2 })
+  await clock.advance(MINUTE)
+  const before = [...instances.keys()]
+  Object.assign(first, fault)
+  await clock.advance(30 * MINUTE)
+  expect([...instances.keys()]).toEqual(before)
+  expect(records().map(({ phase }) => phase)).toEqual(['joined', 'joined'])
+})

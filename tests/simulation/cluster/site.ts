@@ -267,6 +267,7 @@ function deploymentOf({ definition, name, home }: SiteOptions): Deployment {
       cloud: name,
       machines,
     },
+    ...{ deleteData: [], deleteDataAtEnd: false, stopped: [], restarts: [] },
     ...{ drained: [], isPaused: false, evacuatingClouds: [], bundle: undefined, amendment: undefined, failovers: [] },
   }
 }

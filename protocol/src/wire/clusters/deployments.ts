@@ -177,9 +177,10 @@ export type Maintenance = Static<typeof Maintenance>
  * - `owner`: the cluster's owner stopped it
  * - `cloud-owner`: the cloud's owner stopped it
  * - `expired`: the cluster is past its `endsAt`
+ * - `unused`: it belongs to an overflow cloud that is not in use
  * - `removed`: the deployment no longer includes it, but nobody has confirmed the deletion of its data
  */
-export const StopReason = Type.Enum(['owner', 'cloud-owner', 'expired', 'removed'])
+export const StopReason = Type.Enum(['owner', 'cloud-owner', 'expired', 'unused', 'removed'])
 export type StopReason = Static<typeof StopReason>
 
 /**

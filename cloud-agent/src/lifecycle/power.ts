@@ -1,0 +1,133 @@
+import { backoffMs } from '@muster/protocol/time/backoff.ts'
+import type { MachineCondition, StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { InstanceState } from '../cloud/cloud.ts'
+import type { PowerAction } from '../cloud/power.ts'
+import { hasData, type InstanceRecord, type PowerOperation } from './instance-record.ts'
+
+/*
+ * Starting, stopping and rebooting machines that have joined. A call that the cloud accepts proves nothing, so a start
+ * or stop stays in progress, and is repeated, until the instance is seen in the desired state.
+ */
+
+/** A record after a power event, and the calls to make. */
+export interface PowerStep {
+  readonly record: InstanceRecord
+  readonly effects: readonly (PowerAction | 'get')[]
+}
+
+/** A `MachineCondition` with its time in epoch milliseconds. */
+export type RecordCondition = Omit<MachineCondition, 'since'> & { readonly since: number }
+
+const RETRY_BASE_MS = 15_000
+const RETRY_MAX_MS = 300_000
+/** Bounds of the interval at which an instance is polled during an operation. It grows with the operation's age. */
+const MIN_POLL_MS = 2_000
+const MAX_POLL_MS = 60_000
+/** Attempts at a reboot. They are limited because a reboot that comes hours late would interrupt work. */
+const MAX_REBOOT_TRIES = 3
+/** How long after a start or reboot an unreachable machine is assumed to be booting. */
+const REJOIN_TIMEOUT_MS = 300_000
+
+/** Keeps a machine powered off. Only the cloud's owner can override her own stop. */
+export function powerOff(record: InstanceRecord, reason: StopReason, now: number): PowerStep {
+  if (record.stop?.reason === reason || record.stop?.reason === 'cloud-owner') return { record, effects: [] }
+  return begin({ ...record, stop: { reason, since: now } }, 'stop', now)
+}
+
+/** Starts a machine again, if it was stopped for this reason. */
+export function powerOn(record: InstanceRecord, reason: StopReason, now: number): PowerStep {
+  return record.stop?.reason === reason ? begin({ ...record, stop: undefined }, 'start', now) : { record, effects: [] }
+}
+
+/** Reboots a machine once per request. A machine that Muster keeps stopped stays off. */
+export function reboot(record: InstanceRecord, requestedAt: number, now: number): PowerStep {
+  if (requestedAt <= (record.restartRequestedAt ?? 0)) return { record, effects: [] }
+  const accepted = { ...record, restartRequestedAt: requestedAt }
+  return record.stop === undefined ? begin(accepted, 'reboot', now) : { record: accepted, effects: [] }
+}
+
+/** Compares the state that the cloud reports with the desired one, and calls the cloud if a call is due. */
+export function reconcilePower(record: InstanceRecord, state: InstanceState, now: number): PowerStep {
+  const action = desiredAction(record, state)
+  if (action === undefined) return { record: withoutOperation(record), effects: [] }
+  const power = record.power?.action === action ? record.power : newOperation(action, now)
+  const isPossible = action === 'start' ? state === 'stopped' : state !== 'stopping' && state !== 'ending'
+  if (!isPossible || now < power.retryAt) return { record: withOperation(record, power, now), effects: [] }
+  const retryAt = now + backoffMs(power.tries, RETRY_BASE_MS, RETRY_MAX_MS)
+  return { record: withOperation(record, { ...power, tries: power.tries + 1, retryAt }, now), effects: [action] }
+}
+
+/** Polls the instance while an operation is in progress. */
+export function pollPower(record: InstanceRecord, now: number): PowerStep {
+  if (record.power === undefined) return { record: { ...record, dueAt: Number.POSITIVE_INFINITY }, effects: [] }
+  return { record: withOperation(record, record.power, now), effects: ['get'] }
+}
+
+/** Records the result of a call. @param error - the cloud's message, if the call failed */
+export function afterPowerCall(
+  record: InstanceRecord,
+  action: PowerAction,
+  error: string | undefined,
+  now: number,
+): InstanceRecord {
+  if (record.power?.action !== action) return record
+  const { error: _earlier, ...power } = record.power
+  if (error !== undefined) return { ...record, power: { ...power, error } }
+  if (action === 'stop') return { ...record, power }
+  const restarted = { ...record, power, restartedAt: now }
+  return action === 'reboot' ? withoutOperation(restarted) : restarted
+}
+
+/**
+ * Why a machine that has joined is not running normally, or undefined if it is.
+ *
+ * @param unreachableSince - when it became unreachable in its mesh, if it is
+ */
+export function conditionOf(
+  record: InstanceRecord,
+  unreachableSince: number | undefined,
+  now: number,
+): RecordCondition | undefined {
+  const { phase, failure, stop, power, stoppedSince, restartedAt } = record
+  if (phase !== 'joined') return undefined
+  const error = power?.error === undefined ? {} : { message: power.error }
+  if (failure !== undefined && power?.action !== 'reboot') {
+    return { type: 'error', since: failure.since, ...(failure.message === '' ? {} : { message: failure.message }) }
+  }
+  if (stop !== undefined) {
+    return { type: power === undefined ? 'stopped' : 'stopping', since: stop.since, stopReason: stop.reason, ...error }
+  }
+  if (power !== undefined) return { type: 'restarting', since: power.since, ...error }
+  if (stoppedSince !== undefined && record.maintenance !== undefined) return { type: 'stopped', since: stoppedSince }
+  if (unreachableSince === undefined) return undefined
+  if (restartedAt !== undefined && now - restartedAt < REJOIN_TIMEOUT_MS)
+    return { type: 'restarting', since: restartedAt }
+  return hasData(record) ? { type: 'silent', since: unreachableSince } : undefined
+}
+
+function desiredAction(record: InstanceRecord, state: InstanceState): PowerAction | undefined {
+  const { stop, power, maintenance } = record
+  if (stop !== undefined) return state === 'stopped' ? undefined : 'stop'
+  if (power?.action === 'reboot' && power.tries < MAX_REBOOT_TRIES) return 'reboot'
+  if (power?.action === 'start') return state === 'running' || state === 'failed' ? undefined : 'start'
+  // The owner of a drained machine may have powered it off on purpose.
+  return state === 'stopped' && hasData(record) && maintenance === undefined ? 'start' : undefined
+}
+
+function begin(record: InstanceRecord, action: PowerAction, now: number): PowerStep {
+  // A machine that is still booting has its own timer. It is stopped when it is first seen after joining.
+  if (record.phase !== 'joined') return { record, effects: [] }
+  return { record: withOperation(record, newOperation(action, now), now), effects: ['get'] }
+}
+
+function newOperation(action: PowerAction, now: number): PowerOperation {
+  return { action, since: now, tries: 0, retryAt: now }
+}
+
+function withOperation(record: InstanceRecord, power: PowerOperation, now: number): InstanceRecord {
+  return { ...record, power, dueAt: now + Math.min(MAX_POLL_MS, Math.max(MIN_POLL_MS, (now - power.since) / 4)) }
+}
+
+function withoutOperation(record: InstanceRecord): InstanceRecord {
+  return record.power === undefined ? record : { ...record, power: undefined, dueAt: Number.POSITIVE_INFINITY }
+}

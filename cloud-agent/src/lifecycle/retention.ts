@@ -1,0 +1,89 @@
+import type { StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
+import { instanceName } from '../cloud/instance-name.ts'
+import type { DesiredState, ServiceSpec } from './diff-desired-state.ts'
+import { hasData, type InstanceRecord, isActive, slotNumberOf } from './instance-record.ts'
+import type { RecordEvent, RecordUpdate } from './next-record.ts'
+
+/*
+ * What the desired state means for stateful machines. Where a stateless machine would be replaced, one that holds data
+ * keeps running, and where it would be removed, it is stopped, unless its owner has confirmed the deletion.
+ * `clusters/src/operations/data-loss.ts` predicts these cases, so that clients can request the confirmation.
+ */
+
+/** The owner's signed instructions for individual machines, by record name. */
+export interface MachineControls {
+  /** The machines that are to be deleted with their data. */
+  readonly deleteData: ReadonlySet<string> | 'all'
+  /** The machines that are to be powered off. */
+  readonly stopped: ReadonlySet<string>
+  /** The time of each machine's latest restart request, in epoch milliseconds. */
+  readonly restarts: ReadonlyMap<string, number>
+}
+
+/** Whether the owner has confirmed that a stateful machine is to be deleted with its data. */
+export function isDeletionConfirmed(
+  { controls }: DesiredState,
+  { isStateful, cluster, slot }: InstanceRecord,
+): boolean {
+  if (!isStateful || controls === undefined) return false
+  // The name of an unidentified instance is not derived from its slot.
+  return controls.deleteData === 'all' || controls.deleteData.has(instanceName(cluster, slot))
+}
+
+/**
+ * Whether the desired state has no slot for a stateful machine. As in a StatefulSet, the highest slots are removed
+ * first.
+ *
+ * @param service - undefined if it was removed from the definition
+ * @param serviceRecords - all records of the service
+ */
+export function isRemoved(
+  service: ServiceSpec | undefined,
+  record: InstanceRecord,
+  serviceRecords: readonly InstanceRecord[],
+): boolean {
+  if (!record.isStateful) return false
+  if (service === undefined || !service.isFixed || slotNumberOf(record) >= service.count) return true
+  // An instance that was believed gone can reappear after its replacement has fenced it out of the cluster.
+  return serviceRecords.some(
+    (other) =>
+      slotNumberOf(other) === slotNumberOf(record) &&
+      other.slot.generation > record.slot.generation &&
+      hasData(other) &&
+      isActive(other),
+  )
+}
+
+/** The events that keep an active record's protection, power state and restarts in line with the desired state. */
+export function controlUpdates(desired: DesiredState, service: ServiceSpec, record: InstanceRecord): RecordUpdate[] {
+  const { name, phase, isStateful, restartRequestedAt = 0 } = record
+  const isConfirmed = isDeletionConfirmed(desired, record)
+  const events: RecordEvent[] = []
+  if (service.isStateful === true) {
+    if (!isStateful && slotNumberOf(record) < service.count) events.push({ type: 'stateful', isStateful: true })
+  } else if (isStateful && (isConfirmed || !hasData(record))) events.push({ type: 'stateful', isStateful: false })
+  const isOutdated = hasData(record) && !isConfirmed && record.specHash !== service.specHash
+  if (isOutdated !== record.isOutdated) events.push({ type: 'outdated', isOutdated })
+  if (phase === 'joined') {
+    const isStopped = service.isFixed && desired.controls?.stopped.has(name) === true
+    events.push(...stopEvents(record, isStopped ? 'owner' : undefined))
+    const requestedAt = desired.controls?.restarts.get(name) ?? 0
+    if (requestedAt > restartRequestedAt) events.push({ type: 'reboot', requestedAt })
+  }
+  return events.map((event) => ({ record: name, event }))
+}
+
+/** The events that stop a removed machine whose deletion is not confirmed. */
+export function retainUpdates(desired: DesiredState, record: InstanceRecord): RecordUpdate[] {
+  const isUnused = desired.services.some(
+    ({ service, isUnused }) => service === record.slot.service && isUnused === true,
+  )
+  const reason = desired.isExpired === true ? 'expired' : isUnused ? 'unused' : 'removed'
+  return stopEvents(record, reason).map((event) => ({ record: record.name, event }))
+}
+
+function stopEvents({ stop }: InstanceRecord, reason: StopReason | undefined): readonly RecordEvent[] {
+  if (stop?.reason === reason || stop?.reason === 'cloud-owner') return []
+  if (reason !== undefined) return [{ type: 'power-off', reason }]
+  return stop === undefined ? [] : [{ type: 'power-on', reason: stop.reason }]
+}
