@@ -41,8 +41,8 @@ export function desiredStateOf(
       service: service.name,
       isFixed: service.kind !== 'scalable',
       isSingleton: service.kind === 'singleton',
-      ...(isStateful(service) ? { isStateful: true } : {}),
-      ...(isOverflow && service.kind === 'per-cloud' && here?.count === 0 ? { isUnused: true } : {}),
+      isStateful: isStateful(service),
+      isOverflow: isOverflow && service.kind === 'per-cloud',
       // A service with no machines here stays in the list, so its remaining machines terminate after their dependents.
       count: deployment.isTerminating ? 0 : (here?.count ?? 0),
       notReadyElsewhere: service.kind === 'scalable' ? countNotReadyElsewhere(deployment, service.name, readyIn) : 0,

@@ -33,8 +33,8 @@ export interface ServiceSpec {
   readonly isSingleton: boolean
   /** Whether the disks of its machines hold data; see `retention.ts`. @default false */
   readonly isStateful?: boolean
-  /** Whether this per-cloud service has no machines only because its overflow cloud is not in use. */
-  readonly isUnused?: boolean
+  /** Whether this is a per-cloud service in an overflow cloud, whose count is 0 only while the cloud is not in use. */
+  readonly isOverflow?: boolean
   readonly count: number
   /**
    * Number of the service's machines in other clouds that are not ready yet. Up to that many surplus machines keep

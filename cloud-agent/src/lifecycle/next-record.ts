@@ -296,18 +296,9 @@ function checkFoundInstance(step: RecordStep, instance: Instance, inputs: Record
 
 /** Reacts to the state of an instance as its cloud reports it. */
 function checkInstanceState(record: InstanceRecord, instance: Instance, inputs: RecordInputs): RecordStep {
-  const { state, failure, isDestroyed } = instance
+  const { state } = instance
   const { now } = inputs
-  if (state === 'failed' || state === 'ending') {
-    const cause = terminationOf(state === 'failed' ? 'failed' : 'deleted', failure)
-    const termination = isDestroyed === true ? { ...cause, isConfirmed: true } : cause
-    if (mayTerminate(record, termination)) return terminate(record, termination, inputs)
-    // Even a deletion may still be undone in the cloud, so wait until the instance is gone.
-    const message = failure?.message ?? (state === 'ending' ? 'it is being deleted outside of Muster' : '')
-    const isKnown = record.failure?.message === message
-    const failed = isKnown ? record : { ...record, failure: { message, since: record.failure?.since ?? now } }
-    return record.phase === 'joined' ? reconcilePower(failed, state, now) : stay(failed)
-  }
+  if (state === 'failed' || state === 'ending') return onFailedOrEnding(record, instance, inputs)
   if (state === 'stopped' && record.phase === 'draining') return onDrained(record, inputs)
   const observed = withObservedState(record, state, now)
   const step = record.phase === 'joined' ? reconcilePower(observed, state, now) : stay(observed)
@@ -317,6 +308,22 @@ function checkInstanceState(record: InstanceRecord, instance: Instance, inputs: 
   return state === 'stopped' && isAbandoned && now - stoppedSince >= STOPPED_TIMEOUT_MS
     ? terminate(step.record, terminationOf('stopped'), inputs)
     : step
+}
+
+function onFailedOrEnding(
+  record: InstanceRecord,
+  { state, failure, isDestroyed }: Instance,
+  inputs: RecordInputs,
+): RecordStep {
+  const { now } = inputs
+  const cause = terminationOf(state === 'failed' ? 'failed' : 'deleted', failure)
+  const termination = isDestroyed === true ? { ...cause, isConfirmed: true } : cause
+  if (mayTerminate(record, termination)) return terminate(record, termination, inputs)
+  // Even a deletion may still be undone in the cloud, so wait until the instance is gone.
+  const message = failure?.message ?? (state === 'ending' ? 'it is being deleted outside of Muster' : '')
+  const isKnown = record.failure?.message === message
+  const failed = isKnown ? record : { ...record, failure: { message, since: record.failure?.since ?? now } }
+  return record.phase === 'joined' ? reconcilePower(failed, state, now) : stay(failed)
 }
 
 /** Returns the same object if the state is not new. */

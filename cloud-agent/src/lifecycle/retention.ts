@@ -76,7 +76,7 @@ export function controlUpdates(desired: DesiredState, service: ServiceSpec, reco
 /** The events that stop a removed machine whose deletion is not confirmed. */
 export function retainUpdates(desired: DesiredState, record: InstanceRecord): RecordUpdate[] {
   const isUnused = desired.services.some(
-    ({ service, isUnused }) => service === record.slot.service && isUnused === true,
+    ({ service, isOverflow, count }) => service === record.slot.service && isOverflow === true && count === 0,
   )
   const reason = desired.isExpired === true ? 'expired' : isUnused ? 'unused' : 'removed'
   return stopEvents(record, reason).map((event) => ({ record: record.name, event }))
