@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { type GossipSub, type GossipsubOpts, gossipsub, StrictNoSign, TopicValidatorResult } from '@libp2p/gossipsub'
 import { createTopicScoreParams, type TopicScoreParams } from '@libp2p/gossipsub/score'
 import type { Connection, PeerId, Stream, StreamHandler, Topology } from '@libp2p/interface'
+import { MeshError } from '../../../mesh-error.ts'
 import { MAX_RECORD_BYTES } from '../../../records/record.ts'
 
 /** Components of libp2p that gossipsub needs. */
@@ -26,6 +27,11 @@ export interface GossipRouter {
   /** Accepts a stream from a neighbor; `addPeer` comes first. */
   take(stream: Stream, connection: Connection): void
   hasStreamTo(peer: string): boolean
+  /**
+   * Whether the stream that `take` accepted is still in use. When any stream from a peer fails, even an old one,
+   * gossipsub forgets the current stream and the peer's subscriptions.
+   */
+  hasStreamFrom(peer: string): boolean
   /** Subscribes and scores the neighbors' behavior in the topic. */
   subscribe(topic: string): void
   /** Forwards an accepted message to all neighbors from which it has not arrived meanwhile. */
@@ -34,7 +40,8 @@ export interface GossipRouter {
 
 /** Private members of gossipsub. */
 interface Internals {
-  readonly streamsOutbound: ReadonlyMap<string, { readonly rawStream: Pick<Stream, 'status'> }>
+  readonly streamsOutbound: Map<string, { readonly rawStream: Pick<Stream, 'status' | 'abort'> }>
+  readonly streamsInbound: ReadonlyMap<string, unknown>
   reportMessageValidationResult(messageId: string, from: string, result: TopicValidatorResult): void
   readonly score: {
     readonly params: { readonly topics: Record<string, TopicScoreParams> }
@@ -88,10 +95,16 @@ export function createGossipRouter(
   return {
     pubsub,
     addPeer: (peer, connection) => void topology?.onConnect?.(peer, connection),
-    removePeer: (peer) => void topology?.onDisconnect?.(peer),
+    removePeer(peer) {
+      topology?.onDisconnect?.(peer)
+      // gossipsub leaves a stream behind if it forgot the peer while opening it, and would then never open another.
+      pubsub.streamsOutbound.get(peer.toString())?.rawStream.abort(new MeshError('unreachable', 'Gossip has ended'))
+      pubsub.streamsOutbound.delete(peer.toString())
+    },
     take: (stream, connection) => void handler?.(stream, connection),
     // gossipsub also keeps a stream that was reset while it was opened.
     hasStreamTo: (peer) => pubsub.streamsOutbound.get(peer)?.rawStream.status === 'open',
+    hasStreamFrom: (peer) => pubsub.streamsInbound.has(peer),
     subscribe(topic) {
       topics.add(topic)
       pubsub.score.params.topics[topic] = createTopicScoreParams(TOPIC_SCORE)
@@ -174,5 +187,5 @@ function registrarOf(
 
 function hasInternals(pubsub: GossipSub): pubsub is GossipSub & Internals {
   const hasStreams = 'streamsOutbound' in pubsub && pubsub.streamsOutbound instanceof Map
-  return hasStreams && 'score' in pubsub && 'reportMessageValidationResult' in pubsub
+  return hasStreams && 'streamsInbound' in pubsub && 'score' in pubsub && 'reportMessageValidationResult' in pubsub
 }

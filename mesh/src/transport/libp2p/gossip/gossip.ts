@@ -115,7 +115,7 @@ export function createGossip(deps: GossipDeps): ClusterGossip {
     },
     heal() {
       for (const [peer, { session, inbound }] of [...bindings]) {
-        if (router.hasStreamTo(peer)) continue
+        if (router.hasStreamTo(peer) && (inbound === undefined || router.hasStreamFrom(peer))) continue
         // The peer that follows makes the leader start again.
         if (self < peer) bind(state, session, undefined)
         else inbound?.abort(new MeshError('unreachable', 'The opposite gossip stream has closed'))

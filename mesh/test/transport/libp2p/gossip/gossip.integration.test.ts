@@ -1,4 +1,6 @@
-import { expect, test } from 'vitest'
+import { gossipsub } from '@libp2p/gossipsub'
+import type { Connection, PeerId } from '@libp2p/interface'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { connect, recordBy, startNodes, startPair, TOPIC } from '../hosts.ts'
 import { until } from '../until.ts'
 
@@ -68,4 +70,41 @@ test('gossip continues when both have dialed and one connection is closed', asyn
     expect(events.filter(({ type }) => type === 'connected')).toHaveLength(1)
     expect(events.filter(({ type }) => type === 'disconnected')).toHaveLength(0)
   }
+})
+
+/** The private members of gossipsub in which the race below takes place. */
+interface Racing {
+  readonly topics: ReadonlyMap<string, unknown>
+  createOutboundStream(peer: PeerId, connection: Connection): Promise<void>
+  handlePeerReadStreamError(error: Error, peer: PeerId): void
+}
+
+// When a duplicate connection closes, the error of its stream can arrive after gossip has moved to the other connection.
+test('gossip recovers if an old stream fails while the new one is being opened', async () => {
+  const [left, right] = await startPair()
+  const logger = { forComponent: () => () => undefined }
+  const prototype: Racing = Object.getPrototypeOf(gossipsub()({ logger } as never))
+  const open = prototype.createOutboundStream
+  let hasFailed = false
+  const spy = vi.spyOn(prototype, 'createOutboundStream').mockImplementation(function (this: Racing, peer, connection) {
+    const isFollower = [left, right].every(({ self }) => peer.toString() <= self)
+    if (hasFailed || !isFollower) return open.call(this, peer, connection)
+    const newStream: Connection['newStream'] = async (...request) => {
+      await until("the leader's subscription", () => this.topics.get(TOPIC))
+      this.handlePeerReadStreamError(new Error('the connection has closed'), peer)
+      hasFailed = true
+      return await connection.newStream(...request)
+    }
+    return open.call(this, peer, { ...connection, newStream })
+  })
+  onTestFinished(() => spy.mockRestore())
+  for (const { link } of [left, right]) link.transport.subscribe(TOPIC)
+  await connect(left, right)
+  let sequence = 0
+  await until('messages in both directions', () => {
+    sequence += 1
+    for (const node of [left, right]) node.link.transport.publish(TOPIC, recordBy(node, sequence))
+    return [left, right].every(({ events }) => events.some(({ type }) => type === 'message')) || undefined
+  })
+  expect(hasFailed).toBe(true)
 })
