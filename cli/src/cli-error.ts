@@ -21,6 +21,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
  * - `not-interactive`: a prompt is required but there is no terminal
  * - `bad-credentials-file`: the stored credentials are unusable
  * - `apply-failed`: a machine failed to apply the context
+ * - `not-ready`: a deployed cluster did not become ready
  * - `agent-silent`: no cloud agent is reachable
  * - `not-allowed`: the resource's owner has not granted this permission
  * - `vm-failed`: a local VM failed to start or to pair
@@ -36,6 +37,7 @@ export type CliErrorCode =
   | 'not-interactive'
   | 'bad-credentials-file'
   | 'apply-failed'
+  | 'not-ready'
   | 'agent-silent'
   | 'not-allowed'
   | 'vm-failed'
@@ -54,6 +56,7 @@ const EXIT_BY_CODE: Readonly<Record<CliErrorCode, ExitCode>> = {
   'not-interactive': EXIT.usage,
   'bad-credentials-file': EXIT.badConfig,
   'apply-failed': EXIT.failed,
+  'not-ready': EXIT.failed,
   'agent-silent': EXIT.unavailable,
   'not-allowed': EXIT.notPermitted,
   'vm-failed': EXIT.failed,

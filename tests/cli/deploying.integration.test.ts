@@ -123,7 +123,7 @@ describe('muster cluster', () => {
     const deployed = await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())
     expect(deployed.code, deployed.stderr).toBe(0)
     expect(deployed.stderr).toContain('has 3 machines now')
-    expect(deployed.stdout).toMatch(/worker +cloud-\d+ +2 +2 +0 +0 +0/)
+    expect(deployed.stdout).toMatch(/worker +cloud-\d+ +2 +2$/m)
     expect(agent.bundles.at(-1)?.contexts.map(({ reference, text }) => [reference, text])).toEqual([
       ['head@1', expect.stringContaining('ALICE')],
       ['worker@1', expect.stringContaining('SEALED')],
@@ -231,11 +231,16 @@ Definition changes:
       code: 0,
       stdout: `worker-0@${cloud()} is drained.\nworker-1 is drained.\n`,
     })
-    expect((await muster('cluster', 'show', clusterFile())).stdout).toMatch(/worker-1 +cloud-\d+ +drained/)
+    expect((await muster('cluster', 'show', clusterFile())).stdout).toMatch(
+      /worker-1 +cloud-\d+ +draining .* has no work left/,
+    )
     expect(await muster('cluster', 'resume', clusterFile(), 'worker-0')).toMatchObject({ code: 0 })
     await until('the machine that works again', async () => {
       const { stdout } = await muster('cluster', 'show', clusterFile())
-      return /worker-0 +cloud-\d+ +ready/.test(stdout) && /worker-1 +cloud-\d+ +drained/.test(stdout) ? true : undefined
+      return /worker-0 +cloud-\d+ +ready/.test(stdout) &&
+        /worker-1 +cloud-\d+ +draining .* has no work left/.test(stdout)
+        ? true
+        : undefined
     })
 
     expect(await muster('cluster', 'console', clusterFile(), 'worker-0')).toMatchObject({
@@ -307,8 +312,13 @@ Definition changes:
     await using agent = await addCloud()
     agent.outcome = 'failed'
     const failed = await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())
-    expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining('3 machines failed to apply') })
-    expect(failed.stderr).toContain(`muster cluster events ${clusterFile()}`)
+    expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining('head-0: context head@1 failed') })
+    expect(failed.stderr).toContain(`muster cluster console ${clusterFile()} head-0`)
+    const { status } = JSON.parse((await muster('cluster', 'show', clusterFile(), '--json')).stdout)
+    expect(status).toMatchObject({ state: 'failed', counts: { failed: 3 } })
+    const row = new RegExp(`^${clusterFile()} +failed .* 3 failed .*head-0: context head@1 failed$`, 'm')
+    expect((await muster('cluster', 'list')).stdout).toMatch(row)
+    expect((await muster('machine', 'list')).stdout).toMatch(/head-0 +cloud-\d+ +failed .*context head@1 failed/)
     agent.outcome = 'configured'
     expect(await muster('cluster', 'deploy', definition(), '--yes')).toMatchObject({ code: 0 })
     expect(await muster('cluster', 'delete', clusterFile(), '--yes')).toMatchObject({ code: 0 })
@@ -337,7 +347,7 @@ Definition changes:
     await agent[Symbol.asyncDispose]()
     const deleting = cli.start(['cluster', 'delete', clusterFile(), '--yes'], { env: { MUSTER_TOKEN: token } })
     await until('the machines that are left', () =>
-      deleting.stderr().includes('worker 0/0, 2 leaving') ? true : undefined,
+      deleting.stderr().includes('worker 0/0, 2 deleting') ? true : undefined,
     )
     await deleting.stop('SIGINT')
     expect(deleting.stderr()).toContain(`"muster cluster delete ${clusterFile()}" again later to finish`)

@@ -2,7 +2,6 @@ import { type BundleContents, openBundle, packBundle } from '@muster/clusters/de
 import { type DeploymentDraft, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { recordFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
-import { formatCount } from '@muster/protocol/format/count.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import type { ContextNotice } from '@muster/protocol/wire/contexts/market.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -11,8 +10,8 @@ import { CliError, isAbort } from '../cli-error.ts'
 import { plainText } from '../contexts/stored-context.ts'
 import type { CliDeps } from '../deps.ts'
 import { rememberAgents } from './agent-addresses.ts'
-import { draftJson, progressTable } from './format-deployment.ts'
-import { coordinatorSource, readLog, watchDeployment } from './watch-deployment.ts'
+import { draftJson } from './format-deployment.ts'
+import { coordinatorSource, readLog, waitUntilReady } from './watch-deployment.ts'
 
 /** Options for `deploy`. */
 export interface DeployOptions {
@@ -66,15 +65,7 @@ export async function deploy(
   }
   const source = coordinatorSource(deps, api, cluster.id, known.at(-1)?.number ?? 0)
   try {
-    const { progress, deployment: latest } = await watchDeployment(deps, source, cluster)
-    if (latest.state !== 'running') throw new CliError('not-found', `${cluster.name} was deleted during the deployment`)
-    terminal.print(progressTable(terminal, progress))
-    terminal.printJson({ ...result, isReady: progress.isDone, services: progress.services })
-    if (progress.isDone) return EXIT.done
-    const failed = progress.services.reduce((sum, one) => sum + one.failed, 0)
-    throw new CliError('apply-failed', `${formatCount(failed, 'machine')} failed to apply the context`, {
-      hint: `Run "muster cluster events ${cluster.name}" for details, then deploy a fixed version.`,
-    })
+    return await waitUntilReady(deps, source, cluster.name, result)
   } catch (error) {
     if (isAbort(error) || (error instanceof ApiError && error.isTransient))
       terminal.note(formatResumeHint(cluster.name))

@@ -5,7 +5,6 @@ import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deploym
 import { formatQuota, formatSpot } from '@muster/clusters/planning/format-catalog.ts'
 import { impossibleServices } from '@muster/clusters/planning/impossible-services.ts'
 import type { DeploymentPlan, PlannedMachines } from '@muster/clusters/planning/plan-deployment.ts'
-import type { DeploymentProgress, MachineState, ServiceProgress } from '@muster/clusters/status/deployment-progress.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
@@ -92,31 +91,4 @@ export function draftJson({ name, definition, plan, steps }: DeploymentDraft): R
   }))
   const { machines: _planned, ...rest } = plan
   return { name, isPossible: plan.missing.length === 0, machines, steps, ...rest, definition }
-}
-
-/** Formats a table of machine counts by service and cloud. */
-export function progressTable(terminal: Terminal, { services }: DeploymentProgress): string {
-  const isAnyWaiting = services.some(({ waiting }) => waiting > 0)
-  const rows = services.map((one) => [
-    one.service,
-    one.cloud,
-    ...[one.desired, one.ready, one.starting, one.updating, one.failed, one.drained, one.leaving].map(String),
-    ...(isAnyWaiting ? [String(one.waiting)] : []),
-  ])
-  const states = ['READY', 'STARTING', 'UPDATING', 'FAILED', 'DRAINED', 'LEAVING', ...(isAnyWaiting ? ['WAITING'] : [])]
-  return formatTable(terminal, ['SERVICE', 'CLOUD', 'DESIRED', ...states], rows)
-}
-
-/** Formats a one-line summary across all clouds, such as `head 1/1 · worker 2/3, 1 starting`. */
-export function progressLine({ services }: DeploymentProgress): string {
-  const byService = Map.groupBy(services, ({ service }) => service)
-  const parts = Array.from(byService, ([service, perCloud]) => {
-    const sum = (key: 'desired' | MachineState) =>
-      perCloud.reduce((total: number, progress: ServiceProgress) => total + progress[key], 0)
-    const others = (['waiting', 'starting', 'updating', 'failed', 'drained', 'leaving'] as const).filter(
-      (key) => sum(key) > 0,
-    )
-    return [`${service} ${sum('ready')}/${sum('desired')}`, ...others.map((key) => `${sum(key)} ${key}`)].join(', ')
-  })
-  return parts.length === 0 ? 'no machines' : parts.join(' · ')
 }

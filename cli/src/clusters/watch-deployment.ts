@@ -1,24 +1,22 @@
-import { type DeploymentProgress, deploymentProgress } from '@muster/clusters/status/deployment-progress.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
-import type { ClusterLogEntry, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { DeploymentWithStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
+import type { ClusterLogEntry } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { State } from '@muster/protocol/wire/clusters/status.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { progressLine } from './format-deployment.ts'
+import { countsLine, countsTable, nextStepLines, statusText } from './format-status.ts'
 
 /** Minimum and maximum poll interval. Polling backs off while nothing changes. */
 const MIN_POLL_INTERVAL_MS = 250
 const MAX_POLL_INTERVAL_MS = 4000
 
-/** The final state of a watched deployment. */
-export interface WatchedDeployment {
-  readonly deployment: Deployment
-  readonly progress: DeploymentProgress
-}
+const PROBLEM_STATES: ReadonlySet<State> = new Set(['degraded', 'failed', 'unreachable', 'stopped'])
 
 /** A deployment that can be polled, at the coordinator or at a cloud agent. */
 export interface DeploymentSource {
-  deployment(): Promise<Deployment>
+  deployment(): Promise<DeploymentWithStatus>
   /** Returns the events since the previous call, oldest first. */
   newEvents(): Promise<readonly ClusterLogEntry[]>
 }
@@ -60,36 +58,57 @@ export function logLines({ cloud, machine, text, details, isProblem }: ClusterLo
 }
 
 /**
- * Prints a deployment's progress until it settles: all machines are ready, contexts have failed, or a cluster that is
- * being deleted has no machines left.
+ * Prints a deployment's progress and problems until its status has settled, or until a cluster that is being deleted
+ * has no machines left.
  */
-export async function watchDeployment(
-  deps: CliDeps,
-  source: DeploymentSource,
-  { definition }: Pick<Cluster, 'definition'>,
-): Promise<WatchedDeployment> {
+export async function watchDeployment(deps: CliDeps, source: DeploymentSource): Promise<DeploymentWithStatus> {
   const { terminal, clock, signal } = deps
-  const lastPrinted = new Map<string, string>()
+  let printed: ReadonlySet<string> = new Set()
   let pauseMs = MIN_POLL_INTERVAL_MS
-  const printIfChanged = (topic: string, text: string) => {
-    if (lastPrinted.get(topic) === text) return
-    if (text !== '') terminal.note(text)
-    lastPrinted.set(topic, text)
-    pauseMs = MIN_POLL_INTERVAL_MS
-  }
   for (;;) {
     const deployment = await source.deployment()
     for (const entry of await source.newEvents()) terminal.note(logLines(entry))
-    for (const { name, problem, isOnline, machines } of deployment.clouds) {
-      const silence = isOnline || machines.length === 0 ? '' : 'its agent is offline'
-      const status = problem ?? silence
-      printIfChanged(name, status === '' ? '' : `! ${name}  ${printable(status)}`)
+    const { state, status } = deployment
+    const isOver = state === 'running' ? status.isSettled : state === 'ended'
+    // Whoever waits for the result prints the final status.
+    const isProblem = PROBLEM_STATES.has(status.state) || (status.state === 'deleting' && status.nextSteps.length > 0)
+    const problems = isOver ? [] : [...(isProblem ? [status] : []), ...status.otherProblems]
+    const texts = [
+      countsLine(status),
+      ...problems.map(({ reason, nextSteps }) => [`! ${printable(reason)}`, ...nextStepLines(nextSteps)].join('\n')),
+    ]
+    for (const text of texts.filter((one) => !printed.has(one))) {
+      terminal.note(text)
+      pauseMs = MIN_POLL_INTERVAL_MS
     }
-    const progress = deploymentProgress(deployment, definition)
-    printIfChanged('', progressLine(progress))
-    const isOver = deployment.state === 'running' ? progress.isDone || progress.isStuck : deployment.state === 'ended'
-    if (isOver) return { deployment, progress }
+    printed = new Set(texts)
+    if (isOver) return deployment
     await clock.sleep(pauseMs, signal)
     pauseMs = Math.min(2 * pauseMs, MAX_POLL_INTERVAL_MS)
   }
+}
+
+/**
+ * Watches a change to a running cluster, and prints its status at the end.
+ *
+ * @param result - printed with `--json`, along with the status
+ * @throws {CliError} not-ready - the cluster has settled in another state than `ready`; not-found
+ */
+export async function waitUntilReady(
+  deps: CliDeps,
+  source: DeploymentSource,
+  name: string,
+  result: Readonly<Record<string, unknown>>,
+): Promise<ExitCode> {
+  const { terminal } = deps
+  const { state, status } = await watchDeployment(deps, source)
+  if (state !== 'running') throw new CliError('not-found', `${name} was deleted during the deployment`)
+  const isReady = status.state === 'ready'
+  terminal.print(`${countsTable(terminal, status)}\n\n${statusText(deps, name, status)}`)
+  terminal.printJson({ ...result, isReady, status })
+  if (isReady) return EXIT.done
+  const [step] = status.nextSteps
+  throw new CliError('not-ready', `${name} is not ready (${status.state}): ${status.reason}`, {
+    hint: [step?.text, step?.command].filter(Boolean).join(' Run: ') || `Run "muster cluster show ${name}".`,
+  })
 }

@@ -23,6 +23,7 @@ import { handleConsoleRequest } from '../consoles/console-handler.ts'
 import { createConsoleReader } from '../consoles/read-console.ts'
 import { createReplayGuard } from '../consoles/replay-guard.ts'
 import { buildClusterReport } from '../coordinator-sync/agent-status.ts'
+import { createFirstSeen, type FirstSeen } from '../coordinator-sync/first-seen.ts'
 import { type Deployments, openDeployments } from '../deployments/deployments.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
 import type { Recipient } from '../deployments/open-deployment.ts'
@@ -90,6 +91,7 @@ export interface AgentComponents {
   handleConsole(request: string, signal: AbortSignal): Promise<string | undefined>
   /** The rejection message for each cluster whose latest deployment was rejected, by cluster ID. */
   readonly deploymentRejections: Map<string, string>
+  readonly firstSeen: FirstSeen
   readonly sendToPeer: SendToPeer
   readonly budgets: BudgetController
   readonly failoverFence: FailoverFence
@@ -164,7 +166,15 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const keyringOf = (cluster: string) => keyrings.of(deployments.all().get(cluster)?.owner ?? '')
   const consoleDeps = { readConsole, keyringOf, requireFresh: createReplayGuard(clock) }
   const handleConsole = (request: string, signal: AbortSignal) => handleConsoleRequest(request, consoleDeps, signal)
-  const core = { ...shared, reconciler, assignments, clusterNodes, catalogPoller, handleConsole }
+  const core = {
+    ...shared,
+    firstSeen: createFirstSeen(),
+    reconciler,
+    assignments,
+    clusterNodes,
+    catalogPoller,
+    handleConsole,
+  }
   const sendToPeer = createPeerClient(clock, clusterNodes)
   const budgets = createBudgetController({ ...deps, ...core, sendToPeer, deployments: deployments.all })
   const failoverFence = createFailoverFence({ ...deps, ...core, sendToPeer })

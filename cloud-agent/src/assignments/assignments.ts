@@ -28,6 +28,8 @@ export interface Assignments {
   handle(cluster: string, request: Uint8Array, peer: PeerId, signal: AbortSignal): Promise<Uint8Array>
   /** The latest status reported by a record's machine. */
   statusOf(record: string): MachineStatus | undefined
+  /** Whether a machine's latest status is about an earlier assignment than the deployed one. */
+  isOutdated(record: InstanceRecord): boolean
 }
 
 /** Dependencies of `createAssignments`. */
@@ -101,6 +103,13 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     return moveStatus === undefined ? assignment : { ...assignment, moveStatus }
   }
 
+  const isOutdated = ({ name, cluster, slot }: InstanceRecord) => {
+    const [received, deployment] = [statuses.of(name)?.received, deps.deploymentOf(cluster)]
+    if (received === undefined || deployment === undefined) return false
+    const { working, draining } = cachedAssignmentOf(deployment, slot.service)
+    return received !== working.digest && received !== draining.digest
+  }
+
   const recordStatus = (cluster: string, peer: PeerId, request: AssignmentRequest) => {
     const record = recordOf(cluster, peer)
     const deployment = deps.deploymentOf(cluster)
@@ -108,8 +117,10 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const { working, draining } = cachedAssignmentOf(deployment, record.slot.service)
     const isCurrent = request.received === working.digest || request.received === draining.digest
     const context = isCurrent ? contextStatus(working, request) : statuses.of(record.name)?.context
-    const status = { at: clock.now(), context, summary: request.summary }
+    const status = { at: clock.now(), context, received: request.received, summary: request.summary }
+    const wasOutdated = isOutdated(record)
     if (statuses.update(record.name, status)) deps.onStatus(record, status)
+    else if (wasOutdated && isCurrent) changeNotifier.notify()
     deps.onEviction(record, request.eviction)
     deps.onMove(record, request.move)
     statuses.prune(deps.state().records)
@@ -125,6 +136,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
 
   return {
     statusOf: statuses.of,
+    isOutdated,
     async handle(cluster, bytes, peer, signal) {
       const request = decodeJson(AssignmentRequest, bytes)
       if (request === undefined) throw new MeshError('malformed', 'The request is malformed')

@@ -9,6 +9,8 @@ export interface MachineStatus {
   readonly at: number
   /** Undefined until the machine has a context. */
   readonly context: MachineReport['context']
+  /** Digest of the assignment that it has. Undefined if it has none, or has not polled since the agent's start. */
+  readonly received?: string | undefined
   /** Summary of the machine's last apply. */
   readonly summary: AssignmentRequest['summary'] | undefined
 }

@@ -1,7 +1,9 @@
 import { type CloudReport, type ClusterReport, MAX_AMENDMENTS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { MAX_FAILOVERS } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { CloudCondition } from '@muster/protocol/wire/clusters/status.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { CloudOwner } from '../access/cloud-owner.ts'
 import type { CloudUsers } from '../access/cloud-users.ts'
 import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
@@ -13,7 +15,6 @@ import type { InstanceCache } from '../cloud/instance-cache.ts'
 import { PROGRAM } from '../config/agent-version.ts'
 import { type Deployment, isAutoscaled } from '../deployments/open-deployment.ts'
 import type { EventLog } from '../events/event-log.ts'
-import { outageOf } from '../health/outages.ts'
 import { clusterCosts, reportedUntil } from '../lifecycle/costs.ts'
 import { type InstanceRecord, mayExist } from '../lifecycle/instance-record.ts'
 import { type CloudLimits, isSpent, whyOverSpendingLimit } from '../lifecycle/limits.ts'
@@ -27,7 +28,8 @@ import type { ScalingTargets } from '../scaling/scaling-targets.ts'
 import { cloudProblems } from './cloud-problems.ts'
 import { clusterReport, type MachineLookups } from './cluster-report.ts'
 import { clusterUsage } from './cluster-usage.ts'
-import { recordConditions } from './machine-conditions.ts'
+import type { FirstSeen } from './first-seen.ts'
+import { machineConditions } from './machine-conditions.ts'
 import type { AgentStatus } from './next-exchange.ts'
 import { scalingTargetReport } from './scaling-report.ts'
 
@@ -41,7 +43,8 @@ export interface StatusSources {
   readonly reconciler: Pick<Reconciler, 'state'>
   readonly instanceCache: InstanceCache
   readonly clusterNodes: Pick<ClusterNodes, 'addresses' | 'problemOf' | 'nodeOf'>
-  readonly assignments: Pick<Assignments, 'statusOf'>
+  readonly assignments: Pick<Assignments, 'statusOf' | 'isOutdated'>
+  readonly firstSeen: FirstSeen
   readonly catalogPoller: Pick<CatalogPoller, 'current' | 'problem'>
   readonly events: Pick<EventLog, 'pending'>
   readonly keyrings: Pick<OwnerKeyrings, 'latestVersionsOf'>
@@ -78,6 +81,7 @@ export function collectStatus(sources: StatusSources): AgentStatus {
   }
   const now = sources.now()
   const usage = usageOf(state, now, limits.userOf)
+  sources.firstSeen.retain(sources.deployments())
   // Group once, instead of scanning all records for each cluster.
   const byCluster = Map.groupBy(records.values(), ({ cluster }) => cluster)
   return {
@@ -123,7 +127,7 @@ function cloudReport(sources: StatusSources): CloudReport {
     ...(account === undefined
       ? {}
       : { account: { id: account.id, ...(account.region === undefined ? {} : { region: account.region }) } }),
-    problems: cloudProblems(state, catalogPoller.problem()),
+    problems: cloudProblems(state, catalogPoller.problem(), now()),
     machines: [...state.records.values()].filter(mayExist).length,
     users: users.report(state, now(), sources.deployments()),
     ...withoutUndefined({ guestNotice: users.guestNotice }),
@@ -138,6 +142,7 @@ export type ReportSources = Pick<
   | 'instanceCache'
   | 'scaling'
   | 'assignments'
+  | 'firstSeen'
   | 'clusterNodes'
   | 'rejectionReasonOf'
   | 'launchPolicy'
@@ -163,13 +168,17 @@ export function buildClusterReport(
   const limits = sources.launchPolicy.limits()
   const contextOf = (record: string) => assignments.statusOf(record)?.context
   const mesh = clusterNodes.nodeOf(cluster)?.mesh
+  const now = sources.now()
+  const observation = sources.firstSeen.observe(cluster, now)
+  const { services } = deployment.definition
+  const conditionsOf = machineConditions({ state, usage, limits, services, mesh, assignments, observation, now })
   const inputs: MachineLookups = {
     instance: instanceCache.instance,
     contextOf,
-    outageOf: (record) => outageOf(record, { unreachableSince: state.unreachableSince, mesh, contextOf }),
     conditionOf: (record) => conditionOf(record, state.unreachableSince.get(record.name), sources.now()),
+    unchangedSince: ({ name, since }, summary) => observation.since(`${name} ${summary}`, since),
     whyPending: (record) => whyPending(state, usage, record, { limits, now: sources.now() }),
-    conditionsOf: (record) => [...recordConditions(record)],
+    conditionsOf: (record) => [...conditionsOf(record)],
   }
   const problem =
     sources.rejectionReasonOf(cluster) ??
@@ -180,7 +189,13 @@ export function buildClusterReport(
     scalingTargetReport(deployment, target, sources.catalogPoller.current()?.flavors ?? [], limits),
   )
   const phase = overflowPhaseOf(deployment, latestTargets)
+  const conditions: CloudCondition[] = []
+  if (latestTargets?.problem !== undefined && !deployment.isTerminating) {
+    const since = isoTime(observation.since('scaling-failed'))
+    conditions.push({ type: 'scaling-failed', message: latestTargets.problem.slice(0, MAX_MESSAGE_LENGTH), since })
+  }
   const report = {
+    ...(conditions.length === 0 ? {} : { conditions }),
     ...clusterReport({ cluster, revision }, records, inputs),
     use: clusterUsage(deployment, records, latestTargets, sources.now()),
     ...withoutUndefined({ needed, phase }),

@@ -1,10 +1,17 @@
+import { sumCosts } from '@muster/clusters/costs/cost-sums.ts'
+import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { CloudProblem } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { CatalogProblem } from '../catalog/catalog-poller.ts'
+import { formatDeleteFailure, isDeleteFailing } from '../events/instance-events.ts'
 import type { AgentState, Alarm } from '../lifecycle/agent-state.ts'
+import { priceOf } from '../lifecycle/instance-record.ts'
 
 const MAX_PROBLEMS = 20
+const NOT_JOINED_HINT =
+  'The image must run the Muster agent, and machines must be able to reach this host. "muster-cloud-agent doctor --machine" tests both.'
 
 const ALARMS: Readonly<Record<Alarm['reason'], Pick<CloudProblem, 'message' | 'hint'>>> = {
   'many-missing': {
@@ -26,20 +33,22 @@ const ALARMS: Readonly<Record<Alarm['reason'], Pick<CloudProblem, 'message' | 'h
   },
 }
 
-/** Lists the problems that block the agent (alarms, orphans, catalog errors and backoffs), oldest first. */
+/** Lists the problems that block the agent (alarms, orphans, failing deletions, catalog errors and backoffs), oldest first. */
 export function cloudProblems(
-  state: Pick<AgentState, 'alarm' | 'backoffs' | 'managedClusterTags' | 'orphans'>,
+  state: Pick<AgentState, 'alarm' | 'backoffs' | 'managedClusterTags' | 'orphans' | 'records'>,
   catalog: CatalogProblem | undefined,
+  now: number,
 ): CloudProblem[] {
   const { alarm, backoffs } = state
   const problems = [
     ...(alarm === undefined ? [] : [{ code: alarm.reason, since: alarm.since, ...ALARMS[alarm.reason] }]),
     ...orphanProblems(state),
+    ...deleteProblems(state, now),
     ...(catalog === undefined ? [] : [catalog]),
     ...Array.from(backoffs, ([scope, { code, message, since }]) => ({
       code,
       since,
-      hint: undefined,
+      hint: code === 'not-joined' ? NOT_JOINED_HINT : undefined,
       message: scope === 'cloud' || scope === 'quota' ? message : `${scope}: ${message}`,
     })),
   ]
@@ -54,6 +63,23 @@ export function cloudProblems(
         since: isoTime(since),
       }),
     )
+}
+
+function deleteProblems({ records }: Pick<AgentState, 'records'>, now: number): readonly CatalogProblem[] {
+  const failing = [...records.values()].filter((record) => isDeleteFailing(record, now))
+  const [oldest] = failing.toSorted((left, right) => left.since - right.since)
+  if (oldest === undefined) return []
+  const prices = failing.flatMap((record) => (record.instance === undefined ? [] : (priceOf(record) ?? [])))
+  const total = sumCosts([{ seconds: 0, idleSeconds: 0, unpricedSeconds: 0, money: prices }]).money
+  const cost = prices.length < 2 ? '' : `, at ${total.map(formatPrice).join(' and ')} per hour in total`
+  return [
+    {
+      code: 'delete-failing',
+      since: oldest.since,
+      message: `${formatCount(failing.length, 'machine')} cannot be deleted${cost}. ${oldest.instance ?? oldest.name}: ${formatDeleteFailure(oldest)}.`,
+      hint: 'The agent keeps retrying. Remove the cause at the provider, or delete the machines there. "muster-cloud-agent instances" lists them.',
+    },
+  ]
 }
 
 function orphanProblems({

@@ -1,6 +1,6 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
-import type { MachineCondition, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import { MAX_REPORTED_MACHINES, type MachineCondition, type MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { type Condition, MAX_CONDITIONS } from '@muster/protocol/wire/clusters/status.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
@@ -14,17 +14,16 @@ import type { RecordCondition } from '../lifecycle/power.ts'
 export interface MachineLookups {
   instance(id: string): Pick<Instance, 'addresses'> | undefined
   contextOf(record: string): MachineReport['context']
-  /** Why a joined machine is unhealthy, if it is. */
-  outageOf(record: InstanceRecord): string | undefined
   /** Why a pending machine is not being launched, if anything blocks it. */
   whyPending(record: InstanceRecord): string | undefined
   /** Why a joined machine is not running normally, if it is not. */
   conditionOf?(record: InstanceRecord): RecordCondition | undefined
   /** What keeps a machine from being ready. */
   conditionsOf?(record: InstanceRecord): readonly Condition[]
+  /** Since when a machine has been as the summary describes it, in epoch milliseconds. */
+  unchangedSince?(record: InstanceRecord, summary: string): number
 }
 
-const MAX_MACHINES = 2000
 const MAX_ADDRESSES = 8
 const MAX_ADDRESS_CHARS = 100
 
@@ -35,7 +34,11 @@ export function clusterReport(
   lookups: MachineLookups,
 ): ClusterReport {
   const sorted = records.toSorted(bySlot)
-  return { cluster, revision, machines: sorted.slice(0, MAX_MACHINES).map((record) => machineReport(record, lookups)) }
+  return {
+    cluster,
+    revision,
+    machines: sorted.slice(0, MAX_REPORTED_MACHINES).map((record) => machineReport(record, lookups)),
+  }
 }
 
 function machineReport(record: InstanceRecord, lookups: MachineLookups): MachineReport {
@@ -45,13 +48,12 @@ function machineReport(record: InstanceRecord, lookups: MachineLookups): Machine
   const addresses = cached.length === 0 && record.address !== undefined ? [record.address] : cached
   const context = lookups.contextOf(record.name)
   const condition = lookups.conditionOf?.(record)
-  const reason =
-    termination === undefined
-      ? (lookups.outageOf(record) ?? pendingReason(record, lookups))
-      : formatTermination(termination)
+  const reason = termination === undefined ? pendingReason(record, lookups) : formatTermination(termination)
   const conditions = (lookups.conditionsOf?.(record) ?? [])
     .slice(0, MAX_CONDITIONS)
     .map((condition) => ({ ...condition, message: condition.message.slice(0, MAX_MESSAGE_LENGTH) }))
+  const summary = JSON.stringify([phase, maintenance, context, condition?.type, conditions.map(({ type }) => type)])
+  const changedAt = phase === 'joined' ? (lookups.unchangedSince?.(record, summary) ?? since) : since
   return {
     service: slot.service,
     slot: slot.slot,
@@ -61,6 +63,7 @@ function machineReport(record: InstanceRecord, lookups: MachineLookups): Machine
     ...(hasData(record) ? { hasData: true } : {}),
     ...(condition === undefined ? {} : { condition: conditionReport(condition) }),
     since: isoTime(since),
+    ...(changedAt > since ? { changedAt: isoTime(changedAt) } : {}),
     ...(instance === undefined ? {} : { instance }),
     addresses: addresses.filter(({ length }) => length <= MAX_ADDRESS_CHARS).slice(0, MAX_ADDRESSES),
     ...withoutUndefined({ peer, context }),

@@ -1,9 +1,115 @@
+import { hasProbe } from '@muster/clusters/status/machine-status.ts'
+import type { Endpoint, Mesh } from '@muster/mesh/mesh.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Condition } from '@muster/protocol/wire/clusters/status.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import type { Assignments } from '../assignments/assignments.ts'
+import { formatDeleteFailure, formatFailure, isDeleteFailing } from '../events/instance-events.ts'
+import type { AgentState } from '../lifecycle/agent-state.ts'
+import { type Backoff, backoffOf } from '../lifecycle/backoffs.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
+import type { CloudLimits } from '../lifecycle/limits.ts'
+import { toLaunchKey, type Usage } from '../lifecycle/usage.ts'
+import { whyPending, withSpotFallback } from '../lifecycle/why-pending.ts'
+import type { Observation } from './first-seen.ts'
 
-/** The conditions that follow from a machine's record alone. */
-export function recordConditions({ stoppedSince }: InstanceRecord): readonly Condition[] {
-  if (stoppedSince === undefined) return []
-  return [{ type: 'powered-off', message: 'the cloud reports that it is powered off', since: isoTime(stoppedSince) }]
+/** What the conditions of one cluster's machines follow from. */
+export interface ConditionInputs {
+  readonly state: Pick<AgentState, 'alarm' | 'backoffs' | 'unreachableSince'>
+  /** Usage of the whole cloud. */
+  readonly usage: Usage
+  readonly limits: CloudLimits
+  readonly services: readonly ClusterService[]
+  /** Undefined if the cluster's mesh node is not running. */
+  readonly mesh: Pick<Mesh, 'members' | 'resolve'> | undefined
+  readonly assignments: Pick<Assignments, 'statusOf' | 'isOutdated'>
+  readonly observation: Observation
+  /** Epoch milliseconds. */
+  readonly now: number
+}
+
+/** Launch errors that retrying does not fix. */
+const PERMANENT_ERRORS: ReadonlySet<Backoff['code']> = new Set(['invalid', 'auth', 'denied'])
+
+/** Returns a function that lists what keeps a machine of one cluster from being ready. */
+export function machineConditions(inputs: ConditionInputs): (record: InstanceRecord) => readonly Condition[] {
+  const { state, usage, services, mesh, assignments, observation, now } = inputs
+  const reachable = new Set(
+    mesh?.members().flatMap(({ peer, status }) => (status === 'alive' || status === 'suspect' ? peer : [])),
+  )
+  const healthByService = new Map(
+    services
+      .filter(hasProbe)
+      .map(({ name }) => [name, new Map(mesh?.resolve(name).map(({ owner, health }) => [owner, health]))]),
+  )
+  const limits = withoutRateLimits(inputs.limits)
+
+  const condition = (record: InstanceRecord, type: Condition['type'], message: string, since?: number): Condition => ({
+    type,
+    message,
+    since: isoTime(since ?? observation.since(`${record.name} ${type}`)),
+  })
+
+  const ofPending = (record: InstanceRecord): readonly Condition[] => {
+    const reason = whyPending(state, usage, record, { limits, now })
+    if (reason === undefined) return []
+    const launchKey = toLaunchKey(withSpotFallback(record, state.backoffs, usage, now))
+    const backoff = backoffOf(state.backoffs, launchKey, usage.inFlightScopes, now)
+    if (backoff === undefined) return [condition(record, 'launch-blocked', reason, record.since)]
+    if (backoff.code === 'not-joined') return [condition(record, 'not-joining', backoff.message, backoff.since)]
+    return [
+      condition(record, PERMANENT_ERRORS.has(backoff.code) ? 'launch-failed' : 'launch-blocked', reason, backoff.since),
+    ]
+  }
+
+  const ofContext = (record: InstanceRecord): readonly Condition[] => {
+    if (assignments.isOutdated(record)) {
+      return [condition(record, 'context-outdated', 'it has not received the latest deployment yet')]
+    }
+    const { context, summary } = assignments.statusOf(record.name) ?? {}
+    // Without a summary, as after a restart of the agent, the state of the context says all that is known.
+    if (context?.state !== 'failed' || summary === undefined) return []
+    return [condition(record, 'context-failed', formatFailure(`context ${context.name}@${context.version}`, summary))]
+  }
+
+  const ofProbe = (record: InstanceRecord, health: Endpoint['health'] | undefined): readonly Condition[] => {
+    // While a context is being applied, its service may be down.
+    if (assignments.statusOf(record.name)?.context?.state === 'applying') return []
+    const passedKey = `${record.name} passed`
+    const hasPassed = health === 'passing' || (observation.held(passedKey) ?? true)
+    if (hasPassed) observation.since(passedKey)
+    if (health === 'passing') return []
+    return hasPassed && health === 'failing'
+      ? [condition(record, 'probe-failing', 'its service is failing its probe')]
+      : [condition(record, 'probe-pending', 'its service has not passed its probe yet')]
+  }
+
+  return (record) => {
+    const { name, phase, peer = '', stoppedSince, slot } = record
+    if (phase === 'pending') return ofPending(record)
+    if (isDeleteFailing(record, now))
+      return [condition(record, 'delete-failing', formatDeleteFailure(record), record.since)]
+    if (stoppedSince !== undefined && phase !== 'deleting') {
+      return [condition(record, 'powered-off', 'the cloud reports that it is powered off', stoppedSince)]
+    }
+    if (phase !== 'joined') return []
+    if (state.unreachableSince.has(name) || !reachable.has(peer)) {
+      return [condition(record, 'unreachable', 'it does not respond to its cloud agent')]
+    }
+    const health = healthByService.get(slot.service)
+    return [...ofContext(record), ...(health === undefined ? [] : ofProbe(record, health.get(peer)))]
+  }
+}
+
+/** A launch that only waits for its turn is not blocked. */
+function withoutRateLimits(limits: CloudLimits): CloudLimits {
+  return {
+    ...limits,
+    launchesPerMinute: undefined,
+    maxConcurrentRequests: Number.POSITIVE_INFINITY,
+    userOf(cluster) {
+      const user = limits.userOf(cluster)
+      return { ...user, allowance: user.allowance && { ...user.allowance, launchesPerMinute: undefined } }
+    },
+  }
 }

@@ -1,15 +1,12 @@
+import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
 import { machineName } from '@muster/clusters/definition/slots.ts'
+import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { AgentEvent } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { MachineStatus } from '../assignments/machine-statuses.ts'
 import type { RecordChange } from '../lifecycle/agent-state.ts'
-import {
-  type InstanceRecord,
-  type Termination,
-  type TerminationReason,
-  UNIDENTIFIED_SERVICE,
-} from '../lifecycle/instance-record.ts'
+import { type InstanceRecord, priceOf, type Termination, type TerminationReason, UNIDENTIFIED_SERVICE } from '../lifecycle/instance-record.ts'
 
 const EXPECTED_REASONS: ReadonlySet<TerminationReason> = new Set([
   'scale-down',
@@ -19,9 +16,14 @@ const EXPECTED_REASONS: ReadonlySet<TerminationReason> = new Set([
   'evicted',
 ])
 
+/** A deletion that the cloud has accepted but not finished within this time counts as failing. */
+const SLOW_DELETE_MS = 10 * MINUTE_MS
+/** The number of the first retry of a deletion after that time. */
+const SLOW_DELETE_TRIES = 8
+
 /** Returns the user-facing event for a record change, or undefined if the change is not worth reporting. */
 export function eventOfChange({ before, after }: RecordChange, now: number): Omit<AgentEvent, 'number'> | undefined {
-  const described = describeChange(before, after)
+  const described = describeDeleteFailure(before, after) ?? describeChange(before, after)
   if (described === undefined) return undefined
   return { cluster: after.cluster, at: isoTime(now), machine: machineName(after.slot), ...described }
 }
@@ -38,7 +40,8 @@ export function eventOfStatus(
   return { cluster: record.cluster, at: isoTime(at), machine: machineName(record.slot), text, isProblem }
 }
 
-function formatFailure(name: string, summary: MachineStatus['summary']): string {
+/** Formats why a context failed to apply. @param name - the context's name and version */
+export function formatFailure(name: string, summary: MachineStatus['summary']): string {
   const { outcome, errorCode, failures = 0, notDone = 0 } = summary ?? {}
   if (outcome !== 'applied' && outcome !== 'unchanged') {
     return `failed to apply ${name}${errorCode === undefined ? '' : ` (${errorCode})`}; retrying`
@@ -46,6 +49,34 @@ function formatFailure(name: string, summary: MachineStatus['summary']): string 
   const parts = [failures > 0 ? `${failures} failed` : '', notDone > 0 ? `${notDone} skipped` : '']
   const counts = parts.filter((part) => part !== '').join(', ')
   return `applied ${name} only partially: ${counts}. See its console for details`
+}
+
+/** Whether the cloud refuses to delete a machine, or takes too long. @param now - epoch milliseconds */
+export function isDeleteFailing({ phase, since, deleteError }: InstanceRecord, now: number): boolean {
+  return phase === 'deleting' && (deleteError !== undefined || now - since >= SLOW_DELETE_MS)
+}
+
+/** Formats why a deletion is failing, with the cloud's own message and the machine's running cost. */
+export function formatDeleteFailure(record: InstanceRecord): string {
+  const { instance, deleteError } = record
+  const detail = deleteError === undefined ? '' : `: ${deleteError.replace(/\.$/, '')}`
+  if (instance === undefined) return `the machine is gone, but the cloud has not released its other resources${detail}`
+  const price = priceOf(record)
+  const cost = price === undefined ? 'may still incur costs' : `still costs ${formatPrice(price)} per hour`
+  const cause = deleteError === undefined ? 'accepted the deletion but has not finished it' : 'refuses the deletion'
+  return `the cloud ${cause}${detail}; the machine ${cost}`
+}
+
+/** Reports a failing deletion once, however long it is retried. */
+function describeDeleteFailure(
+  before: InstanceRecord | undefined,
+  after: InstanceRecord,
+): Pick<AgentEvent, 'text' | 'isProblem'> | undefined {
+  if (before?.phase !== 'deleting' || after.phase !== 'deleting' || before.deleteError !== undefined) return undefined
+  const isSlow = before.tries < SLOW_DELETE_TRIES && after.tries >= SLOW_DELETE_TRIES
+  return isSlow || after.deleteError !== undefined
+    ? { text: `cannot be deleted: ${formatDeleteFailure(after)}. Retrying`, isProblem: true }
+    : undefined
 }
 
 function formatMaintenance(

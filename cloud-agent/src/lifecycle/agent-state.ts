@@ -32,6 +32,11 @@ export interface AgentState {
   /** Machines that are unreachable in their mesh. Not persisted, so the timers restart with the agent. */
   readonly unreachableSince: UnreachableSince
   readonly backoffs: Backoffs
+  /**
+   * Clusters whose backoffs a new deployment has cleared, until its desired state arrives. Their pending records may
+   * no longer be desired, so they are not launched. Not persisted.
+   */
+  readonly redeployed?: ReadonlySet<string>
   readonly spending: SpendingByAccount
   readonly costs: CostsByCluster
   /** The account that the instances were created in. Undefined until the first lookup. */
@@ -148,7 +153,8 @@ export function nextState(state: AgentState, event: StateEvent, inputs: StateInp
       return stateOnly(withDuplicateAgent(state, event.isPresent, inputs))
     case 'desired-state': {
       const records = withCatalogSizes(state.records, event.desired)
-      return reconcileCluster(records === state.records ? state : { ...state, records }, event, inputs)
+      const current = withDesiredStateOf(state, event.desired.cluster)
+      return reconcileCluster(records === state.records ? current : { ...current, records }, event, inputs)
     }
     case 'deployed':
     case 'terminated':
@@ -190,12 +196,21 @@ function withClusterEvent(
 ): AgentState {
   const tag = clusterTag(cluster)
   const backoffs = clearClusterBackoffs(state.backoffs, cluster)
-  if (type === 'deployed') return { ...state, backoffs }
+  if (type === 'deployed') {
+    return backoffs === state.backoffs
+      ? state
+      : { ...state, backoffs, redeployed: new Set(state.redeployed).add(cluster) }
+  }
   const managedClusterTags = new Set([...state.managedClusterTags, tag])
   const generations = new Map([...state.generations].filter(([key]) => !key.startsWith(`${cluster}/`)))
   const orphans = state.orphans && new Map([...state.orphans].filter(([other]) => other !== tag))
   const costs = new Map([...state.costs].filter(([other]) => other !== cluster))
   return { ...state, managedClusterTags, backoffs, generations, orphans, costs }
+}
+
+function withDesiredStateOf(state: AgentState, cluster: string): AgentState {
+  if (state.redeployed?.has(cluster) !== true) return state
+  return { ...state, redeployed: state.redeployed.difference(new Set([cluster])) }
 }
 
 function reconcileCluster(
@@ -326,7 +341,9 @@ function onTick(state: AgentState, inputs: StateInputs): StateStep {
 }
 
 function launchUpdates(state: AgentState, inputs: StateInputs): readonly RecordUpdate[] {
-  const pending = [...state.records.values()].filter(({ phase }) => phase === 'pending')
+  const pending = [...state.records.values()].filter(
+    ({ phase, cluster }) => phase === 'pending' && state.redeployed?.has(cluster) !== true,
+  )
   if (pending.length === 0) return []
   const started: RecordUpdate[] = []
   let usage = usageOf(state, inputs.now, inputs.limits.userOf)

@@ -7,6 +7,8 @@ import { addCost } from './monthly-spending.ts'
 import { nextRecord, type RecordUpdate } from './next-record.ts'
 import { toLaunchKey } from './usage.ts'
 
+const NOT_JOINED_MESSAGE = 'the previous machine was created but never joined the cluster; another will be tried'
+
 /**
  * Applies events to their records in order, and updates backoffs and costs from the results. Returns the same state
  * object if nothing changed.
@@ -74,7 +76,6 @@ function updateBackoffs(
   // fail, and the replacement is needed immediately.
   const wasEvicted = code === 'capacity' && isSpot(before)
   if (before.peer !== undefined && (code === 'unavailable' || wasEvicted)) return backoffs
-  return code === undefined
-    ? backoffs
-    : backOffAfter(backoffs, { ...launchKey, code, message: termination.message }, now, randomness)
+  const message = code === 'not-joined' ? NOT_JOINED_MESSAGE : termination.message
+  return code === undefined ? backoffs : backOffAfter(backoffs, { ...launchKey, code, message }, now, randomness)
 }

@@ -1,4 +1,5 @@
 import { replacementsOf } from '@muster/clusters/operations/replacements.ts'
+import { clusterStatus } from '@muster/clusters/status/cluster-status.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ClusterView } from '@muster/protocol/wire/clusters/cluster-orders.ts'
@@ -63,6 +64,19 @@ export async function viewCluster(
   const clouds = [localCloudReport(deployment, sources), ...(await Promise.all(peerResults))]
   const isTerminated = clouds.every(({ ending }) => ending === 'gone')
   const replacements = deployment.amendment === undefined ? [] : replacementsOf(deployment.amendment.content)
+  const reported: Omit<ClusterView['deployment'], 'status'> = {
+    revision,
+    state: isTerminated ? 'ended' : isTerminating ? 'ending' : 'running',
+    definitionVersion,
+    changedAt: isoTime(signedAt),
+    machines: isTerminating ? [] : [...machines],
+    drained: [...drained],
+    ...(deployment.isPaused && !isTerminating ? { isPaused: true } : {}),
+    ...(deployment.evacuatingClouds.length > 0 && !isTerminating ? { leaving: [...deployment.evacuatingClouds] } : {}),
+    ...(deployment.preferredCloud !== undefined && !isTerminating ? { destination: deployment.preferredCloud } : {}),
+    clouds: clouds.toSorted((left, right) => compareStrings(left.name, right.name)),
+  }
+  const facts = { name, definition, createdAt: reported.changedAt, deployment: reported }
   return {
     id: cluster,
     name,
@@ -71,20 +85,7 @@ export async function viewCluster(
     coordinator: sources.coordinator,
     amendment: amendmentNumberOf(deployment),
     ...(replacements.length === 0 ? {} : { replacements }),
-    deployment: {
-      revision,
-      state: isTerminated ? 'ended' : isTerminating ? 'ending' : 'running',
-      definitionVersion,
-      changedAt: isoTime(signedAt),
-      machines: isTerminating ? [] : [...machines],
-      drained: [...drained],
-      ...(deployment.isPaused && !isTerminating ? { isPaused: true } : {}),
-      ...(deployment.evacuatingClouds.length > 0 && !isTerminating
-        ? { leaving: [...deployment.evacuatingClouds] }
-        : {}),
-      ...(deployment.preferredCloud !== undefined && !isTerminating ? { destination: deployment.preferredCloud } : {}),
-      clouds: clouds.toSorted((left, right) => compareStrings(left.name, right.name)),
-    },
+    deployment: { ...reported, status: clusterStatus({ ...facts, isVia: true, now: sources.now() }) },
   }
 }
 

@@ -23,7 +23,6 @@ test('a cluster report lists machines in order, with their addresses and reasons
   const report = clusterReport({ cluster: CLUSTER, revision: 3 }, records, {
     instance: (id) => ({ addresses: id === 'new' ? [] : ['10.0.0.1', '192.0.2.1'] }),
     contextOf: () => undefined,
-    outageOf: () => undefined,
     whyPending: () => 'the owner allows 1 machine',
   })
   expect(Value.Check(ClusterReport, report)).toBe(true)
@@ -88,6 +87,7 @@ test('problems are reported with their start time and a hint, oldest first', () 
       backoffs: new Map([['flavor large', { ...backoff, since: 1000 }]]),
     },
     undefined,
+    3000,
   )
   expect(reported).toMatchObject([
     { code: 'capacity', message: 'flavor large: no room', since: '1970-01-01T00:00:01.000Z' },

@@ -11,6 +11,8 @@ import { memoryCloud } from '../../simulator/memory-cloud.ts'
 import type { Cloud } from '../../src/cloud/cloud.ts'
 import { CloudError } from '../../src/cloud/cloud-error.ts'
 import { instanceName } from '../../src/cloud/instance-name.ts'
+import { cloudProblems } from '../../src/coordinator-sync/cloud-problems.ts'
+import { eventOfChange } from '../../src/events/instance-events.ts'
 import { type Journal, openJournal } from '../../src/journal/journal.ts'
 import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
 import { createReconciler, type Reconciler } from '../../src/reconciler/reconciler.ts'
@@ -21,12 +23,13 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
-const SIZE = { flavor: 'small', cpus: 1, memoryMiB: 512 }
+const SIZE = { flavor: 'small', cpus: 1, memoryMiB: 512, price: { amount: 0.25, currency: 'EUR' } }
 
 async function startReconciler(cloud: Cloud, journal: Journal) {
   const clock = createVirtualClock()
   const stop = new AbortController()
   const consoles: string[] = []
+  const problems: string[] = []
   const reconciler = createReconciler({
     cloud,
     journal,
@@ -47,7 +50,10 @@ async function startReconciler(cloud: Cloud, journal: Journal) {
       }),
       notifyMachine: () => undefined,
       onOrphans: () => undefined,
-      onChange: () => undefined,
+      onChange(change) {
+        const event = eventOfChange(change, clock.now())
+        if (event?.isProblem === true) problems.push(event.text)
+      },
       onConsole: (_, lines) => consoles.push(lines),
     },
   })
@@ -58,7 +64,7 @@ async function startReconciler(cloud: Cloud, journal: Journal) {
   }
   // Let the first list complete.
   await clock.advance(0)
-  return { reconciler, clock, consoles, stop: end }
+  return { reconciler, clock, consoles, problems, stop: end }
 }
 
 function desired(reconciler: Reconciler, count: number): void {
@@ -235,4 +241,64 @@ test("treats no machine as lost when started with another account's credentials"
   expect(second.reconciler.state().alarm?.reason).toBe('other-account')
   await second.stop()
   reopened.close()
+})
+
+test.each([
+  ['refuses', 'refuses the deletion: the instance is locked'],
+  ['ignores', 'accepted the deletion but has not finished it'],
+])('a deletion that the cloud %s is retried for hours, and reported once with its cost', async (how, cause) => {
+  const { cloud, instances } = memoryCloud()
+  let [attempts, isBroken] = [0, true]
+  const stubborn: Cloud = {
+    ...cloud,
+    async delete(id, signal) {
+      attempts += 1
+      if (!isBroken) return await cloud.delete(id, signal)
+      if (how === 'refuses') throw new CloudError('denied', `the instance is locked (request ${attempts})`)
+    },
+  }
+  const journal = openJournal(join(folder, 'journal.db'))
+  const { reconciler, clock, problems, stop } = await startReconciler(stubborn, journal)
+  desired(reconciler, 1)
+  await clock.advance(10_000)
+  desired(reconciler, 0)
+  await clock.advance(3 * 3_600_000)
+  // About once every five minutes.
+  expect(attempts).toBeGreaterThan(30)
+  expect(attempts).toBeLessThan(50)
+  const text = expect.stringMatching(new RegExp(`${cause}.*still costs 0.2500 EUR per hour`))
+  expect(problems).toEqual([text])
+  expect(cloudProblems(reconciler.state(), undefined, clock.now())).toMatchObject([
+    { code: 'delete-failing', message: text },
+  ])
+  isBroken = false
+  await clock.advance(360_000)
+  expect([instances.size, cloudProblems(reconciler.state(), undefined, clock.now())]).toEqual([0, []])
+  await stop()
+  journal.close()
+})
+
+test('a deployment that clears a backoff launches only the machines that it still desires', async () => {
+  const { cloud, created } = memoryCloud()
+  let isBroken = true
+  const picky: Cloud = {
+    ...cloud,
+    create: (request, signal) =>
+      isBroken ? Promise.reject(new CloudError('invalid', 'no such image')) : cloud.create(request, signal),
+  }
+  const journal = openJournal(join(folder, 'journal.db'))
+  const { reconciler, clock, stop } = await startReconciler(picky, journal)
+  for (const _pass of [1, 2]) {
+    desired(reconciler, 2)
+    await clock.advance(10_000)
+  }
+  expect(phases(reconciler)).toEqual(['pending', 'pending'])
+  isBroken = false
+  reconciler.dispatch({ type: 'deployed', cluster: 'clu_1' })
+  await clock.advance(100)
+  desired(reconciler, 1)
+  await clock.advance(10_000)
+  expect(created).toHaveLength(1)
+  await stop()
+  journal.close()
 })

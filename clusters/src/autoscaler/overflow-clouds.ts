@@ -198,8 +198,14 @@ function formatOpenReason(
   if (openedCloud.isDestination === true) return 'the workers were moved to this cloud'
   if (openedCloud.minimum !== undefined) return `its "min" is ${formatCount(openedCloud.minimum.count, 'worker')}`
   const count = shortages.reduce((sum, shortage) => sum + shortage.count, 0)
-  const cloudsInUse = clouds.filter(({ overflow }) => overflow?.phase.state !== 'closed').map(({ name }) => name)
-  return `no capacity for ${formatCount(count, 'machine')} in ${cloudsInUse.join(', ')} for ${formatDuration(ms)}`
+  const inUse = clouds.filter(({ overflow }) => overflow?.phase.state !== 'closed')
+  const namesOf = (isReady: boolean) =>
+    inUse.flatMap((cloud) => (cloud.isReady === isReady ? cloud.name : [])).join(', ')
+  const [full, notReady] = [namesOf(true), namesOf(false)]
+  const [machines, duration] = [formatCount(count, 'machine'), formatDuration(ms)]
+  const cause = `the fixed services in ${notReady} are not ready`
+  if (full === '' && notReady !== '') return `${machines} could not launch for ${duration}: ${cause}`
+  return `no capacity for ${machines} in ${full} for ${duration}${notReady === '' ? '' : `, and ${cause}`}`
 }
 
 function isOverflow(cloud: CloudView): cloud is OverflowCloudView {

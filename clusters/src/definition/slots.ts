@@ -62,6 +62,13 @@ export function pendingSlots(entries: readonly SlotEntry[], now: number): readon
     .map(({ service, cloud, slot, generation, expiresAt }) => ({ service, cloud, slot, generation, expiresAt }))
 }
 
+/** The peer that has most recently joined with each slot. */
+export function joinedSlots(entries: readonly SlotEntry[]): readonly (ClusterSlot & { readonly peer: string })[] {
+  return issuedSlots(entries).flatMap(({ service, cloud, slot, generation, holder }) =>
+    holder === undefined ? [] : [{ service, cloud, slot, generation, peer: holder }],
+  )
+}
+
 /** Chooses the slot and generation of the next machine. @throws {SlotError} */
 export function chooseSlot(request: NewClusterMachine, input: SlotInput): ClusterSlot {
   const issued = issuedSlots(input.entries)

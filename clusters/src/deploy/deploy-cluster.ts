@@ -6,6 +6,7 @@ import type { CallOptions } from '@muster/protocol/api/requester.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { DeploymentWithStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { Value } from 'typebox/value'
@@ -182,7 +183,7 @@ export async function findDeployment(
   api: ApiClient,
   clusterId: string,
   options: CallOptions,
-): Promise<Deployment | undefined> {
+): Promise<DeploymentWithStatus | undefined> {
   try {
     return await api.clusters.deployment(clusterId, options)
   } catch (error) {

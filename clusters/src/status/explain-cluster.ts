@@ -1,21 +1,19 @@
+import type { ClusterMachine, ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
-import type { Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { State, StateCounts } from '@muster/protocol/wire/clusters/status.ts'
 import { formatBudget } from '../costs/budget.ts'
 import { findQueueService, isSelfScaling, scalableServices, serviceForJob } from '../definition/scalable-services.ts'
 import { formatMachineNames } from '../definition/slots.ts'
-import { deploymentProgress, type MachineState, stateOfMachine } from './deployment-progress.ts'
 import { neededMachines } from './desired-counts.ts'
+import { sumCounts } from './state-counts.ts'
 
 /** Explains a service's machine count to users. */
 export interface ServiceExplanation {
   readonly service: string
   readonly desired: number
-  /** Number of ready machines, excluding those that are unreachable or failing their probe. */
-  readonly ready: number
-  /** Machines whose launch is blocked; see `obstacles`. */
-  readonly waiting: number
-  readonly starting: number
-  readonly leaving: number
+  /** Its machines by state, as in the cluster's status. */
+  readonly counts: StateCounts
   /** The reasons for the desired count, and which machines are draining or unhealthy. */
   readonly why: readonly string[]
   /** What prevents more machines from launching; empty if no more are needed. */
@@ -24,38 +22,42 @@ export interface ServiceExplanation {
   readonly ways: readonly string[]
 }
 
+const NOT_WORKING: readonly State[] = ['degraded', 'failed', 'unreachable', 'stopped']
+const ADD_CLOUD = 'Add a cloud with free capacity.'
+const FIX_MACHINES = 'Fix the machines that are not working; their status says how.'
+
 /** Explains the machine counts of a running cluster, based on its agents' latest reports. */
-export function explainCluster(definition: ClusterDefinition, deployment: Deployment): readonly ServiceExplanation[] {
-  const progress = deploymentProgress(deployment, definition).services
+export function explainCluster(
+  definition: ClusterDefinition,
+  deployment: Deployment,
+  status: Pick<ClusterStatus, 'services' | 'machines'>,
+): readonly ServiceExplanation[] {
   return definition.services.map((service) => {
-    const serviceProgress = progress.filter((entry) => entry.service === service.name)
-    const sum = (key: 'desired' | MachineState) => serviceProgress.reduce((total, entry) => total + entry[key], 0)
-    const desired = sum('desired')
-    const hasStarted = serviceProgress.some(
-      (entry) => entry.ready + entry.waiting + entry.starting + entry.updating + entry.failed > 0,
-    )
+    const placements = status.services.filter((entry) => entry.service === service.name)
+    const desired = placements.reduce((sum, entry) => sum + entry.desired, 0)
+    const machinesIn = (...states: readonly State[]) =>
+      status.machines.filter((machine) => machine.service === service.name && states.includes(machine.state))
+    const hasStarted = machinesIn('starting', 'ready', 'degraded', 'failed', 'unreachable', 'stopped').length > 0
     const dependencyObstacles = desired > 0 && !hasStarted ? explainDependencies(service) : []
     const obstacles = [...obstaclesOf(service, definition, deployment), ...dependencyObstacles]
-    const unhealthyMachines = machinesWithReason(
-      service,
-      deployment,
-      (machine) => stateOfMachine(machine, service, deployment) === 'ready',
-    )
-    const drainingMachines = machinesWithReason(service, deployment, ({ phase }) => phase === 'draining')
+    const hasProblems = status.machines.some(({ state }) => NOT_WORKING.includes(state))
     return {
       service: service.name,
       desired,
-      ready: sum('ready') - unhealthyMachines.length,
-      waiting: sum('waiting'),
-      starting: sum('starting') + sum('updating'),
-      leaving: sum('leaving'),
+      counts: sumCounts(placements),
       why: [
         ...explainDesired(service, definition, deployment, desired),
-        ...formatByReason('Not working', unhealthyMachines),
-        ...formatByReason('Leaving', drainingMachines),
+        ...formatByReason('Not working', machinesIn(...NOT_WORKING)),
+        ...formatByReason('Draining', machinesIn('draining')),
       ],
       obstacles,
-      ways: suggestionsFor(service, definition, deployment, { desired, obstacles }),
+      ways: [
+        ...(hasProblems && obstacles.length > 0 ? [FIX_MACHINES] : []),
+        ...suggestionsFor(service, definition, deployment, { desired, obstacles }).filter(
+          // More capacity does not help while the machines that exist are not working.
+          (way) => !hasProblems || way !== ADD_CLOUD,
+        ),
+      ],
     }
   })
 }
@@ -85,23 +87,8 @@ function explainDesired(
   ]
 }
 
-/** The machines of a service that match a filter and for which their agent reports a reason. */
-function machinesWithReason(
-  { name }: ClusterService,
-  { clouds }: Deployment,
-  matches: (machine: MachineReport) => boolean,
-) {
-  return clouds.flatMap(({ name: cloud, machines }) =>
-    machines
-      .filter(matches)
-      .flatMap(({ service, slot, reason }) =>
-        service === name && reason !== undefined ? { service, cloud, slot, reason } : [],
-      ),
-  )
-}
-
 /** Formats one sentence per distinct reason. */
-function formatByReason(heading: string, machines: ReturnType<typeof machinesWithReason>): readonly string[] {
+function formatByReason(heading: string, machines: readonly ClusterMachine[]): readonly string[] {
   return Array.from(
     Map.groupBy(machines, ({ reason }) => reason),
     ([reason, group]) => `${heading}: ${formatMachineNames(group)} (${reason}).`,
@@ -171,7 +158,7 @@ function suggestionsFor(
     vacuum === true
       ? 'The service scales up when its machines find more work.'
       : 'The service scales up when more jobs are pending.'
-  const growthSuggestion = obstacles.length === 0 ? autoscalingNote : 'Add a cloud with free capacity.'
+  const growthSuggestion = obstacles.length === 0 ? autoscalingNote : ADD_CLOUD
   return [...unblockSuggestions, ...limitSuggestions, ...(isUnconstrained ? [growthSuggestion] : [])]
 }
 

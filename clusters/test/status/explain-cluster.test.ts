@@ -2,6 +2,7 @@ import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.
 import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { expect, test } from 'vitest'
 import { formatBudgetStatus } from '../../src/costs/budget.ts'
+import { clusterStatus } from '../../src/status/cluster-status.ts'
 import { explainCluster } from '../../src/status/explain-cluster.ts'
 
 const BUDGET = { amount: 5, currency: 'EUR', per: 'day' } as const
@@ -23,16 +24,31 @@ const cloud = (name: string, change: Partial<DeployedCloud> = {}): DeployedCloud
 })
 const needs = (count: number, ...why: string[]) => ({ needed: [{ service: 'worker', count, why }] })
 
-const workersOf = (clouds: DeployedCloud[], change: Partial<Deployment> = {}, definition = DEFINITION) =>
-  explainCluster(definition, {
-    ...{ revision: 1, state: 'running', definitionVersion: 1, changedAt: '2026-01-31T12:00:00Z', machines: [], clouds },
+function workersOf(clouds: DeployedCloud[], change: Partial<Deployment> = {}, definition = DEFINITION) {
+  const changedAt = '2026-01-31T12:00:00Z'
+  const deployment: Deployment = {
+    revision: 1,
+    state: 'running',
+    definitionVersion: 1,
+    changedAt,
+    machines: [],
+    clouds,
     ...change,
-  }).find(({ service }) => service === 'worker')
+  }
+  const status = clusterStatus({
+    name: 'lab',
+    definition,
+    deployment,
+    createdAt: changedAt,
+    now: Date.parse(changedAt),
+  })
+  return explainCluster(definition, deployment, status).find(({ service }) => service === 'worker')
+}
 
 test('explains a queue that has all the workers it needs', () => {
   const here = cloud('here', { machines: [machine(0), machine(1)], ...needs(2, 'no jobs are pending') })
   expect(workersOf([here])).toEqual({
-    ...{ service: 'worker', desired: 2, ready: 2, waiting: 0, starting: 0, leaving: 0 },
+    ...{ service: 'worker', desired: 2, counts: { ready: 2 } },
     why: ['No jobs are pending.'],
     obstacles: [],
     ways: ['The service scales up when more jobs are pending.'],
@@ -113,12 +129,12 @@ test('lists a few draining machines for each reason', () => {
   ]
   expect(workersOf([cloud('here', { machines, ...needs(0, 'no jobs are pending') })])?.why).toEqual([
     'No jobs are pending.',
-    'Leaving: worker-0@here (it moves on request).',
-    'Leaving: worker-1@here, worker-2@here, worker-3@here and 2 more (no longer needed).',
+    'Draining: worker-0@here (finishing its work: it moves on request).',
+    'Draining: worker-1@here, worker-2@here, worker-3@here and 2 more (finishing its work: no longer needed).',
   ])
 })
 
-test('reports a spent budget while the head still cites max, and does not count blocked machines as starting', () => {
+test('reports a spent budget while the head still cites max, and does not count blocked machines as ready', () => {
   const blockedReason = formatBudgetStatus(BUDGET, 5, 0)
   const maxCount = 'worker is limited to 4 machines'
   const running = [0, 1, 2].map((slot) => machine(slot))
@@ -127,7 +143,7 @@ test('reports a spent budget while the head still cites max, and does not count 
       cloud('here', { machines, needed: [{ service: 'worker', count: machines.length, why, blockedReason }] }),
     ])
   const blocked = machine(3, { phase: 'pending', reason: blockedReason })
-  expect(explained([...running, blocked], 'jobs wait', maxCount)).toMatchObject({ ready: 3, waiting: 1, starting: 0 })
+  expect(explained([...running, blocked], 'jobs wait', maxCount)).toMatchObject({ counts: { ready: 3 } })
   const named = {
     obstacles: [`here: ${blockedReason}`, maxCount],
     ways: ['Raise the budget in the definition, and deploy it.'],
@@ -137,9 +153,21 @@ test('reports a spent budget while the head still cites max, and does not count 
 })
 
 test('an unhealthy machine is listed and does not count as ready', () => {
-  const machines = [machine(0), machine(1, { reason: 'it does not answer' })]
+  const machines = [
+    machine(0),
+    machine(1, { conditions: [{ type: 'unreachable', message: 'it does not answer', since: '2026-01-31T12:00:00Z' }] }),
+  ]
   expect(workersOf([cloud('here', { machines, ...needs(2, 'no jobs are pending') })])).toMatchObject({
-    ready: 1,
+    counts: { ready: 1, unreachable: 1 },
     why: ['No jobs are pending.', 'Not working: worker-1@here (it does not answer).'],
   })
+})
+
+test('a failing probe is not answered with more capacity', () => {
+  const conditions = [{ type: 'probe-failing', message: 'its probe fails', since: '2026-01-31T12:00:00Z' } as const]
+  const machines = [machine(0, { service: 'head', conditions })]
+  const needed = needs(2, 'jobs wait', 'here: its fixed services are not ready yet')
+  expect(workersOf([cloud('here', { machines, ...needed })])?.ways).toEqual([
+    'Fix the machines that are not working; their status says how.',
+  ])
 })

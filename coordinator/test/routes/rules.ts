@@ -112,6 +112,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   'POST /clusters/{id}/owner': 'own',
   'DELETE /clusters/{id}': 'owner',
   'GET /cluster-machines': 'account',
+  'GET /clusters/{id}/status': 'owner',
   'GET /clusters/{id}/mesh': 'owner',
   'POST /clusters/{id}/machines': 'owner',
   'DELETE /clusters/{id}/members/{peer}': 'owner',

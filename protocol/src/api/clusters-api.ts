@@ -1,5 +1,5 @@
-import { ClusterMachines } from '../wire/clusters/cluster-machines.ts'
 import { ClusterMesh } from '../wire/clusters/cluster-mesh.ts'
+import { ClusterMachines, ClusterStatus, DeploymentWithStatus } from '../wire/clusters/cluster-status.ts'
 import {
   AuthorizedMachine,
   Cluster,
@@ -61,8 +61,10 @@ export interface ClustersApi {
   revoke(clusterId: string, peer: string, options?: CallOptions): Promise<void>
   /** @throws {ApiError} mesh-off */
   mesh(clusterId: string, options?: CallOptions): Promise<ClusterMesh>
+  /** The status of a cluster and its machines, whether or not it is deployed. */
+  status(clusterId: string, options?: CallOptions): Promise<ClusterStatus>
   /** @throws {ApiError} not-deployed */
-  deployment(clusterId: string, options?: CallOptions): Promise<Deployment>
+  deployment(clusterId: string, options?: CallOptions): Promise<DeploymentWithStatus>
   /** @throws {ApiError} deployment-changed - a concurrent change won; cloud-not-yours, invalid-deployment */
   deploy(clusterId: string, deployment: NewDeployment, options?: CallOptions): Promise<Deployment>
   /**
@@ -147,9 +149,13 @@ export function createClustersApi(requester: Requester): ClustersApi {
     async mesh(clusterId, options) {
       return (await send({ ...options, method: 'GET', path: pathOf(clusterId, '/mesh'), response: ClusterMesh })).value
     },
+    async status(clusterId, options) {
+      const path = pathOf(clusterId, '/status')
+      return (await send({ ...options, method: 'GET', path, response: ClusterStatus })).value
+    },
     async deployment(clusterId, options) {
       const path = pathOf(clusterId, '/deployment')
-      return (await send({ ...options, method: 'GET', path, response: Deployment })).value
+      return (await send({ ...options, method: 'GET', path, response: DeploymentWithStatus })).value
     },
     async deploy(clusterId, body, options) {
       const path = pathOf(clusterId, '/deployment')

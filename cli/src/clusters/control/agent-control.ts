@@ -7,8 +7,8 @@ import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import type { CliDeps } from '../../deps.ts'
-import { progressTable, stepLines } from '../format-deployment.ts'
-import { type DeploymentSource, watchDeployment } from '../watch-deployment.ts'
+import { stepLines } from '../format-deployment.ts'
+import { type DeploymentSource, waitUntilReady } from '../watch-deployment.ts'
 import type { ClusterControl, DeploymentPatch } from './cluster-control.ts'
 import type { OpenAgent } from './connect-agent.ts'
 
@@ -29,7 +29,7 @@ export function createAgentControl(deps: CliDeps, { client, party, view }: OpenA
     canRedeploy: false,
     findDeployment: async () => deployment,
     deployed: async () => ({ definition, deployment }),
-    describe: async () => ({ deployment }),
+    describe: async () => ({ deployment, status: deployment.status }),
 
     async costs(since) {
       return { budget: deployment.state === 'running' ? definition.budget : undefined, days: await client.costs(since) }
@@ -57,10 +57,7 @@ export function createAgentControl(deps: CliDeps, { client, party, view }: OpenA
         terminal.printJson({ ...result, isReady: false })
         return EXIT.done
       }
-      const { progress } = await watchDeployment(deps, source, cluster)
-      terminal.print(progressTable(terminal, progress))
-      terminal.printJson({ ...result, isReady: progress.isDone, services: progress.services })
-      return progress.isDone ? EXIT.done : EXIT.failed
+      return await waitUntilReady(deps, source, name, result)
     },
 
     async terminate() {

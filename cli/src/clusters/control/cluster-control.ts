@@ -1,5 +1,6 @@
 import type { DeploymentInput } from '@muster/clusters/deploy/deploy-cluster.ts'
 import type { DeploymentStep } from '@muster/clusters/planning/deployment-steps.ts'
+import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { CloudDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
 import type { Deployment, DeploymentChange } from '@muster/protocol/wire/clusters/deployments.ts'
@@ -49,6 +50,8 @@ export type KnownCluster = Omit<Cluster, 'createdAt' | 'updatedAt'> & Partial<Cl
 /** A cluster's deployment and market status. Only the coordinator knows `origin` and `notices`. */
 export interface ClusterDetails {
   readonly deployment: Deployment | undefined
+  /** Undefined if only the definition is shared with the user. */
+  readonly status: ClusterStatus | undefined
   readonly origin?: Origin | undefined
   readonly notices?: readonly ContextNotice[]
 }

@@ -41,7 +41,9 @@ export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster:
       const notices = await contextNotices(api, copyDefinition(cluster), call)
       // Sharing a cluster shares only its definition, not its deployment.
       const deployment = cluster.owner === undefined ? await findDeployment(api, id, call) : undefined
-      return { deployment, origin, notices }
+      const status =
+        cluster.owner === undefined ? (deployment?.status ?? (await api.clusters.status(id, call))) : undefined
+      return { deployment, status, origin, notices }
     },
 
     async costs(since) {

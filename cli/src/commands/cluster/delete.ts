@@ -95,7 +95,7 @@ async function terminateMachines(
   await control.newEvents()
   await control.terminate(forgottenClouds)
   try {
-    await watchDeployment(deps, control, cluster)
+    await watchDeployment(deps, control)
   } catch (error) {
     if (isAbort(error)) {
       deps.terminal.note(

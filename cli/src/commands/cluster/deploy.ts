@@ -30,7 +30,10 @@ Examples:
   muster cluster deploy analysis.yaml --yes       # Skip the prompt, for scripts
 
 To update a cluster, deploy the changed file again. Healthy machines are kept and receive new context versions in
-place. Ctrl-C stops watching but does not cancel the deployment.`
+place. Ctrl-C stops watching but does not cancel the deployment.
+
+The command succeeds only when the cluster is ready. It stops with the reason if a context fails, machines cannot launch
+or join, or an agent rejects the deployment.`
 
 /** `muster cluster deploy` */
 export function addClusterDeploy(parent: Command, host: CommandHost): void {

@@ -1,4 +1,5 @@
 import { explainCluster, type ServiceExplanation } from '@muster/clusters/status/explain-cluster.ts'
+import { formatCounts } from '@muster/clusters/status/state-counts.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -31,20 +32,14 @@ async function explain(deps: CliDeps, desired: string, via: Via | undefined): Pr
     terminal.printJson({ state: deployment.state, services: [] })
     return EXIT.done
   }
-  const services = explainCluster(definition, deployment)
+  const services = explainCluster(definition, deployment, deployment.status)
   terminal.print(services.map(textOf).join('\n\n'))
   terminal.printJson({ state: deployment.state, services })
   return EXIT.done
 }
 
-function textOf({ service, desired, ready, waiting, starting, leaving, ...explanation }: ServiceExplanation): string {
-  const counts = [
-    `${formatCount(desired, 'machine')} desired`,
-    `${ready} ready`,
-    ...(waiting === 0 ? [] : [`${waiting} waiting`]),
-    ...(starting === 0 ? [] : [`${starting} starting`]),
-    ...(leaving === 0 ? [] : [`${leaving} leaving`]),
-  ]
+function textOf({ service, desired, counts: { ready = 0, ...others }, ...explanation }: ServiceExplanation): string {
+  const counts = [`${formatCount(desired, 'machine')} desired`, `${ready} ready`, formatCounts(others)].filter(Boolean)
   const part = (title: string, lines: readonly string[]) =>
     lines.length === 0 ? [] : [`  ${title}`, ...lines.map((line) => `    ${printable(line)}`)]
   return [

@@ -1,35 +1,29 @@
 import { formatBudget } from '@muster/clusters/costs/budget.ts'
 import { formatPhase } from '@muster/clusters/definition/cloud-phase.ts'
 import { machineName } from '@muster/clusters/definition/slots.ts'
-import { deploymentProgress, stateOfMachine } from '@muster/clusters/status/deployment-progress.ts'
 import { neededMachines } from '@muster/clusters/status/desired-counts.ts'
 import { formatContextNotices, formatDeprecation } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
+import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
-import type {
-  DeployedCloud,
-  Deployment,
-  MachineReport,
-  NeededMachines,
-} from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Deployment, NeededMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import type { ClusterDetails, KnownCluster } from '../../clusters/control/cluster-control.ts'
 import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
 import { withClusterControl } from '../../clusters/control/select-control.ts'
-import { progressTable } from '../../clusters/format-deployment.ts'
+import { countsTable, MACHINE_HEAD, machineRow, statusText } from '../../clusters/format-status.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { formatOrigin } from '../../sharing/origin.ts'
-import { timeAgo } from '../../terminal/format-age.ts'
 import { formatFields, formatTable } from '../../terminal/table.ts'
 
 /** `muster cluster show` */
 export function addClusterShow(parent: Command, host: CommandHost): void {
   const command = addVia(parent.command('show'))
-    .description("Show a cluster's definition and machines")
+    .description("Show a cluster's definition, machines and status")
     .argument('<cluster>', 'Cluster name or ID')
   command.action((reference: string, { via }: { readonly via?: Via }) =>
     host.run(command, (deps) => show(deps, reference, via)),
@@ -37,19 +31,25 @@ export function addClusterShow(parent: Command, host: CommandHost): void {
 }
 
 async function show(deps: CliDeps, reference: string, via: Via | undefined): Promise<ExitCode> {
-  const { cluster, deployment, ...marketStatus } = await withClusterControl(deps, reference, via, async (control) => ({
-    cluster: control.cluster,
-    ...(await control.describe()),
-  }))
+  const { cluster, deployment, status, ...marketStatus } = await withClusterControl(
+    deps,
+    reference,
+    via,
+    async (control) => ({
+      cluster: control.cluster,
+      ...(await control.describe()),
+    }),
+  )
   const parts = [
     ...definitionParts(deps, cluster, marketStatus),
-    ...(deployment ? deploymentParts(deps, cluster, deployment) : []),
+    ...(status ? statusParts(deps, cluster, status, deployment) : []),
   ]
   deps.terminal.print(parts.join('\n\n'))
-  const { bundle: _bundle, ...shownDeployment } = deployment ?? {}
+  const { bundle: _bundle, status: _status, ...shownDeployment } = { status, ...deployment }
   deps.terminal.printJson({
     cluster,
     ...marketStatus,
+    status,
     ...(deployment === undefined ? {} : { deployment: shownDeployment }),
   })
   return EXIT.done
@@ -58,7 +58,7 @@ async function show(deps: CliDeps, reference: string, via: Via | undefined): Pro
 function definitionParts(
   { terminal }: CliDeps,
   cluster: KnownCluster,
-  { origin, notices = [] }: Omit<ClusterDetails, 'deployment'>,
+  { origin, notices = [] }: Omit<ClusterDetails, 'deployment' | 'status'>,
 ): readonly string[] {
   const { definition } = cluster
   const fields = formatFields(terminal, [
@@ -92,49 +92,35 @@ function rowOf(service: ClusterService): readonly string[] {
   return [name, kind, machines, ports, dependsOn.join(', '), context]
 }
 
-function deploymentParts(deps: CliDeps, cluster: KnownCluster, deployment: Deployment): readonly string[] {
+/** The status comes last, where the eye is when the output ends. */
+function statusParts(
+  deps: CliDeps,
+  { name, definition: { services } }: KnownCluster,
+  status: ClusterStatus,
+  deployment: Deployment | undefined,
+): readonly string[] {
   const { terminal } = deps
-  const { services } = cluster.definition
-  const progress = deploymentProgress(deployment, cluster.definition)
-  const isRunning = deployment.state === 'running'
-  const serviceOf = ({ service }: Pick<MachineReport, 'service'>) =>
-    isRunning ? services.find(({ name }) => name === service) : undefined
-  const machines = deployment.clouds.flatMap((cloud) => cloud.machines.map((machine) => ({ cloud, machine })))
-  const rows = machines.map(({ cloud, machine }) => [
-    machineName(machine),
-    cloud.name,
-    formatState(machine, serviceOf(machine), deployment),
-    timeAgo(deps, machine.since),
-    machine.addresses.join(', '),
-    machine.reason ?? '',
-  ])
+  const { machines } = status
+  const serviceOf = ({ service }: { readonly service: string }) => services.find((one) => one.name === service)
+  const isRunning = deployment?.state === 'running'
   // The public address is listed last.
-  const logins = machines
-    .filter(({ machine }) => serviceOf(machine)?.access === 'public' && machine.phase === 'joined')
-    .flatMap(({ machine }) =>
-      machine.addresses.slice(-1).map((address) => `ssh ${address}    # ${machineName(machine)}`),
-    )
-  const problems = deployment.clouds.flatMap((cloud) => formatProblems(deps, cloud))
+  const logins = (isRunning ? deployment.clouds.flatMap((cloud) => cloud.machines) : [])
+    .filter((machine) => serviceOf(machine)?.access === 'public' && machine.phase === 'joined')
+    .flatMap((machine) => machine.addresses.slice(-1).map((address) => `ssh ${address}    # ${machineName(machine)}`))
+  const scaling = isRunning
+    ? [
+        ...neededMachines(deployment, services).map((needed) => neededText(needed, serviceOf(needed))),
+        ...phaseLines(deployment),
+      ]
+    : []
+  const rows = machines.map((machine) => machineRow(deps, machine))
   return [
-    isRunning
-      ? undefined
-      : `This cluster's machines ${deployment.state === 'ended' ? 'have been terminated' : 'are being terminated'}.`,
-    deployment.isPaused === true
-      ? `The cluster is paused and launches no machines. To continue, run "muster cluster unpause ${cluster.name}".`
-      : undefined,
-    progressTable(terminal, progress),
-    rows.length === 0
-      ? undefined
-      : formatTable(terminal, ['MACHINE', 'CLOUD', 'STATE', 'SINCE', 'ADDRESSES', 'NOTE'], rows),
-    isRunning
-      ? [
-          ...neededMachines(deployment, services).map((needed) => neededText(needed, serviceOf(needed))),
-          ...phaseLines(deployment),
-        ].join('\n') || undefined
-      : undefined,
-    logins.join('\n') || undefined,
-    problems.join('\n') || undefined,
-  ].filter((part) => part !== undefined)
+    status.services.length === 0 ? '' : countsTable(terminal, status),
+    rows.length === 0 ? '' : formatTable(terminal, MACHINE_HEAD, rows),
+    scaling.join('\n'),
+    logins.map(printable).join('\n'),
+    statusText(deps, name, status),
+  ].filter((part) => part !== '')
 }
 
 /** Explains the current size of an autoscaled service. */
@@ -152,19 +138,4 @@ function phaseLines({ clouds }: Deployment): readonly string[] {
   return clouds.flatMap(({ name, phase }) =>
     phase === undefined ? [] : [`${name}: the cluster ${printable(formatPhase(phase))}`],
   )
-}
-
-/** Distinguishes a machine that is still draining from one that is fully drained. */
-function formatState(machine: MachineReport, service: ClusterService | undefined, deployment: Deployment): string {
-  const state = stateOfMachine(machine, service, deployment)
-  return state === 'drained' ? (machine.maintenance ?? state) : state
-}
-
-function formatProblems(deps: CliDeps, { name, isOnline, seenAt, problem }: DeployedCloud): readonly string[] {
-  const seen =
-    seenAt === undefined
-      ? 'has never reported'
-      : `last reported ${timeAgo(deps, seenAt)}; its machines are shown in their last known state`
-  const silence = isOnline ? [] : [`The agent for ${name} ${seen}.`]
-  return [...silence, ...(problem === undefined ? [] : [`${name}: ${printable(problem)}`])]
 }

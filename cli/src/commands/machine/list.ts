@@ -1,4 +1,3 @@
-import { machineName } from '@muster/clusters/definition/slots.ts'
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { readableContexts } from '@muster/contexts/context/readable-contexts.ts'
 import { noticeLabel } from '@muster/contexts/market/notices.ts'
@@ -7,7 +6,7 @@ import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
-import type { ClusterMachines } from '@muster/protocol/wire/clusters/cluster-machines.ts'
+import type { ClusterMachines } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
 import { waitsForValues } from '@muster/protocol/wire/machines/apply-result.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
@@ -15,6 +14,7 @@ import { newerVersion } from '@muster/protocol/wire/machines/newer-version.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openServer } from '../../auth/server.ts'
+import { MACHINE_HEAD, machineRow } from '../../clusters/format-status.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { describeContext, listMachines } from '../../machines/find-machine.ts'
@@ -44,7 +44,15 @@ async function list(deps: CliDeps): Promise<ExitCode> {
   const clusters = await listClusterMachines(deps, api)
   const tables = [
     ...(rows.length === 0 ? [] : [formatTable(deps.terminal, head, rows)]),
-    ...(clusters.length === 0 ? [] : [formatTable(deps.terminal, CLUSTER_HEAD, clusters.flatMap(clusterRows))]),
+    ...(clusters.length === 0
+      ? []
+      : [
+          formatTable(
+            deps.terminal,
+            CLUSTER_HEAD,
+            clusters.flatMap((cluster) => clusterRows(deps, cluster)),
+          ),
+        ]),
   ]
   deps.terminal.print(tables.length === 0 ? 'No machines.' : tables.join('\n\n'))
   for (const { name, waiting = [] } of machines.filter((machine) => machine.waiting !== undefined)) {
@@ -75,10 +83,10 @@ function formatState({ isOnline, status }: Machine): string {
   return status.state !== 'applying' && waitsForValues(status.lastApply) ? 'needs input' : status.state
 }
 
-const CLUSTER_HEAD = ['CLUSTER', 'MACHINE', 'STATE', 'CLOUD', 'ADDRESS']
+const CLUSTER_HEAD = ['CLUSTER', ...MACHINE_HEAD]
 
-function clusterRows({ name, machines }: ClusterMachines): string[][] {
-  return machines.map((machine) => [name, machineName(machine), machine.state, machine.cloud, machine.address ?? ''])
+function clusterRows(deps: CliDeps, { name, machines }: ClusterMachines): string[][] {
+  return machines.map((machine) => [name, ...machineRow(deps, machine)])
 }
 
 /** Lists clusters that have machines, or none if the token lacks the cluster scope. */

@@ -1,16 +1,39 @@
-import { ClusterMachines } from '@muster/protocol/wire/clusters/cluster-machines.ts'
+import { summarizeStatus } from '@muster/clusters/status/cluster-status.ts'
+import { ClusterMachines, ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
+import { ClusterId } from '@muster/protocol/wire/clusters/clusters.ts'
 import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
+import { Type } from 'typebox'
 import { accessOf } from '../../access.ts'
-import { readMachines } from '../../clusters/deployment/present.ts'
-import { listMachines } from '../../clusters/list-machines.ts'
+import { readStatus } from '../../clusters/read-status.ts'
 import { accountOf } from '../../http/auth/guard.ts'
+import { notFound } from '../../http/errors/api-error.ts'
 import { needsAccount, problems, success } from '../../http/route-schemas.ts'
 import type { App, Parts } from '../../parts.ts'
 import type { StoredCluster } from '../../store/clusters/clusters.ts'
+import { findCluster } from './clusters.ts'
 
-/** Registers the route that lists the machines of all clusters. */
+/** Registers the routes for the status of one cluster, and for the machines of all clusters. */
 export function registerClusterMachineRoutes(app: App, parts: Parts): void {
   const { read } = parts.store
+  app.get('/clusters/:id/status', {
+    onRequest: parts.guards.account('clusters:read'),
+    schema: {
+      tags: ['clusters'],
+      summary: 'Get the status of a cluster and of each of its machines',
+      ...needsAccount('clusters:read'),
+      params: Type.Object({ id: ClusterId }),
+      response: {
+        200: success(ClusterStatus, 'Each status has a state, a reason, a start time and the next steps.'),
+        ...problems('not-signed-in', 'scope-missing', 'cross-site', 'not-found'),
+      },
+    },
+    handler: async (request) => {
+      const status = await readStatus(parts, await findCluster(read, request, request.params.id))
+      if (status === undefined) throw notFound()
+      return status
+    },
+  })
+
   app.get('/cluster-machines', {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
@@ -36,18 +59,11 @@ export function registerClusterMachineRoutes(app: App, parts: Parts): void {
   })
 }
 
-async function presentMachines(
-  { store: { read }, meshes, clock }: Parts,
-  clusters: readonly StoredCluster[],
-): Promise<ClusterMachines[]> {
-  const definitions = new Map((await read.clusters.definitionsOf(clusters)).map((one) => [one.clusterId, one.content]))
-  const lists = clusters.map(async ({ id, name }): Promise<ClusterMachines[]> => {
-    const definition = definitions.get(id)
-    // Another request may have deleted it in the meantime.
-    if (definition === undefined) return []
-    const deployment = await readMachines(read, id, clock.now())
-    const members = meshes?.node(id)?.mesh.members() ?? []
-    return [{ clusterId: id, name, machines: listMachines({ definition, deployment, members }) }]
+async function presentMachines(parts: Parts, clusters: readonly StoredCluster[]): Promise<ClusterMachines[]> {
+  const lists = clusters.map(async (cluster): Promise<ClusterMachines[]> => {
+    const status = await readStatus(parts, cluster)
+    if (status === undefined) return []
+    return [{ clusterId: cluster.id, name: cluster.name, status: summarizeStatus(status), machines: status.machines }]
   })
   return (await Promise.all(lists)).flat()
 }

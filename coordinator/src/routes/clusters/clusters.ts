@@ -1,3 +1,4 @@
+import { summarizeStatus } from '@muster/clusters/status/cluster-status.ts'
 import { isPeerId } from '@muster/mesh/trust/peer-id.ts'
 import { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import {
@@ -17,6 +18,7 @@ import { createAuthorizeMachine } from '../../clusters/authorize.ts'
 import { createCluster, deleteCluster, requireMeshes, saveDefinition } from '../../clusters/change.ts'
 import { presentMesh } from '../../clusters/mesh-view.ts'
 import { presentClusters } from '../../clusters/present.ts'
+import { readStatus } from '../../clusters/read-status.ts'
 import { labelRemovedMembers } from '../../clusters/removed-members.ts'
 import { revokeMember } from '../../clusters/revoke.ts'
 import { accountOf } from '../../http/auth/guard.ts'
@@ -78,7 +80,11 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
         query: request.query,
         read: (page) => read.clusters.list(access, filter, page),
         keyOf: (cluster) => cluster.id,
-        present: (clusters) => presentClusters(read, by, clusters),
+        async present(clusters) {
+          const presented = await presentClusters(read, by, clusters)
+          // Every command looks up its cluster by name, and that should stay cheap.
+          return name === undefined ? await withStatuses(parts, by, clusters, presented) : presented
+        },
       })
     },
   })
@@ -269,4 +275,20 @@ async function matchedCluster(tx: Repositories, request: FastifyRequest, id: str
   const cluster = await findCluster(tx, request, id)
   requireMatch(request, etagOf(cluster.id, cluster.version))
   return cluster
+}
+
+/** Adds the status to the caller's own clusters. Sharing a cluster shares only its definition. */
+async function withStatuses(
+  parts: Parts,
+  { accountId }: Caller,
+  clusters: readonly StoredCluster[],
+  presented: readonly Cluster[],
+): Promise<Cluster[]> {
+  const own = new Map(clusters.filter(({ ownerId }) => ownerId === accountId).map((cluster) => [cluster.id, cluster]))
+  const withStatus = async (cluster: Cluster) => {
+    const stored = own.get(cluster.id)
+    const status = stored && (await readStatus(parts, stored))
+    return status === undefined ? cluster : { ...cluster, status: summarizeStatus(status) }
+  }
+  return await Promise.all(presented.map(withStatus))
 }

@@ -1,3 +1,4 @@
+import { DeploymentWithStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import { ClusterId } from '@muster/protocol/wire/clusters/clusters.ts'
 import { ConsoleRequest, SealedConsole } from '@muster/protocol/wire/clusters/consoles.ts'
 import {
@@ -15,6 +16,7 @@ import { changeDeployment } from '../../clusters/deployment/change.ts'
 import { deployCluster } from '../../clusters/deployment/deploy.ts'
 import { readDeployment } from '../../clusters/deployment/present.ts'
 import { undeployCluster } from '../../clusters/deployment/undeploy.ts'
+import { readStatus } from '../../clusters/read-status.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { closedSignal } from '../../http/closed-signal.ts'
 import { ApiError } from '../../http/errors/api-error.ts'
@@ -58,11 +60,14 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
       summary: 'Get a cluster’s deployment, as last reported by its agents',
       ...needsAccount('clusters:read'),
       params: ById,
-      response: { 200: success(Deployment, 'The current state.'), ...problems(...account, 'not-deployed') },
+      response: { 200: success(DeploymentWithStatus, 'The current state.'), ...problems(...account, 'not-deployed') },
     },
     handler: async (request) => {
-      const { id } = await findCluster(read, request, request.params.id)
-      return shown(parts, id)
+      const cluster = await findCluster(read, request, request.params.id)
+      const deployment = await shown(parts, cluster.id)
+      const status = await readStatus(parts, cluster, deployment)
+      if (status === undefined) throw new ApiError('not-found')
+      return { ...deployment, status }
     },
   })
 

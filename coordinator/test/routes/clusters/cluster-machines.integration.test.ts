@@ -14,7 +14,7 @@ test("the machines of all of an account's clusters are listed by cluster, newest
   await deploy(alice, cluster, { machines: [workers(2)] })
   await sendReport(north, { clusters: [{ cluster, revision: 1, machines: machinesOf('worker', 2) }] })
 
-  const machine = { service: 'worker', cloud: 'north', generation: 0, state: 'starting', address: '192.0.2.20' }
+  const machine = { service: 'worker', cloud: 'north', generation: 0, state: 'starting', addresses: ['192.0.2.20'] }
   expect(listAt(await alice.call('GET', PATH), 'items')).toMatchObject([
     { name: 'later', machines: [] },
     {
@@ -33,4 +33,24 @@ test("the machines of all of an account's clusters are listed by cluster, newest
 
   const mallory = await testApp.signUp('mallory')
   expect(listAt(await mallory.call('GET', PATH), 'items')).toEqual([])
+})
+
+test('every route returns the same status, which is no longer ready once the agent has been silent', async () => {
+  const testApp = await createTestApp({ createMeshes: silentMeshes })
+  const alice = await testApp.signUp('alice')
+  const north = await createCloud(testApp, alice, 'north')
+  const cluster = await createCluster(alice, [north], 'farm')
+  const statuses = async () => [
+    (await alice.call('GET', `/api/v2/clusters/${cluster}/status`)).json,
+    (await alice.call('GET', `/api/v2/clusters/${cluster}/deployment`)).json['status'],
+    listAt(await alice.call('GET', '/api/v2/clusters'), 'items')[0]?.['status'],
+    listAt(await alice.call('GET', PATH), 'items')[0]?.['status'],
+  ]
+  await deploy(alice, cluster, { machines: [workers(2)] })
+  const machines = machinesOf('worker', 2).map((machine) => ({ ...machine, phase: 'joined' as const }))
+  await sendReport(north, { clusters: [{ cluster, revision: 1, machines }] })
+  expect(await statuses()).toMatchObject(Array(4).fill({ state: 'ready', counts: { ready: 2 } }))
+  await testApp.clock.advance(120_000)
+  const reason = 'the agent of north is offline, so the state of 2 machines is unknown'
+  expect(await statuses()).toMatchObject(Array(4).fill({ state: 'unreachable', reason, counts: { unreachable: 2 } }))
 })

@@ -5,16 +5,28 @@ import type { ClusterLogEntry, Deployment } from '@muster/protocol/wire/clusters
 import { type QueryClient, queryOptions } from '@tanstack/react-query'
 import { api } from './api.ts'
 
-/** Machines of all clusters that have any, sorted by cluster name. */
+/** Status and machines of all clusters that have machines or should have, sorted by cluster name. */
 export const clusterMachinesQuery = queryOptions({
   queryKey: ['clusters', 'machines'],
   queryFn: async ({ signal }) => {
     const clusters = await allItems((page) => api.clusters.machines(page), { signal })
-    return clusters.filter(({ machines }) => machines.length > 0).toSorted((a, b) => a.name.localeCompare(b.name))
+    return clusters
+      .filter(({ machines, status }) => machines.length > 0 || status.state !== 'stopped')
+      .toSorted((a, b) => a.name.localeCompare(b.name))
   },
   // Poll, because these machines change without events.
   refetchInterval: 15_000,
 })
+
+/** The status of a cluster and its machines. */
+export function statusQuery(clusterId: string) {
+  return queryOptions({
+    queryKey: ['clusters', 'status', clusterId],
+    queryFn: ({ signal }) => api.clusters.status(clusterId, { signal }),
+    // Poll, because a status also changes as time passes.
+    refetchInterval: 10_000,
+  })
+}
 
 /** A cluster's deployment in each cloud, or null if it was never deployed. */
 export function deploymentQuery(clusterId: string) {
@@ -36,6 +48,7 @@ export function deploymentQuery(clusterId: string) {
 export function cacheDeployment(client: QueryClient, clusterId: string, deployment: Deployment | null): void {
   const { queryKey } = deploymentQuery(clusterId)
   client.setQueryData(queryKey, deployment)
+  void client.invalidateQueries({ queryKey: statusQuery(clusterId).queryKey })
   if (client.isFetching({ queryKey }) > 0) void client.refetchQueries({ queryKey })
 }
 

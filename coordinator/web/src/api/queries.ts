@@ -137,6 +137,8 @@ export const clustersQuery = queryOptions({
     const items = await allItems((page) => api.clusters.list(page), { signal })
     return items.toSorted((a, b) => b.updatedAt.localeCompare(a.updatedAt))
   },
+  // Poll, because a status also changes as time passes.
+  refetchInterval: 15_000,
 })
 
 /** Clusters whose definitions are shared with the account, most recently updated first. */

@@ -1,29 +1,19 @@
 import { Text } from '@mantine/core'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
-import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
-import { meshQuery } from '../api/queries.ts'
 import { type Column, RowTable } from '../shell/row-table.tsx'
 import { AgeText } from '../shell/time/age-text.tsx'
-import { countStatuses } from './members/member-list.ts'
-import { StatusCountsText } from './members/status-counts.tsx'
+import { CountsText } from '../status/state-badge.tsx'
+import { StatusView } from '../status/status-view.tsx'
 
-/** Maximum number of clusters whose member counts the list fetches. The rest show counts only on their own pages. */
-const MAX_COUNTED = 20
-const COUNT_INTERVAL_MS = 15_000
-
-/** Table of clusters with member counts. */
+/** Table of clusters with their status. */
 export function ClusterTable({ clusters }: { readonly clusters: readonly Cluster[] }) {
-  const counted = new Set(clusters.slice(0, MAX_COUNTED))
   const columns: readonly Column<Cluster>[] = [
     { label: 'Name', isPlain: true, cell: (cluster) => <ClusterName cluster={cluster} /> },
+    { label: 'Status', isPlain: true, cell: ({ status }) => status && <StatusView status={status} /> },
+    { label: 'Machines', isPlain: true, cell: ({ status }) => status && <CountsText counts={status.counts} /> },
     { label: 'Services', cell: ({ definition }) => <Names of={definition.services} /> },
     { label: 'Clouds', cell: ({ definition }) => <Names of={definition.clouds} /> },
-    {
-      label: 'Members',
-      isPlain: true,
-      cell: (cluster) => <MemberCounts id={cluster.id} isCounted={counted.has(cluster)} />,
-    },
     { label: 'Updated', cell: (cluster) => <AgeText at={cluster.updatedAt} /> },
   ]
   return <RowTable label="Clusters" columns={columns} rows={clusters} keyOf={({ id }) => id} />
@@ -41,19 +31,6 @@ export function ClusterName({ cluster }: { readonly cluster: Cluster }) {
       </Text>
     </div>
   )
-}
-
-function MemberCounts({ id, isCounted }: { readonly id: string; readonly isCounted: boolean }) {
-  const mesh = useQuery({ ...meshQuery(id), enabled: isCounted, refetchInterval: COUNT_INTERVAL_MS, retry: false })
-  if (mesh.data === undefined || mesh.data.phase !== 'member') {
-    const label = !isCounted ? 'see cluster page' : mesh.isPending ? '…' : 'unavailable'
-    return (
-      <Text size="sm" c="dimmed">
-        {label}
-      </Text>
-    )
-  }
-  return <StatusCountsText counts={countStatuses(mesh.data.members)} />
 }
 
 function Names({ of: things }: { readonly of: readonly { readonly name: string }[] }) {

@@ -1,10 +1,12 @@
-import { Stack, Tabs } from '@mantine/core'
+import { Alert, Stack, Tabs } from '@mantine/core'
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import type { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
-import type { UseQueryResult } from '@tanstack/react-query'
+import { IconClockPause } from '@tabler/icons-react'
+import { type UseQueryResult, useQuery } from '@tanstack/react-query'
 import { useNavigate, useSearch } from '@tanstack/react-router'
 import { lazy, Suspense, useState } from 'react'
+import { statusQuery } from '../api/deployment-queries.ts'
 import { MachinesTab } from '../deployment/machines-tab.tsx'
 import { NotDeployed } from '../deployment/not-deployed.tsx'
 import { useDeployment } from '../deployment/use-deployment.ts'
@@ -21,7 +23,6 @@ import { findStaleness } from './members/freshness.ts'
 import { hasMachines } from './members/member-list.ts'
 import { MemberListView } from './members/member-list-view.tsx'
 import { MemberPanel } from './members/member-panel.tsx'
-import { MeshSummary } from './members/mesh-summary.tsx'
 import { ServiceList } from './members/service-list.tsx'
 
 /** Loaded lazily because most visits do not need its tables and charts. */
@@ -106,22 +107,34 @@ interface LiveMeshProps extends Pick<MeshTabProps, 'cluster' | 'tab'> {
   readonly receivedAt: number
 }
 
-/** Shows live mesh data with its age, grayed out when stale. */
+/** Shows live mesh data, grayed out when stale. */
 function LiveMesh({ cluster, mesh, receivedAt, tab }: LiveMeshProps) {
   const now = useNow(1_000)
   const [chosen, setChosen] = useState<string>()
   const staleness = findStaleness(mesh.phase, receivedAt, now)
   const isStale = staleness !== undefined
   const open = setChosen
+  const { machines = [] } = useQuery(statusQuery(cluster.id)).data ?? {}
   return (
     <Stack gap="md">
-      <MeshSummary mesh={mesh} staleness={staleness} ageMs={Math.max(0, now - receivedAt)} />
+      {staleness !== undefined && (
+        <Alert color="yellow" variant="light" icon={<IconClockPause />} title={staleness.title} role="status">
+          {staleness.detail}
+        </Alert>
+      )}
       {tab === 'picture' ? (
-        <ClusterMap mesh={mesh} definition={cluster.definition} isStale={isStale} chosen={chosen} onOpen={open} />
+        <ClusterMap
+          mesh={mesh}
+          machines={machines}
+          definition={cluster.definition}
+          isStale={isStale}
+          chosen={chosen}
+          onOpen={open}
+        />
       ) : (
         <div data-stale={isStale || undefined}>
           {tab === 'members' ? (
-            <MemberListView mesh={mesh} receivedAt={receivedAt} onOpen={open} />
+            <MemberListView mesh={mesh} machines={machines} receivedAt={receivedAt} onOpen={open} />
           ) : (
             <ServiceList definition={cluster.definition} mesh={mesh} receivedAt={receivedAt} />
           )}
@@ -129,6 +142,7 @@ function LiveMesh({ cluster, mesh, receivedAt, tab }: LiveMeshProps) {
       )}
       <MemberPanel
         member={mesh.members.find(({ peer }) => peer === chosen)}
+        machine={chosen === undefined ? undefined : machines.find(({ peer }) => peer === chosen)}
         mesh={mesh}
         receivedAt={receivedAt}
         onClose={() => setChosen(undefined)}

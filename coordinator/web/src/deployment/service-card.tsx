@@ -1,19 +1,16 @@
 import { Button, Group, NumberInput, Paper, Progress, Stack, Text, Title } from '@mantine/core'
-import type { MachineState, ServiceProgress } from '@muster/clusters/status/deployment-progress.ts'
+import { DISPLAY_ORDER, sumCounts } from '@muster/clusters/status/state-counts.ts'
+import type { ServiceCounts } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { type FormEvent, useState } from 'react'
-import { MACHINE_STYLES, StateCounts } from './machines/machine-state.tsx'
-
-const STATES: readonly MachineState[] = ['ready', 'starting', 'waiting', 'updating', 'failed', 'drained', 'leaving']
+import { CountsText, STATE_STYLES } from '../status/state-badge.tsx'
 
 interface ServiceCardProps {
   readonly name: string
   /** Undefined if the service is no longer in the definition. */
   readonly service: ClusterService | undefined
   /** Machine counts for each cloud that runs the service. */
-  readonly placements: readonly ServiceProgress[]
-  /** Clouds whose counts may be stale. */
-  readonly silentClouds: readonly string[]
+  readonly placements: readonly ServiceCounts[]
   /** The service whose queue drives the worker count, if any. */
   readonly queueOf: string | undefined
   /** Reasons for the autoscaled worker count, and anything that limits it. */
@@ -23,11 +20,13 @@ interface ServiceCardProps {
 }
 
 /** Shows a service's desired machine count and machine states, in total and per cloud. */
-export function ServiceCard({ name, service, placements, silentClouds, queueOf, why, onScale }: ServiceCardProps) {
-  const sum = (key: MachineState | 'desired') => placements.reduce((total, placement) => total + placement[key], 0)
+export function ServiceCard({ name, service, placements, queueOf, why, onScale }: ServiceCardProps) {
+  const counts = sumCounts(placements)
+  const { ready = 0 } = counts
+  const desired = placements.reduce((total, placement) => total + placement.desired, 0)
   const all = Math.max(
-    sum('desired'),
-    STATES.reduce((total, state) => total + sum(state), 0),
+    desired,
+    DISPLAY_ORDER.reduce((total, state) => total + (counts[state] ?? 0), 0),
   )
   const isVacuum = service?.vacuum === true
   const isSelfScaling = isVacuum || queueOf !== undefined
@@ -39,31 +38,29 @@ export function ServiceCard({ name, service, placements, silentClouds, queueOf, 
             {name}
           </Title>
           <Text size="sm">
-            {sum('ready') > sum('desired')
-              ? `${sum('ready')} ready, ${sum('desired')} desired`
-              : `${sum('ready')} of ${sum('desired')} ready`}
+            {ready > desired ? `${ready} ready, ${desired} desired` : `${ready} of ${desired} ready`}
           </Text>
         </Group>
         {/* Decorative: the counts below carry the same information. */}
         <Progress.Root size="sm" aria-hidden>
-          {STATES.map((state) => (
+          {DISPLAY_ORDER.map((state) => (
             <Progress.Section
               key={state}
-              value={all === 0 ? 0 : (sum(state) / all) * 100}
-              color={MACHINE_STYLES[state].color}
-              aria-label={MACHINE_STYLES[state].label}
+              value={all === 0 ? 0 : ((counts[state] ?? 0) / all) * 100}
+              color={STATE_STYLES[state].color}
+              aria-label={STATE_STYLES[state].label}
             />
           ))}
         </Progress.Root>
         <Stack gap={4} component="ul" p={0} m={0} style={{ listStyle: 'none' }}>
           {placements.map((placement) => (
-            <li key={placement.cloud} data-stale={silentClouds.includes(placement.cloud) || undefined}>
+            <li key={placement.cloud}>
               <CloudCounts placement={placement} />
             </li>
           ))}
         </Stack>
         {service?.kind === 'scalable' && !isSelfScaling && (
-          <ScaleForm key={sum('desired')} service={service} present={sum('desired')} onScale={onScale} />
+          <ScaleForm key={desired} service={service} present={desired} onScale={onScale} />
         )}
         {service?.kind === 'scalable' && isSelfScaling && (
           <Text size="sm" c="dimmed" component="div">
@@ -82,13 +79,13 @@ function rangeOf({ min = 0, max }: ClusterService): string {
   return max === undefined ? `${min} machines or more` : `${min} to ${max} machines`
 }
 
-function CloudCounts({ placement }: { readonly placement: ServiceProgress }) {
+function CloudCounts({ placement }: { readonly placement: ServiceCounts }) {
   return (
     <Group gap="sm">
       <Text size="sm" className="breakable">
         <b>{placement.cloud}</b>: {placement.desired} desired
       </Text>
-      <StateCounts counts={placement} />
+      <CountsText counts={placement.counts} />
     </Group>
   )
 }

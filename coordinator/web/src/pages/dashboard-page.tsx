@@ -1,4 +1,5 @@
 import { Button } from '@mantine/core'
+import type { ClusterMachines } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { IconPlugConnected, IconPlus } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
@@ -8,12 +9,13 @@ import { contextsQuery, machinesQuery, usableContextsQuery } from '../api/querie
 import { ContextTable } from '../contexts/context-table.tsx'
 import { DashboardSection } from '../dashboard/dashboard-section.tsx'
 import { NextSteps } from '../dashboard/next-steps.tsx'
-import { ClusterMachineCounts } from '../machines/cluster-machine-list.tsx'
+import { ClusterSummary } from '../machines/cluster-machine-list.tsx'
 import { needsAttention } from '../machines/machine-state.tsx'
 import { MachineTable } from '../machines/machine-table.tsx'
 import { SharedMachines } from '../machines/shared-machine-table.tsx'
 import { Page } from '../shell/page.tsx'
 import { QueryView } from '../shell/query-view.tsx'
+import { UnlessStale } from '../status/unless-stale.tsx'
 
 /** Number of rows in each dashboard card. */
 const SHOWN = 5
@@ -21,6 +23,10 @@ const SHOWN = 5
 /** Sorts machines that need attention first, because the list may be truncated. */
 function byAttention(left: Machine, right: Machine): number {
   return Number(needsAttention(right)) - Number(needsAttention(left))
+}
+
+function readyLast(left: ClusterMachines, right: ClusterMachines): number {
+  return Number(left.status.state === 'ready') - Number(right.status.state === 'ready')
 }
 
 /** `/` */
@@ -71,9 +77,14 @@ export function DashboardPage() {
         {(all) =>
           all.length > 0 && (
             <DashboardSection title="Clusters" to="/clusters">
-              {all.slice(0, SHOWN).map((cluster) => (
-                <ClusterMachineCounts key={cluster.clusterId} {...cluster} />
-              ))}
+              <UnlessStale receivedAt={clusters.dataUpdatedAt}>
+                {all
+                  .toSorted(readyLast)
+                  .slice(0, SHOWN)
+                  .map((cluster) => (
+                    <ClusterSummary key={cluster.clusterId} {...cluster} />
+                  ))}
+              </UnlessStale>
             </DashboardSection>
           )
         }

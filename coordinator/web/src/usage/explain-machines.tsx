@@ -1,21 +1,23 @@
 import { Paper, Stack, Text, Title } from '@mantine/core'
 import { explainCluster, type ServiceExplanation } from '@muster/clusters/status/explain-cluster.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
+import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 
 interface ExplainMachinesProps {
   readonly definition: ClusterDefinition
   readonly deployment: Deployment
+  readonly status: ClusterStatus
 }
 
 /** Explains each service's machine count and what would change it. */
-export function ExplainMachines({ definition, deployment }: ExplainMachinesProps) {
+export function ExplainMachines({ definition, deployment, status }: ExplainMachinesProps) {
   return (
     <Paper component="section" withBorder p="md" aria-label="Scaling status">
       <Stack gap="md">
         <Title order={2}>Scaling status</Title>
-        {explainCluster(definition, deployment).map((one) => (
+        {explainCluster(definition, deployment, status).map((one) => (
           <Explanation key={one.service} explanation={one} />
         ))}
       </Stack>
@@ -24,11 +26,11 @@ export function ExplainMachines({ definition, deployment }: ExplainMachinesProps
 }
 
 function Explanation({ explanation }: { readonly explanation: ServiceExplanation }) {
-  const { service, desired, ready, why, obstacles, ways } = explanation
+  const { service, desired, counts, why, obstacles, ways } = explanation
   return (
     <div>
       <Text fw={600} className="breakable">
-        {service}: {formatCount(desired, 'machine')} desired, {ready} ready
+        {service}: {formatCount(desired, 'machine')} desired, {counts.ready ?? 0} ready
       </Text>
       <Lines title="Reason" lines={why} />
       <Lines title="Limited by" lines={obstacles} />

@@ -9,7 +9,8 @@ import {
   memberName,
   timeOfAge,
 } from '../../src/clusters/members/format-member.ts'
-import { findStaleness, STALE_AFTER_MS } from '../../src/clusters/members/freshness.ts'
+import { findStaleness } from '../../src/clusters/members/freshness.ts'
+import { STALE_AFTER_MS } from '../../src/status/staleness.ts'
 import { COORDINATOR, connected, memberAt } from './sample-mesh.ts'
 
 test.each([

@@ -11,7 +11,14 @@ import { SignedAmendment } from './cluster-orders.ts'
 import { ClusterId, ClusterLabel, PeerId } from './clusters.ts'
 import { PendingConsoleRequest } from './consoles.ts'
 import { ClusterDayCosts } from './costs.ts'
-import { DeploymentRequest, Failover, MAX_FAILOVERS, MachineReport, NeededMachines } from './deployments.ts'
+import {
+  DeploymentRequest,
+  Failover,
+  MAX_FAILOVERS,
+  MAX_REPORTED_MACHINES,
+  MachineReport,
+  NeededMachines,
+} from './deployments.ts'
 import { CloudPhase } from './scaling.ts'
 import { CloudCondition, MAX_CONDITIONS } from './status.ts'
 import { ClusterUse } from './usage.ts'
@@ -157,7 +164,7 @@ export const ClusterReport = Type.Object({
   cluster: ClusterId,
   /** The deployment revision that the agent is reconciling. */
   revision: Type.Integer({ minimum: 1 }),
-  machines: Type.Array(MachineReport, { maxItems: 2000 }),
+  machines: Type.Array(MachineReport, { maxItems: MAX_REPORTED_MACHINES }),
   /** Desired counts of the autoscaled services. */
   needed: Type.Optional(Type.Array(NeededMachines, { maxItems: 64 })),
   /** Set only in an overflow cloud. */

@@ -1,17 +1,11 @@
 import { type Static, Type } from 'typebox'
 import { AccountId } from '../accounts/accounts.ts'
 import { Timestamp } from '../common.ts'
+import { DeploymentWithStatus } from './cluster-status.ts'
 import { ClusterDefinition, ClusterId, ClusterLabel, PeerId } from './clusters.ts'
 import { ConsoleRequest, SealedConsole } from './consoles.ts'
 import { CloudDayCosts, Day } from './costs.ts'
-import {
-  ClusterLogEntry,
-  Deployment,
-  DestinationCloud,
-  DrainedMachines,
-  LeavingClouds,
-  ReplacedMachine,
-} from './deployments.ts'
+import { ClusterLogEntry, DestinationCloud, DrainedMachines, LeavingClouds, ReplacedMachine } from './deployments.ts'
 
 /*
  * When the coordinator is down, a cluster's owner can contact its cloud agents directly over `/muster/order/1`. A
@@ -120,7 +114,7 @@ export const ClusterView = Type.Object({
   amendment: Type.Integer({ minimum: 0 }),
   /** That amendment's replacements, which the next one must repeat. */
   replacements: Type.Optional(Replacements),
-  deployment: Deployment,
+  deployment: DeploymentWithStatus,
 })
 export type ClusterView = Static<typeof ClusterView>
 

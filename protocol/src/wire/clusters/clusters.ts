@@ -2,6 +2,7 @@ import { type Static, Type } from 'typebox'
 import { SHARED_FIELDS } from '../accounts/sharing.ts'
 import { idSchema, Timestamp } from '../common.ts'
 import { Deprecation } from '../contexts/entry-notices.ts'
+import { StatusSummary } from './status.ts'
 
 export const ClusterId = idSchema('clu')
 
@@ -266,6 +267,8 @@ export const Cluster = Type.Object({
   isPublished: Type.Optional(Type.Literal(true)),
   /** Set if its market entry is deprecated. */
   deprecation: Type.Optional(Deprecation),
+  /** Only in `GET /clusters` without a `name`, and only for those who may see the cluster's machines. */
+  status: Type.Optional(StatusSummary),
 })
 export type Cluster = Static<typeof Cluster>
 

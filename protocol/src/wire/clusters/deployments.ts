@@ -201,6 +201,9 @@ export const MachineCondition = Type.Object({
 })
 export type MachineCondition = Static<typeof MachineCondition>
 
+/** Maximum number of machines in the report of one cluster in one cloud. */
+export const MAX_REPORTED_MACHINES = 2000
+
 /** The status of one machine, as reported by its agent. */
 export const MachineReport = Type.Object({
   service: ClusterLabel,
@@ -231,6 +234,8 @@ export const MachineReport = Type.Object({
   ),
   /** User-facing reason why the machine is waiting or being deleted. */
   reason: Type.Optional(Type.String({ maxLength: MAX_MESSAGE_LENGTH })),
+  /** When its conditions or the state of its context last changed, if that was after `since`. */
+  changedAt: Type.Optional(Timestamp),
   /** What keeps it from being ready. Absent if nothing does. */
   conditions: Type.Optional(Type.Array(Condition, { maxItems: MAX_CONDITIONS })),
 })

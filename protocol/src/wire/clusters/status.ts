@@ -23,8 +23,11 @@ function conditionOf<const Types extends string[]>(types: readonly [...Types]) {
  * A fact that keeps a machine from being ready. It is reported for as long as it is true.
  * - `launch-blocked`: the launch waits for a quota, a limit, a budget or a backoff
  * - `launch-failed`: the launch cannot succeed until somebody changes something
+ * - `not-joining`: the launch waits because the previous machine of its service never joined
  * - `unreachable`: the machine has joined, but its agent has lost contact with it
+ * - `context-outdated`: it has not received the deployed context or parameters yet
  * - `context-failed`: its context could not be applied
+ * - `probe-pending`: its service has not passed its health probe yet
  * - `probe-failing`: its service fails its health probe
  * - `dependency-unreachable`: it cannot connect to a service that it needs
  * - `queue-pending`: it is a worker that has not registered with its queue yet, which is normal after a boot
@@ -35,8 +38,11 @@ function conditionOf<const Types extends string[]>(types: readonly [...Types]) {
 export const Condition = conditionOf([
   'launch-blocked',
   'launch-failed',
+  'not-joining',
   'unreachable',
+  'context-outdated',
   'context-failed',
+  'probe-pending',
   'probe-failing',
   'dependency-unreachable',
   'queue-pending',
@@ -49,10 +55,10 @@ export type Condition = Static<typeof Condition>
 /**
  * A fact about a cluster in one cloud that concerns no single machine.
  * - `workers-blocked`: the cloud gets no more workers, because they cannot work there
- * - `budget-spent`: the cluster's budget, or the spending limit of the cloud's owner, is used up
+ * - `scaling-failed`: the head cannot scale the cluster, for example because it cannot read the queue
  * - `refused`: the cloud's owner does not allow what the cluster requests
  */
-export const CloudCondition = conditionOf(['workers-blocked', 'budget-spent', 'refused'])
+export const CloudCondition = conditionOf(['workers-blocked', 'scaling-failed', 'refused'])
 export type CloudCondition = Static<typeof CloudCondition>
 
 /** The states of a machine or a cluster. */
@@ -88,3 +94,11 @@ export const Status = Type.Object({
   nextSteps: Type.Array(NextStep),
 })
 export type Status = Static<typeof Status>
+
+/** Number of machines in each state. States without machines are omitted. */
+export const StateCounts = Type.Partial(Type.Record(State, Type.Integer({ minimum: 1 })))
+export type StateCounts = Static<typeof StateCounts>
+
+/** A cluster's status in short. The coordinator and the cloud agents are not counted as machines. */
+export const StatusSummary = Type.Object({ ...Status.properties, counts: StateCounts })
+export type StatusSummary = Static<typeof StatusSummary>

@@ -1,3 +1,4 @@
+import type { ClusterMachine } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import '@xyflow/react/dist/base.css'
 import { Stack, Text, useComputedColorScheme } from '@mantine/core'
 import { useElementSize } from '@mantine/hooks'
@@ -32,6 +33,7 @@ const NARROW = 560
 
 interface ClusterMapProps {
   readonly mesh: ClusterMesh
+  readonly machines: readonly ClusterMachine[]
   readonly definition: ClusterDefinition
   readonly isStale: boolean
   /** Member whose panel is open. */
@@ -55,15 +57,15 @@ export function ClusterMap(props: ClusterMapProps) {
       </div>
       <Text size="sm" c="dimmed">
         Lines show the coordinator’s connections{hasOthers ? ' and those reported by members' : ''}. Dashed lines are
-        relayed. Connections between other members are not shown. Each box shows when the member was last seen and its
-        round-trip time. Use the arrow keys to move between boxes and Enter to open one. The Members tab shows the same
-        data as a table.
+        relayed. Connections between other members are not shown. Each box shows the status, when the member was last
+        seen and its round-trip time. Use the arrow keys to move between boxes and Enter to open one. The Members tab
+        shows the same data as a table.
       </Text>
     </Stack>
   )
 }
 
-function Canvas({ mesh, definition, chosen, onOpen, width }: ClusterMapProps & { readonly width: number }) {
+function Canvas({ mesh, machines, definition, chosen, onOpen, width }: ClusterMapProps & { readonly width: number }) {
   const scheme = useComputedColorScheme('light')
   const [opened, setOpened] = useState<ReadonlySet<string>>(new Set())
   const columns = width < NARROW ? 2 : 3
@@ -76,7 +78,7 @@ function Canvas({ mesh, definition, chosen, onOpen, width }: ClusterMapProps & {
   const edges = useMemo(() => toEdges(layout, chosen), [layout, chosen])
   const view = useFirstView(layout, width)
   const toggle = (id: string) => setOpened((before) => new Set(before).symmetricDifference(new Set([id])))
-  const { actions, frame } = useKeyboard(layout, { chosenId: chosen, onOpen, onToggle: toggle })
+  const { actions, frame } = useKeyboard(layout, { machines, chosenId: chosen, onOpen, onToggle: toggle })
   const height = Math.min(HEIGHT.max, Math.max(HEIGHT.min, layout.height * view.zoom + 2 * MARGIN))
   return (
     <section ref={frame} style={{ height }} aria-label="Cluster map">
@@ -121,7 +123,7 @@ function useFirstView(layout: MapLayout, width: number): Viewport {
   return { zoom, x, y: MARGIN }
 }
 
-type Reactions = Pick<MapActions, 'chosenId' | 'onOpen' | 'onToggle'>
+type Reactions = Pick<MapActions, 'machines' | 'chosenId' | 'onOpen' | 'onToggle'>
 
 /** Implements a roving tab index: one Tab stop, with arrow keys moving between boxes. Pans to the focused box. */
 function useKeyboard(layout: MapLayout, reactions: Reactions) {

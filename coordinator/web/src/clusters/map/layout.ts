@@ -1,7 +1,7 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
-import { bySlot, countStatuses } from '../members/member-list.ts'
+import { bySlot } from '../members/member-list.ts'
 import { layOutLinks } from './link-lines.ts'
 import { type Box, type BoxContent, cloudWidth, type MapLayout, type PendingSlot, SIZES } from './map-model.ts'
 
@@ -80,9 +80,8 @@ function layOutCloud(input: MapInput, cloud: string, x: number, y: number): read
     bottom = group.bottom + SIZES.groupGap
   }
   const height = bottom - y + (inside.length === 0 ? 0 : SIZES.padding - SIZES.groupGap)
-  const counts = countStatuses(members)
   const width = cloudWidth(input.columns)
-  return [{ kind: 'cloud', id: `cloud:${cloud}`, name: cloud, counts, x, y, width, height }, ...inside]
+  return [{ kind: 'cloud', id: `cloud:${cloud}`, name: cloud, x, y, width, height }, ...inside]
 }
 
 /**
@@ -125,9 +124,8 @@ function layOutGroup(
   const fold = isMany ? (input.opened.has(id) ? 'open' : 'folded') : 'none'
   const height = isMany ? SIZES.pile : SIZES.groupTitle
   const width = cloudWidth(input.columns) - 2 * SIZES.padding
-  const counts = countStatuses(members)
   const connected = members.filter(({ connection }) => connection !== undefined).length
-  const numbers = { counts, connected, awaited: awaited.length }
+  const numbers = { members: members.length, connected, awaited: awaited.length }
   const title: Box = { kind: 'group', id, service, cloud, ...numbers, fold, x, y, width, height }
   if (fold === 'folded') return { boxes: [title], bottom: y + height }
   const top = y + height + (isMany ? SIZES.gap : 0)

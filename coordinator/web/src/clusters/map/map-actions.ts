@@ -1,9 +1,12 @@
+import type { ClusterMachine } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import { createContext, type KeyboardEvent, useContext } from 'react'
 
 /** Interaction state and callbacks shared by all boxes on the map. */
 export interface MapActions {
   /** The box that receives focus on Tab. Arrow keys move on from there. */
   readonly currentId: string | undefined
+  /** The cluster's machines, with their status. */
+  readonly machines: readonly ClusterMachine[]
   readonly chosenId: string | undefined
   readonly onFocus: (id: string) => void
   readonly onKeyDown: (event: KeyboardEvent, id: string) => void

@@ -1,9 +1,11 @@
 import { Group, Text, UnstyledButton, VisuallyHidden } from '@mantine/core'
+import { countStates } from '@muster/clusters/status/state-counts.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import { IconChevronDown, IconChevronRight, IconCloud, IconHourglass, IconTopologyStar3 } from '@tabler/icons-react'
 import { Handle, type NodeProps, Position } from '@xyflow/react'
 import type { ComponentProps } from 'react'
+import { CountsText, STATE_STYLES } from '../../status/state-badge.tsx'
 import {
   describeConnection,
   describeRole,
@@ -12,7 +14,6 @@ import {
   memberName,
 } from '../members/format-member.ts'
 import { STATUS_STYLES } from '../members/member-status.tsx'
-import { StatusCountsText } from '../members/status-counts.tsx'
 import type { BoxNode } from './flow-elements.ts'
 import { useMapActions } from './map-actions.ts'
 import type { Box } from './map-model.ts'
@@ -46,7 +47,8 @@ function BoxContentView({ box }: { readonly box: Box }) {
   }
 }
 
-function CloudBox({ box: { name, counts, width } }: { readonly box: Kind<'cloud'> }) {
+function CloudBox({ box: { name, width } }: { readonly box: Kind<'cloud'> }) {
+  const counts = countStates(useMapActions().machines.filter(({ cloud }) => cloud === name))
   return (
     <div className="mesh-box mesh-cloud">
       <Group gap="sm" px={16} h={38} justify="space-between" wrap="nowrap">
@@ -56,7 +58,7 @@ function CloudBox({ box: { name, counts, width } }: { readonly box: Kind<'cloud'
             {name}
           </Text>
         </Group>
-        <StatusCountsText counts={counts} isCompact={width < COMPACT_BELOW_WIDTH} />
+        <CountsText counts={counts} isCompact={width < COMPACT_BELOW_WIDTH} />
       </Group>
     </div>
   )
@@ -85,10 +87,10 @@ function BoxButton({ id, ...props }: { readonly id: string } & ComponentProps<ty
 }
 
 function CollapsibleGroup({ box }: { readonly box: Kind<'group'> }) {
-  const { onToggle } = useMapActions()
-  const { id, service, cloud, counts, connected, awaited, fold } = box
+  const { onToggle, machines } = useMapActions()
+  const { id, service, cloud, members, connected, awaited, fold } = box
   const isOpen = fold === 'open'
-  const total = Object.values(counts).reduce((sum, count) => sum + count, 0)
+  const counts = countStates(machines.filter((machine) => machine.cloud === cloud && machine.service === service))
   const Icon = isOpen ? IconChevronDown : IconChevronRight
   const waiting = awaited > 0 ? `, ${awaited} waiting` : ''
   return (
@@ -96,7 +98,7 @@ function CollapsibleGroup({ box }: { readonly box: Kind<'group'> }) {
       <Group gap={4} wrap="nowrap">
         <Icon size={16} aria-hidden />
         <Text size="sm" fw={600} truncate>
-          {formatCount(total, 'member')} of {service}
+          {formatCount(members, 'member')} of {service}
           {waiting}
         </Text>
         <VisuallyHidden> in {cloud}</VisuallyHidden>
@@ -104,20 +106,22 @@ function CollapsibleGroup({ box }: { readonly box: Kind<'group'> }) {
           {connected} connected
         </Text>
       </Group>
-      <StatusCountsText counts={counts} isCompact={box.width < COMPACT_BELOW_WIDTH} />
+      <CountsText counts={counts} isCompact={box.width < COMPACT_BELOW_WIDTH} />
     </BoxButton>
   )
 }
 
 function MemberBox({ box: { id, member, formerHolders } }: { readonly box: Kind<'member'> }) {
-  const { onOpen, chosenId } = useMapActions()
-  const { color, icon: Icon } = STATUS_STYLES[member.status]
+  const { onOpen, chosenId, machines } = useMapActions()
+  // The coordinator, cloud agents and former machines have only a liveness.
+  const state = machines.find(({ peer }) => peer === member.peer)?.state
+  const { label, color, icon: Icon } = state === undefined ? STATUS_STYLES[member.status] : STATE_STYLES[state]
   const slot = member.isSelf ? '' : ` in ${member.cloud}, slot ${member.slot}`
   return (
     <BoxButton
       id={id}
       className="mesh-box mesh-tile"
-      data-status={member.status}
+      data-status={state ?? member.status}
       data-chosen={id === chosenId || undefined}
       onClick={() => onOpen(id)}
     >
@@ -136,7 +140,7 @@ function MemberBox({ box: { id, member, formerHolders } }: { readonly box: Kind<
       <Group gap={4} wrap="nowrap">
         <Icon size={14} color={`var(--mantine-color-${color}-text)`} aria-hidden style={{ flexShrink: 0 }} />
         <Text size="xs" truncate>
-          {stateLine(member)}
+          {stateLine(label, member)}
         </Text>
       </Group>
       <VisuallyHidden>
@@ -148,8 +152,7 @@ function MemberBox({ box: { id, member, formerHolders } }: { readonly box: Kind<
 }
 
 /** Formats the status, the time since the member was last seen, and the round-trip time. */
-function stateLine({ status, isSelf, lastSeenAgoMs, connection }: MeshMember): string {
-  const { label } = STATUS_STYLES[status]
+function stateLine(label: string, { isSelf, lastSeenAgoMs, connection }: MeshMember): string {
   if (isSelf) return `${label} (self)`
   const lastSeen = lastSeenAgoMs === undefined ? [] : [formatShortDuration(lastSeenAgoMs)]
   const rtt = connection?.rttMs === undefined ? '' : formatRtt(connection.rttMs)

@@ -1,5 +1,4 @@
 import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
-import type { StatusCounts } from '../members/member-list.ts'
 
 interface Rect {
   readonly x: number
@@ -13,7 +12,7 @@ export type PendingSlot = ClusterMesh['awaited'][number]
 
 /** Content of a box. IDs are stable for the lifetime of the item shown. */
 export type BoxContent =
-  | { readonly kind: 'cloud'; readonly name: string; readonly counts: StatusCounts }
+  | { readonly kind: 'cloud'; readonly name: string }
   | { readonly kind: 'member'; readonly member: MeshMember; readonly formerHolders: number }
   | { readonly kind: 'awaited'; readonly slot: PendingSlot }
   | {
@@ -21,7 +20,8 @@ export type BoxContent =
       readonly kind: 'group'
       readonly service: string
       readonly cloud: string
-      readonly counts: StatusCounts
+      /** Number of members, including former ones. */
+      readonly members: number
       readonly awaited: number
       /** Number of members connected to the coordinator. */
       readonly connected: number

@@ -1,8 +1,6 @@
 import type { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
+import { STALE_AFTER_MS } from '../../status/staleness.ts'
 import { formatShortDuration } from './format-member.ts'
-
-/** Age after which data is shown as stale. */
-export const STALE_AFTER_MS = 40_000
 
 /** Explanation of why a view may be out of date. */
 export interface Staleness {

@@ -1,12 +1,13 @@
 import { Button, Chip, Group, List, Stack, Text, TextInput, Title } from '@mantine/core'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
+import type { ClusterMachine } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import { IconSearch } from '@tabler/icons-react'
 import { useState } from 'react'
 import { NoMatch } from '../../shell/no-match.tsx'
 import { describeTime } from '../../shell/time/format-time.ts'
 import { STATUSES } from './format-member.ts'
-import { countStatuses, matchesMember, sortMembers } from './member-list.ts'
+import { matchesMember, sortMembers } from './member-list.ts'
 import { MemberTable, type Sorting } from './member-table.tsx'
 
 /** Number of rows rendered until the user selects "Show all". */
@@ -14,17 +15,17 @@ const ROWS = 200
 
 interface MemberListViewProps {
   readonly mesh: ClusterMesh
+  readonly machines: readonly ClusterMachine[]
   readonly receivedAt: number
   readonly onOpen: (peer: string) => void
 }
 
 /** Member list with search, status filter and sorting. */
-export function MemberListView({ mesh, receivedAt, onOpen }: MemberListViewProps) {
+export function MemberListView({ mesh, machines, receivedAt, onOpen }: MemberListViewProps) {
   const [search, setSearch] = useState('')
   const [statuses, setStatuses] = useState<string[]>([])
   const [sorting, setSorting] = useState<Sorting>({ order: 'cloud', isDescending: false })
   const [showsAll, setShowsAll] = useState(false)
-  const counts = countStatuses(mesh.members)
   const found = mesh.members.filter(
     (member) => matchesMember(member, search) && (statuses.length === 0 || statuses.includes(member.status)),
   )
@@ -43,10 +44,10 @@ export function MemberListView({ mesh, receivedAt, onOpen }: MemberListViewProps
           onChange={(event) => setSearch(event.currentTarget.value)}
         />
         <Chip.Group multiple value={statuses} onChange={setStatuses}>
-          <Group gap="xs" role="group" aria-label="Filter by status">
+          <Group gap="xs" role="group" aria-label="Filter by liveness">
             {STATUSES.map((status) => (
               <Chip key={status} value={status} size="xs" variant="outline">
-                {status} ({counts[status]})
+                {status}
               </Chip>
             ))}
           </Group>
@@ -62,6 +63,7 @@ export function MemberListView({ mesh, receivedAt, onOpen }: MemberListViewProps
       ) : (
         <MemberTable
           members={showsAll ? sorted : sorted.slice(0, ROWS)}
+          machines={machines}
           receivedAt={receivedAt}
           sorting={sorting}
           onSort={setSorting}

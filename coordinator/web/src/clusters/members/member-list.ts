@@ -1,27 +1,11 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
-import type { ClusterMesh, MemberStatus, MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
+import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import { describeRole, memberName, STATUSES } from './format-member.ts'
-
-/** Number of members in each status. */
-export type StatusCounts = Readonly<Record<MemberStatus, number>>
-
-/** Counts members by status. */
-export function countStatuses(members: readonly Pick<MeshMember, 'status'>[]): StatusCounts {
-  const counts: Record<MemberStatus, number> = { alive: 0, suspect: 0, gone: 0, left: 0 }
-  for (const { status } of members) counts[status] += 1
-  return counts
-}
 
 /** Whether any machine has joined or is authorized to join. The coordinator and cloud agents do not count. */
 export function hasMachines({ members, awaited }: Pick<ClusterMesh, 'members' | 'awaited'>): boolean {
   const isMachine = ({ role }: MeshMember) => role !== 'coordinator' && role !== 'cloud-agent'
   return awaited.length > 0 || members.some(isMachine)
-}
-
-/** Formats counts as `58 alive, 1 suspect`, omitting zeros. */
-export function describeCounts(counts: StatusCounts): string {
-  const parts = STATUSES.filter((status) => counts[status] > 0).map((status) => `${counts[status]} ${status}`)
-  return parts.length === 0 ? 'no members' : parts.join(', ')
 }
 
 /** Whether every search term occurs in one of the member's fields. */

@@ -1,8 +1,10 @@
 import { Drawer, Group, Stack, Text } from '@mantine/core'
 import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
+import type { ClusterMachine } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import { type Fact, FactList } from '../../shell/fact-list.tsx'
 import { AgeText } from '../../shell/time/age-text.tsx'
 import { describeTime } from '../../shell/time/format-time.ts'
+import { StatusView } from '../../status/status-view.tsx'
 import { describeConnection, describeRole, memberName, timeOfAge } from './format-member.ts'
 import { MemberStatusBadge } from './member-status.tsx'
 import { RevokeMember } from './revoke-member.tsx'
@@ -10,13 +12,15 @@ import { RevokeMember } from './revoke-member.tsx'
 interface MemberPanelProps {
   /** The panel is closed when this is undefined. */
   readonly member: MeshMember | undefined
+  /** Undefined if the member is not one of the cluster's current machines. */
+  readonly machine: ClusterMachine | undefined
   readonly mesh: ClusterMesh
   readonly receivedAt: number
   readonly onClose: () => void
 }
 
 /** Side panel with one member's details. Escape closes it and restores focus. */
-export function MemberPanel({ member, mesh, receivedAt, onClose }: MemberPanelProps) {
+export function MemberPanel({ member, machine, mesh, receivedAt, onClose }: MemberPanelProps) {
   return (
     <Drawer
       opened={member !== undefined}
@@ -28,6 +32,7 @@ export function MemberPanel({ member, mesh, receivedAt, onClose }: MemberPanelPr
     >
       {member !== undefined && (
         <Stack gap="lg">
+          {machine !== undefined && <StatusView status={machine} showsNextSteps />}
           <MemberFacts member={member} mesh={mesh} receivedAt={receivedAt} />
           {!member.isSelf && (
             <Group>
@@ -51,7 +56,7 @@ interface MemberFactsProps {
 function MemberFacts({ member, mesh, receivedAt }: MemberFactsProps) {
   const { connection } = member
   const facts: readonly Fact[] = [
-    { label: 'Status', value: <MemberStatusBadge status={member.status} /> },
+    { label: 'Liveness', value: <MemberStatusBadge status={member.status} /> },
     { label: 'Role', value: describeRole(member.role) },
     { label: 'Service', value: member.isSelf ? undefined : member.service },
     { label: 'Cloud', value: member.cloud },

@@ -1,9 +1,11 @@
 import { Text, UnstyledButton } from '@mantine/core'
 import { shortPeer } from '@muster/clusters/definition/slots.ts'
 import type { MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
+import type { ClusterMachine } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import { IconArrowDown, IconArrowsSort, IconArrowUp } from '@tabler/icons-react'
 import { type Column, RowTable } from '../../shell/row-table.tsx'
 import { AgeText } from '../../shell/time/age-text.tsx'
+import { ClusterStateBadge } from '../../status/state-badge.tsx'
 import { describeConnection, describeRole, memberName, timeOfAge } from './format-member.ts'
 import type { MemberOrder } from './member-list.ts'
 import { MemberStatusBadge } from './member-status.tsx'
@@ -16,6 +18,7 @@ export interface Sorting {
 
 interface MemberTableProps {
   readonly members: readonly MeshMember[]
+  readonly machines: readonly ClusterMachine[]
   readonly receivedAt: number
   readonly sorting: Sorting
   readonly onSort: (sorting: Sorting) => void
@@ -23,7 +26,8 @@ interface MemberTableProps {
 }
 
 /** Table of members with their connection and when the coordinator last saw them. */
-export function MemberTable({ members, receivedAt, sorting, onSort, onOpen }: MemberTableProps) {
+export function MemberTable({ members, machines, receivedAt, sorting, onSort, onOpen }: MemberTableProps) {
+  const states = new Map(machines.map(({ peer, state }) => [peer, state]))
   const sorted = (order: MemberOrder, label: string) =>
     ({
       label,
@@ -33,7 +37,15 @@ export function MemberTable({ members, receivedAt, sorting, onSort, onOpen }: Me
   const columns: readonly Column<MeshMember>[] = [
     { ...sorted('name', 'Member'), isPlain: true, cell: (member) => <MemberName member={member} onOpen={onOpen} /> },
     { ...sorted('cloud', 'Cloud'), cell: ({ cloud }) => <span className="breakable">{cloud || '–'}</span> },
-    { ...sorted('status', 'Status'), isPlain: true, cell: ({ status }) => <MemberStatusBadge status={status} /> },
+    {
+      label: 'Status',
+      isPlain: true,
+      cell({ peer }) {
+        const state = states.get(peer)
+        return state && <ClusterStateBadge state={state} />
+      },
+    },
+    { ...sorted('status', 'Liveness'), isPlain: true, cell: ({ status }) => <MemberStatusBadge status={status} /> },
     { ...sorted('lastSeen', 'Last seen'), cell: (member) => <LastSeen member={member} receivedAt={receivedAt} /> },
     { ...sorted('rtt', 'Connection'), cell: describeConnection },
     { label: 'Address', isPlain: true, cell: (member) => <Address member={member} /> },

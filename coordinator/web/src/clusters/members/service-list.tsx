@@ -16,8 +16,8 @@ const KIND_LABELS: Readonly<Record<ServiceKind, string>> = {
 }
 
 const HEALTH_STYLES: Readonly<Record<MeshEndpoint['health'], StatusStyle>> = {
-  passing: { label: 'Healthy', color: 'teal', icon: IconCheck },
-  failing: { label: 'Unhealthy', color: 'red', icon: IconX },
+  passing: { label: 'Passing', color: 'teal', icon: IconCheck },
+  failing: { label: 'Failing', color: 'red', icon: IconX },
   unknown: { label: 'Not checked', color: 'gray', icon: IconQuestionMark },
 }
 
@@ -71,7 +71,7 @@ function Endpoints({ name, endpoints, mesh, receivedAt }: EndpointsProps) {
     { label: 'Member', isPlain: true, cell: ({ owner }) => names.get(owner) ?? shortPeer(owner) },
     { label: 'Cloud', cell: ({ cloud }) => cloud },
     { label: 'Address and ports', cell: (endpoint) => <span className="breakable">{formatEndpoint(endpoint)}</span> },
-    { label: 'Health', isPlain: true, cell: (endpoint) => <Health endpoint={endpoint} /> },
+    { label: 'Probe', isPlain: true, cell: (endpoint) => <Health endpoint={endpoint} /> },
     { label: 'Reported', cell: ({ ageMs }) => <AgeText at={timeOfAge(ageMs, receivedAt)} /> },
   ]
   return (

@@ -1,8 +1,8 @@
-import { Alert, Anchor, Group, Paper, Stack, Text, Title } from '@mantine/core'
+import { Anchor, Group, Paper, Stack, Text, Title } from '@mantine/core'
 import { formatPhase } from '@muster/clusters/definition/cloud-phase.ts'
+import type { ClusterMachine } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedCloud, DrainedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
-import { IconAlertTriangle } from '@tabler/icons-react'
 import { Link } from '@tanstack/react-router'
 import type { ReactNode } from 'react'
 import { AgeText } from '../../shell/time/age-text.tsx'
@@ -18,8 +18,8 @@ interface CloudMachinesProps {
   readonly services: readonly ClusterService[]
   /** Whether the agent has received the latest change. */
   readonly isSynced: boolean
-  /** When the deployment last changed. */
-  readonly changedAt: string
+  /** The status of the cluster's machines in all clouds. */
+  readonly statuses: readonly ClusterMachine[]
   /** Actions that apply to the whole cloud. */
   readonly children?: ReactNode
 }
@@ -31,10 +31,10 @@ export function CloudMachines({
   drained,
   services,
   isSynced,
-  changedAt,
+  statuses,
   children,
 }: CloudMachinesProps) {
-  const { name, cloudId, isOnline, seenAt, machines, phase, problem, ending } = cloud
+  const { name, cloudId, isOnline, seenAt, machines, phase, ending } = cloud
   return (
     <Paper component="section" withBorder p="md" aria-label={`Machines in ${name}`}>
       <Stack gap="sm">
@@ -53,11 +53,6 @@ export function CloudMachines({
             {seenAt === undefined ? 'never' : <AgeText at={seenAt} />}
           </Text>
         </Group>
-        {problem !== undefined && (
-          <Alert color="orange" variant="light" icon={<IconAlertTriangle />} role="status" className="breakable">
-            {problem}
-          </Alert>
-        )}
         {children}
         {phase !== undefined && (
           <Text size="sm" className="breakable">
@@ -76,13 +71,13 @@ export function CloudMachines({
             {isOnline ? 'Sending the latest change to the agent.' : 'The agent has not received the latest change yet.'}
           </Text>
         )}
-        <div data-stale={!isOnline || undefined}>
+        <div>
           {machines.length === 0 ? (
             <Text size="sm" c="dimmed">
               No machines.
             </Text>
           ) : (
-            <MachineList {...{ clusterId, machines, services, changedAt }} cloud={name} drained={drained} />
+            <MachineList {...{ clusterId, machines, services, statuses }} cloud={name} drained={drained} />
           )}
         </div>
       </Stack>

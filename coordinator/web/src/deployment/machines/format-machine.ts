@@ -1,20 +1,4 @@
-import type { MachinePhase, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
-
-const PHASES: Readonly<Record<MachinePhase, string>> = {
-  pending: 'Waiting to launch',
-  requested: 'Requested',
-  ambiguous: 'Requested, no response',
-  booting: 'Booting',
-  joined: 'Joined',
-  draining: 'Draining',
-  deleting: 'Deleting',
-}
-
-/** Returns the label for a machine's lifecycle phase. */
-export function describePhase({ phase, maintenance }: Pick<MachineReport, 'phase' | 'maintenance'>): string {
-  if (phase !== 'joined' || maintenance === undefined) return PHASES[phase]
-  return maintenance === 'draining' ? 'Draining for maintenance' : 'Drained'
-}
+import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 
 const CONTEXTS = { applying: 'applying', configured: 'applied', failed: 'failed' } as const
 

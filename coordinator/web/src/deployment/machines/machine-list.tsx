@@ -1,13 +1,13 @@
 import { Text } from '@mantine/core'
 import { machineName } from '@muster/clusters/definition/slots.ts'
-import { stateOfMachine } from '@muster/clusters/status/deployment-progress.ts'
+import type { ClusterMachine } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { ClusterService, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DrainedMachines, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { type Column, RowTable } from '../../shell/row-table.tsx'
-import { AgeText } from '../../shell/time/age-text.tsx'
-import { describeContext, describePhase } from './format-machine.ts'
+import { machineKey } from '../../status/machine-status-table.tsx'
+import { StatusView } from '../../status/status-view.tsx'
+import { describeContext } from './format-machine.ts'
 import { MachineActions } from './machine-actions.tsx'
-import { MachineStateBadge } from './machine-state.tsx'
 
 interface MachineListProps {
   /** Undefined if machine actions are no longer available. */
@@ -16,21 +16,24 @@ interface MachineListProps {
   readonly drained: Readonly<DrainedMachines>
   readonly machines: readonly MachineReport[]
   readonly services: readonly ClusterService[]
-  /** When the deployment last changed. */
-  readonly changedAt: string
+  /** The status of the cluster's machines in all clouds. */
+  readonly statuses: readonly ClusterMachine[]
 }
 
 /** Table of a cluster's machines in one cloud. */
-export function MachineList({ clusterId, cloud, machines, drained, services, changedAt }: MachineListProps) {
+export function MachineList({ clusterId, cloud, machines, drained, services, statuses }: MachineListProps) {
+  const statusByKey = new Map(statuses.map((status) => [machineKey(status), status]))
   const serviceOf = (machine: MachineReport) => services.find(({ name }) => name === machine.service)
   const facts: readonly Column<MachineReport>[] = [
     { label: 'Machine', isPlain: true, cell: (machine) => <b className="nowrap">{machineName(machine)}</b> },
     {
-      label: 'State',
+      label: 'Status',
       isPlain: true,
-      cell: (machine) => <MachineStateBadge state={stateOfMachine(machine, serviceOf(machine), { changedAt })} />,
+      cell(machine) {
+        const status = statusByKey.get(machineKey({ ...machine, cloud }))
+        return status && <StatusView status={status} showsNextSteps={status.state !== 'starting'} />
+      },
     },
-    { label: 'Phase', isPlain: true, cell: (machine) => <Phase machine={machine} /> },
     {
       label: 'Context',
       cell: (machine) => <span className="breakable">{describeContext(machine, serviceOf(machine)?.context)}</span>,
@@ -56,22 +59,6 @@ export function MachineList({ clusterId, cloud, machines, drained, services, cha
       cardsBelow="md"
       spacing="xs"
     />
-  )
-}
-
-function Phase({ machine }: { readonly machine: MachineReport }) {
-  const { since, reason } = machine
-  return (
-    <div>
-      <Text size="sm" component="div">
-        {describePhase(machine)}, <AgeText at={since} />
-      </Text>
-      {reason !== undefined && (
-        <Text size="sm" c="dimmed" className="breakable">
-          {reason}
-        </Text>
-      )}
-    </div>
   )
 }
 

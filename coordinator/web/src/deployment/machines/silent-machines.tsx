@@ -4,7 +4,7 @@ import { IconAlertTriangle } from '@tabler/icons-react'
 import { useReplaceMachine } from '../../api/deployment-mutations.ts'
 import { Dialog } from '../../shell/dialog.tsx'
 import { TypedConfirmation } from '../../shell/typed-confirmation.tsx'
-import type { SilentMachine } from '../deployment-state.ts'
+import type { SilentMachine } from './silent-singletons.ts'
 
 interface SilentMachinesProps {
   readonly clusterId: string

@@ -15,6 +15,7 @@ import { SharedCluster } from '../../clusters/shared-cluster.tsx'
 import { DeprecationNote } from '../../market/deprecation-note.tsx'
 import { Page } from '../../shell/page.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
+import { ClusterStatusPanel } from '../../status/cluster-status-panel.tsx'
 
 /** `/clusters/$id` */
 export function ClusterPage() {
@@ -34,6 +35,7 @@ export function ClusterPage() {
         {({ value, etag }) =>
           isOwn ? (
             <Stack>
+              <ClusterStatusPanel clusterId={id} />
               <ClusterOrigin clusterId={id} />
               <DeprecationNote deprecation={value.deprecation} />
               <ClusterNotices cluster={value} />

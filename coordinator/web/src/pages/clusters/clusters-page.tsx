@@ -9,6 +9,7 @@ import { SharedClusters } from '../../clusters/shared-cluster-table.tsx'
 import { HelpLink } from '../../shell/help-link.tsx'
 import { Page } from '../../shell/page.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
+import { UnlessStale } from '../../status/unless-stale.tsx'
 
 /** `/clusters` */
 export function ClustersPage() {
@@ -29,7 +30,15 @@ export function ClustersPage() {
       }
     >
       <QueryView query={clusters} what="clusters">
-        {(all) => (all.length === 0 ? <NoClusters /> : <ClusterTable clusters={all} />)}
+        {(all) =>
+          all.length === 0 ? (
+            <NoClusters />
+          ) : (
+            <UnlessStale receivedAt={clusters.dataUpdatedAt}>
+              <ClusterTable clusters={all} />
+            </UnlessStale>
+          )
+        }
       </QueryView>
       <SharedClusters />
     </Page>

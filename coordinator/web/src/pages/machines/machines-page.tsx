@@ -32,7 +32,7 @@ export function MachinesPage() {
               paired.length + inClusters.length === 0 ? (
                 <NoMachines />
               ) : (
-                <MachineLists paired={paired} clusters={inClusters} />
+                <MachineLists receivedAt={clusters.dataUpdatedAt} paired={paired} clusters={inClusters} />
               )
             }
           </QueryView>

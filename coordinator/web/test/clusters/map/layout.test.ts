@@ -147,7 +147,7 @@ describe('many members', () => {
     expect(folded.boxes.filter(({ kind }) => kind === 'member')).toHaveLength(1)
     expect(boxOf(folded, 'group:north/worker')).toMatchObject({
       fold: 'folded',
-      counts: { alive: COLLAPSE_ABOVE, suspect: 1, gone: 0, left: 0 },
+      members: COLLAPSE_ABOVE + 1,
     })
     const opened = layOut(many, { opened: new Set(['group:north/worker']) })
     expect(opened.boxes.filter(({ kind }) => kind === 'member')).toHaveLength(COLLAPSE_ABOVE + 2)

@@ -1,11 +1,5 @@
 import { expect, test } from 'vitest'
-import {
-  countStatuses,
-  describeCounts,
-  findHolder,
-  matchesMember,
-  sortMembers,
-} from '../../../src/clusters/members/member-list.ts'
+import { findHolder, matchesMember, sortMembers } from '../../../src/clusters/members/member-list.ts'
 import { COORDINATOR, connected, memberAt } from '../sample-mesh.ts'
 
 const near = memberAt('cern', 'web', 0, {
@@ -18,11 +12,6 @@ const far = memberAt('torino', 'worker', 2, { status: 'gone', lastSeenAgoMs: 90_
 const silent = memberAt('cern', 'worker', 10, { status: 'suspect' })
 const all = [silent, far, near, COORDINATOR]
 const { lastSeenAgoMs: _, ...unheard } = silent
-
-test('statuses are counted, and those with no members are omitted', () => {
-  expect(describeCounts(countStatuses(all))).toBe('2 alive, 1 suspect, 1 gone')
-  expect(describeCounts(countStatuses([]))).toBe('no members')
-})
 
 test.each([
   ['', true],

@@ -1,0 +1,464 @@
+import { compareStrings } from '@muster/protocol/compare-strings.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { MINUTE_MS } from '@muster/protocol/time/units.ts'
+import type { ClusterMachine, ClusterStatus, ServiceCounts } from '@muster/protocol/wire/clusters/cluster-status.ts'
+import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import {
+  type DeployedCloud,
+  type Deployment,
+  MAX_REPORTED_MACHINES,
+} from '@muster/protocol/wire/clusters/deployments.ts'
+import type { CloudCondition, NextStep, State, Status, StatusSummary } from '@muster/protocol/wire/clusters/status.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { machinesInPhase } from '../definition/cloud-phase.ts'
+import { isSingletonService } from '../failover/singletons.ts'
+import {
+  type Assessment,
+  assess,
+  assessMachine,
+  assessManualMachine,
+  type ManualMachine,
+  PATIENCE_MS,
+} from './machine-status.ts'
+import { type NextSteps, nextStepsFor } from './next-steps.ts'
+import { countStates } from './state-counts.ts'
+
+/** Everything that is known about a cluster. */
+export interface StatusInput {
+  /** The cluster's name, as commands accept it. */
+  readonly name: string
+  /** The definition that is deployed, which may be older than the latest one. */
+  readonly definition: Pick<ClusterDefinition, 'services' | 'clouds'>
+  /** When the cluster was created. */
+  readonly createdAt: string
+  /** Undefined if the cluster was never deployed. */
+  readonly deployment: DeploymentFacts | undefined
+  readonly manualMachines?: readonly ManualMachine[]
+  /** True if a cloud agent computes the status for `--via`. */
+  readonly isVia?: boolean
+  /** Epoch milliseconds. */
+  readonly now: number
+}
+
+type DeploymentFacts = Pick<Deployment, 'revision' | 'state' | 'changedAt' | 'machines' | 'clouds' | 'isPaused'>
+
+type AssessedMachine = ClusterMachine & Pick<Assessment, 'outlook'>
+
+/** One thing that affects the cluster. Its state is what it makes of the cluster. */
+interface Finding extends Status {
+  /** `wait`: it may still resolve by itself. `give-up`: it needs the owner, whatever else is in progress. */
+  readonly advice: 'wait' | 'give-up' | 'none'
+}
+
+interface Facts extends StatusInput {
+  readonly steps: NextSteps
+  readonly machines: readonly AssessedMachine[]
+  readonly services: readonly ServiceCounts[]
+}
+
+/** Cluster states, worst first. */
+const SEVERITY: readonly State[] = [
+  'failed',
+  'unreachable',
+  'stopped',
+  'degraded',
+  'deleting',
+  'starting',
+  'draining',
+  'ready',
+]
+/** How long an online agent may take to pick up a revision before that is a problem. */
+const PICKUP_TIMEOUT_MS = 2 * MINUTE_MS
+const MAX_OTHER_PROBLEMS = 10
+const MAX_NAMED_MACHINES = 3
+
+/**
+ * Computes the status of a cluster and of each of its machines. The API, the pages, the CLI and the cloud agent all
+ * show this result and derive none of their own. The rules are documented in docs/reference/status.md.
+ */
+export function clusterStatus(input: StatusInput): ClusterStatus {
+  const { name, definition, isVia = false } = input
+  const steps = nextStepsFor({ name, isVia, hasSeveralClouds: definition.clouds.length > 1 })
+  const machines = assessMachines(input, steps)
+  const services = countServices(input, machines)
+  const facts = { ...input, steps, machines, services }
+  const findings = [...cloudFindings(facts), ...machineFindings(facts), ...missingFindings(facts)].toSorted(
+    (left, right) => SEVERITY.indexOf(left.state) - SEVERITY.indexOf(right.state),
+  )
+  const problems = findings.filter(({ state }) => SEVERITY.indexOf(state) <= SEVERITY.indexOf('degraded'))
+  const headline = headlineOf(facts, findings)
+  const advice = new Set(findings.map((finding) => finding.advice))
+  const otherProblems = [...problems.filter(({ reason }) => reason !== headline.reason), ...idleOfflineClouds(facts)]
+  return {
+    ...toStatus(headline),
+    counts: countStates(machines),
+    isSettled: input.deployment?.state !== 'ending' && (advice.has('give-up') || !advice.has('wait')),
+    otherProblems: otherProblems.slice(0, MAX_OTHER_PROBLEMS).map(toStatus),
+    services,
+    machines: machines.map(({ outlook: _outlook, ...machine }) => machine),
+  }
+}
+
+/** Reduces a cluster's status to what lists show. */
+export function summarizeStatus(status: ClusterStatus): StatusSummary {
+  return { ...toStatus(status), counts: status.counts }
+}
+
+function toStatus({ state, reason, since, nextSteps }: Status): Status {
+  return { state, reason, since, nextSteps }
+}
+
+function assessMachines(input: StatusInput, steps: NextSteps): readonly AssessedMachine[] {
+  const { definition, deployment, manualMachines = [], now } = input
+  const services = new Map(definition.services.map((service) => [service.name, service]))
+  const launched =
+    deployment?.clouds.flatMap((cloud) =>
+      cloud.machines.map((machine): AssessedMachine => {
+        const { service, slot, generation, addresses, peer } = machine
+        const defined = deployment.state === 'running' ? services.get(service) : undefined
+        return {
+          ...{ service, cloud: cloud.name, slot, generation, addresses, isManual: false },
+          ...withoutUndefined({ peer }),
+          ...assessMachine(machine, { service: defined, cloud, deployment, steps, now }),
+        }
+      }),
+    ) ?? []
+  const manual = manualMachines.map((machine): AssessedMachine => {
+    const { service, cloud, slot, generation, address, peer } = machine
+    return {
+      ...{ service, cloud, slot, generation, addresses: address === undefined ? [] : [address], isManual: true },
+      ...withoutUndefined({ peer }),
+      ...assessManualMachine(machine, services.get(service), steps),
+    }
+  })
+  return [...launched, ...manual].toSorted(
+    (left, right) =>
+      compareStrings(left.service, right.service) ||
+      left.slot - right.slot ||
+      compareStrings(left.cloud, right.cloud) ||
+      left.generation - right.generation,
+  )
+}
+
+function countServices({ definition, deployment }: StatusInput, machines: readonly AssessedMachine[]): ServiceCounts[] {
+  const byPlacement = Map.groupBy(machines, ({ service, cloud }) => `${service} ${cloud}`)
+  const planned = Map.groupBy(deployment?.machines ?? [], ({ service, cloud }) => `${service} ${cloud}`)
+  const clouds = new Map(deployment?.clouds.map((cloud) => [cloud.name, cloud]))
+  const desiredOf = (service: string, name: string) => {
+    if (deployment?.state !== 'running') return 0
+    const { phase, needed = [] } = clouds.get(name) ?? {}
+    const entries = planned.get(`${service} ${name}`) ?? []
+    const [entry] = phase === undefined ? entries : machinesInPhase(entries, definition.services, name, phase)
+    return (needed.find((item) => item.service === service) ?? entry)?.count ?? 0
+  }
+  const serviceNames = new Set([...definition.services.map(({ name }) => name), ...machines.map((one) => one.service)])
+  const cloudNames = new Set([...clouds.keys(), ...machines.map(({ cloud }) => cloud)])
+  return [...serviceNames].flatMap((service) =>
+    [...cloudNames].flatMap((cloud) => {
+      const here = byPlacement.get(`${service} ${cloud}`) ?? []
+      const desired = desiredOf(service, cloud) + here.filter(({ isManual }) => isManual).length
+      return desired + here.length === 0 ? [] : [{ service, cloud, desired, counts: countStates(here) }]
+    }),
+  )
+}
+
+/** Picks what the cluster's own status says. */
+function headlineOf(facts: Facts, findings: readonly Finding[]): Status {
+  const { deployment, machines, createdAt, steps } = facts
+  const [worst] = findings
+  if (deployment?.state === 'ending') {
+    if (worst !== undefined && worst.state !== 'ready' && worst.state !== 'starting') {
+      return worst.state === 'degraded' ? { ...worst, state: 'deleting' } : worst
+    }
+    const left = machines.filter(({ isManual }) => !isManual).length
+    const reason = left === 0 ? 'waiting for the clouds to confirm' : `${formatCount(left, 'machine')} left`
+    return assess('deleting', 'progress', reason, deployment.changedAt)
+  }
+  if (deployment?.state !== 'running' && !machines.some(({ isManual }) => isManual)) {
+    return stoppedStatus(deployment, createdAt)
+  }
+  if (worst !== undefined && worst.state !== 'ready') return worst
+  const ready = machines.filter(({ state }) => state === 'ready').length
+  const others = Object.entries(countStates(machines.filter(({ state }) => state !== 'ready')))
+  const isPaused = deployment?.isPaused === true
+  const reason = [
+    machines.length === 0 ? 'no machines are needed now' : `${formatCount(ready, 'machine')} ready`,
+    ...others.map(([state, count]) => `${count} ${state}`),
+    ...(isPaused ? ['but the cluster is paused and launches no machines'] : []),
+  ].join(', ')
+  const since = latest([deployment?.changedAt ?? createdAt, ...machines.map((machine) => machine.since)])
+  return assess('ready', 'fine', reason, since, ...(isPaused ? [steps.unpause()] : []))
+}
+
+function stoppedStatus(deployment: DeploymentFacts | undefined, createdAt: string): Status {
+  if (deployment === undefined) {
+    const text = 'Deploy it to your clouds, or authorize machines that you start yourself.'
+    return assess('stopped', 'fine', 'it has not been deployed', createdAt, { text })
+  }
+  const abandoned = deployment.clouds.filter(({ ending }) => ending === 'written-off').map(({ name }) => name)
+  if (abandoned.length === 0) {
+    const text = 'Deploy it again, or delete it.'
+    return assess('stopped', 'fine', 'all machines have been deleted', deployment.changedAt, { text })
+  }
+  const reason = `it was shut down, but machines may still be running in ${abandoned.join(', ')}`
+  return assess('stopped', 'fine', reason, deployment.changedAt, { text: 'Delete them at the provider.' })
+}
+
+/** The clouds that the cluster still depends on or waits for. */
+function activeClouds({ deployment }: Facts): readonly DeployedCloud[] {
+  if (deployment === undefined || deployment.state === 'ended') return []
+  return deployment.clouds.filter(({ ending }) => ending === undefined || ending === 'waiting')
+}
+
+/** Whether a cloud has or should have machines. If all clouds are offline, each of them matters. */
+function isInUse(cloud: DeployedCloud, facts: Facts): boolean {
+  const { deployment, services } = facts
+  return (
+    deployment?.state === 'ending' ||
+    services.some((entry) => entry.cloud === cloud.name) ||
+    activeClouds(facts).every(({ isOnline }) => !isOnline)
+  )
+}
+
+/** Whether a cloud's report is about the current revision. A cloud that is being left stays on its last one. */
+function isCurrent({ revision = 0, ending }: DeployedCloud, { deployment }: Facts): boolean {
+  return ending !== undefined || revision >= (deployment?.revision ?? 0)
+}
+
+/** Offline clouds without machines do not change the state, but the owner should know. */
+function idleOfflineClouds(facts: Facts): readonly Status[] {
+  return activeClouds(facts)
+    .filter((cloud) => !cloud.isOnline && !isInUse(cloud, facts))
+    .map((cloud) => {
+      const reason = `the agent of ${cloud.name} is offline, so no machines can launch there`
+      return assess('unreachable', 'fine', reason, cloud.seenAt ?? facts.createdAt, facts.steps.doctor(cloud.name))
+    })
+}
+
+function cloudFindings(facts: Facts): readonly Finding[] {
+  const { deployment, steps, now } = facts
+  if (deployment === undefined) return []
+  const { revision, changedAt } = deployment
+  return activeClouds(facts).flatMap((cloud): readonly Finding[] => {
+    const { name, problem } = cloud
+    if (!cloud.isOnline) return isInUse(cloud, facts) ? [offlineFinding(cloud, deployment, facts)] : []
+    const rejected = rejectedRevisionOf(cloud)
+    if (rejected !== undefined && rejected >= revision) {
+      const nextSteps = [{ text: 'Fix the cause, then deploy again.' }, steps.events()]
+      return [{ state: 'failed', reason: `${name}: ${problem}`, since: changedAt, nextSteps, advice: 'give-up' }]
+    }
+    if (isCurrent(cloud, facts)) return reportedFindings(cloud, deployment, facts)
+    if (!isInUse(cloud, facts)) return []
+    const reason = `the agent of ${name} has not picked up revision ${revision} yet`
+    const finding = { reason, since: changedAt, advice: 'wait' } as const
+    return now - Date.parse(changedAt) < PICKUP_TIMEOUT_MS
+      ? [{ ...finding, state: 'starting', nextSteps: [] }]
+      : [{ ...finding, state: 'degraded', nextSteps: [steps.doctor(name)] }]
+  })
+}
+
+/** What an agent reports about the current revision in its cloud as a whole. */
+function reportedFindings(
+  cloud: DeployedCloud,
+  { changedAt, isPaused }: DeploymentFacts,
+  { steps, now }: Facts,
+): readonly Finding[] {
+  const { name, problem, conditions = [], needed = [] } = cloud
+  const degraded = (reason: string, since: string, ...nextSteps: NextStep[]): Finding => ({
+    ...{ state: 'degraded', reason: `${name}: ${reason}`, since, nextSteps },
+    advice: 'none',
+  })
+  // The only other cause that suspends autoscaled launches is the budget.
+  const overBudget = isPaused === true ? undefined : needed.find((entry) => entry.blockedReason)?.blockedReason
+  const raiseBudget = { text: 'Raise the budget in the definition and deploy it, or wait for the next period.' }
+  const hasProblem = problem !== undefined && rejectedRevisionOf(cloud) === undefined
+  return [
+    ...conditions.map((condition) => ({
+      ...degraded(condition.message, condition.since, ...stepsOfCondition(condition, name, steps)),
+      // A queue is briefly unreadable while its head starts.
+      ...(condition.type === 'scaling-failed' ? { advice: adviceByAge(condition, now) } : {}),
+    })),
+    ...(hasProblem ? [degraded(problem, changedAt, steps.events())] : []),
+    ...(overBudget === undefined ? [] : [degraded(overBudget, changedAt, raiseBudget)]),
+  ]
+}
+
+/** The revision that a cloud's agent has rejected, if any. */
+function rejectedRevisionOf({ problem }: DeployedCloud): number | undefined {
+  const revision = problem?.match(/^Revision (\d+) was rejected/)?.[1]
+  return revision === undefined ? undefined : Number(revision)
+}
+
+function stepsOfCondition({ type }: CloudCondition, cloud: string, steps: NextSteps): readonly NextStep[] {
+  switch (type) {
+    case 'workers-blocked':
+      return [{ text: `Fix the cause, or remove ${cloud} from the definition.` }, steps.events()]
+    case 'scaling-failed':
+      return [steps.events()]
+    case 'refused':
+      return [{ text: `Request less, or ask the owner of ${cloud} to allow more.` }]
+  }
+}
+
+function offlineFinding(cloud: DeployedCloud, deployment: DeploymentFacts, facts: Facts): Finding {
+  const { definition, services, machines, steps } = facts
+  const { name, problem, seenAt } = cloud
+  const hosted = definition.services.filter(({ name: service }) =>
+    services.some((entry) => entry.service === service && entry.cloud === name),
+  )
+  const isEssential =
+    deployment.state === 'ending' ||
+    hosted.some(({ kind }) => kind === 'singleton') ||
+    !machines.some(({ state }) => state === 'ready')
+  const movable = definition.clouds.length > 1 ? hosted.filter(isSingletonService) : []
+  const count = cloud.machines.length
+  const unknown = count === 0 ? '' : `, so the state of ${formatCount(count, 'machine')} is unknown`
+  return {
+    state: isEssential ? 'unreachable' : 'degraded',
+    reason: `the agent of ${name} is offline${unknown}${problem === undefined ? '' : ` (${problem})`}`,
+    since: seenAt ?? deployment.changedAt,
+    nextSteps: [
+      steps.doctor(name),
+      ...(deployment.state === 'ending' ? [steps.forget(name)] : movable.map((one) => steps.declareLost(one.name))),
+    ],
+    advice: 'wait',
+  }
+}
+
+/** One finding for each group of machines of a service that are not ready for the same reason. */
+function machineFindings(facts: Facts): readonly Finding[] {
+  const { definition, deployment, machines, steps, now } = facts
+  const clouds = new Map(activeClouds(facts).map((cloud) => [cloud.name, cloud]))
+  const relevant = machines.filter(({ state, nextSteps, isManual, cloud, peer }) => {
+    // A machine that is stopped with nothing for its owner to do is not needed now.
+    if (state === 'ready' || (state === 'stopped' && nextSteps.length === 0)) return false
+    // An offline cloud has its own finding, and a deployment does not wait for manual machines to join.
+    if (!isManual) return clouds.get(cloud)?.isOnline === true
+    return deployment?.state === 'running' ? peer !== undefined : deployment?.state !== 'ending'
+  })
+  const working = new Set(machines.filter(({ state }) => state === 'ready').map(({ service }) => service))
+  const groups = Map.groupBy(relevant, ({ service, state, reason }) => `${service} ${state} ${reason}`)
+  const rank = ({ service }: AssessedMachine) => definition.services.findIndex(({ name }) => name === service)
+  return [...groups.values()]
+    .flatMap((group) => {
+      const [oldest] = group.toSorted((left, right) => Date.parse(left.since) - Date.parse(right.since))
+      return oldest === undefined ? [] : [{ group, oldest }]
+    })
+    .toSorted((left, right) => rank(left.oldest) - rank(right.oldest))
+    .map(({ group, oldest }): Finding => {
+      const service = definition.services.find(({ name }) => name === oldest.service)
+      const cloud = clouds.get(oldest.cloud)
+      const more = group.length > MAX_NAMED_MACHINES ? ` and ${group.length - MAX_NAMED_MACHINES} more` : ''
+      return {
+        ...toStatus(oldest),
+        state: effectOf(oldest, service, { isServiceUp: working.has(oldest.service), isAnyUp: working.size > 0 }),
+        reason: `${group.slice(0, MAX_NAMED_MACHINES).map(steps.nameOf).join(', ')}${more}: ${oldest.reason}`,
+        // The revision that the agent has yet to pick up may be the fix.
+        advice: cloud === undefined || isCurrent(cloud, facts) ? adviceFor(oldest, now) : 'wait',
+      }
+    })
+}
+
+/** The state that a machine which is not ready gives its cluster. */
+function effectOf(
+  { state, outlook }: AssessedMachine,
+  service: ClusterService | undefined,
+  { isServiceUp, isAnyUp }: { readonly isServiceUp: boolean; readonly isAnyUp: boolean },
+): State {
+  const isEssential = !isAnyUp || (!isServiceUp && service !== undefined && service.kind !== 'scalable')
+  switch (outlook) {
+    case 'progress':
+      // Machines come and go in a healthy cluster. One that is being removed takes nothing away from the others.
+      return state === 'starting' ? 'starting' : 'ready'
+    case 'fine':
+      return isEssential ? state : state === 'stopped' ? 'degraded' : 'ready'
+    case 'blocked':
+      return state === 'failed' && !isAnyUp ? 'failed' : 'degraded'
+    case 'fault':
+      return isEssential || (state === 'failed' && !isServiceUp) ? state : 'degraded'
+  }
+}
+
+function adviceFor(machine: AssessedMachine, now: number): Finding['advice'] {
+  const { state, outlook } = machine
+  if (state === 'failed') return 'give-up'
+  if (outlook === 'fault') return state === 'stopped' && machine.peer === undefined ? 'none' : adviceByAge(machine, now)
+  return outlook === 'fine' ? 'none' : 'wait'
+}
+
+function adviceByAge({ since }: Pick<Status, 'since'>, now: number): Finding['advice'] {
+  return now - Date.parse(since) < PATIENCE_MS ? 'wait' : 'give-up'
+}
+
+/** Services that have fewer or more machines than desired. */
+function missingFindings(facts: Facts): readonly Finding[] {
+  const { deployment, machines, services } = facts
+  if (deployment?.state !== 'running') return deployment?.state === 'ending' ? [] : unauthorizedServices(facts)
+  const staying = Map.groupBy(
+    machines.filter(({ state, outlook }) => state !== 'deleting' && (state !== 'draining' || outlook === 'fine')),
+    ({ service, cloud }) => `${service} ${cloud}`,
+  )
+  return services.flatMap(({ service, cloud: name, desired }): readonly Finding[] => {
+    const cloud = deployment.clouds.find((one) => one.name === name)
+    if (cloud?.isOnline !== true || !isCurrent(cloud, facts) || cloud.machines.length >= MAX_REPORTED_MACHINES)
+      return []
+    const present = staying.get(`${service} ${name}`) ?? []
+    const missing = desired - present.length
+    const since = latest([deployment.changedAt, ...cloud.machines.map((machine) => machine.since)])
+    if (missing <= 0) {
+      const hasSurplus = present.filter(({ state }) => state !== 'stopped').length > desired
+      const reason = `${service} is scaling down`
+      return hasSurplus ? [{ state: 'ready', reason, since, nextSteps: [], advice: 'wait' }] : []
+    }
+    return [shortageFinding({ service, cloud, missing, since }, facts)]
+  })
+}
+
+interface Shortage {
+  readonly service: string
+  readonly cloud: DeployedCloud
+  readonly missing: number
+  readonly since: string
+}
+
+function shortageFinding({ service, cloud, missing, since }: Shortage, { definition, services, steps, now }: Facts): Finding {
+  const subject = `${formatCount(missing, 'machine')} of ${service} in ${cloud.name}`
+  const { dependsOn = [] } = definition.services.find(({ name }) => name === service) ?? {}
+  const awaited = dependsOn.filter((name) =>
+    services.some((entry) => entry.service === name && (entry.counts.ready ?? 0) < entry.desired),
+  )
+  // The dependency has its own finding, which says whether waiting helps.
+  if (awaited.length > 0) {
+    const reason = `${subject} will launch when ${awaited.join(' and ')} ${awaited.length === 1 ? 'is' : 'are'} ready`
+    return { state: 'starting', reason, since, nextSteps: [], advice: 'none' }
+  }
+  const isExplained = cloud.problem !== undefined || (cloud.conditions ?? []).length > 0
+  const advice = isExplained ? 'none' : 'wait'
+  // The time at which the autoscaler raised a count is not known.
+  const isAutoscaled = cloud.needed?.some((entry) => entry.service === service) === true
+  if (isAutoscaled || now - Date.parse(since) < PATIENCE_MS) {
+    const reason = `${subject} ${missing === 1 ? 'has' : 'have'} not been requested yet`
+    return { state: 'starting', reason, since, nextSteps: [], advice }
+  }
+  const reason = `${subject} ${missing === 1 ? 'is' : 'are'} missing`
+  return { state: 'degraded', reason, since, nextSteps: [steps.explain(), steps.events()], advice }
+}
+
+/** Fixed services without any machine, in a cluster whose machines are all joined manually. */
+function unauthorizedServices({ definition, machines, createdAt, steps }: Facts): readonly Finding[] {
+  const cloud = machines.find(({ isManual }) => isManual)?.cloud
+  if (cloud === undefined) return []
+  return definition.services
+    .filter(({ name, kind }) => kind !== 'scalable' && !machines.some(({ service }) => service === name))
+    .map(({ name }) => ({
+      state: 'degraded',
+      reason: `${name} has no machine`,
+      since: createdAt,
+      nextSteps: [steps.authorize(name, cloud, 'Authorize a machine for it.')],
+      advice: 'none',
+    }))
+}
+
+function latest(times: readonly [string, ...string[]]): string {
+  return times.reduce((left, right) => (Date.parse(right) > Date.parse(left) ? right : left))
+}

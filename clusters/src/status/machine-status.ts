@@ -1,0 +1,284 @@
+import { MINUTE_MS } from '@muster/protocol/time/units.ts'
+import type { MemberStatus, MeshEndpoint } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
+import type { ClusterService, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Condition, NextStep, State, Status } from '@muster/protocol/wire/clusters/status.ts'
+import type { NextSteps } from './next-steps.ts'
+
+/**
+ * What a status means for the cluster.
+ * - `fine`: it is as its owner wants it
+ * - `progress`: Muster is working on it, and it ends by itself
+ * - `blocked`: Muster keeps trying, but something is in the way
+ * - `fault`: it is not working
+ */
+export type Outlook = 'fine' | 'progress' | 'blocked' | 'fault'
+
+/** A status with its outlook. */
+export interface Assessment extends Status {
+  readonly outlook: Outlook
+}
+
+/** The surroundings of a machine that a cloud agent reports. */
+export interface MachineInputs {
+  /** Undefined if the service has been removed, or the cluster is being deleted. */
+  readonly service: ClusterService | undefined
+  readonly cloud: DeployedCloud
+  readonly deployment: Pick<Deployment, 'state' | 'changedAt' | 'isPaused'>
+  readonly steps: NextSteps
+  /** Epoch milliseconds. */
+  readonly now: number
+}
+
+/** How long a problem may last before it is no longer expected to go away by itself. */
+export const PATIENCE_MS = 5 * MINUTE_MS
+
+/** How long a service may take to pass its probe once its context is applied. */
+const FIRST_PROBE_TIMEOUT_MS = MINUTE_MS
+
+/** Builds an assessment. */
+export function assess(
+  state: State,
+  outlook: Outlook,
+  reason: string,
+  since: string,
+  ...nextSteps: readonly NextStep[]
+): Assessment {
+  return { state, outlook, reason, since, nextSteps: [...nextSteps] }
+}
+
+/** Computes the status of a machine from its agent's report. The first rule that applies decides. */
+export function assessMachine(machine: MachineReport, inputs: MachineInputs): Assessment {
+  const { cloud, deployment, steps } = inputs
+  const reported =
+    assessDeletion(machine, inputs) ??
+    assessPower(machine, inputs) ??
+    assessDrain(machine, inputs) ??
+    assessLaunch(machine, inputs) ??
+    assessContext(machine, inputs) ??
+    assessHealth(machine, inputs)
+  const since = cloud.seenAt ?? deployment.changedAt
+  if (cloud.ending === 'written-off') {
+    const step = { text: 'If it is still running, delete it at the provider to stop paying for it.' }
+    return assess('unreachable', 'fine', 'its cloud was abandoned, so it may still be running', since, step)
+  }
+  if (cloud.isOnline) return reported
+  const reason = `the agent of ${cloud.name} is offline; last known state: ${reported.state}`
+  return assess('unreachable', 'fault', reason, since, steps.doctor(cloud.name))
+}
+
+function conditionOf({ conditions = [] }: MachineReport, ...types: readonly Condition['type'][]) {
+  return types.flatMap((type) => conditions.filter((condition) => condition.type === type))[0]
+}
+
+function assessDeletion(machine: MachineReport, { cloud, steps, now }: MachineInputs): Assessment | undefined {
+  if (machine.phase !== 'deleting') return undefined
+  const failing = conditionOf(machine, 'delete-failing')
+  if (failing === undefined) return assess('deleting', 'progress', machine.reason ?? 'no longer needed', machine.since)
+  const text = `Muster keeps retrying. Remove the cause at the provider, or delete the machine there, or ask the owner of ${cloud.name} to.`
+  const state = now - Date.parse(failing.since) < PATIENCE_MS ? 'deleting' : 'failed'
+  return assess(state, 'blocked', failing.message, failing.since, { text }, steps.events())
+}
+
+/** Machines that are off, on their way up or down, or out of reach. */
+function assessPower(machine: MachineReport, inputs: MachineInputs): Assessment | undefined {
+  const { cloud, service, steps } = inputs
+  const slot = { ...machine, cloud: cloud.name }
+  const remedies = machine.hasData === true ? [steps.restart(slot), steps.console(slot), steps.replace(slot)] : []
+  const { condition } = machine
+  if (condition !== undefined) {
+    const { type, since, message } = condition
+    const detail = message === undefined ? '' : `: ${message}`
+    if (type === 'stopping' || type === 'stopped') return assessStop(slot, condition, inputs)
+    if (type === 'error') return assess('failed', 'fault', `the cloud reports an error${detail}`, since, ...remedies)
+    if (type === 'silent') {
+      return assess('unreachable', 'fault', `it is running but does not respond${detail}`, since, ...remedies)
+    }
+    return message === undefined
+      ? assess('starting', 'progress', 'it is being restarted', since, steps.console(slot, 'Watch it boot.'))
+      : assess('stopped', 'fault', `the cloud refuses to start it${detail}`, since, ...remedies)
+  }
+  const poweredOff = conditionOf(machine, 'powered-off')
+  if (poweredOff !== undefined) {
+    const { message, since } = poweredOff
+    if (service?.vacuum === true) return assess('stopped', 'progress', 'it has finished and powered off', since)
+    if (machine.maintenance !== undefined) {
+      return assess('stopped', 'fine', 'it was drained and powered off', since, steps.resume(slot))
+    }
+    const text = 'Power it on at the provider, or wait for Muster to replace it.'
+    return assess('stopped', 'fault', message, since, { text })
+  }
+  const unreachable = conditionOf(machine, 'unreachable')
+  if (unreachable === undefined) return undefined
+  const nextSteps = remedies.length > 0 ? remedies : [steps.console(slot)]
+  return assess('unreachable', 'fault', unreachable.message, unreachable.since, ...nextSteps)
+}
+
+function assessStop(
+  slot: ClusterSlot,
+  { type, since, stopReason, message }: NonNullable<MachineReport['condition']>,
+  { steps }: MachineInputs,
+): Assessment {
+  const [cause, ...nextSteps] = ((): readonly [string, ...NextStep[]] => {
+    switch (stopReason) {
+      case 'owner':
+        return ['its owner stopped it', steps.start(slot)]
+      case 'cloud-owner':
+        return [`the owner of ${slot.cloud} stopped it`, { text: `Ask the owner of ${slot.cloud} to start it again.` }]
+      case 'expired':
+        return ['the cluster has expired', { text: 'Deploy the cluster with a later "endsAt".' }, steps.deleteData()]
+      case 'removed':
+        return [
+          'it is no longer part of the deployment',
+          { text: 'Add it to the definition again, and deploy that.' },
+          steps.replace(slot, 'Or delete it, which destroys the data on its disk.'),
+        ]
+      case 'unused':
+        return [`the cluster does not need ${slot.cloud} now`]
+      case undefined:
+        return ['it was drained and powered off', steps.resume(slot)]
+    }
+  })()
+  if (type === 'stopped') return assess('stopped', 'fine', `${cause}; its disk is kept`, since, ...nextSteps)
+  return message === undefined
+    ? assess('draining', 'progress', `it is powering off because ${cause}`, since)
+    : assess('degraded', 'blocked', `the cloud refuses to stop it: ${message}`, since, steps.events())
+}
+
+function assessDrain(machine: MachineReport, inputs: MachineInputs): Assessment | undefined {
+  const { service, cloud, deployment, steps } = inputs
+  const { phase, maintenance, since, changedAt = since, reason = 'no longer needed' } = machine
+  if (phase === 'draining') return assess('draining', 'progress', `finishing its work: ${reason}`, since)
+  if (deployment.state !== 'running') {
+    return assess('deleting', 'progress', 'the cluster is being deleted', deployment.changedAt)
+  }
+  if (service === undefined) return assess('draining', 'progress', 'its service was removed', deployment.changedAt)
+  if (maintenance === undefined) return undefined
+  const detail = maintenance === 'drained' ? 'has no work left' : 'is finishing its work'
+  const resume = steps.resume({ ...machine, cloud: cloud.name })
+  return assess('draining', 'fine', `it was drained by its owner and ${detail}`, changedAt, resume)
+}
+
+function assessLaunch(machine: MachineReport, { cloud, deployment, steps }: MachineInputs): Assessment | undefined {
+  const { phase, since, reason } = machine
+  if (phase === 'joined') return undefined
+  if (phase === 'booting') {
+    const watch = steps.console({ ...machine, cloud: cloud.name }, 'If this takes long, read its console.')
+    return assess('starting', 'progress', 'booting; it has not joined yet', since, watch)
+  }
+  if (phase !== 'pending') return assess('starting', 'progress', reason ?? 'the cloud is creating it', since)
+  if (deployment.isPaused === true) {
+    return assess('stopped', 'fault', 'not launched: the cluster is paused', since, steps.unpause())
+  }
+  const condition = conditionOf(machine, 'not-joining', 'launch-failed', 'launch-blocked')
+  if (condition === undefined) {
+    return assess('starting', 'progress', `waiting to launch${reason === undefined ? '' : `: ${reason}`}`, since)
+  }
+  const { type, message } = condition
+  if (type === 'launch-blocked') {
+    return assess('starting', 'blocked', `waiting to launch: ${message}`, condition.since, steps.explain())
+  }
+  if (type === 'launch-failed') {
+    const text = 'Fix the cause in the definition or at the provider, then deploy again.'
+    return assess('failed', 'fault', `cannot launch: ${message}`, condition.since, { text }, steps.doctor(cloud.name))
+  }
+  const events = steps.events(
+    'Read its last console lines. The image must run the Muster agent, and the machine must be able to reach the cloud agent.',
+  )
+  return assess('failed', 'fault', message, condition.since, events, steps.testBoot(cloud.name))
+}
+
+function assessContext(machine: MachineReport, { service, cloud, steps }: MachineInputs): Assessment | undefined {
+  if (service?.context === undefined) return undefined
+  const { context, since, changedAt = since } = machine
+  const desired = service.context.replace(/^.*\//, '')
+  const name = context && `${context.name}@${context.version}`
+  const isCurrent = [context?.name, name].includes(desired) && conditionOf(machine, 'context-outdated') === undefined
+  const slot = { ...machine, cloud: cloud.name }
+  if (!isCurrent || context?.state === 'applying') {
+    const reason = isCurrent ? `applying context ${name}` : `waiting for context ${desired}`
+    return assess(
+      'starting',
+      'progress',
+      reason,
+      changedAt,
+      steps.console(slot, 'If this takes long, read its console.'),
+    )
+  }
+  if (context?.state !== 'failed') return undefined
+  const failure = conditionOf(machine, 'context-failed') ?? { message: `context ${name} failed`, since: changedAt }
+  const step = steps.console(slot, 'Find the failing step on its console, then deploy a fixed context.')
+  return assess('failed', 'fault', failure.message, failure.since, step)
+}
+
+function assessHealth(machine: MachineReport, { service, cloud, steps, now }: MachineInputs): Assessment {
+  const { since, changedAt = since, context } = machine
+  const slot = { ...machine, cloud: cloud.name }
+  const pending = conditionOf(machine, 'probe-pending', 'queue-pending')
+  const timeoutMs = pending?.type === 'probe-pending' ? FIRST_PROBE_TIMEOUT_MS : PATIENCE_MS
+  const overdue = pending !== undefined && now - Date.parse(pending.since) >= timeoutMs ? pending : undefined
+  const fault = conditionOf(machine, 'dependency-unreachable', 'queue-unusable', 'probe-failing') ?? overdue
+  if (fault !== undefined) {
+    const text = `Check that the service is running, and that firewalls and routes let machines in ${cloud.name} reach that address and port.`
+    const nextSteps = [
+      ...(fault.type === 'dependency-unreachable' ? [{ text }] : []),
+      steps.console(slot),
+      ...(machine.hasData === true ? [steps.restart(slot)] : []),
+    ]
+    return assess('degraded', 'fault', fault.message, fault.since, ...nextSteps)
+  }
+  if (pending !== undefined) return assess('starting', 'progress', pending.message, pending.since)
+  const checks = [
+    context === undefined ? 'joined' : `context ${context.name}@${context.version} applied`,
+    ...(hasProbe(service) ? ['probe passing'] : []),
+  ]
+  return assess('ready', 'fine', checks.join(', '), changedAt)
+}
+
+/** Whether a service has a health probe. */
+export function hasProbe(service: Pick<ClusterService, 'provides'> | undefined): boolean {
+  return (service?.provides ?? []).some(({ probe }) => probe !== undefined)
+}
+
+/** A machine that was authorized manually, as the coordinator sees it. */
+export interface ManualMachine extends ClusterSlot {
+  /** Undefined until it has joined. */
+  readonly peer: string | undefined
+  /** `unknown`: the coordinator has no current view of it. */
+  readonly liveness: MemberStatus | 'unknown'
+  readonly isDraining: boolean
+  /** Result of its own probe, if it has announced one. */
+  readonly health: MeshEndpoint['health'] | undefined
+  readonly address: string | undefined
+  /** When it was authorized, connected or last seen, depending on its liveness. */
+  readonly since: string
+}
+
+/** Computes the status of a machine that no cloud agent manages. Nobody reports its context. */
+export function assessManualMachine(
+  machine: ManualMachine,
+  service: ClusterService | undefined,
+  steps: NextSteps,
+): Assessment {
+  const { peer, liveness, health, since } = machine
+  if (peer === undefined) {
+    const text = 'Boot a machine with its [muster] section in the user-data.'
+    return assess('starting', 'progress', 'it is authorized, but has not joined yet', since, { text })
+  }
+  if (liveness === 'unknown' || liveness === 'gone') {
+    const reason = liveness === 'gone' ? 'it does not respond' : 'the coordinator has no contact with it'
+    return assess('unreachable', 'fault', reason, since, steps.onMachine(), steps.revoke(peer))
+  }
+  if (liveness === 'left') {
+    return assess('stopped', 'fine', 'it has left the cluster', since, { text: 'Start it again.' }, steps.revoke(peer))
+  }
+  if (liveness === 'suspect') return assess('degraded', 'fault', 'it has missed heartbeats', since, steps.onMachine())
+  if (machine.isDraining) return assess('draining', 'fine', 'it accepts no new work', since)
+  if (health === 'failing') {
+    return assess('degraded', 'fault', 'its service is failing its probe', since, steps.onMachine())
+  }
+  if (!hasProbe(service)) return assess('ready', 'fine', 'joined manually', since)
+  return health === 'passing'
+    ? assess('ready', 'fine', 'joined manually, probe passing', since)
+    : assess('starting', 'progress', 'waiting for the first result of its probe', since)
+}

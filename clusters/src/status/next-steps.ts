@@ -1,0 +1,70 @@
+import type { ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { NextStep } from '@muster/protocol/wire/clusters/status.ts'
+import { machineName } from '../definition/slots.ts'
+
+/** How commands address a cluster and its machines. */
+export interface CommandTarget {
+  /** The cluster's name, as commands accept it. */
+  readonly name: string
+  /** If true, machine names need their cloud. */
+  readonly hasSeveralClouds: boolean
+  /** If true, the status was requested from a cloud agent, so the commands bypass the coordinator too. */
+  readonly isVia: boolean
+}
+
+type Machine = Pick<ClusterSlot, 'service' | 'cloud' | 'slot'>
+
+/** The next steps that a status can suggest for one cluster. */
+export type NextSteps = ReturnType<typeof nextStepsFor>
+
+/** Builds the next steps for a cluster. All names are DNS labels, so the commands need no quoting. */
+export function nextStepsFor({ name, hasSeveralClouds, isVia }: CommandTarget) {
+  const nameOf = (machine: Machine) => `${machineName(machine)}${hasSeveralClouds ? `@${machine.cloud}` : ''}`
+  const step = (text: string, verb: string, ...rest: readonly string[]): NextStep => ({
+    text,
+    command: ['muster cluster', verb, name, ...rest, ...(isVia ? ['--via'] : [])].join(' '),
+  })
+  const coordinatorStep = (text: string, verb: string, ...rest: readonly string[]): NextStep => ({
+    text,
+    command: ['muster cluster', verb, name, ...rest].join(' '),
+  })
+  return {
+    nameOf,
+    events: (text = 'See what happened.') => step(text, 'events'),
+    explain: (text = 'See what limits the cluster.') => step(text, 'explain'),
+    unpause: () => step('Let the cluster launch machines again.', 'unpause'),
+    console: (machine: Machine, text = 'Read its console.') => step(text, 'console', nameOf(machine)),
+    resume: (machine: Machine) => step('Let it accept work again.', 'resume', nameOf(machine)),
+    start: (machine: Machine) => step('Start it again.', 'start', nameOf(machine)),
+    restart: (machine: Machine) => step('Restart it. Its disk is kept.', 'restart', nameOf(machine)),
+    replace: (machine: Machine, text = 'Or replace it, which destroys the data on its disk.') =>
+      step(text, 'replace', nameOf(machine), '--delete-data'),
+    declareLost: (service: string) =>
+      step(
+        `If ${service} will never run there again, replace it in another cloud.`,
+        'replace',
+        service,
+        '--old-is-gone',
+      ),
+    deleteData: () => step('Or delete the cluster, which destroys its data.', 'delete', '--delete-data'),
+    forget: (cloud: string) =>
+      coordinatorStep(
+        'If the agent is gone for good, delete its machines at the provider and stop waiting for it.',
+        'delete',
+        '--forget',
+        cloud,
+      ),
+    authorize: (service: string, cloud: string, text: string) =>
+      coordinatorStep(text, 'authorize', '--service', service, '--cloud', cloud),
+    revoke: (peer: string) => coordinatorStep('If it is gone for good, remove it from the cluster.', 'revoke', peer),
+    doctor: (cloud: string): NextStep => ({
+      text: `Check the agent of ${cloud} on its host, or ask the cloud's owner to.`,
+      command: 'muster-cloud-agent doctor',
+    }),
+    testBoot: (cloud: string): NextStep => ({
+      text: `Boot a test machine from the host of the agent of ${cloud}.`,
+      command: 'muster-cloud-agent doctor --machine',
+    }),
+    onMachine: (): NextStep => ({ text: 'Check the agent on that machine.', command: 'muster-agent status' }),
+  }
+}

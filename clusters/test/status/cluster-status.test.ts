@@ -1,0 +1,288 @@
+import { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Condition } from '@muster/protocol/wire/clusters/status.ts'
+import { Value } from 'typebox/value'
+import { describe, expect, test } from 'vitest'
+import { clusterStatus, type StatusInput } from '../../src/status/cluster-status.ts'
+import type { ManualMachine } from '../../src/status/machine-status.ts'
+
+const AT = '2026-01-31T12:00:00Z'
+const LATER = '2026-01-31T12:00:10Z'
+const DEFINITION: ClusterDefinition = {
+  services: [
+    { name: 'head', kind: 'singleton', context: 'head@2' },
+    { name: 'worker', kind: 'scalable', dependsOn: ['head'] },
+  ],
+  clouds: [{ name: 'north' }, { name: 'south' }],
+}
+
+const machine = (service: string, slot: number, fields: Partial<MachineReport> = {}): MachineReport => ({
+  ...{ service, slot, generation: 1, since: AT, addresses: [], phase: 'joined' },
+  ...fields,
+})
+const context = (state: 'applying' | 'configured' | 'failed', version = 2) => ({
+  context: { name: 'head', version, state },
+})
+const head = (fields: Partial<MachineReport> = {}) => machine('head', 0, { ...context('configured'), ...fields })
+const worker = (fields: Partial<MachineReport> = {}) => machine('worker', 1, fields)
+const having = (type: Condition['type'], message = 'the details') => ({ conditions: [{ type, message, since: LATER }] })
+const WORKERS = [machine('worker', 0), worker()]
+const HEALTHY = [head(), ...WORKERS]
+
+interface Scene extends Partial<Omit<StatusInput, 'deployment'>> {
+  readonly north?: Partial<DeployedCloud>
+  readonly south?: Partial<DeployedCloud>
+  readonly deployment?: Partial<Deployment>
+  /** Time since `LATER`. */
+  readonly minutes?: number
+}
+
+/** The status of a cluster that should have a head and two workers in `north`. */
+function statusOf(machines: readonly MachineReport[], { north, south, deployment, minutes = 0, ...rest }: Scene = {}) {
+  const entry = { flavor: 'f', image: 'i', cloud: 'north' }
+  const cloud = { isOnline: true, seenAt: LATER, revision: 3 }
+  const status = clusterStatus({
+    ...{ name: 'lab', definition: DEFINITION, createdAt: AT, now: Date.parse(LATER) + minutes * 60_000 },
+    deployment: {
+      ...{ revision: 3, state: 'running', changedAt: AT },
+      machines: [
+        { service: 'head', count: 1, ...entry },
+        { service: 'worker', count: 2, ...entry },
+      ],
+      clouds: [
+        { name: 'north', ...cloud, machines: [...machines], ...north },
+        { name: 'south', ...cloud, machines: [], ...south },
+      ],
+      ...deployment,
+    },
+    ...rest,
+  })
+  expect(Value.Check(ClusterStatus, status)).toBe(true)
+  return status
+}
+
+const commandsOf = ({ nextSteps }: Pick<ClusterStatus, 'nextSteps'>) =>
+  nextSteps.flatMap(({ command }) => command ?? [])
+
+test('a cluster is ready when all desired machines are', () => {
+  expect(statusOf(HEALTHY)).toMatchObject({
+    ...{ state: 'ready', reason: '3 machines ready', since: AT, nextSteps: [], isSettled: true },
+    counts: { ready: 3 },
+    services: [
+      { service: 'head', cloud: 'north', desired: 1, counts: { ready: 1 } },
+      { service: 'worker', cloud: 'north', desired: 2, counts: { ready: 2 } },
+    ],
+  })
+})
+
+describe('a machine', () => {
+  const kept = (condition: NonNullable<MachineReport['condition']>) => ({ hasData: true, condition })
+  test.each<[string, Partial<MachineReport>, string, string, string?]>([
+    ['boots', { phase: 'booting' }, 'starting', 'starting', 'console'],
+    ['applies its context', context('applying'), 'starting', 'starting', 'console'],
+    ['still has the previous context', context('configured', 1), 'starting', 'starting', 'console'],
+    ['failed the previous context', { ...context('failed'), ...having('context-outdated') }, 'starting', 'starting'],
+    ['failed its context', context('failed'), 'failed', 'failed', 'console'],
+    ['has not passed its probe yet', having('probe-pending'), 'starting', 'starting'],
+    ['fails its probe', having('probe-failing'), 'degraded', 'degraded', 'console'],
+    ['does not respond', having('unreachable'), 'unreachable', 'unreachable', 'console'],
+    ['was powered off', having('powered-off'), 'stopped', 'stopped'],
+    ['cannot launch', { phase: 'pending', ...having('launch-failed') }, 'failed', 'failed'],
+    ['never joins', { phase: 'pending', ...having('not-joining') }, 'failed', 'failed', 'events'],
+    ['waits for quota', { phase: 'pending', ...having('launch-blocked') }, 'starting', 'degraded', 'explain'],
+    ['was drained', { maintenance: 'drained' }, 'draining', 'draining', 'resume'],
+    ['has data and is silent', kept({ type: 'silent', since: LATER }), 'unreachable', 'unreachable', 'restart'],
+    ['has data and an error', kept({ type: 'error', since: LATER }), 'failed', 'failed', 'restart'],
+    ['is restarting', kept({ type: 'restarting', since: LATER }), 'starting', 'starting', 'console'],
+    ['was stopped', kept({ type: 'stopped', stopReason: 'owner', since: LATER }), 'stopped', 'stopped', 'start'],
+  ])('that %s keeps its cluster from being ready', (_, fields, machineState, clusterState, verb) => {
+    const status = statusOf([head(fields), ...WORKERS])
+    expect([status.machines[0]?.state, status.state, status.counts.ready]).toEqual([machineState, clusterState, 2])
+    expect(status.reason).toBe(`head-0@north: ${status.machines[0]?.reason}`)
+    if (verb !== undefined) expect(commandsOf(status)[0]).toMatch(new RegExp(`^muster cluster ${verb} lab`))
+  })
+
+  test.each(['dependency-unreachable', 'queue-unusable', 'unreachable'] as const)(
+    'that is one of several workers and has the condition %s degrades the cluster',
+    (type) => {
+      const status = statusOf([head(), machine('worker', 0), worker(having(type, 'cannot reach head:6817'))])
+      expect(status).toMatchObject({
+        state: 'degraded',
+        reason: 'worker-1@north: cannot reach head:6817',
+        since: LATER,
+      })
+    },
+  )
+
+  test.each(['probe-pending', 'queue-pending'] as const)('is degraded if %s lasts too long', (type) => {
+    const machines = [head(), machine('worker', 0), worker(having(type))]
+    expect([statusOf(machines).state, statusOf(machines, { minutes: 5 }).state]).toEqual(['starting', 'degraded'])
+  })
+
+  test('that is drained or being removed leaves the cluster ready, but is not counted as ready', () => {
+    const drained = statusOf([head(), machine('worker', 0), worker({ maintenance: 'drained' })])
+    expect(drained).toMatchObject({ state: 'ready', reason: '2 machines ready, 1 draining', isSettled: true })
+    for (const extra of [machine('worker', 2, { phase: 'draining' }), machine('worker', 2), machine('old', 0)]) {
+      expect(statusOf([...HEALTHY, extra])).toMatchObject({ state: 'ready', isSettled: false })
+    }
+  })
+
+  test('that is missing is reported once it is overdue', () => {
+    const machines = [head(), worker()]
+    expect(statusOf(machines)).toMatchObject({ state: 'starting', isSettled: false })
+    expect(statusOf(machines, { minutes: 5 })).toMatchObject({
+      state: 'degraded',
+      reason: '1 machine of worker in north is missing',
+    })
+  })
+})
+
+describe('waiting is over', () => {
+  test('when a context fails, although the machines that depend on it never launch', () => {
+    expect(statusOf([head(context('failed'))])).toMatchObject({ state: 'failed', isSettled: true })
+  })
+
+  test('when a probe has failed for minutes', () => {
+    const machines = [head(having('probe-failing'))]
+    expect([statusOf(machines).isSettled, statusOf(machines, { minutes: 5 }).isSettled]).toEqual([false, true])
+  })
+
+  test('but not while the revision that may fix a failure is on its way', () => {
+    expect(statusOf([head(context('failed'))], { north: { revision: 2 } }).isSettled).toBe(false)
+  })
+})
+
+describe('a cloud', () => {
+  test('whose agent is offline has no ready machines', () => {
+    const status = statusOf(HEALTHY, { north: { isOnline: false } })
+    expect(status).toMatchObject({ state: 'unreachable', since: LATER, otherProblems: [] })
+    expect(status.counts).toEqual({ unreachable: 3 })
+    expect(status.machines[0]?.reason).toBe('the agent of north is offline; last known state: ready')
+    expect(commandsOf(status)).toEqual(['muster-cloud-agent doctor', 'muster cluster replace lab head --old-is-gone'])
+  })
+
+  test('without machines is mentioned when it is offline, but changes nothing', () => {
+    expect(statusOf(HEALTHY, { south: { isOnline: false, revision: 1 } })).toMatchObject({
+      ...{ state: 'ready', isSettled: true },
+      otherProblems: [{ reason: expect.stringContaining('the agent of south is offline') }],
+    })
+  })
+
+  test('that has not picked up the revision keeps the cluster from being ready', () => {
+    const north = { revision: 2 }
+    expect(statusOf(HEALTHY, { north })).toMatchObject({ state: 'starting', isSettled: false })
+    expect(statusOf(HEALTHY, { north, minutes: 2 })).toMatchObject({
+      state: 'degraded',
+      reason: 'the agent of north has not picked up revision 3 yet',
+    })
+  })
+
+  test('that rejects the revision fails the cluster, but an earlier rejection does not', () => {
+    const rejecting = (revision: number) =>
+      statusOf(HEALTHY, { north: { revision: 1, problem: `Revision ${revision} was rejected: it is not signed` } })
+    expect(rejecting(3)).toMatchObject({
+      state: 'failed',
+      reason: expect.stringContaining('not signed'),
+      isSettled: true,
+    })
+    expect(rejecting(2)).toMatchObject({ state: 'starting', isSettled: false })
+  })
+
+  test.each<[string, Partial<DeployedCloud>]>([
+    ['a problem', { problem: 'the cause' }],
+    ['no more workers', { conditions: [{ type: 'workers-blocked', message: 'the cause', since: AT }] }],
+    ['a spent budget', { needed: [{ service: 'worker', count: 2, why: [], blockedReason: 'the cause' }] }],
+  ])('with %s degrades the cluster', (_, north) => {
+    const status = statusOf(HEALTHY, { north })
+    expect(status).toMatchObject({ state: 'degraded', reason: 'north: the cause', isSettled: true })
+    expect(status.nextSteps).not.toEqual([])
+  })
+
+  test('needs its per-cloud services only while it is open', () => {
+    const definition = { ...DEFINITION, services: [{ name: 'proxy', kind: 'per-cloud', count: 2 } as const] }
+    const deployment = { machines: [{ service: 'proxy', cloud: 'south', count: 0, flavor: 'f', image: 'i' }] }
+    const desired = (state: 'closed' | 'open') =>
+      statusOf([], {
+        definition,
+        deployment,
+        south: { phase: { state, since: 0, failures: 0, why: '' } },
+      }).services.map((entry) => entry.desired)
+    expect([desired('closed'), desired('open')]).toEqual([[], [2]])
+  })
+})
+
+test('a paused cluster says so, and is degraded if that keeps machines from launching', () => {
+  const deployment = { isPaused: true }
+  const complete = statusOf(HEALTHY, { deployment })
+  const incomplete = statusOf([head(), machine('worker', 0), worker({ phase: 'pending' })], { deployment })
+  expect([complete.state, incomplete.state, incomplete.isSettled]).toEqual(['ready', 'degraded', true])
+  for (const status of [complete, incomplete]) {
+    expect([status.reason, commandsOf(status)]).toEqual([
+      expect.stringContaining('paused'),
+      ['muster cluster unpause lab'],
+    ])
+  }
+})
+
+test('commands bypass the coordinator if the status did', () => {
+  expect(commandsOf(statusOf([head(context('failed'))], { isVia: true }))).toEqual([
+    'muster cluster console lab head-0@north --via',
+  ])
+})
+
+describe('a cluster that is being deleted', () => {
+  const ending = { deployment: { state: 'ending' }, south: { ending: 'gone' } } as const
+  const north = { ending: 'waiting' } as const
+
+  test('counts its remaining machines', () => {
+    expect(statusOf(WORKERS, { ...ending, north })).toMatchObject({
+      ...{ state: 'deleting', reason: '2 machines left', counts: { deleting: 2 }, isSettled: false },
+      services: [{ desired: 0 }],
+    })
+  })
+
+  test('shows why the cloud refuses, and fails if that lasts', () => {
+    const machines = [worker({ phase: 'deleting', ...having('delete-failing', 'it is locked') })]
+    const reason = 'worker-1@north: it is locked'
+    expect(statusOf(machines, { ...ending, north })).toMatchObject({ state: 'deleting', reason })
+    expect(statusOf(machines, { ...ending, north, minutes: 180 })).toMatchObject({
+      state: 'failed',
+      reason,
+      since: LATER,
+    })
+  })
+
+  test('offers to stop waiting for an offline agent, and then remembers the abandoned machines', () => {
+    const offline = statusOf(WORKERS, { ...ending, north: { ...north, isOnline: false } })
+    expect(commandsOf(offline)).toContain('muster cluster delete lab --forget north')
+    const ended = statusOf(WORKERS, { deployment: { state: 'ended' }, north: { ending: 'written-off' } })
+    expect(ended).toMatchObject({ state: 'stopped', reason: expect.stringContaining('may still be running in north') })
+  })
+})
+
+describe('machines that are joined manually', () => {
+  const manual = (service: string, fields: Partial<ManualMachine> = {}): ManualMachine => ({
+    ...{ service, cloud: 'north', slot: 0, generation: 0, peer: `peer-of-${service}`, since: AT },
+    ...{ liveness: 'alive', isDraining: false, health: undefined, address: undefined, ...fields },
+  })
+  const statusWith = (...manualMachines: ManualMachine[]) =>
+    clusterStatus({ name: 'lab', definition: DEFINITION, createdAt: AT, deployment: undefined, manualMachines, now: 0 })
+
+  test.each<[Partial<ManualMachine>, string]>([
+    [{}, 'ready'],
+    [{ peer: undefined }, 'starting'],
+    [{ health: 'failing' }, 'degraded'],
+    [{ liveness: 'gone' }, 'unreachable'],
+    [{ liveness: 'unknown' }, 'unreachable'],
+    [{ liveness: 'left' }, 'stopped'],
+  ])('have a status: %j is %s', (fields, state) => {
+    const status = statusWith(manual('head', fields), manual('worker'))
+    expect([status.machines[0]?.state, status.state]).toEqual([state, state])
+  })
+
+  test('do not make a cluster ready that lacks a fixed service', () => {
+    expect(statusWith().state).toBe('stopped')
+    expect(statusWith(manual('worker'))).toMatchObject({ state: 'degraded', reason: 'head has no machine' })
+  })
+})

@@ -1,0 +1,54 @@
+import { ActionIcon, Code, CopyButton, Group, Stack, Text } from '@mantine/core'
+import { formatDuration } from '@muster/protocol/format/duration.ts'
+import type { NextStep, Status } from '@muster/protocol/wire/clusters/status.ts'
+import { IconCheck, IconCopy } from '@tabler/icons-react'
+import { describeTime } from '../shell/time/format-time.ts'
+import { useNow } from '../shell/time/use-now.ts'
+import { ClusterStateBadge } from './state-badge.tsx'
+
+interface StatusViewProps {
+  readonly status: Status
+  /** @default false */
+  readonly showsNextSteps?: boolean
+}
+
+/** Shows a status: its state, how long it has lasted, its reason and, on request, the next steps. */
+export function StatusView({ status: { state, since, reason, nextSteps }, showsNextSteps = false }: StatusViewProps) {
+  const now = useNow(5_000)
+  return (
+    <Stack gap={4} miw={0}>
+      <Group gap="xs" wrap="nowrap">
+        <ClusterStateBadge state={state} />
+        <Text component="time" dateTime={since} title={describeTime(since)} size="sm" c="dimmed" className="nowrap">
+          for {formatDuration(Math.max(0, now - Date.parse(since)))}
+        </Text>
+      </Group>
+      <Text size="sm" className="breakable">
+        {reason}
+      </Text>
+      {showsNextSteps && nextSteps.map((step) => <NextStepView key={step.text} step={step} />)}
+    </Stack>
+  )
+}
+
+function NextStepView({ step: { text, command } }: { readonly step: NextStep }) {
+  return (
+    <Group gap={6} style={{ rowGap: 0 }}>
+      <Text size="sm" c="dimmed" className="breakable">
+        {text}
+      </Text>
+      {command !== undefined && (
+        <Group gap={2} wrap="nowrap" miw={0}>
+          <Code className="breakable">{command}</Code>
+          <CopyButton value={command}>
+            {({ copied, copy }) => (
+              <ActionIcon variant="subtle" color="gray" onClick={copy} aria-label={`Copy ${command}`}>
+                {copied ? <IconCheck size={16} /> : <IconCopy size={16} />}
+              </ActionIcon>
+            )}
+          </CopyButton>
+        </Group>
+      )}
+    </Group>
+  )
+}

@@ -1,0 +1,54 @@
+import { type Static, Type } from 'typebox'
+import { ClusterId, ClusterSlot } from './clusters.ts'
+import { Deployment } from './deployments.ts'
+import { StateCounts, Status, StatusSummary } from './status.ts'
+
+/** A cluster machine, whether launched by an agent or joined manually. */
+export const ClusterMachine = Type.Object({
+  ...ClusterSlot.properties,
+  ...Status.properties,
+  /** True if it was authorized manually, so that no cloud agent manages it. */
+  isManual: Type.Boolean(),
+  /** Private addresses first, then public ones. */
+  addresses: Type.Array(Type.String()),
+  /** Absent until it has joined. */
+  peer: Type.Optional(Type.String()),
+})
+export type ClusterMachine = Static<typeof ClusterMachine>
+
+/** The desired and actual machines of one service in one cloud. */
+export const ServiceCounts = Type.Object({
+  service: Type.String(),
+  cloud: Type.String(),
+  /** Includes the machines that were authorized manually. */
+  desired: Type.Integer({ minimum: 0 }),
+  counts: StateCounts,
+})
+export type ServiceCounts = Static<typeof ServiceCounts>
+
+/** `GET /clusters/{id}/status`: the status of a cluster and of each of its machines. */
+export const ClusterStatus = Type.Object({
+  ...StatusSummary.properties,
+  /** True if there is no point in waiting: nothing is in progress, or something has failed that needs the owner. */
+  isSettled: Type.Boolean(),
+  /** What else is wrong besides `reason`, worst first. */
+  otherProblems: Type.Array(Status),
+  /** One entry per service and cloud with desired or existing machines, in definition order. */
+  services: Type.Array(ServiceCounts),
+  /** By service and slot. */
+  machines: Type.Array(ClusterMachine),
+})
+export type ClusterStatus = Static<typeof ClusterStatus>
+
+/** `GET /clusters/{id}/deployment`: a deployment, with the status computed from the same reports. */
+export const DeploymentWithStatus = Type.Object({ ...Deployment.properties, status: ClusterStatus })
+export type DeploymentWithStatus = Static<typeof DeploymentWithStatus>
+
+/** `GET /cluster-machines`: the status and the machines of one cluster. */
+export const ClusterMachines = Type.Object({
+  clusterId: ClusterId,
+  name: Type.String(),
+  status: StatusSummary,
+  machines: Type.Array(ClusterMachine),
+})
+export type ClusterMachines = Static<typeof ClusterMachines>
