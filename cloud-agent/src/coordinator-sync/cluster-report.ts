@@ -1,6 +1,10 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
-import { MAX_REPORTED_MACHINES, type MachineCondition, type MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import {
+  MAX_REPORTED_MACHINES,
+  type MachineCondition,
+  type MachineReport,
+} from '@muster/protocol/wire/clusters/deployments.ts'
 import { type Condition, MAX_CONDITIONS } from '@muster/protocol/wire/clusters/status.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'

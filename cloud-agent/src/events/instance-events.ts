@@ -6,7 +6,13 @@ import type { StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { MachineStatus } from '../assignments/machine-statuses.ts'
 import type { RecordChange } from '../lifecycle/agent-state.ts'
-import { type InstanceRecord, priceOf, type Termination, type TerminationReason, UNIDENTIFIED_SERVICE } from '../lifecycle/instance-record.ts'
+import {
+  type InstanceRecord,
+  priceOf,
+  type Termination,
+  type TerminationReason,
+  UNIDENTIFIED_SERVICE,
+} from '../lifecycle/instance-record.ts'
 
 const EXPECTED_REASONS: ReadonlySet<TerminationReason> = new Set([
   'scale-down',

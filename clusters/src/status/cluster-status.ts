@@ -421,7 +421,10 @@ interface Shortage {
   readonly since: string
 }
 
-function shortageFinding({ service, cloud, missing, since }: Shortage, { definition, services, steps, now }: Facts): Finding {
+function shortageFinding(
+  { service, cloud, missing, since }: Shortage,
+  { definition, services, steps, now }: Facts,
+): Finding {
   const subject = `${formatCount(missing, 'machine')} of ${service} in ${cloud.name}`
   const { dependsOn = [] } = definition.services.find(({ name }) => name === service) ?? {}
   const awaited = dependsOn.filter((name) =>

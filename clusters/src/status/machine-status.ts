@@ -135,7 +135,7 @@ function assessStop(
         ]
       case 'unused':
         return [`the cluster does not need ${slot.cloud} now`]
-      case undefined:
+      default:
         return ['it was drained and powered off', steps.resume(slot)]
     }
   })()
