@@ -14,6 +14,7 @@ export function memoryCloud() {
       images: [],
       quota: { instances: undefined, cpus: undefined, memoryMiB: undefined },
     }),
+    checkSettings: async () => [],
     async create(request) {
       created.push(request)
       const id = `vm of ${request.tags.name}`

@@ -168,7 +168,7 @@ function needsPublicContexts(name: string): boolean {
 }
 
 function needsConda(name: string): boolean {
-  return name.startsWith('tests/ready-contexts/apptainer') && !canUseConda()
+  return /^tests\/(ready-contexts\/apptainer|clouds\/drivers\/moto)/.test(name) && !canUseConda()
 }
 
 function explainNotRun(outcome: Outcome, missing: readonly NeededProgram[]): void {
@@ -182,7 +182,7 @@ function explainNotRun(outcome: Outcome, missing: readonly NeededProgram[]): voi
   }
   if (outcome.notRun.some(needsConda)) {
     console.log(
-      '  Apptainer tests: install micromamba (https://mamba.readthedocs.io), then run `npm run test:system -- apptainer`',
+      '  Apptainer and moto tests: install micromamba (https://mamba.readthedocs.io), then run `npm run test:system -- apptainer moto`',
     )
   }
   for (const { debianPackage, neededFor } of missing) {

@@ -5,15 +5,16 @@ import { cachedEntry } from '../machine-cache.ts'
 import { installFromConda } from './conda.ts'
 import { TREE_CACHE } from './debian-tree.ts'
 import { makeDebianTree } from './debootstrap.ts'
-import { RECIPES, readFixture, recipeDigest, type TreeRecipe } from './recipe.ts'
+import { ON_DEMAND_RECIPES, RECIPES, readFixture, recipeDigest, type TreeRecipe } from './recipe.ts'
 
 /**
  * Builds one tree unless it is cached: `flock LOCK node tests/trees/build-tree.ts NAME`. The caller must hold the lock;
  * see {@link debianTree}.
  */
 async function main(name: string | undefined): Promise<number> {
-  const recipe = RECIPES.find((candidate) => candidate.name === name)
-  if (recipe === undefined) return fail(`specify one of: ${RECIPES.map((one) => one.name).join(', ')}`)
+  const recipes = [...RECIPES, ...ON_DEMAND_RECIPES]
+  const recipe = recipes.find((candidate) => candidate.name === name)
+  if (recipe === undefined) return fail(`specify one of: ${recipes.map((one) => one.name).join(', ')}`)
   try {
     await cachedEntry(TREE_CACHE, { kind: recipe.name, digest: recipeDigest(recipe) }, async (draft) => {
       report(`building the Debian tree "${recipe.name}" in ${TREE_CACHE} (first run only; takes about a minute)`)

@@ -108,8 +108,29 @@ export const WITH_SERVICES: TreeRecipe = {
   files: MINIMAL.files.filter(({ path }) => !path.includes('squid')),
 }
 
-/** All recipes, in the order in which a test run needs them. */
+const NO_FIXTURES = { leaveOut: DOCUMENTS, directories: [], files: [], systemGroups: [], systemUsers: [] }
+
+/** Incus 6 from Debian 13. It has a tree of its own so that it shares no libraries with the host's LXD. */
+export const INCUS: TreeRecipe = {
+  ...NO_FIXTURES,
+  name: 'incus',
+  release: 'trixie',
+  packages: ['incus-base', 'incus-client', 'dnsmasq-base', 'nftables', 'iproute2', 'xz-utils'],
+}
+
+/** moto, an independent implementation of the EC2 API. */
+export const MOTO: TreeRecipe = {
+  ...NO_FIXTURES,
+  name: 'moto',
+  packages: ['iproute2'],
+  conda: { folder: '/opt/moto', packages: ['moto=5.1.22', 'flask', 'flask-cors'], links: {} },
+}
+
+/** The recipes that are built ahead, in the order in which a test run needs them. */
 export const RECIPES: readonly TreeRecipe[] = [MINIMAL, WITH_HTCONDOR, WITH_SERVICES, WITH_CLOUD_INIT, WITH_APPTAINER]
+
+/** The recipes that only one test needs, and builds when it runs. */
+export const ON_DEMAND_RECIPES: readonly TreeRecipe[] = [INCUS, MOTO]
 
 /** Text of a fixture. */
 export function readFixture(name: string): Buffer {

@@ -57,14 +57,14 @@ export interface CatalogPollerDeps {
   onChange(): void
 }
 
-/** Regular poll interval. It is long because clouds rate-limit requests and catalogs rarely change. */
-const POLL_INTERVAL_MS = 5 * 60_000
+/** Regular poll interval. Someone who has just imported an image waits this long before it can be deployed. */
+const POLL_INTERVAL_MS = 60_000
 /** Minimum interval between polls, even if `refresh` is called more often. */
 const MIN_INTERVAL_MS = 30_000
 const READ_TIMEOUT_MS = 120_000
 const JOURNAL_KEY = 'flavors'
 
-/** Creates the poller. It polls every few minutes, and sooner after errors and refresh requests. */
+/** Creates the poller. It polls every minute, and sooner after errors and refresh requests. */
 export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
   const { cloud, journal, clock, log } = deps
   const refreshRequested = createNotifier()

@@ -15,6 +15,8 @@ export interface Cloud {
   account(signal: AbortSignal): Promise<CloudAccount>
   /** Returns the available flavors and images, and the remaining quota. */
   catalog(signal: AbortSignal): Promise<CloudCatalog>
+  /** Compares the driver's settings with the account, without changing anything. Returns those that cannot work. */
+  checkSettings(signal: AbortSignal): Promise<readonly SettingProblem[]>
   /**
    * Creates and starts one instance. Resolves with its ID as soon as the cloud has assigned one.
    *
@@ -26,7 +28,7 @@ export interface Cloud {
   find(tags: InstanceTags, reservation: Reservation | undefined, signal: AbortSignal): Promise<readonly Instance[]>
   /**
    * Gets one instance by ID. Undefined means that the cloud confirms it does not exist; absence from a list never
-   * proves that.
+   * proves that, and neither does a 404 that a proxy may have sent.
    */
   get(id: string, signal: AbortSignal): Promise<Instance | undefined>
   /**
@@ -81,6 +83,14 @@ export interface CloudAccount {
   /** Account, project or tenant. */
   readonly id: string
   readonly region: string | undefined
+}
+
+/** A driver setting that cannot work in this account. */
+export interface SettingProblem {
+  /** The key in the configuration file. */
+  readonly setting: string
+  readonly message: string
+  readonly hint: string
 }
 
 /** Tags that tie a cloud resource to its instance record and agent. */
@@ -139,7 +149,7 @@ export interface Instance {
   /** Undefined if the instance never had Muster's tags, or they were removed. */
   readonly tags: InstanceTags | undefined
   readonly state: InstanceState
-  /** Why the instance failed or was terminated by the cloud. */
+  /** Why the instance failed, or why the cloud stopped or terminated it. */
   readonly failure: InstanceFailure | undefined
   /** True if the cloud itself has destroyed a `failed` instance and its disk, and shows it only to report why. */
   readonly isDestroyed?: boolean

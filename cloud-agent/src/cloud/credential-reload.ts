@@ -41,6 +41,7 @@ export async function withCredentialReload(open: () => Promise<Cloud>): Promise<
       return originalAccount
     },
     catalog: (signal) => call((cloud) => cloud.catalog(signal), signal),
+    checkSettings: (signal) => call((cloud) => cloud.checkSettings(signal), signal),
     create: (request, signal) => call((cloud) => cloud.create(request, signal), signal),
     find: (tags, reservation, signal) => call((cloud) => cloud.find(tags, reservation, signal), signal),
     get: (id, signal) => call((cloud) => cloud.get(id, signal), signal),
@@ -54,11 +55,33 @@ export async function withCredentialReload(open: () => Promise<Cloud>): Promise<
   }
 }
 
+/**
+ * Wraps a driver so that an instance counts as gone only in the account that it was created in. Every other account,
+ * project or region also reports that it does not exist, and settings and credentials can change at any time.
+ *
+ * @param recordedAccount - returns the account of the instances, or undefined if it is not known
+ */
+export function withAccountCheck(cloud: Cloud, recordedAccount: () => CloudAccount | undefined): Cloud {
+  return {
+    ...cloud,
+    async get(id, signal) {
+      const instance = await cloud.get(id, signal)
+      const expected = recordedAccount()
+      if (instance === undefined && expected !== undefined) requireSameAccount(expected, await cloud.account(signal))
+      return instance
+    },
+  }
+}
+
+function formatAccount({ id, region }: CloudAccount): string {
+  return region === undefined ? `account ${id}` : `account ${id} in ${region}`
+}
+
 function requireSameAccount(expected: CloudAccount, found: CloudAccount): void {
   if (found.id === expected.id && found.region === expected.region) return
   throw new CloudError(
     'auth',
-    `The new credentials belong to account ${found.id}, but the machines belong to account ${expected.id}`,
+    `The new credentials belong to ${formatAccount(found)}, but the machines belong to ${formatAccount(expected)}`,
     {
       hint: 'Use credentials for the original account. To use a different account, add it as a new cloud: muster cloud add.',
     },

@@ -44,9 +44,9 @@ export const DRIVERS: ReadonlyMap<string, Driver> = new Map([
     'ec2',
     driverOf(
       EC2_FIELDS,
-      async (settings, { clock }) => {
+      async (settings, context) => {
         const { openEc2Cloud } = await import('./ec2/ec2-cloud.ts')
-        return openEc2Cloud(settings, clock)
+        return openEc2Cloud(settings, context)
       },
       securityGroupNotice,
     ),

@@ -5,6 +5,7 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import type { Cloud, Reservation } from '../cloud/cloud.ts'
+import { withAccountCheck } from '../cloud/credential-reload.ts'
 import type { Journal } from '../journal/journal.ts'
 import { type AgentState, nextState, type RecordChange, type StateEvent } from '../lifecycle/agent-state.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
@@ -162,7 +163,8 @@ export function createReconciler(deps: ReconcilerDeps): Reconciler {
       async run({ signal, ready }) {
         const tasks = createTaskGroup(signal)
         const recordOf = (name: string) => state.records.get(name)
-        effectRunner = createEffectRunner({ ...deps, ...hooks, reserve, recordOf, dispatch }, tasks)
+        const cloud = withAccountCheck(deps.cloud, () => state.account)
+        effectRunner = createEffectRunner({ ...deps, ...hooks, cloud, reserve, recordOf, dispatch }, tasks)
         // A restart often follows a fix, so clear the backoffs that wait for an operator.
         advance({ type: 'retry-launches' })
         for (const name of state.records.keys()) {

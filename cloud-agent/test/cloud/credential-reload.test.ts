@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
+import { memoryCloud } from '../../simulator/memory-cloud.ts'
 import type { Cloud } from '../../src/cloud/cloud.ts'
 import { CloudError } from '../../src/cloud/cloud-error.ts'
-import { withCredentialReload } from '../../src/cloud/credential-reload.ts'
+import { withAccountCheck, withCredentialReload } from '../../src/cloud/credential-reload.ts'
 
 /** A cloud that accepts one password, and a credentials file that is correct, wrong or missing. */
 function lockedCloud() {
@@ -36,4 +37,12 @@ test('reloads the credentials file after an auth failure, but rejects credential
   await expect(account()).rejects.toThrow('The new credentials belong to account others')
   world.owner = 'us'
   expect([await account(), await account(), world.opened]).toEqual(['us', 'us', 4])
+})
+
+test('an instance counts as gone only in the account and region that it was created in', async () => {
+  const getIn = (id: string, region?: string) =>
+    withAccountCheck(memoryCloud().cloud, () => ({ id, region })).get('vm', AbortSignal.any([]))
+  expect(await getIn('tester')).toBeUndefined()
+  await expect(getIn('another')).rejects.toThrow('the machines belong to account another')
+  await expect(getIn('tester', 'west')).rejects.toThrow('the machines belong to account tester in west')
 })

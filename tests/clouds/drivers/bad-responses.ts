@@ -4,7 +4,7 @@ import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { until } from '../../until.ts'
 import type { Fault, PlayedServer } from '../fakes/fake-server.ts'
-import { newOrder } from './conformance.ts'
+import { deleted, newOrder } from './conformance.ts'
 
 /** Ways in which a paginated list can be broken. */
 export type ListFault = 'repeats its token' | 'never ends'
@@ -29,6 +29,7 @@ export interface BadCloud {
 }
 
 const BROKEN: readonly Fault[] = ['reset', 'status 503', 'web page', 'half', 'flood']
+const MISLEADING: readonly Fault[] = ['page 404', 'JSON 404', 'status 403', 'no body', 'empty object']
 const LATE_LISTS_MS = 240_000
 const LONG_MS = 300_000
 
@@ -58,8 +59,7 @@ export function describeBadResponses(name: string, start: () => Promise<BadCloud
       const id = await recover(order)
       expect(bad.server.machines().length).toBe(Math.max(before, 1))
       expect(bad.server.machines().map((one) => one.id)).toContain(id)
-      await cloud.delete(id, signal)
-      await until('it is gone', async () => ((await cloud.get(id, signal)) === undefined ? true : undefined))
+      await deleted(cloud, id, signal)
     }
 
     test.each(BROKEN)('creates a machine only once when the response is: %s', async (fault) => {
@@ -89,7 +89,16 @@ export function describeBadResponses(name: string, start: () => Promise<BadCloud
       const id = await cloud.create(newOrder(bad), signal)
       void bad.server.failNext(fault, bad.reading)
       await expect(cloud.get(id, signal)).rejects.toMatchObject({ name: 'CloudError', code: 'unavailable' })
-      await cloud.delete(id, signal)
+      await deleted(cloud, id, signal)
+    })
+
+    test.each(MISLEADING)('does not treat a machine as gone when the response is: %s', async (fault) => {
+      const id = await cloud.create(newOrder(bad), signal)
+      for (const read of [() => cloud.get(id, signal), () => cloud.list(signal)]) {
+        void bad.server.failNext(fault, bad.reading)
+        await expect(read()).rejects.toMatchObject({ name: 'CloudError' })
+      }
+      await deleted(cloud, id, signal)
     })
 
     test.each(['repeats its token', 'never ends'] as const)('aborts a list that %s', async (fault) => {
@@ -109,7 +118,7 @@ export function describeBadResponses(name: string, start: () => Promise<BadCloud
       expect(await cloud.get(id, signal)).toMatchObject({ id })
       bad.server.hide([])
       expect((await cloud.list(signal)).map((one) => one.id)).toContain(id)
-      await cloud.delete(id, signal)
+      await deleted(cloud, id, signal)
     })
 
     test('reports an exhausted quota as a failed machine until that machine is deleted', async () => {
@@ -120,8 +129,7 @@ export function describeBadResponses(name: string, start: () => Promise<BadCloud
         return instance?.state === 'failed' ? instance : undefined
       })
       expect(failed.failure?.code).toBe('quota')
-      await cloud.delete(id, signal)
-      await until('it is gone', async () => ((await cloud.get(id, signal)) === undefined ? true : undefined))
+      await deleted(cloud, id, signal)
       bad.server.limit(undefined)
     })
 

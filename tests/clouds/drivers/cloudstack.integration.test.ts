@@ -5,21 +5,27 @@ import { createCloudHttp } from '@muster/cloud-agent/http/cloud-http.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
-import { expect, test } from 'vitest'
-import { until } from '../../until.ts'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import {
   CLOUDSTACK_KEYS,
   type CloudstackServer,
   OFFERING,
   startCloudstackServer,
   TEMPLATE,
+  VOLATILE_OFFERING,
 } from '../fakes/cloudstack-server.ts'
 import { describeBadResponses } from './bad-responses.ts'
-import { describeCloud, newOrder } from './conformance.ts'
+import { describeCloud, newOrder, withSetting } from './conformance.ts'
+import { fakeHooks } from './fake-hooks.ts'
 
-function openCloud({ url }: CloudstackServer, { apikey, secretkey } = CLOUDSTACK_KEYS, clock: Clock = systemClock) {
-  const text = `endpoint = ${url}\ncredentials = /nowhere\nflavors = Small Instance 0.05`
-  const settings = decodeConfigText(text, 'cloudstack.conf', CLOUDSTACK_FIELDS)
+function openCloud(
+  { url }: CloudstackServer,
+  { apikey, secretkey } = CLOUDSTACK_KEYS,
+  clock: Clock = systemClock,
+  line = '',
+) {
+  const text = `endpoint = ${url}\ncredentials = /nowhere\nflavors = Small Instance 0.05\nsecurity_groups = open`
+  const settings = decodeConfigText(withSetting(text, line), 'cloudstack.conf', CLOUDSTACK_FIELDS)
   const readKey = async () => ({ apiKey: apikey, secretKey: new Secret(secretkey) })
   return createCloudstackCloud(createCloudstackClient(url, readKey, createCloudHttp({ clock }), clock), settings)
 }
@@ -37,9 +43,23 @@ describeCloud('CloudStack', async () => {
     leftovers: async () => server.machines().map(({ id }) => id),
     limitInstances: async (count) => server.limit(count),
     withWrongCredentials: openCloud(server, { ...CLOUDSTACK_KEYS, secretkey: 'wrong' }),
+    ...fakeHooks(server, ['Stopped'], /vm destroy is not permitted/),
+    mistakes: {
+      lines: [
+        'flavors = Smal Instance',
+        'flavors = Custom',
+        'networks = gone',
+        'public_networks = gone',
+        'security_groups = gone',
+        'guest_security_groups = closed',
+        'security_groups = closed',
+      ],
+      open: (line) => openCloud(server, CLOUDSTACK_KEYS, systemClock, line),
+    },
     faults: {
       dropNextResponse: () => void server.failNext('reset', /deployVirtualMachine/),
       delayLists: (ms) => server.delayLists(ms),
+      failDeletions: (id, deleteError) => void Object.assign(server.require(id), { deleteError }),
       pageSize: (count) => server.pageSize(count),
     },
     close: () => server.close(),
@@ -53,19 +73,68 @@ describeBadResponses('CloudStack', async () => {
   return { server, flavor: OFFERING, image: TEMPLATE, ...requests, refusedClocks: [10], open }
 })
 
-test('deletes a machine even if the account is not allowed to expunge', async () => {
-  const server = await startCloudstackServer()
-  try {
-    server.forbidExpunge()
-    const cloud = openCloud(server)
-    const signal = AbortSignal.timeout(300_000)
-    const order = newOrder({ flavor: OFFERING, image: TEMPLATE })
-    const id = await cloud.create(order, signal)
-    await cloud.delete(id, signal)
-    await until('it is gone', async () => ((await cloud.get(id, signal)) === undefined ? true : undefined))
+describe('the CloudStack driver', () => {
+  const signal = AbortSignal.timeout(300_000)
+  const start = async () => {
+    const server = await startCloudstackServer()
+    onTestFinished(() => server.close())
+    return { server, cloud: openCloud(server), order: newOrder({ flavor: OFFERING, image: TEMPLATE }) }
+  }
+
+  test('deletes a machine even if the job refuses to expunge it', async () => {
+    const { server, cloud, order } = await start()
+    await cloud.delete(await cloud.create(order, signal), signal)
+    expect(server.machines()).toEqual([])
     // The name is still taken but no machine has it, so the request cannot be treated as successful.
     await expect(cloud.create(order, signal)).rejects.toMatchObject({ code: 'conflict' })
-  } finally {
-    await server.close()
-  }
+  })
+
+  test('expunges a machine if the account may', async () => {
+    const { server, cloud, order } = await start()
+    server.allowExpunge()
+    const first = await cloud.create(order, signal)
+    await cloud.delete(first, signal)
+    expect(await cloud.create(order, signal)).not.toBe(first)
+  })
+
+  test('reports a new machine as starting, although CloudStack shows it as stopped', async () => {
+    const { server, cloud, order } = await start()
+    const id = await cloud.create(order, signal)
+    server.tick(-5_000)
+    expect(await cloud.get(id, signal)).toMatchObject({ state: 'starting' })
+  })
+
+  test('reports a deploy job that failed without starting its machine, in lists too', async () => {
+    const { server, cloud, order } = await start()
+    server.failDeploys('Unable to create a deployment for VM[User|i-2-3-VM]')
+    const id = await cloud.create(order, signal)
+    const failed = { id, state: 'failed', failure: { code: 'capacity' } }
+    expect([await cloud.get(id, signal), ...(await cloud.list(signal))]).toMatchObject([failed, failed])
+  })
+
+  test('reports a power action whose job fails', async () => {
+    const { server, cloud, order } = await start()
+    server.limit(0, true)
+    const id = await cloud.create(order, signal)
+    server.tick(60_000)
+    await expect(cloud.reboot(id, signal)).rejects.toThrow('is not running, unable to reboot it')
+  })
+
+  test('does not treat a machine as gone because its project is unknown, even if that error has status 200', async () => {
+    const { server, cloud, order } = await start()
+    const id = await cloud.create(order, signal)
+    const elsewhere = openCloud(server, CLOUDSTACK_KEYS, systemClock, 'project = gone')
+    await expect(elsewhere.get(id, signal)).rejects.toThrow('Invalid parameter projectid')
+    void server.failNext('status 200', /listVirtualMachines/)
+    await expect(elsewhere.get(id, signal)).rejects.toThrow('Invalid parameter projectid')
+    expect(await cloud.get('50000000-0000-4000-8000-999999999999', signal)).toBeUndefined()
+  })
+
+  test('rejects an offering that would erase a disk that must be kept', async () => {
+    const { server, cloud, order } = await start()
+    const volatile = { ...order, flavor: VOLATILE_OFFERING }
+    await expect(cloud.create({ ...volatile, keepsDisk: true }, signal)).rejects.toMatchObject({ code: 'invalid' })
+    expect(server.machines()).toEqual([])
+    await cloud.create(volatile, signal)
+  })
 })

@@ -1,8 +1,16 @@
 import { createHash, randomBytes } from 'node:crypto'
-import type { Cloud, CreateRequest, Instance, InstanceTags, Reservation } from '@muster/cloud-agent/cloud/cloud.ts'
+import type {
+  Cloud,
+  CreateRequest,
+  Instance,
+  InstanceState,
+  InstanceTags,
+  Reservation,
+} from '@muster/cloud-agent/cloud/cloud.ts'
+import { CloudError } from '@muster/cloud-agent/cloud/cloud-error.ts'
 import { instanceName } from '@muster/cloud-agent/cloud/instance-name.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test as vitestTest } from 'vitest'
 import { until } from '../../until.ts'
 
 /** A real or fake cloud to test a driver against, with hooks that only tests can use. */
@@ -19,6 +27,14 @@ export interface CloudBed {
   limitInstances(count: number | undefined): Promise<void>
   /** The same cloud with invalid credentials, or undefined if it uses no credentials. */
   readonly withWrongCredentials: Cloud | undefined
+  /** Returns a value that changes each time the instance boots. */
+  bootOf(id: string): Promise<unknown>
+  /** The ways in which an instance can stop without the driver, such as a guest's power-off or a pause. */
+  readonly interruptions: Readonly<Record<string, (id: string) => Promise<unknown>>>
+  /** A way to make the cloud refuse an instance's deletion, and what its message then contains. */
+  readonly protection?: { readonly message: RegExp; set(id: string, isProtected: boolean): Promise<unknown> }
+  /** Settings that cannot work in this cloud, each a line of the configuration file, and a driver that has one. */
+  readonly mistakes?: { readonly lines: readonly string[]; open(line: string): Cloud | Promise<Cloud> }
   /** Fault injection, available only for fake clouds. */
   readonly faults?: CloudFaults
   close(): Promise<void>
@@ -32,13 +48,28 @@ export interface CloudFaults {
   delayLists(ms: number): void
   /** Sets the number of entries per page. */
   pageSize(count: number): void
+  /** Makes an instance's deletions fail with this message after the cloud has accepted them. */
+  failDeletions?(id: string, message: string | undefined): void
 }
 
 const LIMIT = { timeout: 300_000 }
 
-/** The conformance suite for all drivers. Instances are created one at a time, because real clouds are slow. */
-export function describeCloud(name: string, open: () => Promise<CloudBed>): void {
+/**
+ * The conformance suite for all drivers. Instances are created one at a time, because real clouds are slow.
+ *
+ * @param deviations - by test name, how this server differs from the real cloud; those tests are skipped
+ */
+export function describeCloud(
+  name: string,
+  open: () => Promise<CloudBed>,
+  deviations: Readonly<Record<string, string>> = {},
+): void {
   describe(`the driver for ${name}`, LIMIT, () => {
+    const unusedDeviations = new Set(Object.keys(deviations))
+    const test = (title: string, run: () => Promise<void>) => {
+      if (unusedDeviations.delete(title)) vitestTest.skip(`${title} (${deviations[title]})`, run)
+      else vitestTest(title, run)
+    }
     let bed: CloudBed
     const signal = AbortSignal.timeout(15 * 60_000)
     beforeAll(async () => {
@@ -84,6 +115,7 @@ export function describeCloud(name: string, open: () => Promise<CloudBed>): void
     test('delete and release succeed for resources that are gone or never existed', async () => {
       const order = newOrder(bed)
       const id = await bed.cloud.create(order, signal)
+      await running(bed.cloud, id, signal)
       await bed.cloud.delete(id, signal)
       await bed.cloud.delete(id, signal)
       await until('it is gone', async () => isGone(bed.cloud, id, signal))
@@ -93,6 +125,107 @@ export function describeCloud(name: string, open: () => Promise<CloudBed>): void
       await bed.cloud.release(newTags(), undefined, signal)
       expect(await bed.cloud.find(newTags(), undefined, signal)).toEqual([])
       expect(await bed.leftovers()).toEqual([])
+    })
+
+    test('deletes an instance that is still starting', async () => {
+      const order = newOrder(bed)
+      await ended(bed.cloud, order, await bed.cloud.create(order, signal), signal)
+      expect(await bed.leftovers()).toEqual([])
+    })
+
+    test('stops, starts and reboots an instance, each idempotently, and deletes it while it is stopped', async () => {
+      const { cloud } = bed
+      const order = { ...newOrder(bed), keepsDisk: true }
+      const id = await cloud.create(order, signal)
+      await running(cloud, id, signal)
+      await cloud.start(id, signal)
+      for (const restart of ['start', 'reboot'] as const) {
+        await cloud.stop(id, signal)
+        await cloud.stop(id, signal)
+        await reaches('stopped', cloud, id, signal)
+        await cloud.stop(id, signal)
+        expect(await cloud.list(signal)).toMatchObject([{ id, state: 'stopped', tags: order.tags }])
+        await cloud[restart](id, signal)
+        await cloud.start(id, signal)
+        await running(cloud, id, signal)
+      }
+      expect(await bed.userDataOf(id)).toBe(order.userData.reveal())
+      await cloud.stop(id, signal)
+      await reaches('stopped', cloud, id, signal)
+      await ended(cloud, order, id, signal)
+      for (const action of ['start', 'stop', 'reboot'] as const) {
+        await expect(cloud[action](id, signal)).rejects.toMatchObject({ name: 'CloudError', code: 'invalid' })
+      }
+      expect(await bed.leftovers()).toEqual([])
+    })
+
+    test('boots a running instance again for a reboot, but not for a start', async () => {
+      const order = { ...newOrder(bed), keepsDisk: true }
+      const id = await bed.cloud.create(order, signal)
+      await running(bed.cloud, id, signal)
+      const first = await bed.bootOf(id)
+      await bed.cloud.start(id, signal)
+      expect(await bed.bootOf(id)).toEqual(first)
+      await bed.cloud.reboot(id, signal)
+      await running(bed.cloud, id, signal)
+      expect(await bed.bootOf(id)).not.toEqual(first)
+      await ended(bed.cloud, order, id, signal)
+    })
+
+    test('reports an instance that keeps its disk as stopped however it stops, and starts it again', async () => {
+      const order = { ...newOrder(bed), keepsDisk: true }
+      const id = await bed.cloud.create(order, signal)
+      for (const [how, interrupt] of Object.entries(bed.interruptions)) {
+        await running(bed.cloud, id, signal)
+        await interrupt(id)
+        await reaches('stopped', bed.cloud, id, signal)
+        expect(await bed.cloud.list(signal), how).toMatchObject([{ id, state: 'stopped' }])
+        await until(`a start after ${how}`, () => bed.cloud.start(id, signal).then(() => true, retryIfUnavailable))
+      }
+      await running(bed.cloud, id, signal)
+      await ended(bed.cloud, order, id, signal)
+    })
+
+    test("reports a refused deletion with the cloud's message, and completes it once the cause is gone", async () => {
+      const { cloud, protection } = bed
+      if (protection === undefined) return
+      const order = newOrder(bed)
+      const id = await cloud.create(order, signal)
+      await running(cloud, id, signal)
+      await protection.set(id, true)
+      const refusal = { name: 'CloudError', message: expect.stringMatching(protection.message) }
+      await expect(cloud.delete(id, signal)).rejects.toMatchObject(refusal)
+      await expect(cloud.delete(id, signal)).rejects.toMatchObject(refusal)
+      expect(await cloud.get(id, signal)).toMatchObject({ id })
+      await protection.set(id, false)
+      await ended(cloud, order, id, signal)
+      expect(await bed.leftovers()).toEqual([])
+    })
+
+    test("reports a deletion that fails after it was accepted, with the cloud's message", async () => {
+      const { cloud, faults } = bed
+      if (faults?.failDeletions === undefined) return
+      const order = newOrder(bed)
+      const id = await cloud.create(order, signal)
+      await running(cloud, id, signal)
+      faults.failDeletions(id, 'the storage is offline')
+      const deleteRepeatedly = async () => {
+        for (let attempt = 0; attempt < 5; attempt++) await cloud.delete(id, signal)
+      }
+      const failure = { name: 'CloudError', message: expect.stringContaining('the storage is offline') }
+      await expect(deleteRepeatedly()).rejects.toMatchObject(failure)
+      expect(await cloud.get(id, signal)).toMatchObject({ id })
+      faults.failDeletions(id, undefined)
+      await ended(cloud, order, id, signal)
+      expect(await bed.leftovers()).toEqual([])
+    })
+
+    test('accepts its settings, and names each one that cannot work', async () => {
+      expect(await bed.cloud.checkSettings(signal)).toEqual([])
+      for (const line of bed.mistakes?.lines ?? []) {
+        const problems = await (await bed.mistakes?.open(line))?.checkSettings(signal)
+        expect(problems, line).toMatchObject([{ setting: line.split(' ')[0], hint: expect.stringMatching(/\w/) }])
+      }
     })
 
     test('rejects a nonexistent image as invalid, without leaking user-data', async () => {
@@ -158,7 +291,14 @@ export function describeCloud(name: string, open: () => Promise<CloudBed>): void
       for (const [at, order] of orders.entries()) await ended(bed.cloud, order, ids[at] ?? '', signal)
       expect(await bed.leftovers()).toEqual([])
     })
+
+    if (unusedDeviations.size > 0) throw new Error(`There is no such test: ${[...unusedDeviations].join('; ')}`)
   })
+}
+
+/** Replaces or adds the setting in `line`. */
+export function withSetting(settings: string, line: string): string {
+  return [...settings.split('\n').filter((other) => other.split(' ')[0] !== line.split(' ')[0]), line].join('\n')
 }
 
 /** A create request that stores the driver's reservation. */
@@ -191,11 +331,25 @@ export function newOrder({ flavor, image }: Pick<CloudBed, 'flavor' | 'image'>, 
   }
 }
 
-function running(cloud: Cloud, id: string, signal: AbortSignal): Promise<Instance> {
+/** Waits until an instance runs and has an address. */
+export function running(cloud: Cloud, id: string, signal: AbortSignal): Promise<Instance> {
   return until('it runs', async () => {
     const instance = await cloud.get(id, signal)
     return instance?.state === 'running' && instance.addresses.length > 0 ? instance : undefined
   })
+}
+
+/** Waits for a state. On the way, the instance must never appear to be broken or gone. */
+function reaches(state: InstanceState, cloud: Cloud, id: string, signal: AbortSignal): Promise<Instance> {
+  return until(`it is ${state}`, async () => {
+    const instance = await cloud.get(id, signal)
+    expect(instance?.state ?? 'gone').not.toMatch(/gone|ending|failed/)
+    return instance?.state === state ? instance : undefined
+  })
+}
+
+function retryIfUnavailable(error: unknown): undefined {
+  if (!(error instanceof CloudError) || error.code !== 'unavailable') throw error
 }
 
 function found(cloud: Cloud, order: KeptOrder, signal: AbortSignal): Promise<readonly Instance[]> {
@@ -210,8 +364,12 @@ async function isGone(cloud: Cloud, id: string, signal: AbortSignal): Promise<tr
   return (await cloud.get(id, signal)) === undefined ? true : undefined
 }
 
+/** Repeats a deletion until the cloud confirms it, as the reconciler does. Some clouds refuse it during a boot. */
+export async function deleted(cloud: Cloud, id: string, signal: AbortSignal): Promise<void> {
+  await until('it is gone', () => cloud.delete(id, signal).then(() => isGone(cloud, id, signal), retryIfUnavailable))
+}
+
 async function ended(cloud: Cloud, order: KeptOrder, id: string, signal: AbortSignal): Promise<void> {
-  await cloud.delete(id, signal)
-  await until('it is gone', async () => isGone(cloud, id, signal))
+  await deleted(cloud, id, signal)
   await cloud.release(order.tags, order.kept(), signal)
 }

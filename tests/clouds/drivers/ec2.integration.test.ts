@@ -1,6 +1,9 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { createEc2Client } from '@muster/cloud-agent/drivers/ec2/ec2-client.ts'
-import { createEc2Cloud } from '@muster/cloud-agent/drivers/ec2/ec2-cloud.ts'
-import { EC2_FIELDS, type Ec2Settings } from '@muster/cloud-agent/drivers/ec2/ec2-settings.ts'
+import { createEc2Cloud, openEc2Cloud } from '@muster/cloud-agent/drivers/ec2/ec2-cloud.ts'
+import { EC2_FIELDS } from '@muster/cloud-agent/drivers/ec2/ec2-settings.ts'
 import { createCloudHttp } from '@muster/cloud-agent/http/cloud-http.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
@@ -9,18 +12,16 @@ import type { AwsKey } from '../fakes/aws-signature.ts'
 import { EC2_IMAGE, EC2_KEY, EC2_TYPE, type Ec2Server, startEc2Server } from '../fakes/ec2-server.ts'
 import { EC2_SPOT_PRICE } from '../fakes/ec2-spot.ts'
 import { describeBadResponses } from './bad-responses.ts'
-import { describeCloud, newOrder } from './conformance.ts'
+import { deleted, describeCloud, newOrder, running, withSetting } from './conformance.ts'
+import { fakeHooks } from './fake-hooks.ts'
 
-const SETTINGS: Ec2Settings = decodeConfigText(
-  `region = eu-west-1\nflavors = ${EC2_TYPE} 0.0208\nsubnet = subnet-1\nsecurity_groups = sg-1`,
-  'ec2.conf',
-  EC2_FIELDS,
-)
+const SETTINGS = `region = eu-west-1\nflavors = ${EC2_TYPE} 0.0208\nsubnet = subnet-1\nsecurity_groups = sg-1`
 
-async function openCloud({ url }: Ec2Server, { id, secret }: AwsKey = EC2_KEY, clock: Clock = systemClock) {
+async function openCloud({ url }: Ec2Server, { id, secret }: AwsKey = EC2_KEY, clock: Clock = systemClock, line = '') {
+  const settings = decodeConfigText(withSetting(SETTINGS, line), 'ec2.conf', EC2_FIELDS)
   const credentials = { accessKeyId: id, secretAccessKey: secret }
-  const access = { region: SETTINGS.region, endpoint: url, credentials, profile: undefined }
-  return createEc2Cloud(await createEc2Client(access, createCloudHttp({ clock }), clock), SETTINGS, clock)
+  const access = { region: settings.region, endpoint: url, credentials, profile: undefined }
+  return createEc2Cloud(await createEc2Client(access, createCloudHttp({ clock }), clock), settings, clock)
 }
 
 describeCloud('EC2', async () => {
@@ -36,6 +37,20 @@ describeCloud('EC2', async () => {
     leftovers: async () => server.machines().map(({ id }) => id),
     limitInstances: async (count) => server.limit(count),
     withWrongCredentials: await openCloud(server, { ...EC2_KEY, secret: 'wrong' }),
+    ...fakeHooks(server, [], /may not be terminated. Modify its 'disableApiTermination'/),
+    interruptions: { 'a power-off': async (id) => server.powerOff(id) },
+    mistakes: {
+      // Security group 2 belongs to another VPC, and 3 admits only SSH.
+      lines: [
+        'flavors = t3.small, t3.smal',
+        'subnet = subnet-9',
+        'security_groups = sg-9',
+        'guest_security_groups = sg-9',
+        'security_groups = sg-2',
+        'security_groups = sg-3',
+      ],
+      open: (line) => openCloud(server, EC2_KEY, systemClock, line),
+    },
     faults: {
       dropNextResponse: () => void server.failNext('reset', /RunInstances/),
       delayLists: (ms) => server.delayLists(ms),
@@ -43,6 +58,71 @@ describeCloud('EC2', async () => {
     },
     close: () => server.close(),
   }
+})
+
+describe('the EC2 driver', () => {
+  const signal = AbortSignal.timeout(300_000)
+  const start = async () => {
+    const server = await startEc2Server()
+    onTestFinished(() => server.close())
+    return { server, cloud: await openCloud(server), order: newOrder({ flavor: EC2_TYPE, image: EC2_IMAGE }) }
+  }
+
+  test('confirms the deletion of an instance that powered off and was forgotten while the agent was away', async () => {
+    const { server, cloud, order } = await start()
+    const id = await cloud.create(order, signal)
+    server.powerOff(id)
+    server.tick(12 * 3_600_000)
+    const restarted = await openCloud(server)
+    await restarted.delete(id, signal)
+    expect(await restarted.get(id, signal)).toBeUndefined()
+  })
+
+  test('treats a new instance that EC2 does not know yet neither as gone nor as deleted', async () => {
+    const { server, cloud, order } = await start()
+    server.delayIds(60_000)
+    const id = await cloud.create(order, signal)
+    expect(await cloud.get(id, signal)).toMatchObject({ id, state: 'starting' })
+    await expect(cloud.delete(id, signal)).rejects.toMatchObject({ code: 'unavailable' })
+    await deleted(cloud, id, signal)
+    expect(server.machines()).toEqual([])
+  })
+
+  test('reports an error that has status 200', async () => {
+    const { server, cloud, order } = await start()
+    const id = await cloud.create(order, signal)
+    await running(cloud, id, signal)
+    server.require(id).isProtected = true
+    void server.failNext('status 200', /TerminateInstances/)
+    const refusal = { code: 'denied', hint: expect.stringContaining('protection') }
+    await expect(cloud.delete(id, signal)).rejects.toMatchObject(refusal)
+  })
+
+  test('never launches a machine that keeps its disk as a spot instance', async () => {
+    const { server, cloud, order } = await start()
+    await expect(cloud.create({ ...order, isSpot: true, keepsDisk: true }, signal)).rejects.toMatchObject({
+      code: 'invalid',
+    })
+    expect(server.machines()).toEqual([])
+  })
+
+  test('signs with the configured profile, and never falls back to another', async () => {
+    const { server } = await start()
+    const folder = mkdtempSync(join(tmpdir(), 'muster-aws-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const path = join(folder, 'credentials')
+    const keys = (id: string, secret: string) => `aws_access_key_id = ${id}\naws_secret_access_key = ${secret}`
+    writeFileSync(path, `[default]\n${keys('a', 'b')}\n[research]\n${keys(EC2_KEY.id, EC2_KEY.secret)}`, {
+      mode: 0o600,
+    })
+    const open = (lines: string) => {
+      const settings = decodeConfigText(`${SETTINGS}\nendpoint = ${server.url}\n${lines}`, 'ec2.conf', EC2_FIELDS)
+      return openEc2Cloud(settings, { clock: systemClock, environment: { HOME: folder } })
+    }
+    expect(await (await open(`credentials = ${path}\nprofile = research`)).list(signal)).toEqual([])
+    await expect(open(`credentials = ${path}\nprofile = reserch`)).rejects.toThrow('has no profile reserch')
+    await expect(open('profile = reserch')).rejects.toThrow('Profile reserch was not found')
+  })
 })
 
 describe('EC2 spot instances', () => {

@@ -15,6 +15,7 @@ import {
 } from '../fakes/opennebula-server.ts'
 import { describeBadResponses } from './bad-responses.ts'
 import { describeCloud, newOrder } from './conformance.ts'
+import { fakeHooks } from './fake-hooks.ts'
 
 const FLAVOR = '1x2048'
 
@@ -40,9 +41,15 @@ describeCloud('OpenNebula', async () => {
     leftovers: async () => server.machines().map(({ id }) => id),
     limitInstances: async (count) => server.limit(count),
     withWrongCredentials: openCloud(server, 'alice:wrong'),
+    ...fakeHooks(server, ['POWEROFF', 'SUSPENDED', 'STOPPED', 'UNDEPLOYED'], /is locked/),
+    mistakes: {
+      lines: ['network = 5', 'public_network = 5'],
+      open: (line) => openCloud(server, OPENNEBULA_SESSION, systemClock, line),
+    },
     faults: {
       dropNextResponse: () => void server.failNext('reset', /instantiate/),
       delayLists: (ms) => server.delayLists(ms),
+      failDeletions: (id, deleteError) => void Object.assign(server.require(id), { deleteError }),
       pageSize: (count) => server.pageSize(count),
     },
     close: () => server.close(),
@@ -76,6 +83,19 @@ test('lists machines on a server that is too old for the extended list', async (
   expect(await cloud.list(AbortSignal.timeout(300_000))).toMatchObject([{ id, tags: order.tags }])
 })
 
+test("reports the cloud's default quota, and its reason for refusing to terminate a booting machine", async () => {
+  const server = await startOpennebulaServer()
+  onTestFinished(() => server.close())
+  const cloud = openCloud(server)
+  const signal = AbortSignal.timeout(300_000)
+  expect((await cloud.catalog(signal)).quota.instances).toBe(10)
+  const id = await cloud.create(newOrder({ flavor: FLAVOR, image: OPENNEBULA_TEMPLATE }), signal)
+  server.tick(-5_000)
+  const message = expect.stringContaining('not available for state PROLOG')
+  await expect(cloud.delete(id, signal)).rejects.toMatchObject({ code: 'unavailable', message })
+  await expect(cloud.delete('', signal)).rejects.toMatchObject({ code: 'invalid' })
+})
+
 const PYTHON = `
 import sys, xmlrpc.client as rpc
 url, session = sys.argv[1:]
@@ -89,7 +109,7 @@ assert ok and isinstance(vm, int)
 ok, pool, code = one.vmpool.infoextended(session, -3, 0, -10, -1)
 assert ok and '<ID>%d</ID>' % vm in pool and 'abc' in pool
 assert one.vm.action(session, 'terminate-hard', vm)[:2] == [True, vm]
-while one.vm.info(session, vm)[0]: pass
+while '<STATE>6</STATE>' not in one.vm.info(session, vm)[1]: pass
 for wrong in (lambda: one.vm.explode(session, vm), lambda: one.vm.info(session, 'seven'), lambda: one.vm.info(session)):
     try: wrong()
     except rpc.Fault as fault: assert fault.faultCode in (-506, -501), fault

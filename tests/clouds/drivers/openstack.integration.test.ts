@@ -18,7 +18,8 @@ import {
   startOpenstackServer,
 } from '../fakes/openstack-server.ts'
 import { describeBadResponses } from './bad-responses.ts'
-import { describeCloud, newOrder } from './conformance.ts'
+import { deleted, describeCloud, newOrder, running } from './conformance.ts'
+import { fakeHooks } from './fake-hooks.ts'
 
 const MACHINE = { flavor: OPENSTACK_FLAVOR, image: OPENSTACK_IMAGE }
 const signal = AbortSignal.timeout(600_000)
@@ -31,8 +32,8 @@ function credentialVariables({ url }: OpenstackServer, secret = OPENSTACK_CREDEN
   }
 }
 
-function openCloud(variables: OpenstackVariables, clock: Clock = systemClock) {
-  const settings = decodeConfigText('', 'openstack.conf', OPENSTACK_FIELDS)
+function openCloud(variables: OpenstackVariables, clock: Clock = systemClock, text = '') {
+  const settings = decodeConfigText(text, 'openstack.conf', OPENSTACK_FIELDS)
   return createOpenstackCloud(credentialsFrom(variables, 'the test'), settings, createCloudHttp({ clock }))
 }
 
@@ -45,9 +46,23 @@ describeCloud('OpenStack', async () => {
     leftovers: async () => [...server.machines().map(({ id }) => id), ...server.networkParts()],
     limitInstances: async (count) => server.limit(count),
     withWrongCredentials: openCloud(credentialVariables(server, 'wrong')),
+    ...fakeHooks(server, ['SHUTOFF', 'PAUSED', 'SUSPENDED', 'SHELVED', 'SHELVED_OFFLOADED'], /is locked/),
+    mistakes: {
+      // The network `outside` has no subnet.
+      lines: [
+        'network = gone',
+        'network = outside',
+        'public_network = inside',
+        'security_groups = gone',
+        'guest_security_groups = ssh',
+        'security_groups = ssh',
+      ],
+      open: (line) => openCloud(credentialVariables(server), systemClock, line),
+    },
     faults: {
       dropNextResponse: () => void server.failNext('reset', /compute\/v2.1\/servers$/),
       delayLists: (ms) => server.delayLists(ms),
+      failDeletions: (id, deleteError) => void Object.assign(server.require(id), { deleteError }),
       pageSize: (count) => server.pageSize(count),
     },
     close: () => server.close(),
@@ -106,6 +121,40 @@ describe('the OpenStack driver', () => {
     await until('it is gone', async () => ((await cloud.get(id, signal)) === undefined ? true : undefined))
     await cloud.release(order.tags, undefined, signal)
     expect(server.networkParts()).toEqual([])
+  })
+
+  test('deletes the port and floating IP of an orphan, for which nobody calls release', async () => {
+    const { server, cloud } = await start()
+    const kept = newOrder(MACHINE)
+    await cloud.create(kept, signal)
+    await deleted(cloud, await cloud.create({ ...newOrder(MACHINE), isPublic: true }, signal), signal)
+    expect(server.networkParts()).toEqual([kept.tags.name])
+  })
+
+  test('does not treat a port as deleted when a proxy responds with 404', async () => {
+    const { server, cloud } = await start()
+    const order = newOrder(MACHINE)
+    await cloud.create(order, signal)
+    for (const request of [/ports\?name/, /floatingips\?/, /ports\/0/]) {
+      void server.failNext('page 404', request)
+      await expect(cloud.release(order.tags, undefined, signal)).rejects.toMatchObject({ code: 'unavailable' })
+    }
+  })
+
+  test('force-deletes a server that the cloud deletes only softly', async () => {
+    const { server, cloud } = await start()
+    server.deleteSoftly()
+    await deleted(cloud, await cloud.create(newOrder(MACHINE), signal), signal)
+    expect(server.machines()).toEqual([])
+  })
+
+  test('recovers a server from the error state with a hard reboot', async () => {
+    const { server, cloud } = await start()
+    const id = await cloud.create(newOrder(MACHINE), signal)
+    Object.assign(server.require(id), { removedAt: Number.NEGATIVE_INFINITY, failedDeletion: 'the host crashed' })
+    expect(await cloud.get(id, signal)).toMatchObject({ state: 'failed' })
+    await cloud.reboot(id, signal)
+    await running(cloud, id, signal)
   })
 
   test("deletes a machine's port in a cloud without floating IPs", async () => {

@@ -17,8 +17,12 @@ describeCloud('local processes', async () => {
   let cloud = createProcessCloud(settings, systemClock)
   // The limit can change while machines exist.
   const current: Cloud = new Proxy(cloud, { get: (_, key) => Reflect.get(cloud, key) })
+  const processOf = (id: string) =>
+    (JSON.parse(readFileSync(join(folder, id, 'instance.json'), 'utf8')) as { process: ProcessIdentity }).process
   return {
     cloud: current,
+    bootOf: async (id) => processOf(id),
+    interruptions: { 'a power-off': async (id) => process.kill(processOf(id).pid, 'SIGKILL') },
     flavor: 'process',
     image: 'this-computer',
     userDataOf: async (id) => readFileSync(join(folder, id, 'root/var/lib/cloud/instance/user-data.txt'), 'utf8'),

@@ -8,6 +8,24 @@ export const OFFERING = '10000000-0000-4000-8000-000000000001'
 export const TEMPLATE = '20000000-0000-4000-8000-000000000001'
 const ZONE = '30000000-0000-4000-8000-000000000001'
 const ACCOUNT = '40000000-0000-4000-8000-000000000001'
+export const VOLATILE_OFFERING = '10000000-0000-4000-8000-000000000002'
+const NETWORK = '70000000-0000-4000-8000-000000000001'
+
+const OFFERINGS = [
+  { id: OFFERING, name: 'Small Instance', cpunumber: 1, cpuspeed: 2000, memory: 1024, isvolatile: false },
+  { id: VOLATILE_OFFERING, name: 'Kiosk', cpunumber: 1, cpuspeed: 2000, memory: 1024, isvolatile: true },
+  { id: ACCOUNT, name: 'Custom', iscustomized: true },
+]
+const SECURITY_GROUPS = [
+  {
+    id: 'open',
+    name: 'cluster',
+    ingressrule: [{ protocol: 'tcp', startport: 1, endport: 65_535, securitygroupname: 'cluster' }],
+  },
+  { id: 'closed', name: 'default', ingressrule: [], egressrule: [] },
+]
+/** How long a new machine is `Stopped`. */
+const NEW_MS = 5_000
 
 type Parameters = ReadonlyMap<string, string>
 
@@ -20,11 +38,20 @@ export interface CloudstackOrder {
 type Machines = PlayedMachines<CloudstackOrder>
 type Machine = PlayedMachine<CloudstackOrder>
 
-/** A fake CloudStack API with one account in one zone. */
+/**
+ * A fake CloudStack API with one account in one zone. Sources, in apache/cloudstack:
+ * - `ApiAsyncJobDispatcher.java`: an asynchronous command returns a job ID, and an exception fails only the job, with
+ *   code 530 unless it names another
+ * - `UserVmManagerImpl.java` (`destroyVm`, `rebootVirtualMachine`): the checks and their messages
+ * - `VirtualMachine.java` (`State`): a new machine is `Stopped` until its job starts it
+ * - pull request 5183: a user no longer sees a destroyed machine
+ */
 export type CloudstackServer = PlayedServer &
   Machines & {
-    /** Forbids expunging: deleted machines are hidden, and their names stay taken. */
-    forbidExpunge(): void
+    /** Permits expunging, which users may not do by default. Without it, the names of deleted machines stay taken. */
+    allowExpunge(): void
+    /** Makes deploy jobs fail before they start their machine, which stays `Stopped`. */
+    failDeploys(message: string): void
   }
 
 const MAX_USER_DATA_CHARS = 32_768
@@ -38,26 +65,46 @@ class Refusal extends Error {
   }
 }
 
+/** The result of a job, or undefined while it runs. @throws {Refusal} if it has failed */
+type Job = () => object | undefined
+
 interface World {
   readonly machines: Machines
-  /** Names of machines that were deleted but not expunged. Undefined if expunging is allowed. */
-  hiddenNames: Set<string> | undefined
+  readonly jobs: Map<string, Job>
+  /** Names of machines that were deleted but not expunged. */
+  readonly hiddenNames: Set<string>
+  mayExpunge: boolean
+  deployError: string | undefined
 }
 
 export async function startCloudstackServer(): Promise<CloudstackServer> {
-  const world: World = { machines: new PlayedMachines(), hiddenNames: undefined }
+  const machines: Machines = new PlayedMachines()
+  const world: World = { machines, jobs: new Map(), hiddenNames: new Set(), mayExpunge: false, deployError: undefined }
   const server = await startPlayedServer((request, now) => respond(world, request, now))
-  const forbidExpunge = () => {
-    world.hiddenNames = new Set()
-  }
-  return Object.assign(world.machines, server, { url: `${server.url}/client/api`, forbidExpunge })
+  return Object.assign(machines, server, {
+    url: `${server.url}/client/api`,
+    allowExpunge() {
+      world.mayExpunge = true
+    },
+    failDeploys(message: string) {
+      world.deployError = message
+    },
+  })
 }
 
 const STATES: Readonly<Record<PlayedState, string>> = {
   starting: 'Starting',
   running: 'Running',
+  stopping: 'Stopping',
+  stopped: 'Stopped',
   failed: 'Error',
-  ending: 'Expunging',
+  // A machine is stopped before it is destroyed.
+  ending: 'Stopping',
+}
+
+function stateOf({ machines }: World, machine: Machine): string {
+  const isNew = machine.removedAt === undefined && machines.time - machine.createdAt <= NEW_MS
+  return isNew || machines.hasFailedDeletion(machine) ? 'Stopped' : STATES[machines.stateOf(machine)]
 }
 
 function respond(world: World, request: PlayedRequest, now: number): FakeResponse {
@@ -100,17 +147,21 @@ const COMMANDS: Readonly<Record<string, readonly [string, Command]>> = {
     deploy,
   ],
   listVirtualMachines: [`${PAGES} id name details projectid`, listMachines],
-  startVirtualMachine: ['id', (world, parameters) => ({ jobid: findMachine(world, parameters).id })],
-  destroyVirtualMachine: ['id expunge', destroy],
+  startVirtualMachine: ['id', asJob(start)],
+  stopVirtualMachine: ['id', asJob(stop)],
+  rebootVirtualMachine: ['id', asJob(reboot)],
+  destroyVirtualMachine: ['id expunge', asJob(destroy)],
+  listNetworks: [`${PAGES} zoneid projectid`, () => listOf('network', [{ id: NETWORK, name: 'inside' }])],
+  listSecurityGroups: [`${PAGES} projectid`, () => listOf('securitygroup', SECURITY_GROUPS)],
   queryAsyncJobResult: ['jobid', queryJob],
   listZones: [`${PAGES} available`, () => listOf('zone', [{ id: ZONE, name: 'geneva', networktype: 'Advanced' }])],
   listServiceOfferings: [
-    `${PAGES} zoneid projectid`,
-    () =>
-      listOf('serviceoffering', [
-        { id: OFFERING, name: 'Small Instance', cpunumber: 1, cpuspeed: 2000, memory: 1024 },
-        { id: ACCOUNT, name: 'Custom', iscustomized: true },
-      ]),
+    `${PAGES} id zoneid projectid`,
+    (_world, parameters) =>
+      listOf(
+        'serviceoffering',
+        OFFERINGS.filter(({ id }) => id === (parameters.get('id') ?? id)),
+      ),
   ],
   listTemplates: [
     `${PAGES} zoneid projectid templatefilter`,
@@ -131,9 +182,10 @@ function listOf(key: string, rows: readonly object[], count = rows.length): obje
   return count === 0 ? {} : { count, [key]: rows }
 }
 
-function deploy({ machines, hiddenNames }: World, request: Parameters, now: number): object {
+function deploy(world: World, request: Parameters, now: number): object {
+  const { machines, hiddenNames, deployError } = world
   const name = request.get('name') ?? ''
-  needEntity(request, 'serviceofferingid', [OFFERING])
+  needEntity(request, 'serviceofferingid', [OFFERING, VOLATILE_OFFERING])
   needEntity(request, 'templateid', [TEMPLATE])
   needEntity(request, 'zoneid', [ZONE])
   const userData = request.get('userdata') ?? ''
@@ -141,13 +193,18 @@ function deploy({ machines, hiddenNames }: World, request: Parameters, now: numb
   if (!/^[A-Za-z0-9+/]*={0,2}$/.test(userData)) throw new Refusal(431, `User data ${userData} is not base64`)
   if (!/^[a-z][a-z0-9-]{0,62}$/i.test(name)) throw new Refusal(431, 'Invalid name. Vm name can contain ASCII letters')
   const isTaken = machines.machines().some((one) => one.request.request.get('name') === name)
-  if (isTaken || hiddenNames?.has(name) === true) {
+  if (isTaken || hiddenNames.has(name)) {
     throw new Refusal(431, `The vm with hostName ${name} already exists in the network domain: cs1cloud.internal`)
   }
   const created = new Date(now).toISOString().replace(/\.\d+Z$/, '+0000')
   const machine = machines.add(idOf, { request, created })
   if (machine === undefined) throw new Refusal(535, FULL)
-  return { id: machine.id, jobid: machine.id }
+  if (deployError === undefined) return { id: machine.id, jobid: addJob(world, untilSettled(world, machine)) }
+  Object.assign(machine, { stoppedAs: 'Stopped', changedAt: Number.NEGATIVE_INFINITY })
+  const fail = () => {
+    throw new Refusal(530, deployError)
+  }
+  return { id: machine.id, jobid: addJob(world, fail) }
 }
 
 function idOf(number: number): string {
@@ -166,37 +223,106 @@ function needEntity(parameters: Parameters, name: string, known: readonly string
   )
 }
 
-function findMachine({ machines }: World, parameters: Parameters, name = 'id'): Machine {
-  const machine = machines.get(parameters.get(name) ?? '')
-  if (machine === undefined) needEntity(parameters, name, [])
+/** Parameters are resolved among all rows of the database, including removed ones. */
+function findMachine({ machines }: World, parameters: Parameters): Machine {
+  const machine = machines.everCreated(parameters.get('id') ?? '')
+  if (machine === undefined) needEntity(parameters, 'id', [])
   return machine as Machine
 }
 
-function destroy(world: World, parameters: Parameters): object {
-  const machine = findMachine(world, parameters)
-  if (parameters.get('expunge') === 'true' && world.hiddenNames !== undefined) {
+function addJob({ jobs }: World, job: Job): string {
+  const jobid = `60000000-0000-4000-8000-${String(jobs.size).padStart(12, '0')}`
+  jobs.set(jobid, job)
+  return jobid
+}
+
+/** Accepts a command for any known machine. Its refusal appears only in the job. */
+function asJob(begin: (world: World, machine: Machine, parameters: Parameters) => Job): Command {
+  return (world, parameters) => {
+    const machine = findMachine(world, parameters)
+    try {
+      return { jobid: addJob(world, begin(world, machine, parameters)) }
+    } catch (error) {
+      return {
+        jobid: addJob(world, () => {
+          throw error
+        }),
+      }
+    }
+  }
+}
+
+function untilSettled(world: World, machine: Machine): Job {
+  return () => {
+    const state = world.machines.stateOf(machine)
+    if (state === 'failed') throw new Refusal(535, FULL)
+    return state === 'starting' || state === 'stopping' ? undefined : { virtualmachine: show(world, machine) }
+  }
+}
+
+function start(world: World, machine: Machine): Job {
+  const state = stateOf(world, machine)
+  if (state !== 'Stopped') throw new Refusal(530, `Unable to start a VM in state ${state}`)
+  world.machines.start(machine)
+  return untilSettled(world, machine)
+}
+
+function stop(world: World, machine: Machine): Job {
+  if (stateOf(world, machine) === 'Running') world.machines.stop(machine, 'Stopped')
+  return untilSettled(world, machine)
+}
+
+function reboot(world: World, machine: Machine): Job {
+  if (stateOf(world, machine) !== 'Running')
+    throw new Refusal(431, `The VM ${machine.id} is not running, unable to reboot it`)
+  machine.boots += 1
+  return untilSettled(world, machine)
+}
+
+function destroy(world: World, machine: Machine, parameters: Parameters): Job {
+  const { machines } = world
+  const isExpunging = parameters.get('expunge') === 'true'
+  if (isExpunging && !world.mayExpunge) {
     throw new Refusal(
-      531,
+      530,
       'Parameter expunge can be passed by Admin only. Or when the allow.user.expunge.recover.vm key is set.',
     )
   }
-  world.hiddenNames?.add(machine.request.request.get('name') ?? '')
-  world.machines.remove(machine)
-  return { jobid: machine.id }
+  if (machines.get(machine.id) === undefined)
+    throw new Refusal(431, `unable to find a virtual machine with id ${machine.number}`)
+  if (machine.isProtected) {
+    throw new Refusal(
+      530,
+      'There is/are unbacked up snapshot(s) on ROOT volume, vm destroy is not permitted, please try again later.',
+    )
+  }
+  if (!isExpunging) world.hiddenNames.add(machine.request.request.get('name') ?? '')
+  machines.remove(machine)
+  return () => {
+    if (machines.hasFailedDeletion(machine)) throw new Refusal(530, machine.failedDeletion ?? '')
+    return machines.get(machine.id) === undefined ? {} : undefined
+  }
 }
 
-function queryJob(world: World, parameters: Parameters): object {
-  const machine = findMachine(world, parameters, 'jobid')
-  const common = { jobid: machine.id, cmd: 'org.apache.cloudstack.api.command.user.vm.DeployVMCmd', jobprocstatus: 0 }
-  if (world.machines.stateOf(machine) === 'starting') return { ...common, jobstatus: 0, jobresultcode: 0 }
-  const failure = { errorcode: 535, errortext: FULL }
-  if (machine.isOverLimit)
-    return { ...common, jobstatus: 2, jobresultcode: 530, jobresulttype: 'object', jobresult: failure }
-  const result = { virtualmachine: show(world, machine) }
-  return { ...common, jobstatus: 1, jobresultcode: 0, jobresulttype: 'object', jobresult: result }
+function queryJob({ jobs }: World, parameters: Parameters): object {
+  needEntity(parameters, 'jobid', [...jobs.keys()])
+  const jobid = parameters.get('jobid') ?? ''
+  const common = { jobid, jobprocstatus: 0, jobresulttype: 'object' }
+  try {
+    const jobresult = jobs.get(jobid)?.()
+    return { ...common, jobstatus: jobresult === undefined ? 0 : 1, jobresultcode: 0, jobresult }
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error
+    return {
+      ...common,
+      jobstatus: 2,
+      jobresultcode: 530,
+      jobresult: { errorcode: error.code, errortext: error.message },
+    }
+  }
 }
 
-function show({ machines }: World, machine: Machine): object {
+function show(world: World, machine: Machine): object {
   const { id, number, request } = machine
   const name = request.request.get('name')
   const nic = [{ id, ipaddress: `10.1.${number >> 8}.${number & 255}`, isdefault: true, type: 'Isolated' }]
@@ -205,7 +331,7 @@ function show({ machines }: World, machine: Machine): object {
     id,
     name,
     displayname,
-    state: STATES[machines.stateOf(machine)],
+    state: stateOf(world, machine),
     created: request.created,
     zoneid: ZONE,
     nic,
@@ -216,7 +342,11 @@ function listMachines(world: World, parameters: Parameters): object {
   const { machines } = world
   const rows = Number(parameters.get('pagesize') ?? 500)
   if (rows > 500) throw new Refusal(431, 'The parameter pagesize exceeded its max value 500')
-  if (parameters.has('id')) return listOf('virtualmachine', [show(world, findMachine(world, parameters))])
+  if (parameters.has('projectid')) needEntity(parameters, 'projectid', [])
+  if (parameters.has('id')) {
+    const machine = machines.get(findMachine(world, parameters).id)
+    return listOf('virtualmachine', machine === undefined ? [] : [show(world, machine)])
+  }
   const selected = [parameters.get('name') ?? '', parameters.get('keyword') ?? '']
   const listed = machines
     .listed()

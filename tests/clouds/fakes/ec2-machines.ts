@@ -17,7 +17,7 @@ export interface Ec2World {
   readonly spot: Ec2Spot
 }
 
-export type Ec2State = 'pending' | 'running' | 'shutting-down' | 'terminated'
+export type Ec2State = 'pending' | 'running' | 'stopping' | 'stopped' | 'shutting-down' | 'terminated'
 
 /** A failed instance terminates immediately, with the cause in its state reason. */
 export function stateOf({ machines, spot }: Ec2World, machine: Ec2Machine): Ec2State {
@@ -25,11 +25,18 @@ export function stateOf({ machines, spot }: Ec2World, machine: Ec2Machine): Ec2S
   if (machines.get(machine.id) === undefined) return 'terminated'
   const state = machines.stateOf(machine)
   if (state === 'starting') return 'pending'
-  if (state === 'running') return 'running'
+  if (state === 'running' || state === 'stopping' || state === 'stopped') return state
   return machine.isOverLimit ? 'terminated' : 'shutting-down'
 }
 
-const STATE_CODES: Readonly<Record<Ec2State, number>> = { pending: 0, running: 16, 'shutting-down': 32, terminated: 48 }
+const STATE_CODES: Readonly<Record<Ec2State, number>> = {
+  pending: 0,
+  running: 16,
+  'shutting-down': 32,
+  terminated: 48,
+  stopping: 64,
+  stopped: 80,
+}
 
 /** Builds `instanceState` and similar elements. */
 export function stateElement(state: Ec2State): object {
@@ -43,7 +50,7 @@ export function machineElement(machine: Ec2Machine, state: Ec2State, spot: Ec2Sp
   const ending = isOverLimit ? 'Client.VolumeLimitExceeded' : 'Client.UserInitiatedShutdown'
   const code = spot.isInterrupted(id) ? 'Server.SpotInstanceTermination' : ending
   const isSpot = parameters.get('InstanceMarketOptions.MarketType') === 'spot'
-  const hasReason = state === 'terminated' || removedAt !== undefined
+  const hasReason = state === 'terminated' || state === 'stopped' || removedAt !== undefined
   const hasAddress = state === 'pending' || state === 'running'
   const isPublic = parameters.get('NetworkInterface.1.AssociatePublicIpAddress') === 'true'
   return {

@@ -10,6 +10,10 @@ export const PARAMETERS: Readonly<Record<string, RegExp>> = {
   RunInstances: only(RUN, String.raw`SecurityGroupId\.\d+|MetadataOptions\.HttpTokens`, TAGS, DISK, NETWORK, MARKET),
   DescribeInstances: only(String.raw`InstanceId\.\d+|MaxResults|NextToken`, FILTER),
   TerminateInstances: only(String.raw`InstanceId\.\d+`),
+  StartInstances: only(String.raw`InstanceId\.\d+`),
+  StopInstances: only(String.raw`InstanceId\.\d+`),
+  RebootInstances: only(String.raw`InstanceId\.\d+`),
+  DescribeSubnets: only(FILTER),
   DescribeImages: only(String.raw`ImageId\.\d+|Owner\.\d+|MaxResults|NextToken`, FILTER),
   DescribeInstanceTypes: only(String.raw`InstanceType\.\d+|MaxResults|NextToken`, FILTER),
   DescribeSpotPriceHistory: only(

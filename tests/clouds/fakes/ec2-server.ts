@@ -2,12 +2,14 @@ import { type AwsKey, signatureProblem } from './aws-signature.ts'
 import {
   type Ec2Machine,
   type Ec2Order,
+  type Ec2State,
   type Ec2World,
   machineElement,
   stateElement,
   stateOf,
   toXml,
 } from './ec2-machines.ts'
+import { EC2_OWNER as OWNER, SUBNETS, securityGroups } from './ec2-network.ts'
 import { PARAMETERS, Parameters } from './ec2-parameters.ts'
 import { Ec2Spot, spotPrices } from './ec2-spot.ts'
 import { PlayedMachines } from './fake-machines.ts'
@@ -17,10 +19,25 @@ import { type FakeResponse, type PlayedRequest, type PlayedServer, startPlayedSe
 export const EC2_KEY: AwsKey = { id: 'AKIAPLAYED0000000001', secret: 'played/secret+of/nobody0000000000000001' }
 export const EC2_IMAGE = 'ami-0123456789abcdef0'
 export const EC2_TYPE = 't3.small'
-const OWNER = '111122223333'
 
-/** A fake EC2 API with one account in one region. */
-export type Ec2Server = PlayedServer & PlayedMachines<Ec2Order> & { readonly spot: Ec2Spot }
+/**
+ * A fake EC2 API with one account in one region. Sources:
+ * - states and errors: Amazon EC2 API Reference, "Error codes", and User Guide, "Amazon EC2 instance state changes"
+ * - new IDs that are not found yet: Amazon EC2 Developer Guide, "Eventual consistency in the Amazon EC2 API"
+ * - the empty list for instances terminated long ago: boto/boto3#625 and aws/aws-sdk-ruby#1449
+ * - the refusal of a protected instance: rebuy-de/aws-nuke#279
+ */
+export type Ec2Server = PlayedServer &
+  PlayedMachines<Ec2Order> & {
+    readonly spot: Ec2Spot
+    /** Shuts an instance down from inside. */
+    powerOff(id: string): void
+    /** Denies that instances exist until they are this old. */
+    delayIds(ms: number): void
+  }
+
+/** How long a terminated instance remains visible. */
+const TERMINATED_VISIBLE_MS = 3_600_000
 
 const MAX_USER_DATA_BYTES = 16 * 1024
 
@@ -39,12 +56,24 @@ class Refusal extends Error {
 interface World extends Ec2World {
   /** Includes terminated instances, which EC2 lists for another hour. */
   readonly known: Map<string, Ec2Machine>
+  idDelayMs: number
 }
 
 export async function startEc2Server(): Promise<Ec2Server> {
-  const world: World = { machines: new PlayedMachines(), known: new Map(), spot: new Ec2Spot() }
+  const world: World = { machines: new PlayedMachines(), known: new Map(), spot: new Ec2Spot(), idDelayMs: 0 }
   const server = await startPlayedServer((request, now) => respond(world, request, now))
-  return Object.assign(world.machines, server, { spot: world.spot })
+  return Object.assign(world.machines, server, {
+    spot: world.spot,
+    powerOff(id: string) {
+      const machine = world.machines.require(id)
+      const behavior = machine.request.parameters.get('InstanceInitiatedShutdownBehavior') ?? 'stop'
+      if (behavior === 'stop') world.machines.stop(machine, 'stopped')
+      else world.machines.remove(machine)
+    },
+    delayIds(ms: number) {
+      world.idDelayMs = ms
+    },
+  })
 }
 
 function respond(world: World, request: PlayedRequest, now: number): FakeResponse {
@@ -79,15 +108,35 @@ type Action = (world: World, parameters: Parameters, now: number) => object
 const ACTIONS: Readonly<Record<string, Action>> = {
   RunInstances: runInstances,
   DescribeInstances: describeInstances,
-  TerminateInstances(world, parameters) {
-    // One invalid ID fails the whole call.
-    const found = parameters.list('InstanceId').map((id) => findMachine(world, id))
-    const instancesSet = found.map((machine) => {
-      const previousState = stateElement(stateOf(world, machine))
+  TerminateInstances: (world, parameters) =>
+    changeStates(world, parameters, (machine) => {
+      if (machine.isProtected) {
+        const remedy = "Modify its 'disableApiTermination' instance attribute and try again."
+        throw new Refusal('OperationNotPermitted', `The instance '${machine.id}' may not be terminated. ${remedy}`)
+      }
       world.machines.remove(machine)
-      return { instanceId: machine.id, currentState: stateElement(stateOf(world, machine)), previousState }
+    }),
+  StartInstances: (world, parameters) =>
+    changeStates(world, parameters, (machine, state) => {
+      if (state === 'stopped') world.machines.start(machine)
+      else if (state !== 'running' && state !== 'pending') throw wrongState(machine, 'started')
+    }),
+  StopInstances: (world, parameters) =>
+    changeStates(world, parameters, (machine, state) => {
+      if (machine.request.parameters.get('InstanceMarketOptions.MarketType') === 'spot') {
+        throw new Refusal('UnsupportedOperation', `You can't stop the Spot Instance '${machine.id}'`)
+      }
+      if (state === 'running') world.machines.stop(machine, 'stopped')
+      else if (state !== 'stopping' && state !== 'stopped') throw wrongState(machine, 'stopped')
+    }),
+  RebootInstances(world, parameters) {
+    changeStates(world, parameters, (machine, state) => {
+      if (state !== 'running')
+        throw new Refusal('IncorrectState', `Cannot reboot instance ${machine.id} in ${state} state`)
+      // The instance stays `running`.
+      machine.boots += 1
     })
-    return { instancesSet }
+    return { return: true }
   },
   DescribeImages(_world, parameters) {
     const selected = parameters.list('ImageId')
@@ -113,16 +162,41 @@ const ACTIONS: Readonly<Record<string, Action>> = {
     return { instanceTypeSet: selected.includes(EC2_TYPE) ? [type] : [] }
   },
   DescribeSpotPriceHistory: (_world, parameters) => spotPrices(parameters, EC2_TYPE),
-  DescribeSecurityGroups: () => ({
-    securityGroupInfo: [
-      { ownerId: OWNER, groupId: 'sg-1', groupName: 'default', groupDescription: 'default', vpcId: 'vpc-1' },
-    ],
-  }),
+  DescribeSecurityGroups: (_world, parameters) => securityGroups(parameters),
+  DescribeSubnets: () => SUBNETS,
   GetConsoleOutput(world, parameters, now) {
     const { id } = findMachine(world, parameters.get('InstanceId') ?? '')
     const output = Buffer.from(`booting ${id}\r\nlogin:\r\n`).toString('base64')
     return { instanceId: id, timestamp: new Date(now).toISOString(), output }
   },
+}
+
+/** Applies a change to the requested instances. One invalid ID fails the whole call. */
+function changeStates(world: World, parameters: Parameters, change: (machine: Ec2Machine, state: Ec2State) => void) {
+  const found = parameters.list('InstanceId').map((id) => findMachine(world, id))
+  const instancesSet = found.map((machine) => {
+    if (isForgotten(world, machine)) throw noInstance(machine.id)
+    const before = stateOf(world, machine)
+    change(machine, before)
+    return {
+      instanceId: machine.id,
+      currentState: stateElement(stateOf(world, machine)),
+      previousState: stateElement(before),
+    }
+  })
+  return { instancesSet }
+}
+
+function wrongState({ id }: Ec2Machine, verb: string): Refusal {
+  return new Refusal('IncorrectInstanceState', `The instance '${id}' is not in a state from which it can be ${verb}.`)
+}
+
+function isForgotten({ machines }: World, { removedAt }: Ec2Machine): boolean {
+  return removedAt !== undefined && machines.time - removedAt > TERMINATED_VISIBLE_MS
+}
+
+function noInstance(id: string): Refusal {
+  return new Refusal('InvalidInstanceID.NotFound', `The instance ID '${id}' does not exist`)
 }
 
 function noImage(id: string): Refusal {
@@ -134,8 +208,8 @@ function noImage(id: string): Refusal {
 function findMachine(world: World, id: string): Ec2Machine {
   if (!/^i-[0-9a-f]{8,17}$/.test(id)) throw new Refusal('InvalidInstanceID.Malformed', `Invalid id: "${id}"`)
   const machine = world.known.get(id)
-  if (machine !== undefined) return machine
-  throw new Refusal('InvalidInstanceID.NotFound', `The instance ID '${id}' does not exist`)
+  if (machine !== undefined && world.machines.time - machine.createdAt >= world.idDelayMs) return machine
+  throw noInstance(id)
 }
 
 function runInstances(world: World, parameters: Parameters, now: number): object {
@@ -186,7 +260,8 @@ function describeInstances(world: World, parameters: Parameters): object {
   const rows = Number(parameters.get('MaxResults') ?? 1000)
   if (ids.length > 0) {
     if (parameters.get('MaxResults') === undefined) {
-      return { reservationSet: ids.map((id) => reservation(world, findMachine(world, id))) }
+      const found = ids.map((id) => findMachine(world, id)).filter((machine) => !isForgotten(world, machine))
+      return { reservationSet: found.map((machine) => reservation(world, machine)) }
     }
     throw new Refusal('InvalidParameterCombination', 'The parameter instancesSet cannot be used with maxResults')
   }
@@ -197,7 +272,9 @@ function describeInstances(world: World, parameters: Parameters): object {
   // A page may be empty though others follow.
   if (token === undefined) return { reservationSet: [], nextToken: 'page-0' }
   const start = Number(token.replace('page-', ''))
-  const ended = [...known.values()].filter((machine) => stateOf(world, machine) === 'terminated')
+  const ended = [...known.values()].filter(
+    (machine) => stateOf(world, machine) === 'terminated' && !isForgotten(world, machine),
+  )
   const listed = [...new Set([...machines.listed(), ...ended])].filter((machine) =>
     isSelected(world, machine, parameters),
   )

@@ -6,7 +6,7 @@ const BOOT_MS = 10_000
 const SHUTDOWN_MS = 10_000
 
 /** The state of a fake machine. */
-export type PlayedState = 'starting' | 'running' | 'failed' | 'ending'
+export type PlayedState = 'starting' | 'running' | 'stopping' | 'stopped' | 'failed' | 'ending'
 
 /** A machine in a fake cloud. `request` is its create request. */
 export interface PlayedMachine<T> {
@@ -17,6 +17,18 @@ export interface PlayedMachine<T> {
   /** Whether it exists only to report that the quota is exceeded. */
   readonly isOverLimit: boolean
   removedAt: number | undefined
+  /** When it was last started or stopped. */
+  changedAt: number
+  /** How it was stopped, in the cloud's own terms. Undefined while it is powered on. */
+  stoppedAs: string | undefined
+  /** Number of times that it has booted or resumed. */
+  boots: number
+  /** Whether someone has locked it against deletion. */
+  isProtected: boolean
+  /** The error with which deletions fail after the cloud has accepted them. */
+  deleteError: string | undefined
+  /** The error of its last deletion. */
+  failedDeletion?: string | undefined
 }
 
 /** Controls with which tests change a running fake cloud. */
@@ -42,9 +54,14 @@ export class PlayedMachines<T> implements CloudControls<T> {
   #pageRows = 1000
   #listFault: ListFault | undefined
 
-  /** Called once for each request. */
-  tick(): void {
-    this.#time += STEP_MS
+  /** Called once for each request, and by tests that let time pass. */
+  tick(ms = STEP_MS): void {
+    this.#time += ms
+  }
+
+  /** Milliseconds since the fake cloud started. */
+  get time(): number {
+    return this.#time
   }
 
   /** @returns the new machine; undefined if the quota is exceeded and reported immediately */
@@ -53,7 +70,10 @@ export class PlayedMachines<T> implements CloudControls<T> {
     if (isFull && !this.#isReportedLate) return undefined
     const number = this.#all.size + 1
     const id = idOf(number)
-    const machine = { id, number, request, createdAt: this.#time, isOverLimit: isFull, removedAt: undefined }
+    const machine = {
+      ...{ id, number, request, createdAt: this.#time, isOverLimit: isFull, removedAt: undefined },
+      ...{ changedAt: this.#time, stoppedAs: undefined, boots: 1, isProtected: false, deleteError: undefined },
+    }
     this.#all.set(id, machine)
     return machine
   }
@@ -64,17 +84,49 @@ export class PlayedMachines<T> implements CloudControls<T> {
   }
 
   remove(machine: PlayedMachine<T>): void {
-    machine.removedAt ??= this.#time
+    if (machine.removedAt !== undefined && !this.hasFailedDeletion(machine)) return
+    Object.assign(machine, { removedAt: this.#time, failedDeletion: machine.deleteError })
   }
 
-  stateOf({ createdAt, removedAt, isOverLimit }: PlayedMachine<T>): PlayedState {
-    if (removedAt !== undefined) return 'ending'
-    if (this.#time - createdAt < BOOT_MS) return 'starting'
+  /** Returns an existing machine, for a test to change. */
+  require(id: string): PlayedMachine<T> {
+    const machine = this.get(id)
+    if (machine === undefined) throw new Error(`there is no machine ${id}`)
+    return machine
+  }
+
+  /** Starts or reboots a machine. This also ends the error state that a failed deletion has left. */
+  start(machine: PlayedMachine<T>): void {
+    Object.assign(machine, { changedAt: this.#time, stoppedAs: undefined, boots: machine.boots + 1 })
+    Object.assign(machine, { removedAt: undefined, failedDeletion: undefined })
+  }
+
+  stop(machine: PlayedMachine<T>, stoppedAs: string): void {
+    Object.assign(machine, { changedAt: this.#time, stoppedAs })
+  }
+
+  stateOf(machine: PlayedMachine<T>): PlayedState {
+    const { changedAt, removedAt, stoppedAs, isOverLimit } = machine
+    if (removedAt !== undefined) return this.hasFailedDeletion(machine) ? 'failed' : 'ending'
+    if (stoppedAs !== undefined) return this.#time - changedAt < SHUTDOWN_MS ? 'stopping' : 'stopped'
+    if (this.#time - changedAt < BOOT_MS) return 'starting'
     return isOverLimit ? 'failed' : 'running'
   }
 
+  hasFailedDeletion({ removedAt, failedDeletion }: PlayedMachine<T>): boolean {
+    return failedDeletion !== undefined && removedAt !== undefined && this.#time - removedAt >= SHUTDOWN_MS
+  }
+
   machines(): readonly PlayedMachine<T>[] {
-    return [...this.#all.values()].filter(({ removedAt = this.#time }) => this.#time - removedAt < SHUTDOWN_MS)
+    return [...this.#all.values()].filter(
+      ({ removedAt = this.#time, failedDeletion }) =>
+        failedDeletion !== undefined || this.#time - removedAt < SHUTDOWN_MS,
+    )
+  }
+
+  /** Returns a machine even if it is gone. */
+  everCreated(id: string): PlayedMachine<T> | undefined {
+    return this.#all.get(id)
   }
 
   /** Machines that lists show now. */

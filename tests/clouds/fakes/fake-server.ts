@@ -19,6 +19,16 @@ export type Fault =
   | 'flood'
   /** The body is silently truncated to half. */
   | 'half'
+  /** A proxy that has lost its route responds with 404, as a page or as JSON. */
+  | 'page 404'
+  | 'JSON 404'
+  /** A proxy refuses the request. */
+  | 'status 403'
+  /** A success status with no body, or with an empty object. */
+  | 'no body'
+  | 'empty object'
+  /** The response is correct, but a proxy or an old release replaces its status with 200. */
+  | 'status 200'
 
 /** A request with its whole body. */
 export interface PlayedRequest {
@@ -68,6 +78,7 @@ export async function startPlayedServer(
       const [planned] = at < 0 ? [] : faults.splice(at, 1)
       response.setHeader('date', new Date(now).toUTCString())
       if (planned === undefined) response.writeHead(status, { ...headers, 'content-type': type }).end(text)
+      else if (planned.fault === 'status 200') response.writeHead(200, { 'content-type': type }).end(text)
       else await spoil(planned.fault, response, text)
       planned?.done()
     }
@@ -98,7 +109,7 @@ async function readRequest(message: IncomingMessage): Promise<PlayedRequest> {
   return { method, target: url, headers, body: Buffer.concat(chunks).toString('utf8') }
 }
 
-async function spoil(fault: Fault, response: ServerResponse, text: string): Promise<void> {
+async function spoil(fault: Exclude<Fault, 'status 200'>, response: ServerResponse, text: string): Promise<void> {
   switch (fault) {
     case 'reset':
       response.destroy()
@@ -110,6 +121,19 @@ async function spoil(fault: Fault, response: ServerResponse, text: string): Prom
       return
     case 'web page':
       response.writeHead(200, { 'content-type': 'text/html' }).end('<html><body>Please sign in</body></html>')
+      return
+    case 'page 404':
+      response.writeHead(404, { 'content-type': 'text/html' }).end('<html><h1>404 Not Found</h1></html>')
+      return
+    case 'JSON 404':
+      response.writeHead(404, { 'content-type': 'application/json' }).end('{"error":"Not Found","message":"no route"}')
+      return
+    case 'status 403':
+      response.writeHead(403, { 'content-type': 'text/html' }).end('<html><h1>403 Forbidden</h1></html>')
+      return
+    case 'no body':
+    case 'empty object':
+      response.writeHead(200, { 'content-type': 'application/json' }).end(fault === 'no body' ? '' : '{}')
       return
     case 'half':
       response.writeHead(200, { 'content-type': 'text/xml' }).end(text.slice(0, text.length / 2))

@@ -19,7 +19,12 @@ export interface OpennebulaTemplate {
   readonly vectors: readonly { readonly name: string; readonly parts: ReadonlyMap<string, string> }[]
 }
 
-/** The XML-RPC interface of OpenNebula with one user. */
+/**
+ * The XML-RPC interface of OpenNebula with one user. Sources, in OpenNebula/one:
+ * - `include/VirtualMachine.h`: the state numbers
+ * - `src/dm/DispatchManagerActions.cc`: the states in which each action is allowed
+ * - `share/doc/xsd/user.xsd`: the elements of a user, such as `DEFAULT_USER_QUOTAS`
+ */
 export type OpennebulaServer = PlayedServer &
   PlayedMachines<OpennebulaOrder> & {
     /** Removes a method, to simulate an older version. */
@@ -54,6 +59,11 @@ const METHODS: Readonly<Record<string, Method>> = {
       const rows = [`<VMTEMPLATE><ID>${OPENNEBULA_TEMPLATE}</ID><NAME>debian &amp; more</NAME><TEMPLATE/></VMTEMPLATE>`]
       return pool('VMTEMPLATE_POOL', machines, rows, start, end)
     },
+  },
+  'one.vnpool.info': {
+    types: 'int int int',
+    perform: (machines, [, start = 0, end = 0]) =>
+      pool('VNET_POOL', machines, ['<VNET><ID>4</ID><NAME>private</NAME></VNET>'], start, end),
   },
   'one.template.instantiate': { types: 'int string boolean string boolean', perform: instantiate },
   'one.vm.info': { types: 'int|boolean', perform: (machines, [id]) => vmOf(machines, find(machines, id), true) },
@@ -122,7 +132,8 @@ function checkTypes(types: string, parameters: readonly Value[]): void {
 
 function showUser(_: Machines, [id]: readonly Value[]): string {
   if (id !== -1 && id !== USER_ID) throw new Refusal(512, '[one.user.info] User [3] : Not authorized to perform USER')
-  return `<USER><ID>${USER_ID}</ID><GID>1</GID><NAME>alice</NAME><VM_QUOTA/><DEFAULT_USER_QUOTA><VM_QUOTA/></DEFAULT_USER_QUOTA></USER>`
+  const defaults = '<DEFAULT_USER_QUOTAS><VM_QUOTA><VM><VMS>10</VMS></VM></VM_QUOTA></DEFAULT_USER_QUOTAS>'
+  return `<USER><ID>${USER_ID}</ID><GID>1</GID><NAME>alice</NAME><VM_QUOTA/>${defaults}</USER>`
 }
 
 function instantiate(machines: Machines, [id, name, , extra]: readonly Value[]): number {
@@ -151,18 +162,39 @@ function parseTemplate(text: string): OpennebulaTemplate {
   return { single, vectors }
 }
 
+/** A terminated VM stays in the database, in state DONE. */
 function find(machines: Machines, id: Value | undefined): Machine {
-  const machine = machines.get(String(id))
+  const machine = machines.everCreated(String(id))
   if (machine === undefined) throw new Refusal(1024, `[one.vm.info] Error getting virtual machine [${id}].`)
   return machine
 }
 
+/** The state that each action for stopping a VM leads to. */
+const STOP_ACTIONS: Readonly<Record<string, string>> = { poweroff: 'POWEROFF', 'poweroff-hard': 'POWEROFF' }
+
 function act(machines: Machines, [action, id]: readonly Value[]): number {
   const machine = find(machines, id)
-  if (action !== 'terminate-hard') throw new Refusal(2048, `Wrong action ${action}`)
-  const state = machines.stateOf(machine)
-  if (state === 'ending') throw new Refusal(2048, `This action is not available for state EPILOG`)
-  machines.remove(machine)
+  if (machine.isProtected) throw new Refusal(512, `[one.vm.action] User [${USER_ID}] : VM [${id}] is locked.`)
+  const state = stateOf(machines, machine)
+  const requireState = (...allowed: readonly string[]) => {
+    if (allowed.includes(state)) return
+    const reason = `This action is not available for state ${state}`
+    throw new Refusal(2048, `[one.vm.action] Error performing action "${action}": ${reason}`)
+  }
+  const stoppedState = STOP_ACTIONS[String(action)]
+  if (stoppedState !== undefined) {
+    requireState('RUNNING')
+    machines.stop(machine, stoppedState)
+  } else if (action === 'resume') {
+    requireState(...RESTING_STATES)
+    machines.start(machine)
+  } else if (action === 'reboot-hard') {
+    requireState('RUNNING')
+    machine.boots += 1
+  } else if (action === 'terminate-hard') {
+    requireState(...RESTING_STATES, 'RUNNING', 'DONE', 'BOOT_FAILURE', 'EPILOG_FAILURE')
+    machines.remove(machine)
+  } else throw new Refusal(2048, `Wrong action ${action}`)
   return Number(id)
 }
 
@@ -184,23 +216,48 @@ function pool(name: string, machines: Machines, rows: readonly string[], start: 
   return `<${name}>${machines.page(rows, from, count, invented).join('')}</${name}>`
 }
 
-const STATES: Readonly<Record<PlayedState, readonly [state: number, lcm: number]>> = {
-  starting: [3, 1],
-  running: [3, 3],
-  failed: [3, 36],
-  ending: [3, 11],
+const RESTING_STATES = ['POWEROFF', 'SUSPENDED', 'STOPPED', 'UNDEPLOYED']
+
+const STATE_NUMBERS: Readonly<Record<string, readonly [state: number, lcm: number]>> = {
+  PROLOG: [3, 1],
+  RUNNING: [3, 3],
+  EPILOG: [3, 11],
+  SHUTDOWN_POWEROFF: [3, 18],
+  BOOT_POWEROFF: [3, 20],
+  BOOT_FAILURE: [3, 36],
+  EPILOG_FAILURE: [3, 40],
+  STOPPED: [4, 0],
+  SUSPENDED: [5, 0],
+  DONE: [6, 0],
+  POWEROFF: [8, 0],
+  UNDEPLOYED: [9, 0],
+}
+
+function stateOf(machines: Machines, machine: Machine): string {
+  if (machines.get(machine.id) === undefined) return 'DONE'
+  const states: Readonly<Record<PlayedState, string>> = {
+    starting: machine.boots === 1 ? 'PROLOG' : 'BOOT_POWEROFF',
+    running: 'RUNNING',
+    stopping: 'SHUTDOWN_POWEROFF',
+    stopped: machine.stoppedAs ?? '',
+    failed: machines.hasFailedDeletion(machine) ? 'EPILOG_FAILURE' : 'BOOT_FAILURE',
+    ending: 'EPILOG',
+  }
+  return states[machines.stateOf(machine)]
 }
 
 function vmOf(machines: Machines, machine: Machine, isExtended: boolean): string {
   const { id, number, request, createdAt } = machine
-  const [state, lcm] = STATES[machines.stateOf(machine)]
+  const [state, lcm] = STATE_NUMBERS[stateOf(machines, machine)] ?? []
   const { single, vectors } = request.template
   const cards = vectors.filter(({ name }) => name === 'NIC')
   const networks = cards.length === 0 ? ['0'] : cards.map(({ parts }) => parts.get('NETWORK_ID') ?? '')
   const nics = networks.map(
     (net) => `<NIC><IP>${cdata(`10.${net}.0.${number}`)}</IP><NETWORK_ID>${net}</NETWORK_ID></NIC>`,
   )
-  const error = machine.isOverLimit ? '<ERROR>Driver Error: limit of 0 reached for VMS quota</ERROR>' : ''
+  const bootError = machine.isOverLimit ? 'Driver Error: limit of 0 reached for VMS quota' : undefined
+  const message = machines.hasFailedDeletion(machine) ? machine.failedDeletion : bootError
+  const error = message === undefined ? '' : `<ERROR>${cdata(message)}</ERROR>`
   const own = [...single].filter(([name]) => !['CPU', 'VCPU', 'MEMORY'].includes(name))
   const tags = own.map(([name, value]) => `<${name}>${cdata(value)}</${name}>`).join('')
   const common = `<ID>${id}</ID><UID>${USER_ID}</UID><NAME>${request.name}</NAME><STATE>${state}</STATE><LCM_STATE>${lcm}</LCM_STATE>`

@@ -27,14 +27,37 @@ const FLAVOR = {
 }
 export const IMAGE = { id: OPENSTACK_IMAGE, name: 'debian', status: 'active', tags: [], min_disk: 2, min_ram: 0 }
 
-const STATES: Readonly<Record<PlayedState, string>> = {
-  starting: 'BUILD',
-  running: 'ACTIVE',
-  failed: 'ERROR',
-  ending: 'ACTIVE',
+/** The statuses from which each action starts a server. */
+const START_ACTIONS: Readonly<Record<string, readonly string[]>> = {
+  'os-start': ['SHUTOFF'],
+  unpause: ['PAUSED'],
+  resume: ['SUSPENDED'],
+  unshelve: ['SHELVED', 'SHELVED_OFFLOADED'],
 }
 
-/** The faked part of nova, by method and path. */
+/** A server keeps its status while a task runs. */
+function statusOf(
+  world: OpenstackWorld,
+  machine: PlayedMachine<ServerOrder>,
+): readonly [status: string, task: string | null] {
+  if (world.softDeleted.has(machine.id)) return ['SOFT_DELETED', null]
+  const statuses: Readonly<Record<PlayedState, readonly [string, string | null]>> = {
+    starting: machine.boots === 1 ? ['BUILD', 'spawning'] : ['SHUTOFF', 'powering-on'],
+    running: ['ACTIVE', null],
+    stopping: ['ACTIVE', 'powering-off'],
+    stopped: [machine.stoppedAs ?? '', null],
+    failed: ['ERROR', null],
+    ending: ['ACTIVE', 'deleting'],
+  }
+  return statuses[world.machines.stateOf(machine)]
+}
+
+/**
+ * The faked part of nova, by method and path. Sources, in nova 26:
+ * - `api/openstack/common.py` (`_STATE_MAP`): statuses and tasks
+ * - `compute/api.py`: the states in which each action is allowed, locks, and soft deletion
+ * - `compute/manager.py` (`terminate_instance`): a deletion that fails after the 204 leaves the server in ERROR
+ */
 export const COMPUTE: Readonly<Record<string, Handler>> = {
   'GET /': () => ({
     status: 200,
@@ -59,14 +82,44 @@ export const COMPUTE: Readonly<Record<string, Handler>> = {
     body: { server: serverOf(world, find(world, id), microversion) },
   }),
   'DELETE /servers/ID'(world, { parts: [id = ''] }) {
-    world.machines.remove(find(world, id))
+    const machine = findUnlocked(world, id)
+    if (world.isSoftDeleting) world.softDeleted.add(id)
+    else world.machines.remove(machine)
     return { status: 204 }
   },
   'POST /servers/ID/action'(world, { parts: [id = ''], body }) {
-    find(world, id)
-    fieldsOf(body, ['os-getConsoleOutput'])
-    return { status: 200, body: { output: `booting ${id}\nlogin:` } }
+    const [action = ''] = Object.keys(
+      fieldsOf(body, ['os-getConsoleOutput', 'forceDelete', 'os-stop', 'reboot', ...Object.keys(START_ACTIONS)]),
+    )
+    if (action === 'os-getConsoleOutput')
+      return { status: 200, body: { output: `booting ${find(world, id).id}\nlogin:` } }
+    act(world, findUnlocked(world, id), action, JSON.stringify(body).includes('HARD'))
+    return { status: 202 }
   },
+}
+
+function act(world: OpenstackWorld, machine: PlayedMachine<ServerOrder>, action: string, isHard: boolean): void {
+  const { machines, softDeleted } = world
+  if (action === 'forceDelete') {
+    softDeleted.delete(machine.id)
+    machines.remove(machine)
+    return
+  }
+  const [status, task] = statusOf(world, machine)
+  const rebootable = isHard ? ['ACTIVE', 'SHUTOFF', 'PAUSED', 'SUSPENDED', 'ERROR'] : ['ACTIVE']
+  const allowed = START_ACTIONS[action] ?? (action === 'reboot' ? rebootable : ['ACTIVE', 'ERROR'])
+  if (task !== null || !allowed.includes(status)) {
+    const state = task === null ? `vm_state ${status}` : `task_state ${task}`
+    throw new Refusal(409, 'conflictingRequest', `Cannot '${action}' instance ${machine.id} while it is in ${state}`)
+  }
+  if (action === 'os-stop') machines.stop(machine, 'SHUTOFF')
+  else machines.start(machine)
+}
+
+function findUnlocked(world: OpenstackWorld, id: string): PlayedMachine<ServerOrder> {
+  const machine = find(world, id)
+  if (machine.isProtected) throw new Refusal(409, 'conflictingRequest', `Instance ${id} is locked`)
+  return machine
 }
 
 function find({ machines }: OpenstackWorld, id: string): PlayedMachine<ServerOrder> {
@@ -110,7 +163,8 @@ function createServer(world: OpenstackWorld, { body, microversion }: OpenstackCa
 }
 
 function serverOf(world: OpenstackWorld, machine: PlayedMachine<ServerOrder>, microversion: number) {
-  const { id, request, createdAt, removedAt } = machine
+  const { id, request, createdAt, failedDeletion } = machine
+  const [status, task] = statusOf(world, machine)
   const state = world.machines.stateOf(machine)
   const port = world.ports.get(request.port)
   const outside = [...world.addresses.values()].filter(({ port_id }) => port_id === request.port)
@@ -118,12 +172,13 @@ function serverOf(world: OpenstackWorld, machine: PlayedMachine<ServerOrder>, mi
     { addr: port?.address, version: 4, 'OS-EXT-IPS:type': 'fixed' },
     ...outside.map((one) => ({ addr: one.floating_ip_address, version: 4, 'OS-EXT-IPS:type': 'floating' })),
   ]
-  const fault = { code: 413, message: 'Quota exceeded for instances: Requested 1', created: '2026-01-01T00:00:00Z' }
+  const quotaFault = { code: 413, message: 'Quota exceeded for instances: Requested 1' }
+  const fault = failedDeletion === undefined ? quotaFault : { code: 500, message: failedDeletion }
   return {
     id,
     name: request.name,
-    status: STATES[state],
-    'OS-EXT-STS:task_state': removedAt === undefined ? null : 'deleting',
+    status,
+    'OS-EXT-STS:task_state': task,
     created: new Date(1_767_225_600_000 + createdAt).toISOString(),
     tags: request.tags,
     metadata: {},

@@ -1,26 +1,65 @@
-import { fieldsOf, type Handler, pageOf, Refusal, uuid } from './openstack-world.ts'
+import {
+  fieldsOf,
+  type Handler,
+  type OpenstackWorld,
+  type PlayedPort,
+  pageOf,
+  Refusal,
+  uuid,
+} from './openstack-world.ts'
 
-const INSIDE = { id: uuid('d', 1), name: 'inside', status: 'ACTIVE', 'router:external': false, shared: false }
+const INSIDE = {
+  id: uuid('d', 1),
+  name: 'inside',
+  status: 'ACTIVE',
+  subnets: [uuid('d', 3)],
+  'router:external': false,
+  shared: false,
+}
 /** Only its owner, another project, can see that it is an external network. */
-const OUTSIDE = { id: uuid('d', 2), name: 'outside', status: 'ACTIVE', shared: false }
+const OUTSIDE = { id: uuid('d', 2), name: 'outside', status: 'ACTIVE', subnets: [], shared: false }
 
-/** The faked part of neutron, by method and path. */
+const ANY = { protocol: null, port_range_min: null, port_range_max: null, remote_group_id: null }
+const OUTBOUND = { ...ANY, direction: 'egress' }
+const SECURITY_GROUPS = [
+  {
+    id: uuid('e', 1),
+    name: 'default',
+    security_group_rules: [OUTBOUND, { ...ANY, direction: 'ingress', remote_group_id: uuid('e', 1) }],
+  },
+  {
+    id: uuid('e', 2),
+    name: 'ssh',
+    security_group_rules: [
+      OUTBOUND,
+      { ...ANY, direction: 'ingress', protocol: 'tcp', port_range_min: 22, port_range_max: 22 },
+    ],
+  },
+]
+
+/**
+ * The faked part of neutron, by method and path. Errors carry the name of their exception, as `convert_exception_to_http_exc`
+ * in neutron's `api/api_common.py` renders them.
+ */
 export const NETWORK: Readonly<Record<string, Handler>> = {
   'GET /networks': (world, { query }) =>
     pageOf(world, 'networks', query.get('router:external') === 'true' ? [OUTSIDE] : [INSIDE, OUTSIDE], query),
-  'GET /security-groups': (world, { query }) =>
-    pageOf(world, 'security_groups', [{ id: uuid('e', 1), name: 'default' }], query),
+  'GET /security-groups': (world, { query }) => pageOf(world, 'security_groups', SECURITY_GROUPS, query),
   // Names are not unique.
   'GET /ports'(world, { query }) {
     const name = query.get('name')
     const rows = [...world.ports.values()].filter((port) => name === null || port.name === name)
-    return pageOf(world, 'ports', rows, query)
+    return pageOf(
+      world,
+      'ports',
+      rows.map((port) => withDevice(world, port)),
+      query,
+    )
   },
-  'GET /ports/ID'({ ports, machines }, { parts: [id = ''] }) {
-    const port = ports.get(id)
+  'GET /ports/ID'(world, { parts: [id = ''] }) {
+    const port = world.ports.get(id)
     if (port === undefined) throw noPort(id)
-    const user = machines.machines().find(({ request }) => request.port === id)
-    return { status: 200, body: { port: { ...port, device_id: user?.id ?? '' } } }
+    return { status: 200, body: { port: withDevice(world, port) } }
   },
   'POST /ports'({ ports }, { body }) {
     const known = ['name', 'description', 'network_id', 'security_groups']
@@ -53,11 +92,16 @@ export const NETWORK: Readonly<Record<string, Handler>> = {
     return { status: 201, body: { floatingip: address } }
   },
   'DELETE /floatingips/ID'({ addresses }, { parts: [id = ''] }) {
-    if (!addresses.delete(id)) throw new Refusal(404, 'NeutronError', `Floating IP ${id} could not be found`)
+    if (!addresses.delete(id))
+      throw new Refusal(404, 'NeutronError', `Floating IP ${id} could not be found`, 'FloatingIPNotFound')
     return { status: 204 }
   },
 }
 
+function withDevice({ machines }: OpenstackWorld, port: PlayedPort) {
+  return { ...port, device_id: machines.machines().find(({ request }) => request.port === port.id)?.id ?? '' }
+}
+
 function noPort(id: string): Refusal {
-  return new Refusal(404, 'NeutronError', `Port ${id} could not be found.`)
+  return new Refusal(404, 'NeutronError', `Port ${id} could not be found.`, 'PortNotFound')
 }

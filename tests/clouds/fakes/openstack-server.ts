@@ -38,6 +38,8 @@ export type OpenstackServer = PlayedServer &
     networkParts(): readonly string[]
     /** Simulates a cloud whose networks need no floating IPs. */
     removeRouters(): void
+    /** Simulates a cloud that keeps deleted servers for a while. */
+    deleteSoftly(): void
     /** Invalidates all tokens. */
     forgetTokens(): void
     /** Gives all users a role other than `member`, starting with the next sign-in. */
@@ -57,7 +59,16 @@ export async function startOpenstackServer(): Promise<OpenstackServer> {
   const machines = new PlayedMachines<ServerOrder>()
   const ports = new Map<string, PlayedPort>()
   const addresses = new Map<string, PlayedAddress>()
-  const world: OpenstackWorld = { machines, ports, addresses, hasRouters: true, token: 'token-1', role: 'member' }
+  const world: OpenstackWorld = {
+    machines,
+    ports,
+    addresses,
+    hasRouters: true,
+    isSoftDeleting: false,
+    softDeleted: new Set(),
+    token: 'token-1',
+    role: 'member',
+  }
   const server = await startPlayedServer((request) => {
     machines.tick()
     return respond(world, request)
@@ -69,6 +80,9 @@ export async function startOpenstackServer(): Promise<OpenstackServer> {
     ],
     removeRouters() {
       world.hasRouters = false
+    },
+    deleteSoftly() {
+      world.isSoftDeleting = true
     },
     forgetTokens() {
       world.token = `token-${Number(world.token.slice(6)) + 1}`
@@ -105,8 +119,8 @@ function respond(world: OpenstackWorld, request: PlayedRequest): FakeResponse {
     return json(handler(world, { parts, query, body: parse(request.body), microversion }))
   } catch (error) {
     if (!(error instanceof Refusal)) throw error
-    const { status, kind, message } = error
-    return json({ status, body: { [kind]: { code: status, message } } })
+    const { status, kind, message, type } = error
+    return json({ status, body: { [kind]: { code: status, message, type } } })
   }
 }
 

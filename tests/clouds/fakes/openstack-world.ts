@@ -32,6 +32,9 @@ export interface OpenstackWorld {
   readonly addresses: Map<string, PlayedAddress>
   /** Whether floating IPs are available. */
   hasRouters: boolean
+  /** Whether a deletion only hides a server, as with `reclaim_instance_interval`. */
+  isSoftDeleting: boolean
+  readonly softDeleted: Set<string>
   /** The currently valid token. */
   token: string
   /** The role of all users in the project. */
@@ -62,11 +65,14 @@ export class Refusal extends Error {
   readonly status: number
   /** The key that holds the message: `badRequest`, `NeutronError`. */
   readonly kind: string
+  /** The name of Neutron's exception, such as `PortNotFound`. */
+  readonly type: string | undefined
 
-  constructor(status: number, kind: string, message: string) {
+  constructor(status: number, kind: string, message: string, type?: string) {
     super(message)
     this.status = status
     this.kind = kind
+    this.type = type
   }
 }
 

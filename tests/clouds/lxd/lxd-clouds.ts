@@ -6,7 +6,7 @@ import { runTool } from '../../image/run-tool.ts'
 import { type RunningProgram, startProgram } from '../../program.ts'
 import { inNamespace, ip, labMissing, sweepNamespaces } from '../../rig/namespaces.ts'
 import { until } from '../../until.ts'
-import { type LxdServer, startLxdServer } from './lxd-server.ts'
+import { type LxdServer, type Product, startLxdServer } from './lxd-server.ts'
 import { CLOUDS, CONTROL_ADDRESS, type Cuts, connectNetworks, cutRules, PORT, PRESEED, profileOf } from './networks.ts'
 
 /** One of the two clouds: a project with its own network, quota and client. */
@@ -49,14 +49,14 @@ export function lxdMissing(): string | undefined {
 }
 
 /** Starts both clouds, without machines or images. All of it is in namespaces, and ends with this process. */
-export async function startLxdClouds(): Promise<LxdClouds> {
+export async function startLxdClouds(product: Product = 'lxd'): Promise<LxdClouds> {
   sweepNamespaces()
   beds += 1
   const network = `muster-${process.pid}-${beds}-lxd`
   const control = `${network}-control`
   connectNetworks(network, control)
   const removeNetworks = () => ip([`netns del ${control}`, `netns del ${network}`])
-  const server = await startLxdServer(network).catch((error: unknown) => {
+  const server = await startLxdServer(network, product).catch((error: unknown) => {
     removeNetworks()
     throw error
   })
@@ -100,7 +100,17 @@ async function openCloud(server: LxdServer, name: string): Promise<LxdCloud> {
   const files = ['-keyout', path('key'), '-out', path('crt')]
   await runTool('openssl', ['req', '-x509', ...kind, '-subj', `/CN=${name}`, ...files])
   await server.lxc(['profile', 'edit', 'default', '--project', name], JSON.stringify(profileOf(name)))
-  await server.lxc(['config', 'trust', 'add', path('crt'), '--name', name, '--restricted', '--projects', name])
+  await server.lxc([
+    'config',
+    'trust',
+    server.product === 'lxd' ? 'add' : 'add-certificate',
+    path('crt'),
+    '--name',
+    name,
+    '--restricted',
+    '--projects',
+    name,
+  ])
   writeFileSync(path('pem'), readFileSync(path('crt'), 'utf8') + readFileSync(path('key'), 'utf8'), { mode: 0o600 })
   const subnet = CLOUDS.find((cloud) => cloud.name === name)?.subnet
   return {

@@ -10,8 +10,12 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { cacheFolder } from '../../machine-cache.ts'
 import { groupTrees, removeGroup } from '../../machines/control-groups.ts'
 import { startProgram } from '../../program.ts'
+import { debianTree } from '../../trees/debian-tree.ts'
+import { INCUS } from '../../trees/recipe.ts'
+import { until } from '../../until.ts'
 
 /** Prefer memory, where machines are created and deleted much faster than on disk. */
 const FOLDERS = existsSync('/dev/shm') ? '/dev/shm' : tmpdir()
@@ -38,11 +42,30 @@ exec nsenter --net="/run/netns/$network" unshare --mount --pid --fork --kill-chi
   mount -c --rbind . /sys/fs/cgroup
   cd /
   mount -t tmpfs tmpfs /run
-  lxd --group root &
+  eval "$START_DAEMON" &
   wait'`
+
+/**
+ * Makes Incus's tree the root, with changes in memory, and starts the daemon there. The server's folder and the images
+ * keep their paths. A chroot would not do, because the kernel denies it user namespaces.
+ */
+const START_INCUS = `mkdir /run/root /run/upper /run/work
+mount -t overlay overlay -o "lowerdir=$TREE,upperdir=/run/upper,workdir=/run/work" /run/root
+for path in /dev /proc /sys "$FOLDER" "$IMAGES"; do
+  mkdir -p "/run/root$path"
+  mount --rbind "$path" "/run/root$path"
+done
+cd /run/root
+pivot_root . mnt
+umount -l /mnt
+exec /usr/libexec/incus/incusd --group root`
+
+/** The host's LXD, or Incus from a Debian tree. They share their API and most of their commands. */
+export type Product = 'lxd' | 'incus'
 
 /** A running LXD that is invisible outside its namespaces. */
 export interface LxdServer {
+  readonly product: Product
   /** Contains all of its files. */
   readonly folder: string
   /** Its certificate (PEM), for clients over the network. */
@@ -59,7 +82,8 @@ export interface LxdServer {
  *
  * @param network - network namespace in which it creates its networks; also the name of the control group
  */
-export async function startLxdServer(network: string): Promise<LxdServer> {
+export async function startLxdServer(network: string, product: Product): Promise<LxdServer> {
+  const tree = product === 'incus' ? await debianTree(INCUS) : undefined
   removeOldFolders()
   const folder = mkdtempSync(join(FOLDERS, `muster-lxd-${process.pid}-`))
   for (const part of ['lxd', 'lxc']) mkdirSync(join(folder, part))
@@ -67,11 +91,27 @@ export async function startLxdServer(network: string): Promise<LxdServer> {
   for (const path of [folder, join(folder, 'lxd')]) chmodSync(path, 0o711)
   // Without a configuration file, the client prints a welcome message.
   writeFileSync(join(folder, 'lxc/config.yml'), '')
-  const env = { LXD_DIR: join(folder, 'lxd'), LXD_CONF: join(folder, 'lxc'), LC_ALL: 'C.UTF-8' }
+  const prefix = product.toUpperCase()
+  const env = {
+    [`${prefix}_DIR`]: join(folder, 'lxd'),
+    [`${prefix}_CONF`]: join(folder, 'lxc'),
+    LC_ALL: 'C.UTF-8',
+    ...(tree === undefined
+      ? { START_DAEMON: 'lxd --group root' }
+      : { START_DAEMON: START_INCUS, TREE: tree, FOLDER: folder, IMAGES: cacheFolder(process.env, 'images') }),
+  }
   const trees = groupTrees()
   const daemon = startProgram('sh', ['-ec', START, 'sh', network, network, ...trees], { env, cwd: '/' })
-  const run = async (program: string, args: readonly string[], stdin = '') => {
-    const { code, stdout, stderr } = await startProgram(program, args, { env, stdin }).ended
+  const incus = [
+    'nsenter',
+    `--mount=/proc/${daemon.pid}/ns/mnt`,
+    `--pid=/proc/${daemon.pid}/ns/pid_for_children`,
+    'incus',
+  ]
+  const commands = product === 'lxd' ? { lxc: ['lxc'], lxd: ['lxd'] } : { lxc: incus, lxd: [...incus, 'admin'] }
+  const run = async (program: keyof typeof commands, args: readonly string[], stdin = '') => {
+    const [file = '', ...first] = commands[program]
+    const { code, stdout, stderr } = await startProgram(file, [...first, ...args], { env, stdin }).ended
     if (code !== 0) throw new Error(`${program} ${args.join(' ')} ended with ${code}: ${stderr.trim()}`)
     return stdout
   }
@@ -80,11 +120,18 @@ export async function startLxdServer(network: string): Promise<LxdServer> {
     await removeGroup(network, trees)
     rmSync(folder, { recursive: true, force: true })
   }
-  await run('lxd', ['waitready', '--timeout', String(READY_SECONDS)]).catch(async (cause: unknown) => {
+  const waitUntilReady = async () => {
+    // The client of Incus can run only after the daemon has changed its root.
+    const hasSocket = () => existsSync(join(folder, 'lxd/unix.socket')) || undefined
+    await until('the socket', hasSocket, { timeoutMs: READY_SECONDS * 1000 })
+    await run('lxd', ['waitready', '--timeout', String(READY_SECONDS)])
+  }
+  await waitUntilReady().catch(async (cause: unknown) => {
     await stop()
-    throw new Error(`LXD does not start: ${daemon.stderr()}`, { cause })
+    throw new Error(`${product} does not start: ${daemon.stderr()}`, { cause })
   })
   return {
+    product,
     folder,
     certificate: () => readFileSync(join(folder, 'lxd/server.crt'), 'utf8'),
     lxc: (args, stdin) => run('lxc', args, stdin),

@@ -17,8 +17,8 @@ import { createCredential, openProject } from './project.ts'
 
 const signal = AbortSignal.timeout(15 * 60_000)
 
-function openCloud(variables: OpenstackVariables) {
-  const settings = decodeConfigText('', 'openstack.conf', OPENSTACK_FIELDS)
+function openCloud(variables: OpenstackVariables, text = '') {
+  const settings = decodeConfigText(text, 'openstack.conf', OPENSTACK_FIELDS)
   const credentials = credentialsFrom({ OS_AUTH_URL: SERVICE_URLS.identity, ...variables }, 'the test')
   return createOpenstackCloud(credentials, settings, createCloudHttp({ clock: systemClock }))
 }
@@ -35,14 +35,31 @@ async function findImage(): Promise<string> {
 describeCloud('a real OpenStack', async () => {
   const project = await openProject()
   const { id, secret } = await createCredential()
-  const openWith = (text: string) =>
-    openCloud({ OS_APPLICATION_CREDENTIAL_ID: id, OS_APPLICATION_CREDENTIAL_SECRET: text })
+  const openWith = (text: string, line = '') =>
+    openCloud({ OS_APPLICATION_CREDENTIAL_ID: id, OS_APPLICATION_CREDENTIAL_SECRET: text }, line)
+  const act = (action: string) => (server: string) =>
+    project.call('compute', 'POST', `/servers/${server}/action`, { [action]: null })
+  const group = { security_group: { name: 'closed', project_id: project.id } }
+  await project.call('network', 'POST', '/v2.0/security-groups', group)
   return {
     ...project,
     cloud: openWith(secret),
     flavor: FLAVOR_ID,
     image: await findImage(),
     withWrongCredentials: openWith('wrong'),
+    // The fake hypervisor boots nothing, but nova records each action.
+    bootOf: (server) => project.call('compute', 'GET', `/servers/${server}/os-instance-actions`),
+    interruptions: {
+      'a stop': act('os-stop'),
+      'a pause': act('pause'),
+      'a suspension': act('suspend'),
+      shelving: act('shelve'),
+    },
+    protection: { message: /is locked/, set: (server, isLocked) => act(isLocked ? 'lock' : 'unlock')(server) },
+    mistakes: {
+      lines: ['network = gone', 'public_network = inside', 'security_groups = gone', 'security_groups = closed'],
+      open: (line) => openWith(secret, line),
+    },
     close: async () => undefined,
   }
 })

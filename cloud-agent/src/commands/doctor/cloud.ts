@@ -1,11 +1,12 @@
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import type { Cloud, CloudCatalog, Image } from '../../cloud/cloud.ts'
+import type { Cloud, CloudCatalog, Image, SettingProblem } from '../../cloud/cloud.ts'
+import { unknownValues } from '../../cloud/setting-problems.ts'
 import { type AgentSettings, cloudFolder } from '../../config/agent-settings.ts'
 import { readEnrollment } from '../../enrollment/enrollment.ts'
 import type { AgentIo } from '../agent-io.ts'
-import { type CheckResult, tryCheck } from './check.ts'
+import { type CheckResult, failedCheck, tryCheck } from './check.ts'
 
-/** Checks the credentials, the catalog, the default image and the quota. */
+/** Checks the credentials, the catalog, the default image, the quota and the driver's settings. */
 export async function checkCloud(settings: AgentSettings, io: AgentIo): Promise<readonly CheckResult[]> {
   const { driver } = settings
   if (driver === undefined) return []
@@ -19,10 +20,27 @@ export async function checkCloud(settings: AgentSettings, io: AgentIo): Promise<
     cloud = opened
     return region === undefined ? `account ${id}` : `account ${id} in ${region}`
   })
-  return cloud === undefined ? [credentials] : [credentials, ...(await checkCatalog(cloud, settings, io.signal))]
+  return cloud === undefined
+    ? [credentials]
+    : [credentials, ...(await checkCatalog(cloud, settings, io.signal)), ...(await checkSettings(cloud, io.signal))]
 }
 
-async function checkCatalog(cloud: Cloud, { defaultImage }: AgentSettings, signal: AbortSignal) {
+async function checkSettings(cloud: Cloud, signal: AbortSignal): Promise<readonly CheckResult[]> {
+  const name = 'settings'
+  try {
+    const problems = await cloud.checkSettings(signal)
+    if (problems.length > 0) return problems.map(toFailedCheck)
+    return [{ name, isOk: true, message: "the driver's settings match the account" }]
+  } catch (error) {
+    return [failedCheck(name, error)]
+  }
+}
+
+function toFailedCheck({ setting, message, hint }: SettingProblem): CheckResult {
+  return { name: 'settings', isOk: false, message: `${setting}: ${message}`, hint }
+}
+
+async function checkCatalog(cloud: Cloud, { defaultImage, prices }: AgentSettings, signal: AbortSignal) {
   let catalog: CloudCatalog | undefined
   const catalogCheck = await tryCheck('catalog', async () => {
     catalog = await cloud.catalog(signal)
@@ -30,12 +48,17 @@ async function checkCatalog(cloud: Cloud, { defaultImage }: AgentSettings, signa
   })
   if (catalog === undefined) return [catalogCheck]
   const { flavors, images, quota } = catalog
+  const names = flavors.map(({ name }) => name)
   const isEmpty = flavors.length === 0 || images.length === 0
   const hint = "Check the driver's settings, and which flavors and images this account can access."
   return [
     isEmpty ? { ...catalogCheck, isOk: false, hint } : catalogCheck,
     imageCheck(images, defaultImage),
     quotaCheck(quota),
+    // A flavor whose price is mistyped would count as free in every budget.
+    ...unknownValues('prices', prices.hourly.keys(), [...names, ...flavors.map(({ id }) => id)], names).map(
+      toFailedCheck,
+    ),
   ]
 }
 

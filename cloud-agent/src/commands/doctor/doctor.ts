@@ -30,7 +30,10 @@ Exit codes: 0 all checks passed, 1 a check failed.`
 export function registerDoctor(program: Command, io: AgentIo): void {
   withAgentOptions(program.command('doctor').description('check configuration, cloud, coordinator and addresses'))
     .option('--json', 'print JSON')
-    .option('--machine', 'launch a small test machine, wait for it to join, then delete it (stop the agent first)')
+    .option(
+      '--machine',
+      'launch a small test machine, wait for it to join, then verify its deletion (stop the agent first)',
+    )
     .option('--minutes <n>', 'how long to wait for the test machine to join', parseMinutes, 15)
     .addHelpText('after', HELP)
     .action((flags: DoctorFlags) => runCommand(io, flags.json === true, () => doctor(io, flags)))
@@ -40,7 +43,7 @@ async function doctor(io: AgentIo, flags: DoctorFlags): Promise<ExitCode> {
   const results = await runChecks(io, flags)
   const allPassed = results.every(({ isOk }) => isOk)
   const checks = allPassed
-    ? [...results, await (flags.machine === true ? runMachineCheck : triggerRetry)(io, flags)]
+    ? [...results, ...(flags.machine === true ? await runMachineChecks(io, flags) : [await triggerRetry(io, flags)])]
     : results
   if (flags.json === true) printJson(io, { checks })
   else for (const check of checks) for (const line of formatCheck(check)) print(io, line)
@@ -75,23 +78,19 @@ async function triggerRetry(io: AgentIo, flags: DoctorFlags): Promise<CheckResul
   })
 }
 
-async function runMachineCheck(io: AgentIo, flags: DoctorFlags): Promise<CheckResult> {
+async function runMachineChecks(io: AgentIo, flags: DoctorFlags): Promise<readonly CheckResult[]> {
   const settings = await loadAgentSettings(flags)
   if ((await requestAgent(settings, 'try-again', decodeResponse, io.signal)) !== undefined) {
     const hint = 'Stop the agent for this check: systemctl stop muster-cloud-agent. Its machines keep running.'
-    return {
-      name: 'machine',
-      isOk: false,
-      message: 'the running agent is using the port that machines connect to',
-      hint,
-    }
+    const message = 'the running agent is using the port that machines connect to'
+    return [{ name: 'machine', isOk: false, message, hint }]
   }
   const { checkMachine } = await import('./machine.ts')
   try {
     return await checkMachine(settings, io, flags.minutes * 60_000)
   } catch (error) {
     io.signal.throwIfAborted()
-    return failedCheck('machine', error)
+    return [failedCheck('machine', error)]
   }
 }
 

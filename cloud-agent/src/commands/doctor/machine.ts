@@ -2,20 +2,19 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import type { Cloud, CloudCatalog, Flavor, Image, Instance, InstanceTags, Reservation } from '../../cloud/cloud.ts'
+import type { Cloud, CloudCatalog, Flavor, Image, Instance, Reservation } from '../../cloud/cloud.ts'
 import { type AgentSettings, cloudFolder, requireDriver } from '../../config/agent-settings.ts'
 import { requireAgentKeys } from '../../enrollment/agent-keys.ts'
 import { agentTagOf, requireEnrollment } from '../../enrollment/enrollment.ts'
 import { openHost } from '../../mesh/open-host.ts'
 import type { AgentIo } from '../agent-io.ts'
-import type { CheckResult } from './check.ts'
+import { type CheckResult, failedCheck } from './check.ts'
 import { chooseImage } from './cloud.ts'
+import { checkDeletion, type TestMachine } from './deletion.ts'
 import { openTemporaryCluster, type TemporaryCluster } from './temporary-cluster.ts'
 
 const NAME = 'machine'
 const POLL_INTERVAL_MS = 3_000
-/** Timeout for deleting the test machine. Clouds usually need a minute or two. */
-const DELETE_TIMEOUT_MS = 300_000
 
 /** The state of the test machine when it joined, failed or timed out. */
 export interface TestMachineOutcome {
@@ -29,12 +28,16 @@ export interface TestMachineOutcome {
 }
 
 /**
- * Launches the smallest possible machine, waits for it to join a temporary cluster, and deletes it. The cloud bills a
+ * Launches the smallest possible machine, waits for it to join a temporary cluster, and verifies its deletion. The cloud bills a
  * few minutes of runtime.
  *
  * @param timeoutMs - how long to wait for the machine to join
  */
-export async function checkMachine(settings: AgentSettings, io: AgentIo, timeoutMs: number): Promise<CheckResult> {
+export async function checkMachine(
+  settings: AgentSettings,
+  io: AgentIo,
+  timeoutMs: number,
+): Promise<readonly CheckResult[]> {
   const enrollment = await requireEnrollment(settings.stateFolder)
   const keys = await requireAgentKeys(settings.stateFolder, enrollment)
   const stateFolder = cloudFolder(settings, enrollment.agent.cloudId)
@@ -42,7 +45,9 @@ export async function checkMachine(settings: AgentSettings, io: AgentIo, timeout
   const cloud = await driver.open(driver.settings, { clock: systemClock, environment: io.environment, stateFolder })
   // Use a separate tag, so that the real agent does not treat the test machine as an orphan.
   const agentTag = `doctor${agentTagOf(enrollment.agent)}`
-  await deleteLeftoverMachines(cloud, agentTag, io)
+  const leftover = await deleteLeftoverMachines(cloud, agentTag, io)
+  // Launch no further machine in a cloud that cannot delete the last one.
+  if (leftover !== undefined) return [leftover]
   const { flavor, image } = chooseMachine(await cloud.catalog(io.signal), settings.defaultImage)
   await using stack = new AsyncDisposableStack()
   const folder = await mkdtemp(join(settings.stateFolder, 'doctor-'))
@@ -50,24 +55,26 @@ export async function checkMachine(settings: AgentSettings, io: AgentIo, timeout
   const host = stack.adopt(await openHost(settings, keys, silentLog), (open) => open.stop())
   const cluster = stack.use(await openTemporaryCluster(host, keys, { flavor: flavor.id, image: image.id, folder }))
   io.errors.write(`launching a test machine: flavor ${flavor.name}, image ${image.name}\n`)
-  const outcome = await runTestMachine(
-    cloud,
-    cluster,
-    { name: cluster.record.name, agent: agentTag },
-    { io, timeoutMs },
+  const machine: TestMachine = { tags: { name: cluster.record.name, agent: agentTag } }
+  const launch = await runTestMachine(cloud, cluster, machine, { io, timeoutMs }).then(
+    (outcome) => toCheckResult({ ...outcome, addresses: host.addresses() }),
+    (error: unknown) => failedCheck(NAME, error),
   )
-  return toCheckResult({ ...outcome, addresses: host.addresses() })
+  // This ignores Ctrl-C, because a leaked machine costs money.
+  const deletion = await checkDeletion(cloud, machine, systemClock)
+  if (deletion?.isOk !== false) io.signal.throwIfAborted()
+  return deletion === undefined ? [launch] : [launch, deletion]
 }
 
-/** Deletes test machines left behind by an interrupted `doctor`. */
-async function deleteLeftoverMachines(cloud: Cloud, agentTag: string, { signal }: AgentIo): Promise<void> {
-  const leftovers = (await cloud.list(signal)).flatMap(({ id, tags }) =>
-    tags?.agent === agentTag ? [{ id, tags }] : [],
-  )
-  for (const { id, tags } of leftovers) {
-    await cloud.delete(id, signal)
-    await cloud.release(tags, undefined, signal)
+/** Deletes test machines left behind by an interrupted `doctor`. @returns the first deletion that failed */
+async function deleteLeftoverMachines(cloud: Cloud, agentTag: string, io: AgentIo): Promise<CheckResult | undefined> {
+  for (const { id, tags } of await cloud.list(io.signal)) {
+    if (tags?.agent !== agentTag) continue
+    io.errors.write(`deleting ${id}, the machine of an earlier test\n`)
+    const deletion = await checkDeletion(cloud, { tags, id }, systemClock)
+    if (deletion?.isOk === false) return deletion
   }
+  return undefined
 }
 
 /** @throws {Error} if no image is selected, or no flavor fits it */
@@ -82,53 +89,33 @@ function chooseMachine({ flavors, images }: CloudCatalog, requested: string | un
   return { flavor, image }
 }
 
-/** Launches the test machine and always deletes it afterwards. */
+/** Launches the test machine and waits for it. It records in `machine` whatever has to be deleted afterwards. */
 async function runTestMachine(
   cloud: Cloud,
   cluster: TemporaryCluster,
-  tags: InstanceTags,
+  machine: TestMachine,
   { io, timeoutMs }: { readonly io: AgentIo; readonly timeoutMs: number },
 ): Promise<Omit<TestMachineOutcome, 'addresses'>> {
-  let reservation: Reservation | undefined
-  const reserve = async (created: Reservation) => {
-    reservation = created
+  const reserve = async (reservation: Reservation) => {
+    machine.reservation = reservation
   }
   const startedAt = systemClock.monotonic()
-  try {
-    const request = await cluster.buildLaunchSpec(cloud.traits.maxUserDataBytes)
-    const id = await cloud.create({ ...request, tags, reservation, reserve }, io.signal)
-    io.errors.write(`waiting for ${id} to join\n`)
-    let instance = await cloud.get(id, io.signal)
-    while (!hasJoinedOrFailed(cluster, instance) && systemClock.monotonic() - startedAt < timeoutMs) {
-      await systemClock.sleep(POLL_INTERVAL_MS, io.signal)
-      instance = await cloud.get(id, io.signal)
-    }
-    const progress = cluster.progress()
-    const console = progress === 'joined' ? undefined : await cloud.console(id, io.signal).catch(() => undefined)
-    return { progress, instance, seconds: Math.round((systemClock.monotonic() - startedAt) / 1000), console }
-  } finally {
-    await deleteMachine(cloud, tags, reservation)
+  const request = await cluster.buildLaunchSpec(cloud.traits.maxUserDataBytes)
+  const id = await cloud.create({ ...request, tags: machine.tags, reservation: undefined, reserve }, io.signal)
+  machine.id = id
+  io.errors.write(`waiting for ${id} to join\n`)
+  let instance = await cloud.get(id, io.signal)
+  while (!hasJoinedOrFailed(cluster, instance) && systemClock.monotonic() - startedAt < timeoutMs) {
+    await systemClock.sleep(POLL_INTERVAL_MS, io.signal)
+    instance = await cloud.get(id, io.signal)
   }
+  const progress = cluster.progress()
+  const console = progress === 'joined' ? undefined : await cloud.console(id, io.signal).catch(() => undefined)
+  return { progress, instance, seconds: Math.round((systemClock.monotonic() - startedAt) / 1000), console }
 }
 
 function hasJoinedOrFailed(cluster: TemporaryCluster, instance: Instance | undefined): boolean {
   return cluster.progress() === 'joined' || instance?.state === 'failed'
-}
-
-/**
- * Deletes the test machine. Ignores Ctrl-C, because a leaked machine costs money.
- *
- * @throws {CloudError} if the deletion fails, in which case the machine may still exist
- */
-async function deleteMachine(cloud: Cloud, tags: InstanceTags, reservation: Reservation | undefined): Promise<void> {
-  const signal = AbortSignal.timeout(DELETE_TIMEOUT_MS)
-  for (;;) {
-    const left = await cloud.find(tags, reservation, signal)
-    if (left.length === 0) break
-    for (const { id, state } of left) if (state !== 'ending') await cloud.delete(id, signal)
-    await systemClock.sleep(POLL_INTERVAL_MS, signal)
-  }
-  await cloud.release(tags, reservation, signal)
 }
 
 /** Converts the outcome to a check result with a suggested fix. */

@@ -14,7 +14,7 @@ import type { LaunchSpec } from '../../reconciler/driver-calls.ts'
 export interface TemporaryCluster extends AsyncDisposable {
   readonly record: InstanceRecord
   buildLaunchSpec(maxUserDataBytes: number): Promise<LaunchSpec>
-  /** How far the machine got: `connected` to the agent's port, or `joined` with its token. */
+  /** How far the machine got: it has `connected` and presented its token, or it has `joined`. */
   progress(): 'silent' | 'connected' | 'joined'
 }
 
@@ -43,6 +43,8 @@ export async function openTemporaryCluster(
   const slot: Slot = { service: SERVICE, cloud: CLOUD, slot: 0, generation: Math.floor(now / 60_000) % 1_000_000 }
   const record = newRecord({ cluster: CLUSTER, slot, specHash: '', size: { flavor, cpus: 0, memoryMiB: 0 } }, now)
   const deployment = await temporaryDeployment(host, coordinator, { flavor, image })
+  // Traffic proves nothing, because it can come from anyone. Only the test machine has a valid token.
+  let hasPresentedToken = false
   const { node, close } = await openClusterNode(deployment, {
     clock: systemClock,
     random: systemRandom,
@@ -53,7 +55,10 @@ export async function openTemporaryCluster(
     coordinator: coordinator.peer,
     coordinatorAddresses: () => [],
     folder,
-    mayJoin: () => true,
+    mayJoin() {
+      hasPresentedToken = true
+      return true
+    },
   })
   return {
     record,
@@ -65,7 +70,7 @@ export async function openTemporaryCluster(
       if (node.mesh.members().some(({ slot: { service }, status }) => service === SERVICE && status === 'alive')) {
         return 'joined'
       }
-      return host.traffic().receivedBytes > 0 ? 'connected' : 'silent'
+      return hasPresentedToken ? 'connected' : 'silent'
     },
     [Symbol.asyncDispose]: close,
   }

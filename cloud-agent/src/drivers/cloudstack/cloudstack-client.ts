@@ -2,7 +2,7 @@ import { parseJson } from '@muster/protocol/encoding/json.ts'
 import { backoffMs } from '@muster/protocol/time/backoff.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { type Static, type TSchema, Type } from 'typebox'
-import { CloudError } from '../../cloud/cloud-error.ts'
+import type { CloudError } from '../../cloud/cloud-error.ts'
 import type { CloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { readAllPages } from '../../http/pagination.ts'
@@ -17,14 +17,14 @@ export interface CloudstackClient {
   /** Runs a command and returns the content of `{"…response": …}`. */
   call(command: string, parameters: Parameters, signal: AbortSignal): Promise<unknown>
   /**
-   * Runs an asynchronous command and waits for its job. CloudStack accepts almost any such command, and checks
+   * Starts an asynchronous command and returns its job ID. CloudStack accepts almost any such command, and checks
    * permissions and states only in the job.
-   *
-   * @throws {CloudError} the job's error; unavailable - the job is still running after `JOB_TIMEOUT_MS`
    */
-  run(command: string, parameters: Parameters, signal: AbortSignal): Promise<void>
-  /** Returns the state of an asynchronous job. */
+  startJob(command: string, parameters: Parameters, signal: AbortSignal): Promise<string>
+  /** Returns the current state of a job. */
   job(jobid: string, signal: AbortSignal): Promise<JobState>
+  /** Polls a job until it ends or `JOB_TIMEOUT_MS` has passed, and returns its last state. */
+  waitForJob(jobid: string, signal: AbortSignal): Promise<JobState>
   /** Runs a list command and returns the entries of all pages. */
   list<S extends TSchema>(
     query: { readonly command: string; readonly key: string; readonly row: S },
@@ -40,8 +40,9 @@ export type JobState =
 
 const StartedJob = Type.Object({ jobid: Type.String({ minLength: 1 }) })
 const Job = Type.Object({ jobstatus: Type.Number(), jobresult: Type.Optional(Type.Unknown()) })
-const JOB_TIMEOUT_MS = 180_000
-const JOB_POLL_BASE_MS = 100
+/** How long one driver call waits for a job. It is well below the reconciler's timeout for the whole call. */
+const JOB_TIMEOUT_MS = 60_000
+const JOB_POLL_BASE_MS = 50
 const JOB_POLL_MAX_MS = 5_000
 
 /** Page size. CloudStack rejects larger pages by default. */
@@ -65,7 +66,9 @@ export function createCloudstackClient(
     )
     const body = response.status === 200 ? parseJson(response.text) : undefined
     const name = `${command.toLowerCase()}response`
-    if (typeof body === 'object' && body !== null && name in body) return Reflect.get(body, name) as unknown
+    const content: unknown = typeof body === 'object' && body !== null ? Reflect.get(body, name) : undefined
+    // An error that arrives with a success status would otherwise pass for an empty list.
+    if (typeof content === 'object' && content !== null && !('errorcode' in content)) return content
     throw toCloudError(response, isRepeatable, clock.now())
   }
   const job = async (jobid: string, signal: AbortSignal): Promise<JobState> => {
@@ -80,16 +83,15 @@ export function createCloudstackClient(
   return {
     call,
     job,
-    async run(command, parameters, signal) {
-      const { jobid } = decodeResponse(StartedJob, await call(command, parameters, signal), 'CloudStack')
+    startJob: async (command, parameters, signal) =>
+      decodeResponse(StartedJob, await call(command, parameters, signal), 'CloudStack').jobid,
+    async waitForJob(jobid, signal) {
       const deadline = clock.monotonic() + JOB_TIMEOUT_MS
-      for (let polls = 0; clock.monotonic() < deadline; polls++) {
+      for (let polls = 0; ; polls++) {
         const state = await job(jobid, signal)
-        if (state.type === 'failed') throw state.error
-        if (state.type === 'succeeded') return
+        if (state.type !== 'running' || clock.monotonic() >= deadline) return state
         await clock.sleep(backoffMs(polls, JOB_POLL_BASE_MS, JOB_POLL_MAX_MS), signal)
       }
-      throw new CloudError('unavailable', `CloudStack has not finished ${command} yet (job ${jobid})`)
     },
     list({ command, key, row }, parameters, signal) {
       // An empty result has neither the list nor its count.
@@ -108,9 +110,3 @@ export function createCloudstackClient(
 }
 
 const FORM_HEADERS = { 'content-type': 'application/x-www-form-urlencoded' }
-
-/** Whether an error means that the resource does not exist. */
-export function isNotFound(error: unknown): boolean {
-  if (!(error instanceof CloudError) || error.code !== 'invalid') return false
-  return /entity does not exist|unable to find (a|the)? ?(virtual machine|vm|uservm)/i.test(error.message)
-}

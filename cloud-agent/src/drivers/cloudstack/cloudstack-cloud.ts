@@ -4,13 +4,16 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { type Static, Type } from 'typebox'
 import type { Cloud, CreateRequest, Instance } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
+import { unlessGone } from '../../cloud/deletion.ts'
 import { powerOperations } from '../../cloud/power.ts'
+import { unknownValues } from '../../cloud/setting-problems.ts'
 import { createCloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { readKeys } from '../settings/credentials-file.ts'
 import { securityGroupsFor } from '../settings/guest-settings.ts'
-import { type CloudstackClient, createCloudstackClient, isNotFound, type Parameters } from './cloudstack-client.ts'
-import { jobError } from './cloudstack-error.ts'
+import { checkNetworks } from './check-settings.ts'
+import { type CloudstackClient, createCloudstackClient, type Parameters } from './cloudstack-client.ts'
+import { isUnknownEntity } from './cloudstack-error.ts'
 import type { CloudstackSettings } from './cloudstack-settings.ts'
 import {
   Account,
@@ -23,11 +26,10 @@ import {
   Template,
   VirtualMachine,
 } from './decode.ts'
+import { createMachineJobs } from './jobs.ts'
 
 /** Maximum user-data size. By default CloudStack accepts 32 KB of base64. */
 const MAX_USER_DATA_BYTES = 24 * 1024
-/** Maximum number of deploy job IDs to remember. Only the job records why a machine failed. */
-const MAX_JOBS = 10_000
 
 const DeployResponse = Type.Object({ id: Type.String({ minLength: 1 }), jobid: Type.Optional(Type.String()) })
 const Zone = Type.Object({ id: Type.String({ minLength: 1 }), name: Type.String() })
@@ -52,23 +54,23 @@ export async function openCloudstackCloud(settings: CloudstackSettings, clock: C
 /** Creates the driver. Host names are unique per network, so CloudStack rejects a second create for the same record. */
 export function createCloudstackCloud(client: CloudstackClient, settings: CloudstackSettings): Cloud {
   const projectScope: Parameters = settings.project === undefined ? {} : { projectid: settings.project }
-  const jobs = new Map<string, string>()
+  const jobs = createMachineJobs(client)
 
   const listMachines = async (parameters: Parameters, signal: AbortSignal): Promise<readonly Instance[]> => {
     const query = { command: 'listVirtualMachines', key: 'virtualmachine', row: VirtualMachine }
     const found = await client.list(query, { ...projectScope, details: 'nics', ...parameters }, signal)
-    return found.map(decodeInstance).filter((instance) => instance !== undefined)
+    const instances = found.map(decodeInstance).filter((instance) => instance !== undefined)
+    return Promise.all(instances.map((instance) => jobs.withDeployState(instance, signal)))
   }
   const find = async (name: string, signal: AbortSignal) =>
     (await listMachines({ name }, signal)).filter(({ tags }) => tags?.name === name)
-  const withFailure = async (instance: Instance, signal: AbortSignal): Promise<Instance> =>
-    instance.state === 'failed'
-      ? { ...instance, failure: await readFailure(client, jobs.get(instance.id), signal) }
-      : instance
   const get = async (id: string, signal: AbortSignal) => {
-    const found = await ignoreNotFound(listMachines({ id }, signal))
-    const instance = found?.find((item) => item.id === id)
-    return instance === undefined ? undefined : withFailure(instance, signal)
+    // Depending on its history and on the release, a machine that is gone yields an error or an empty list.
+    const found = await listMachines({ id }, signal).catch((error: unknown) => {
+      if (isUnknownEntity(error, 'id')) return []
+      throw error
+    })
+    return found.find((item) => item.id === id)
   }
 
   return {
@@ -81,7 +83,15 @@ export function createCloudstackCloud(client: CloudstackClient, settings: Clouds
       return { id, region: zone.name }
     },
     catalog: (signal) => readCatalog(client, settings, signal),
+    async checkSettings(signal) {
+      const { id: zoneid } = await findZone(client, settings, signal)
+      const offerings = await client.list(OFFERINGS, { ...projectScope, zoneid }, signal)
+      const names = decodeFlavors(offerings, { ...settings, flavors: new Map() }).map(({ name }) => name)
+      const networkProblems = await checkNetworks(client, settings, { zoneid, scope: projectScope }, signal)
+      return [...unknownValues('flavors', settings.flavors.keys(), names), ...networkProblems]
+    },
     async create(request, signal) {
+      if (request.keepsDisk === true) await requirePersistentDisk(client, projectScope, request.flavor, signal)
       const parameters = {
         ...projectScope,
         ...deployRequest(request, settings),
@@ -89,36 +99,25 @@ export function createCloudstackCloud(client: CloudstackClient, settings: Clouds
       }
       try {
         const response = decodeDeployResponse(await client.call('deployVirtualMachine', parameters, signal))
-        if (response.jobid !== undefined) jobs.set(response.id, response.jobid)
-        for (const oldest of jobs.keys()) if (jobs.size > MAX_JOBS) jobs.delete(oldest)
+        if (response.jobid !== undefined) jobs.onDeployed(response.id, response.jobid)
         return response.id
       } catch (error) {
         if (!(error instanceof CloudError) || error.code !== 'conflict') throw error
         const [previous] = await find(request.tags.name, signal)
         if (previous === undefined) throw error
         // An earlier request created the machine but did not start it.
-        if (previous.state === 'stopped') await client.call('startVirtualMachine', { id: previous.id }, signal)
+        if (previous.state === 'stopped') {
+          jobs.onDeployed(previous.id, await client.startJob('startVirtualMachine', { id: previous.id }, signal))
+        }
         return previous.id
       }
     },
-    find: async ({ name }, _reservation, signal) =>
-      Promise.all((await find(name, signal)).map((instance) => withFailure(instance, signal))),
+    find: ({ name }, _reservation, signal) => find(name, signal),
     get,
-    ...powerOperations({
-      get,
-      send: (action, { id }, signal) => client.run(`${action}VirtualMachine`, { id }, signal),
-    }),
+    ...powerOperations({ get, send: (action, { id }, signal) => jobs.power(action, id, signal) }),
     list: async (signal) =>
       (await listMachines({ keyword: 'muster-' }, signal)).filter(({ tags }) => tags !== undefined),
-    async delete(id, signal) {
-      await ignoreNotFound(
-        client.call('destroyVirtualMachine', { id, expunge: 'true' }, signal).catch((error: unknown) => {
-          if (!(error instanceof CloudError) || error.code !== 'denied') throw error
-          // Without permission to expunge, the machine counts against the quota for another day.
-          return client.call('destroyVirtualMachine', { id }, signal)
-        }),
-      )
-    },
+    delete: (id, signal) => unlessGone(jobs.destroy(id, signal), () => get(id, signal)),
     // The root disk and the addresses are deleted with the machine.
     release: async () => undefined,
     // CloudStack has no API for console output.
@@ -155,20 +154,17 @@ function decodeDeployResponse(response: unknown): Static<typeof DeployResponse> 
   }
 }
 
-/** Returns the response, or undefined if CloudStack reports that the machine does not exist. */
-async function ignoreNotFound<T>(response: Promise<T>): Promise<T | undefined> {
-  try {
-    return await response
-  } catch (error) {
-    if (isNotFound(error)) return undefined
-    throw error
-  }
-}
-
-async function readFailure(client: CloudstackClient, jobid: string | undefined, signal: AbortSignal) {
-  const job = jobid === undefined ? undefined : await client.job(jobid, signal)
-  const { code, message } = job?.type === 'failed' ? job.error : jobError(undefined)
-  return { code, message }
+/** @throws {CloudError} invalid - the offering discards the root disk at each reboot */
+async function requirePersistentDisk(client: CloudstackClient, scope: Parameters, id: string, signal: AbortSignal) {
+  const [offering] = await client.list(OFFERINGS, { ...scope, id }, signal)
+  if (offering?.isvolatile !== true) return
+  throw new CloudError(
+    'invalid',
+    `The offering ${offering.name} is volatile: a reboot would erase the machine's disk`,
+    {
+      hint: 'Choose another flavor for this service, or leave this one out of the "flavors" setting.',
+    },
+  )
 }
 
 /** Reads the configured project, or else the account that the key belongs to. */
@@ -180,6 +176,7 @@ async function readAccount(client: CloudstackClient, { project }: CloudstackSett
   throw new CloudError('invalid', `CloudStack returned no ${project === undefined ? 'account' : `project ${project}`}`)
 }
 
+const OFFERINGS = { command: 'listServiceOfferings', key: 'serviceoffering', row: ServiceOffering }
 const ACCOUNTS = { command: 'listAccounts', key: 'account', row: Account }
 const PROJECTS = { command: 'listProjects', key: 'project', row: Account }
 
@@ -197,10 +194,9 @@ async function findZone(client: CloudstackClient, { zone }: CloudstackSettings, 
 async function readCatalog(client: CloudstackClient, settings: CloudstackSettings, signal: AbortSignal) {
   const { id: zoneid } = await findZone(client, settings, signal)
   const projectScope: Parameters = settings.project === undefined ? {} : { projectid: settings.project }
-  const offerings = { command: 'listServiceOfferings', key: 'serviceoffering', row: ServiceOffering }
   const templates = { command: 'listTemplates', key: 'template', row: Template }
   const [flavors, images, account] = await Promise.all([
-    client.list(offerings, { ...projectScope, zoneid }, signal),
+    client.list(OFFERINGS, { ...projectScope, zoneid }, signal),
     client.list(templates, { ...projectScope, zoneid, templatefilter: settings.templates }, signal),
     readAccount(client, settings, signal),
   ])

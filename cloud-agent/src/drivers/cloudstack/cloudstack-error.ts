@@ -9,6 +9,20 @@ const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
   quota: 'Request a higher quota from the cloud\'s operators, or lower "max_machines" in this agent\'s settings.',
 }
 
+/** Matches the refusal to expunge, whose text differs between releases. */
+const EXPUNGE_DENIED = /^(?=.*expung).*\b(admin|permission)/i
+
+/** Whether CloudStack refused to destroy a machine because the account may not expunge. */
+export function isExpungeDenied(error: unknown): boolean {
+  return error instanceof CloudError && EXPUNGE_DENIED.test(error.message)
+}
+
+/** Whether CloudStack rejected a parameter because no such resource exists. Each parameter can be rejected this way. */
+export function isUnknownEntity(error: unknown, parameter: string): boolean {
+  if (!(error instanceof CloudError) || error.code !== 'invalid') return false
+  return error.message.includes(`Invalid parameter ${parameter} value=`)
+}
+
 /** Converts an unsuccessful response to a `CloudError`. */
 export function toCloudError(response: CloudResponse, isRepeatable: boolean, now: number): CloudError {
   const { errorcode = response.status, errortext } = reasonIn(response.text)
@@ -36,12 +50,15 @@ export function jobError(result: unknown): CloudError {
 
 function codeOf(errorcode: number, message: string, isRepeatable: boolean): CloudErrorCode {
   if (/already exists in the network domain/i.test(message)) return 'conflict'
+  // A job reports a missing permission as an internal error.
+  if (EXPUNGE_DENIED.test(message)) return 'denied'
   switch (errorcode) {
     case 401:
     case 511:
       return 'auth'
     case 429:
       return 'throttled'
+    case 432:
     case 531:
       return 'denied'
     case 532:

@@ -26,6 +26,8 @@ export const ServiceOffering = Type.Object({
   cpunumber: number,
   memory: number,
   rootdisksize: number,
+  /** Whether each reboot replaces the root disk with a new one. */
+  isvolatile: Type.Optional(Type.Boolean()),
 })
 
 /** An entry of `listTemplates`. `size` is in bytes. */
@@ -53,10 +55,10 @@ export function displayName({ name, agent }: InstanceTags): string {
   return `${name}-${agent}`
 }
 
-/** Converts a VM to an instance. Returns undefined if it is destroyed and only waiting to be expunged. */
+/** Converts a VM to an instance. Returns undefined if it is destroyed, even if CloudStack has not expunged it yet. */
 export function decodeInstance(machine: Static<typeof VirtualMachine>): Instance | undefined {
   const { id, state = '', created, publicip, nic = [] } = machine
-  if (state === 'Destroyed') return undefined
+  if (state === 'Destroyed' || state === 'Expunging') return undefined
   const privateAddresses = nic.flatMap(({ ipaddress, ip6address }) => [ipaddress, ip6address])
   const createdAt = Date.parse(created ?? '')
   return {
@@ -75,8 +77,10 @@ const STATES: Readonly<Record<string, InstanceState>> = {
   Migrating: 'running',
   Stopping: 'stopping',
   Stopped: 'stopped',
+  // The guest has powered itself off. The spelling depends on the release.
+  Shutdown: 'stopped',
+  Shutdowned: 'stopped',
   Error: 'failed',
-  Expunging: 'ending',
 }
 
 function tagsOf({ name = '', displayname = '' }: Static<typeof VirtualMachine>): InstanceTags | undefined {

@@ -34,7 +34,8 @@ export function decodeInstances(reservations: readonly Ec2Reservation[] = []): r
 function decodeInstance(instance: Ec2Instance, id: string): ListedInstance {
   const name = instance.State?.Name
   const isTerminated = name === 'terminated'
-  const failure = name === 'shutting-down' || isTerminated ? failureOf(instance) : undefined
+  // A start that fails after EC2 has accepted it leaves the instance stopped, with the reason.
+  const failure = name === 'shutting-down' || name === 'stopped' || isTerminated ? failureOf(instance) : undefined
   return {
     id,
     tags: tagsOf(instance),
@@ -64,7 +65,7 @@ function stateOf(name: InstanceStateName | undefined): InstanceState {
   }
 }
 
-/** Why EC2 terminated an instance, or undefined if its owner did. */
+/** Why EC2 stopped or terminated an instance, or undefined if its owner did. */
 function failureOf({ StateReason, StateTransitionReason }: Ec2Instance): InstanceFailure | undefined {
   const reason = StateReason?.Code ?? ''
   const code = reason === '' ? undefined : terminationCodeOf(reason)

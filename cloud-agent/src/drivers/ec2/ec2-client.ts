@@ -3,7 +3,6 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { CloudError, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
 import type { CloudHttp, CloudResponse } from '../../http/cloud-http.ts'
-import { readKeys } from '../settings/credentials-file.ts'
 import { toCloudError } from './ec2-error.ts'
 
 /** Endpoint and credentials. Without `credentials`, the SDK uses its default provider chain. */
@@ -88,7 +87,9 @@ function createHandler(http: CloudHttp, clock: Clock): Handler {
         isRepeatable,
         signal,
       })
-      if (response.status !== 200) throw toCloudError(response, isRepeatable, clock.now())
+      // Some EC2-compatible servers send errors with a success status.
+      const isError = response.status !== 200 || /<Errors?>/.test(response.text.slice(0, 500))
+      if (isError) throw toCloudError(response, isRepeatable, clock.now())
       requireCompleteResponse(response, action, isRepeatable)
       return { response: { statusCode: 200, headers: {}, body: Buffer.from(response.text) } }
     },
@@ -107,27 +108,4 @@ function requireCompleteResponse({ text }: CloudResponse, action: string, isRepe
   throw new CloudError(isRepeatable ? 'unavailable' : 'ambiguous', `EC2 returned an incomplete response to ${action}`, {
     hint: 'Check that "endpoint" points to the EC2 API, not to a web page or proxy.',
   })
-}
-
-/** Credential lifetime reported to the SDK. It is short so that the SDK rereads the file and picks up rotated keys. */
-const CREDENTIALS_TTL_MS = 1000
-
-/**
- * Creates a credential provider for a file in the format of `~/.aws/credentials`.
- *
- * @throws {ConfigError} if the file is unreadable, lacks a key, or is readable by other users
- */
-export async function openKeyFile(path: string, clock: Clock): Promise<NonNullable<EC2ClientConfig['credentials']>> {
-  const read = async () => {
-    const keys = await readKeys(path, ['aws_access_key_id', 'aws_secret_access_key'])
-    const { aws_session_token: sessionToken } = keys
-    return {
-      accessKeyId: keys.aws_access_key_id,
-      secretAccessKey: keys.aws_secret_access_key,
-      ...(sessionToken === undefined ? {} : { sessionToken }),
-      expiration: new Date(clock.now() + CREDENTIALS_TTL_MS),
-    }
-  }
-  await read()
-  return read
 }

@@ -1,12 +1,17 @@
 import { readFile } from 'node:fs/promises'
 import type { Image as Ec2Image, InstanceTypeInfo } from '@aws-sdk/client-ec2'
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import type { Cloud } from '../../cloud/cloud.ts'
+import type { Cloud, Instance, InstanceTags } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { powerOperations } from '../../cloud/power.ts'
+import { RecentIds } from '../../cloud/recent-ids.ts'
+import { unknownValues } from '../../cloud/setting-problems.ts'
 import { createCloudHttp } from '../../http/cloud-http.ts'
+import type { DriverContext } from '../driver.ts'
+import { checkNetwork } from './check-settings.ts'
 import { AGENT_TAG, decodeFlavors, decodeImages, decodeInstances, type ListedInstance } from './decode.ts'
-import { createEc2Client, openKeyFile, type SendEc2Request } from './ec2-client.ts'
+import { createEc2Client, type SendEc2Request } from './ec2-client.ts'
+import { openCredentials } from './ec2-credentials.ts'
 import type { Ec2Settings } from './ec2-settings.ts'
 import { readTokenPages } from './read-pages.ts'
 import { runInstancesRequest } from './run-request.ts'
@@ -17,11 +22,8 @@ const PAGE_SIZE = 1000
 /** Page size for instance types, which have a lower maximum. */
 const INSTANCE_TYPE_PAGE_SIZE = 100
 const CONSOLE_LINES = 40
-/**
- * Maximum number of deleted instance IDs to remember. EC2 lists deleted instances for an hour, and the agent cannot
- * delete this many in that time.
- */
-const MAX_DELETED_IDS = 10_000
+/** How long after its creation EC2 may still deny that an instance exists. Its API is eventually consistent. */
+const PROPAGATION_MS = 300_000
 const LISTED_STATES = ['pending', 'running', 'stopping', 'stopped', 'shutting-down']
 
 /**
@@ -29,17 +31,21 @@ const LISTED_STATES = ['pending', 'running', 'stopping', 'stopped', 'shutting-do
  *
  * @throws {ConfigError} if the credentials or certificates cannot be read
  */
-export async function openEc2Cloud(settings: Ec2Settings, clock: Clock): Promise<Cloud> {
-  const { region, endpoint, certificates, credentials: path, profile } = settings
+export async function openEc2Cloud(
+  settings: Ec2Settings,
+  context: Pick<DriverContext, 'clock' | 'environment'>,
+): Promise<Cloud> {
+  const { region, endpoint, certificates } = settings
+  const { clock } = context
   const ca = certificates === undefined ? {} : { ca: await readFile(certificates, 'utf8') }
-  const credentials = path === undefined ? undefined : await openKeyFile(path, clock)
-  const access = { region, endpoint, credentials, profile }
+  const access = { region, endpoint, ...(await openCredentials(settings, context)) }
   return createEc2Cloud(await createEc2Client(access, createCloudHttp({ clock, ...ca }), clock), settings, clock)
 }
 
 /** Creates the driver. The client token makes creates idempotent, so they can be retried after a lost response. */
 export function createEc2Cloud(call: SendEc2Request, settings: Ec2Settings, clock: Pick<Clock, 'now'>): Cloud {
-  const deletedIds = new Set<string>()
+  const createdIds = new RecentIds<{ readonly tags: InstanceTags; readonly createdAt: number }>()
+  const deletedIds = new RecentIds<true>()
 
   const listBy = (filter: { Name: string; Values: string[] }, states: readonly string[], signal: AbortSignal) => {
     const Filters = [filter, ...(states.length === 0 ? [] : [{ Name: 'instance-state-name', Values: [...states] }])]
@@ -51,9 +57,12 @@ export function createEc2Cloud(call: SendEc2Request, settings: Ec2Settings, cloc
   }
   /** An instance that EC2 terminated stays visible, with its reason, until the agent deletes it. */
   const isGone = ({ id, isGone, isDestroyed }: ListedInstance) => isGone || (isDestroyed && deletedIds.has(id))
-  const get = async (id: string, signal: AbortSignal) => {
+  const get = async (id: string, signal: AbortSignal): Promise<Instance | undefined> => {
     const found = await describeInstance(call, id, signal)
-    return found === undefined || isGone(found) ? undefined : found
+    if (found !== undefined) return isGone(found) ? undefined : found
+    const created = createdIds.get(id)
+    const isPropagating = created !== undefined && clock.now() - created.createdAt < PROPAGATION_MS
+    return isPropagating ? { id, ...created, state: 'starting', failure: undefined, addresses: [] } : undefined
   }
 
   return {
@@ -71,12 +80,20 @@ export function createEc2Cloud(call: SendEc2Request, settings: Ec2Settings, cloc
         quota: { instances: undefined, cpus: undefined, memoryMiB: undefined },
       }
     },
+    async checkSettings(signal) {
+      const types = (await listTypes(call, settings, signal)).map(({ InstanceType = '' }) => InstanceType)
+      return [
+        ...unknownValues('flavors', settings.flavors.keys(), types, []),
+        ...(await checkNetwork(call, settings, signal)),
+      ]
+    },
     async create(request, signal) {
       const input = runInstancesRequest(request, await describeImage(call, request.image, signal), settings)
       const { Instances } = await call((ec2, options) => ec2.runInstances(input, options), signal)
       const id = Instances?.[0]?.InstanceId
-      if (id) return id
-      throw new CloudError('ambiguous', 'EC2 accepted the request but did not return an instance ID')
+      if (!id) throw new CloudError('ambiguous', 'EC2 accepted the request but did not return an instance ID')
+      createdIds.set(id, { tags: request.tags, createdAt: clock.now() })
+      return id
     },
     async find({ name }, _reservation, signal) {
       const found = await listBy({ Name: 'tag:Name', Values: [name] }, [], signal)
@@ -97,9 +114,21 @@ export function createEc2Cloud(call: SendEc2Request, settings: Ec2Settings, cloc
       return listed.filter(({ tags, isDestroyed }) => tags !== undefined && !isDestroyed)
     },
     async delete(id, signal) {
-      await ignoreNotFound(call((ec2, options) => ec2.terminateInstances({ InstanceIds: [id] }, options), signal))
-      deletedIds.add(id)
-      for (const oldest of deletedIds) if (deletedIds.size > MAX_DELETED_IDS) deletedIds.delete(oldest)
+      const response = await ignoreNotFound(
+        call((ec2, options) => ec2.terminateInstances({ InstanceIds: [id] }, options), signal),
+      )
+      if (response?.TerminatingInstances?.some(({ InstanceId }) => InstanceId === id) === true) {
+        createdIds.delete(id)
+      } else {
+        const instance = await get(id, signal)
+        if (instance !== undefined && instance.isDestroyed !== true) {
+          throw new CloudError(
+            'unavailable',
+            `EC2 did not confirm the termination of ${id}, which is ${instance.state}`,
+          )
+        }
+      }
+      deletedIds.set(id, true)
     },
     // Volumes and network interfaces are deleted with the instance.
     release: async () => undefined,
@@ -120,7 +149,8 @@ async function ignoreNotFound<T>(response: Promise<T>): Promise<T | undefined> {
   try {
     return await response
   } catch (error) {
-    if (error instanceof CloudError && /\bInvalidInstanceID\./.test(error.message)) return undefined
+    if (error instanceof CloudError && error.message.startsWith('EC2 returned InvalidInstanceID.NotFound:'))
+      return undefined
     throw error
   }
 }
@@ -134,9 +164,10 @@ async function describeInstance(
     call((ec2, options) => ec2.describeInstances({ InstanceIds: [id] }, options), signal),
   )
   if (response === undefined) return undefined
+  // For an instance that was terminated more than about an hour ago, EC2 returns an empty list instead of an error.
+  if (response.Reservations?.length === 0 && !response.NextToken) return undefined
   const found = decodeInstances(response.Reservations).find((instance) => instance.id === id)
   if (found !== undefined) return found
-  // An unknown ID has its own error code, so an empty result does not prove that the instance is gone.
   throw new CloudError('unavailable', `EC2's response did not include the requested instance ${id}`)
 }
 
@@ -147,16 +178,23 @@ async function describeImage(call: SendEc2Request, id: string, signal: AbortSign
   throw new CloudError('invalid', `EC2 has no image ${id} in this region for this account`)
 }
 
-/** Reads the account ID from a security group, the one resource with an owner ID that every account has. */
+/**
+ * Reads the account ID from a security group, the one resource with an owner ID that every account has. The configured
+ * groups come first, because the default group of a shared VPC belongs to another account.
+ */
 async function readAccountId(
   call: SendEc2Request,
   { security_groups: ids }: Ec2Settings,
   signal: AbortSignal,
 ): Promise<string> {
-  const query = ids.length > 0 ? { GroupIds: [...ids] } : { Filters: [{ Name: 'group-name', Values: ['default'] }] }
-  const { SecurityGroups } = await call((ec2, options) => ec2.describeSecurityGroups(query, options), signal)
-  const owner = SecurityGroups?.find(({ OwnerId }) => OwnerId)?.OwnerId
-  if (owner !== undefined) return owner
+  // Filters ignore a group that does not exist. Deletions must be possible even then.
+  const configured = ids.length > 0 ? [{ Name: 'group-id', Values: [...ids] }] : []
+  for (const filter of [...configured, { Name: 'group-name', Values: ['default'] }]) {
+    const query = { Filters: [filter] }
+    const { SecurityGroups } = await call((ec2, options) => ec2.describeSecurityGroups(query, options), signal)
+    const owner = SecurityGroups?.find(({ OwnerId }) => OwnerId)?.OwnerId
+    if (owner !== undefined) return owner
+  }
   throw new CloudError('invalid', 'The account has no VPC with a default security group in this region', {
     hint: 'Create a default VPC, or set "subnet" and "security_groups".',
   })

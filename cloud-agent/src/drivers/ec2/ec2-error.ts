@@ -25,6 +25,8 @@ const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
   quota: 'Request a higher quota from AWS (Service Quotas, EC2), or lower "max_machines" in this agent\'s settings.',
 }
 
+const PROTECTION_HINT = "Turn off the instance's termination or stop protection in the EC2 console."
+
 /** Converts an unsuccessful response to a `CloudError`. */
 export function toCloudError(response: CloudResponse, isRepeatable: boolean, now: number): CloudError {
   const name = /<Code>([\w.]{1,100})<\/Code>/.exec(response.text)?.[1]
@@ -35,7 +37,7 @@ export function toCloudError(response: CloudResponse, isRepeatable: boolean, now
       hint: 'Enable NTP, for example with: timedatectl set-ntp true',
     })
   }
-  const hint = HINTS[code]
+  const hint = name === 'OperationNotPermitted' ? PROTECTION_HINT : HINTS[code]
   const message = `EC2 returned ${name ?? response.status}: ${extractMessage(response.text)}`
   return new CloudError(code, message, hint === undefined ? {} : { hint })
 }

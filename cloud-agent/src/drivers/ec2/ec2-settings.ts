@@ -12,14 +12,11 @@ export const EC2_FIELDS = {
   endpoint: { decode: apiUrl, default: undefined } as Field<string | undefined>,
   /** Path of a CA bundle (PEM) for the endpoint. */
   certificates: optionalText,
-  /**
-   * Path of a file in the format of `~/.aws/credentials` (mode 0600). If it has several profiles, the first value of
-   * each setting is used.
-   */
+  /** Path of a file in the format of `~/.aws/credentials` (mode 0600). */
   credentials: optionalText,
   /**
-   * Profile in `~/.aws/config`. If neither this nor `credentials` is set, the SDK tries environment variables, the
-   * `default` profile and the instance role.
+   * Profile in the `credentials` file, or else in `~/.aws`. If neither this nor `credentials` is set, the SDK tries
+   * environment variables, the `default` profile and the instance role.
    */
   profile: optionalText,
   /** Instance types to use, with optional hourly prices. */

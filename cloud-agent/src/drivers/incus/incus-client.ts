@@ -3,7 +3,7 @@ import { type Static, Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import type { CloudHttp, CloudRequest, CloudResponse } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
-import { failureOf, isNotFound, toCloudError, untrustedClientError } from './incus-error.ts'
+import { errorIn, failureOf, isNotFound, toCloudError, untrustedClientError } from './incus-error.ts'
 
 /** One request to the server. */
 export interface IncusRequest {
@@ -29,10 +29,9 @@ export interface IncusClient {
   /**
    * Starts an asynchronous operation and waits for it to finish.
    *
-   * @returns false if the resource does not exist
    * @throws {CloudError} ambiguous - an operation that is unsafe to retry has started, but its outcome is unknown
    */
-  run(request: IncusRequest, signal: AbortSignal): Promise<boolean>
+  run(request: IncusRequest, signal: AbortSignal): Promise<void>
 }
 
 const Server = Type.Object({
@@ -47,6 +46,7 @@ export type IncusServer = Static<typeof Server>
 const Operation = Type.Object({ id: Type.String(), status_code: Type.Number(), err: Type.Optional(Type.String()) })
 /** Status code of a successful operation. Lower codes mean in progress, higher codes mean failed. */
 const SUCCESS = 200
+const FAILURE = 400
 /** Duration of one wait request. It must be shorter than the HTTP response timeout. */
 const WAIT_SECONDS = 30
 const SERVER_LABEL = 'the server'
@@ -69,47 +69,59 @@ export function createIncusClient(endpoint: string, project: string, http: Cloud
     return found
   }
 
-  /**
-   * Returns the body, or undefined for a missing resource. Untrusted and unauthorized clients get the same HTTP status,
-   * so a call to `server` distinguishes them.
-   */
+  /** Untrusted and unauthorized clients get the same HTTP status, so a call to `server` distinguishes them. */
   const exchange = async (request: IncusRequest, signal: AbortSignal) => {
     const response = await send(request, signal)
-    if (isNotFound(response)) return undefined
     if (response.status === 401 || response.status === 403) await server(signal)
-    return bodyOf(response, request)
+    return response
+  }
+  const call = async (request: IncusRequest, signal: AbortSignal) => {
+    const response = await exchange(request, signal)
+    return isNotFound(response) ? undefined : bodyOf(response, request).metadata
+  }
+
+  /**
+   * Waits for an operation for a while, and returns its state. Servers differ in how they report a failed operation
+   * or the end of the wait: in the operation's state (LXD up to 5.0.2, and recent releases), or as an error, usually
+   * inside HTTP 200 (the releases in between, and Incus 6.0). The operation itself then shows which of the two it was.
+   */
+  const pollOperation = async (id: string, signal: AbortSignal): Promise<Static<typeof Operation>> => {
+    const path = `/operations/${encodeURIComponent(id)}`
+    const response = await exchange({ path: `${path}/wait`, query: { timeout: String(WAIT_SECONDS) } }, signal)
+    const error = errorIn(response)
+    if (error === undefined) return decodeResponse(Operation, bodyOf(response, {}).metadata, SERVER_LABEL)
+    const hasTimedOut = /deadline exceeded/i.test(error)
+    const current = await call({ path }, signal)
+    if (current !== undefined) {
+      const operation = decodeResponse(Operation, current, SERVER_LABEL)
+      if (operation.status_code >= SUCCESS || hasTimedOut) return operation
+    } else if (response.status === 200 && !hasTimedOut) return { id, status_code: FAILURE, err: error }
+    // The server drops operations seconds after they end, and all of them when it restarts.
+    throw new CloudError('unavailable', 'The server has lost track of this operation')
   }
 
   /** Waits for an operation to finish. @returns the error, or undefined on success */
   const waitForOperation = async (started: unknown, { secrets = [] }: IncusRequest, signal: AbortSignal) => {
     let operation = decodeResponse(Operation, started, SERVER_LABEL)
-    while (operation.status_code < SUCCESS) {
-      const path = `/operations/${encodeURIComponent(operation.id)}/wait`
-      const response = await exchange({ path, query: { timeout: String(WAIT_SECONDS) } }, signal)
-      // The server loses its operations when it restarts.
-      if (response === undefined) throw new CloudError('unavailable', 'The server has lost track of this operation')
-      operation = decodeResponse(Operation, response.metadata, SERVER_LABEL)
-    }
+    while (operation.status_code < SUCCESS) operation = await pollOperation(operation.id, signal)
     return operation.status_code === SUCCESS ? undefined : failureOf(operation.err ?? '', secrets)
   }
 
   return {
     server,
-    call: async (request, signal) => (await exchange(request, signal))?.metadata,
+    call,
     async text(path, signal) {
       const response = await send({ path }, signal)
-      return response.status === 200 ? response.text : undefined
+      return response.status === 200 && errorIn(response) === undefined ? response.text : undefined
     },
     async run(request, signal) {
-      const started = await exchange(request, signal)
-      if (started === undefined) return false
+      const started = bodyOf(await exchange(request, signal), request)
       const failure = await waitForOperation(started.metadata, request, signal).catch((cause: unknown) => {
         signal.throwIfAborted()
         if (request.isRepeatable !== false) throw cause
         throw new CloudError('ambiguous', 'The server started the operation, but its outcome is unknown', { cause })
       })
       if (failure !== undefined) throw failure
-      return true
     },
   }
 }
@@ -127,8 +139,9 @@ function bodyOf(
 ): Body {
   const isSuccess = response.status >= 200 && response.status < 300
   const body = isSuccess ? parseJson(response.text) : undefined
-  if (typeof body === 'object' && body !== null && 'metadata' in body) return { metadata: body.metadata }
-  // A proxy's page can have a success status too.
+  const hasResult = typeof body === 'object' && body !== null && 'metadata' in body
+  if (hasResult && !('type' in body && body.type === 'error')) return { metadata: body.metadata }
+  // A proxy's page can have a success status, and so can an error of the server.
   throw toCloudError(response, { isRepeatable, secrets })
 }
 

@@ -5,10 +5,12 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
 import type { Cloud, CloudCatalog } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
+import { unlessGone } from '../../cloud/deletion.ts'
 import { powerOperations } from '../../cloud/power.ts'
 import { createCloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { readCredentialsFile } from '../settings/credentials-file.ts'
+import { checkSettings } from './check-settings.ts'
 import {
   decodeImage,
   decodeInstance,
@@ -73,15 +75,24 @@ export function createIncusCloud(
     const instance = decodeInstance(decodeResponse(InstanceRow, row, SERVER_LABEL))
     return instance.state === 'stopped' && creating.has(instance.id) ? { ...instance, state: 'starting' } : instance
   }
-  const get = async (id: string, signal: AbortSignal) => {
+  const fetchInstance = async (id: string, signal: AbortSignal) => {
     const row = await client.call({ path: instancePath(id), query: { recursion: '1' } }, signal)
     return row === undefined ? undefined : instanceOf(row)
   }
-  const remove = async (id: string, signal: AbortSignal) => {
-    // A running or frozen instance cannot be deleted.
-    await changeState(client, id, { action: 'stop', force: true }, signal)
-    await client.run({ method: 'DELETE', path: instancePath(id) }, signal)
+  const get = async (id: string, signal: AbortSignal) => {
+    const found = await fetchInstance(id, signal)
+    if (found !== undefined) return found
+    // A 404 can also come from a proxy, or refer to the instance's volume. The list of names must agree with it.
+    const urls = decodeResponse(
+      Type.Array(Type.String()),
+      await client.call({ path: '/instances' }, signal),
+      SERVER_LABEL,
+    )
+    if (!urls.some((url) => url.split('?')[0]?.endsWith(instancePath(id)))) return undefined
+    throw new CloudError('unavailable', `The server lists the instance ${id}, but cannot show it`)
   }
+  const remove = (id: string, signal: AbortSignal) =>
+    unlessGone(stopAndDelete(client, id, signal), () => get(id, signal))
 
   return {
     traits: { maxUserDataBytes: MAX_USER_DATA_BYTES, isCreateRepeatable: true, hasConsoles: true, hasSpot: false },
@@ -92,12 +103,13 @@ export function createIncusCloud(
       return { id: settings.project, region: isCluster ? undefined : name }
     },
     catalog: (signal) => readCatalog(client, settings, signal),
+    checkSettings: (signal) => checkSettings(client, settings, signal),
     async create(request, signal) {
       const { name, agent } = request.tags
       creating.add(name)
       try {
         // Check the name first: a full project reports a quota error even if the instance already exists.
-        const previous = await get(name, signal)
+        const previous = await fetchInstance(name, signal)
         if (previous === undefined) {
           const body = await instanceRequest(client, request, settings, signal)
           const secrets = [request.userData.reveal()]
@@ -125,12 +137,25 @@ export function createIncusCloud(
     },
     delete: remove,
     // An instance that was created but failed to start still consumes quota.
-    release: ({ name }, _reservation, signal) => remove(name, signal),
+    async release({ name, agent }, _reservation, signal) {
+      if ((await get(name, signal))?.tags?.agent === agent) await remove(name, signal)
+    },
     async console(id, signal) {
       const text = await client.text(`${instancePath(id)}/console`, signal)
       return text === undefined || text === '' ? undefined : text.trimEnd().split('\n').slice(-CONSOLE_LINES).join('\n')
     },
   }
+}
+
+/** A running or frozen instance cannot be deleted. A broken one may refuse to stop, and can be deleted all the same. */
+async function stopAndDelete(client: IncusClient, id: string, signal: AbortSignal): Promise<void> {
+  let stopError: unknown
+  await changeState(client, id, { action: 'stop', force: true }, signal).catch((error: unknown) => {
+    stopError = error
+  })
+  await client.run({ method: 'DELETE', path: instancePath(id) }, signal).catch((error: unknown) => {
+    throw stopError ?? error
+  })
 }
 
 async function readCatalog(

@@ -16,6 +16,8 @@ const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
   quota: 'Raise the project\'s limits, or lower "max_machines" in this agent\'s settings.',
 }
 
+const PROTECTION_HINT = 'Remove the protection: incus config unset NAME security.protection.delete'
+
 /** Converts an unsuccessful response to a `CloudError`. */
 export function toCloudError(response: CloudResponse, { isRepeatable, secrets }: FailedRequest): CloudError {
   const text = errorIn(response)
@@ -42,14 +44,17 @@ export function untrustedClientError(): CloudError {
   return errorWithHint('auth', "The server does not trust this agent's certificate")
 }
 
-/** Whether the server reports that a resource does not exist. A missing project is a configuration error instead. */
+/**
+ * Whether the server reports that something does not exist. That need not be the requested resource: it can also be
+ * the API path or a storage volume. A missing project is a configuration error instead.
+ */
 export function isNotFound(response: CloudResponse): boolean {
   const text = response.status === 404 ? errorIn(response) : undefined
-  return text !== undefined && !/project/i.test(text)
+  return text !== undefined && !/project not found/i.test(text)
 }
 
 function errorWithHint(code: CloudErrorCode, message: string): CloudError {
-  const hint = HINTS[code]
+  const hint = /is protected/i.test(message) ? PROTECTION_HINT : HINTS[code]
   return new CloudError(code, message, hint === undefined ? {} : { hint })
 }
 
@@ -60,9 +65,10 @@ function codeOf(status: number | undefined, message: string): CloudErrorCode {
   if (/reached maximum/i.test(message)) return 'quota'
   if (/already exists|is busy running/i.test(message)) return 'conflict'
   if (/no space left|cannot allocate memory|no (suitable|available) cluster member/i.test(message)) return 'capacity'
+  if (/is protected/i.test(message)) return 'denied'
   if (status === 401 || status === 403) return 'denied'
   if (status === 429) return 'throttled'
-  if (status !== undefined && status < 500) return 'invalid'
+  if (status !== undefined && status >= 400 && status < 500) return 'invalid'
   return PERMANENT_ERROR.test(message) ? 'invalid' : 'unavailable'
 }
 
@@ -71,7 +77,7 @@ const PERMANENT_ERROR =
   /not found|not provided|doesn't (exist|match)|unknown|invalid|forbidden|not (allowed|supported)|failed parsing/i
 
 /** Parses `{"type": "error", "error_code": 404, "error": "Instance not found"}`. */
-function errorIn({ text }: CloudResponse): string | undefined {
+export function errorIn({ text }: CloudResponse): string | undefined {
   const body = parseJson(text)
   if (typeof body !== 'object' || body === null || !('error' in body)) return undefined
   return typeof body.error === 'string' && body.error !== '' ? body.error : undefined

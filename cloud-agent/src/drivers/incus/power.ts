@@ -30,7 +30,7 @@ export async function sendPowerAction(
   if (action !== 'stop') await changeState(client, id, { action: status === 'Frozen' ? 'unfreeze' : 'start' }, signal)
 }
 
-/** Changes an instance's state. Succeeds if it is already in that state or does not exist. */
+/** Changes an instance's state. Succeeds if it is already in that state. */
 export async function changeState(client: IncusClient, id: string, change: StateChange, signal: AbortSignal) {
   const body = { timeout: -1, ...change }
   const path = `${instancePath(id)}/state`

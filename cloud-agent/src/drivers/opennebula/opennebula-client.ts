@@ -56,7 +56,10 @@ export function createOpennebulaClient(endpoint: string, session: Secret, http: 
       signal,
     })
     const [isSuccess, value, code] = readValues(response, isRepeatable)
-    if (isSuccess === true) return value
+    if (typeof isSuccess !== 'boolean' || value === undefined) {
+      throw new CloudError(isRepeatable ? 'unavailable' : 'ambiguous', `The cloud returned no result for ${method}`)
+    }
+    if (isSuccess) return value
     if (toleratedCodes.includes(Number(code))) return undefined
     throw toCloudError(Number(code), String(value), isRepeatable, [session.reveal(), ...secrets])
   }

@@ -2,13 +2,16 @@ import { readFile } from 'node:fs/promises'
 import { Secret } from '@muster/protocol/secret.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import type { Cloud, Image, Instance, Quota } from '../../cloud/cloud.ts'
+import type { Cloud, Image, Quota } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
+import { asynchronousDelete } from '../../cloud/deletion.ts'
 import { powerOperations } from '../../cloud/power.ts'
+import { RecentIds } from '../../cloud/recent-ids.ts'
+import { unknownValues } from '../../cloud/setting-problems.ts'
 import { type CloudHttp, createCloudHttp } from '../../http/cloud-http.ts'
 import { readCredentialsFile } from '../settings/credentials-file.ts'
 import { createOpennebulaClient, type OpennebulaClient, type PoolEntry } from './opennebula-client.ts'
-import { NOT_FOUND, WRONG_STATE } from './opennebula-error.ts'
+import { NOT_FOUND } from './opennebula-error.ts'
 import type { OpennebulaSettings } from './opennebula-settings.ts'
 import { extraTemplate, instanceOf } from './virtual-machines.ts'
 import { numberAt, parseXml, textAt, type XmlElement } from './xml.ts'
@@ -58,8 +61,10 @@ export function createOpennebulaCloud(
 ): Cloud {
   const client = createOpennebulaClient(settings.endpoint, session, http)
   /** VMs that were sent a shutdown request. One that ignores it returns to RUNNING, and is then powered off. */
-  const shutDownIds = new Set<string>()
-  const get = async (id: string, signal: AbortSignal): Promise<Instance | undefined> => {
+  const shutDownIds = new RecentIds<true>()
+  const get = async (id: string, signal: AbortSignal) => {
+    // Any other text would become the number of some other VM, such as 0.
+    if (!/^\d+$/.test(id)) throw new CloudError('invalid', `"${id}" is not a VM ID`)
     const call = { method: 'one.vm.info', parameters: [Number(id)], toleratedCodes: [NOT_FOUND] }
     const response = await client.call(call, signal)
     return response === undefined ? undefined : instanceOf(parseXml(String(response)))
@@ -82,6 +87,14 @@ export function createOpennebulaCloud(
         quota: quotaOf(await readUser(client, signal)),
       }
     },
+    async checkSettings(signal) {
+      const configured = (['network', 'public_network'] as const).filter((setting) => settings[setting] !== undefined)
+      if (configured.length === 0) return []
+      const networks = (await client.pool('one.vnpool.info', ALL_READABLE, [], signal)) ?? []
+      const ids = networks.map(({ id }) => id)
+      const choices = networks.map(({ id, element }) => `${id} (${textAt(element, 'NAME')})`)
+      return configured.flatMap((setting) => unknownValues(setting, [String(settings[setting])], ids, choices))
+    },
     async create(request, signal) {
       const template = /^\d{1,9}$/.test(request.image) ? Number(request.image) : undefined
       if (template === undefined) throw new CloudError('invalid', `${request.image} is not a template ID`)
@@ -90,7 +103,9 @@ export function createOpennebulaCloud(
       // The two flags: do not put the VM on hold, and do not make a persistent copy of the template.
       const parameters = [template, request.tags.name, false, extra, false]
       const call = { method: 'one.template.instantiate', parameters, isRepeatable: false, secrets }
-      return String(await client.call(call, signal))
+      const id = await client.call(call, signal)
+      if (typeof id === 'number') return String(id)
+      throw new CloudError('ambiguous', 'OpenNebula accepted the request but did not return a VM ID')
     },
     find: async ({ name }, _, signal) => (await list(signal)).filter(({ tags }) => tags?.name === name),
     get,
@@ -101,21 +116,20 @@ export function createOpennebulaCloud(
         // A VM whose state is unknown cannot be reset, but it can be booted again.
         const parameters = [action === 'reboot' && state === 'unknown' ? POWER_ACTIONS.start : name, Number(id)]
         await client.call({ method: 'one.vm.action', parameters }, signal)
-        if (action === 'stop') shutDownIds.add(id)
+        if (action === 'stop') shutDownIds.set(id, true)
         else shutDownIds.delete(id)
       },
     }),
     list,
-    async delete(id, signal) {
-      shutDownIds.delete(id)
-      const call = { method: 'one.vm.action', parameters: ['terminate-hard', Number(id)] }
-      const response = await client.call({ ...call, toleratedCodes: [NOT_FOUND, WRONG_STATE] }, signal)
-      if (response !== undefined) return
-      // The VM is gone, already terminating, or in a transient state.
-      const instance = await get(id, signal)
-      if (instance === undefined || instance.state === 'ending') return
-      throw new CloudError('unavailable', `Machine ${id} cannot be deleted in its current state`)
-    },
+    delete: asynchronousDelete({
+      get,
+      async send({ id, state }, signal) {
+        // OpenNebula refuses to terminate a VM in any transient state, including that of a termination.
+        if (state !== 'ending')
+          await client.call({ method: 'one.vm.action', parameters: ['terminate-hard', Number(id)] }, signal)
+      },
+      errorOf: ({ lastError }) => lastError,
+    }),
     // Disks and addresses are released with the VM.
     release: async () => undefined,
     console: async () => undefined,
@@ -127,7 +141,9 @@ async function listMachines(client: OpennebulaClient, signal: AbortSignal): Prom
   const extended = await client.pool('one.vmpool.infoextended', OWNED_BY_USER, [NOT_DONE], signal)
   if (extended !== undefined) return extended.map(({ element }) => element)
   const found: XmlElement[] = []
-  for (const { id } of (await client.pool('one.vmpool.info', OWNED_BY_USER, [NOT_DONE], signal)) ?? []) {
+  const entries = await client.pool('one.vmpool.info', OWNED_BY_USER, [NOT_DONE], signal)
+  if (entries === undefined) throw new CloudError('unavailable', 'The server has no method that lists VMs')
+  for (const { id } of entries) {
     const call = { method: 'one.vm.info', parameters: [Number(id)], toleratedCodes: [NOT_FOUND] }
     const response = await client.call(call, signal)
     if (response !== undefined) found.push(parseXml(String(response)))
@@ -155,7 +171,7 @@ function imageOf({ id, element }: PoolEntry): Image {
 export function quotaOf(user: XmlElement): Quota {
   const remaining = (name: string) => {
     const userLimit = numberAt(user, 'VM_QUOTA', 'VM', name) ?? -1
-    const limit = userLimit === -1 ? (numberAt(user, 'DEFAULT_USER_QUOTA', 'VM_QUOTA', 'VM', name) ?? -2) : userLimit
+    const limit = userLimit === -1 ? (numberAt(user, 'DEFAULT_USER_QUOTAS', 'VM_QUOTA', 'VM', name) ?? -2) : userLimit
     if (limit < 0) return undefined
     return Math.max(0, limit - (numberAt(user, 'VM_QUOTA', 'VM', `${name}_USED`) ?? 0))
   }

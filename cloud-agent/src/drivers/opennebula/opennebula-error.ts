@@ -1,9 +1,9 @@
 import type { InstanceFailure } from '../../cloud/cloud.ts'
 import { CloudError, type CloudErrorCode, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
 
-/** Error codes that callers handle explicitly. */
+/** Error codes of OpenNebula's API. */
 export const NOT_FOUND = 1024
-export const WRONG_STATE = 2048
+const WRONG_STATE = 2048
 /** XML-RPC fault code for a method that the server is too old to support. */
 export const UNKNOWN_METHOD = -506
 

@@ -22,34 +22,45 @@ const STATES: Readonly<Record<number, InstanceState>> = {
   11: 'failed',
 }
 
-/** Maps the LCM states of an ACTIVE VM. All unlisted ones are transient states of a running VM. */
-const ACTIVE_STATES: Readonly<Record<number, InstanceState>> = {
-  0: 'starting',
-  1: 'starting',
-  2: 'starting',
-  11: 'ending',
-  12: 'ending',
-  15: 'starting',
-  16: 'unknown',
-  23: 'ending',
-  36: 'failed',
-  39: 'failed',
-  40: 'failed',
+/**
+ * The LCM states of an ACTIVE VM, numbered as in `enum LcmState` of OpenNebula's `include/VirtualMachine.h`. All
+ * unlisted ones are operations on a running VM.
+ */
+const LCM_STATES: readonly (readonly [InstanceState, readonly number[]])[] = [
+  // LCM_INIT, CLEANUP_RESUBMIT, and the PROLOG and BOOT states of a first boot or a resume.
+  ['starting', [0, 1, 2, 9, 15, 19, 20, 21, 22, 31, 32]],
+  // The SAVE, SHUTDOWN and EPILOG states of a stop, suspend, power-off or undeploy.
+  ['stopping', [5, 6, 10, 18, 29, 30]],
+  // Operations on a VM that is not running. It cannot be resumed until they end.
+  ['stopping', [27, 28, 33, 34, 43, 45, 51, 52, 53, 54, 55, 56, 63, 64, 65, 67, 68, 70, 71]],
+  // EPILOG, SHUTDOWN and CLEANUP_DELETE.
+  ['ending', [11, 12, 23]],
+  // UNKNOWN and PROLOG_MIGRATE_UNKNOWN.
+  ['unknown', [16, 60]],
+  // All states that end in _FAILURE.
+  ['failed', [36, 37, 38, 39, 40, 41, 42, 44, 46, 47, 48, 49, 50, 61]],
+]
+
+/** An instance with the last error that OpenNebula has recorded for it, in whatever state it is now. */
+export interface OpennebulaInstance extends Instance {
+  readonly lastError: string | undefined
 }
 
 /** Converts a VM to an instance, or returns undefined if it is gone. @throws {CloudError} unavailable */
-export function instanceOf(vm: XmlElement): Instance | undefined {
+export function instanceOf(vm: XmlElement): OpennebulaInstance | undefined {
   const id = textAt(vm, 'ID')
   const state = numberAt(vm, 'STATE')
   if (id === undefined || state === undefined) {
     throw new CloudError('unavailable', `The cloud returned a <${vm.name}> without an ID or state`)
   }
   if (state === DONE) return undefined
+  const error = textAt(vm, 'USER_TEMPLATE', 'ERROR')
   const seconds = numberAt(vm, 'STIME')
   return {
     id,
     tags: tagsOf(vm),
     ...stateOf(vm, state),
+    lastError: error === undefined ? undefined : sanitizeCloudMessage(error),
     addresses: addressesOf(vm),
     createdAt: seconds === undefined ? undefined : seconds * 1000,
   }
@@ -68,7 +79,9 @@ function stateOf(vm: XmlElement, state: number): Pick<Instance, 'state' | 'failu
     const failure: InstanceFailure = { code: 'capacity', message: sanitizeCloudMessage(schedulerMessage ?? '') }
     return schedulerMessage === undefined ? { state: 'starting', failure: undefined } : { state: 'failed', failure }
   }
-  const instanceState = state === ACTIVE ? (ACTIVE_STATES[numberAt(vm, 'LCM_STATE') ?? 0] ?? 'running') : STATES[state]
+  const lcmState = numberAt(vm, 'LCM_STATE') ?? 0
+  const [activeState = 'running'] = LCM_STATES.find(([, numbers]) => numbers.includes(lcmState)) ?? []
+  const instanceState = state === ACTIVE ? activeState : STATES[state]
   const failure = instanceState === 'failed' ? failureOf(textAt(vm, 'USER_TEMPLATE', 'ERROR')) : undefined
   return { state: instanceState ?? 'unknown', failure }
 }

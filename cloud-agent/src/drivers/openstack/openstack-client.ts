@@ -20,21 +20,26 @@ export interface OpenstackRequest {
   readonly secrets?: readonly string[]
   /** HTTP error statuses to tolerate. */
   readonly toleratedStatuses?: readonly number[]
+  /**
+   * Matches the body of a 404 that means that the resource does not exist, and is then tolerated. Any other 404 comes
+   * from a proxy or a wrong endpoint.
+   */
+  readonly notFound?: RegExp
 }
 
 /** A client for the services of one project. */
 export interface OpenstackClient {
   /** Authenticates again and returns the new session. */
   signIn(signal: AbortSignal): Promise<Session>
-  /** Sends a request and returns the parsed body: null if it is empty, undefined for a status in `toleratedStatuses`. */
+  /** Sends a request and returns the parsed body: null if it is empty, undefined for a tolerated error. */
   call(request: OpenstackRequest, signal: AbortSignal): Promise<unknown>
   /**
-   * Reads all pages of a collection. Returns an empty list for a status in `toleratedStatuses`.
+   * Reads all pages of a collection. Returns an empty list for a 404 that matches `notFound`.
    *
    * @param key - the response field that has the entries, such as `servers`
    */
   list(
-    request: Pick<OpenstackRequest, 'service' | 'path' | 'toleratedStatuses'> & { readonly key: string },
+    request: Pick<OpenstackRequest, 'service' | 'path' | 'notFound'> & { readonly key: string },
     signal: AbortSignal,
   ): Promise<readonly Row[]>
 }
@@ -89,6 +94,7 @@ export function createOpenstackClient(keystone: Keystone, http: CloudHttp): Open
     }
     const { service, isRepeatable = true, secrets = [], toleratedStatuses = [] } = request
     if (toleratedStatuses.includes(response.status)) return undefined
+    if (response.status === 404 && request.notFound?.test(response.text) === true) return undefined
     if (response.status < 200 || response.status >= 300)
       throw toCloudError(response, { service, isRepeatable, secrets })
     const body = response.text === '' ? null : parseJson(response.text)
@@ -107,16 +113,16 @@ export function createOpenstackClient(keystone: Keystone, http: CloudHttp): Open
   return {
     signIn: (signal) => keystone.session(lastSession, signal),
     call: sendWithVersion,
-    list: ({ service, path, key, toleratedStatuses = [] }, signal) =>
+    list: ({ path, key, ...request }, signal) =>
       readAllPages(async ({ after }) => {
         // Build the marker from the last ID, because the next-page links may point to hosts that are unreachable from
         // here.
         const marker = after === undefined ? '' : `&marker=${encodeURIComponent(after.id)}`
         const pagePath = `${path}${path.includes('?') ? '&' : '?'}limit=${PAGE_SIZE}${marker}`
-        const response = await sendWithVersion({ service, path: pagePath, toleratedStatuses }, signal)
+        const response = await sendWithVersion({ ...request, path: pagePath }, signal)
         if (response === undefined) return { rows: [], isLast: true }
         const Rows = Type.Object({ [key]: Type.Array(Row) })
-        const rows = decodeResponse(Rows, response, service)[key] ?? []
+        const rows = decodeResponse(Rows, response, request.service)[key] ?? []
         return { rows, isLast: rows.length === 0 || !hasNextPage(response, key) }
       }),
   }

@@ -3,6 +3,7 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
 import type { Cloud, CreateRequest } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
+import { asynchronousDelete } from '../../cloud/deletion.ts'
 import { powerOperations } from '../../cloud/power.ts'
 import { type CloudHttp, createCloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
@@ -18,11 +19,12 @@ import {
 } from './openstack-credentials.ts'
 import type { OpenstackSettings } from './openstack-settings.ts'
 import { createPorts } from './ports.ts'
-import { instanceOf, isSoftDeleted, MUSTER_TAG, novaTagsOf, powerRequest } from './servers.ts'
+import { instanceOf, MUSTER_TAG, novaTagsOf, powerRequest } from './servers.ts'
 
 /** Maximum user-data size. Nova accepts 65535 characters of base64. */
 const MAX_USER_DATA_BYTES = 49_149
 const CONSOLE_LINES = 40
+const SERVER_NOT_FOUND = /"itemNotFound".*Instance (\S+ )?could not be found/s
 
 const ServerResponse = Type.Object({ server: Type.Unknown() })
 const CreateResponse = Type.Object({ server: Type.Object({ id: Type.String() }) })
@@ -60,14 +62,10 @@ export function createOpenstackCloud(
   const client = createOpenstackClient(createKeystone(credentials, endpointFilter, http), http)
   const ports = createPorts(client, settings)
 
-  const getServer = async (id: string, signal: AbortSignal): Promise<unknown> => {
-    const path = `/servers/${encodeURIComponent(id)}`
-    const response = await client.call({ service: 'compute', path, toleratedStatuses: [404] }, signal)
-    return response === undefined ? undefined : decodeResponse(ServerResponse, response, 'compute').server
-  }
   const get = async (id: string, signal: AbortSignal) => {
-    const server = await getServer(id, signal)
-    return server === undefined ? undefined : instanceOf(server)
+    const path = `/servers/${encodeURIComponent(id)}`
+    const response = await client.call({ service: 'compute', path, notFound: SERVER_NOT_FOUND }, signal)
+    return response === undefined ? undefined : instanceOf(decodeResponse(ServerResponse, response, 'compute').server)
   }
   const listTagged = async (tag: string, signal: AbortSignal) => {
     const path = `/servers/detail?tags=${tag}`
@@ -87,6 +85,7 @@ export function createOpenstackCloud(
       return { id: project.id, region }
     },
     catalog: (signal) => readCatalog(client, signal),
+    checkSettings: ports.checkSettings,
     async create(request, signal) {
       if (request.reservation !== undefined) {
         throw new CloudError('ambiguous', 'An earlier request for this machine may still be in progress')
@@ -113,15 +112,23 @@ export function createOpenstackCloud(
       },
     }),
     list: (signal) => listTagged(MUSTER_TAG, signal),
-    async delete(id, signal) {
-      const server = await getServer(id, signal)
-      if (server === undefined) return
-      const path = `/servers/${encodeURIComponent(id)}`
-      const request = isSoftDeleted(server)
-        ? ({ method: 'POST', path: `${path}/action`, body: { forceDelete: null } } as const)
-        : ({ method: 'DELETE', path } as const)
-      await client.call({ service: 'compute', ...request, toleratedStatuses: [404] }, signal)
-    },
+    delete: asynchronousDelete({
+      get,
+      async send({ id, status }, signal) {
+        // `release` follows only if the server has a record, so the ports of orphans and duplicates are deleted here.
+        // An outage of Neutron must not keep the server running.
+        const attached = await ports.portsOf(id, signal).catch(() => [])
+        const path = `/servers/${encodeURIComponent(id)}`
+        // A soft-deleted server consumes quota until it is reclaimed or force-deleted.
+        const request =
+          status === 'SOFT_DELETED'
+            ? ({ method: 'POST', path: `${path}/action`, body: { forceDelete: null } } as const)
+            : ({ method: 'DELETE', path } as const)
+        await client.call({ service: 'compute', ...request }, signal)
+        await ports.delete(attached, signal)
+      },
+      errorOf: ({ failure }) => failure?.message,
+    }),
     release: ({ name }, reservation, signal) => ports.release(name, reservation?.['port'], signal),
     console: (id, signal) => readConsole(client, id, signal),
   }

@@ -38,6 +38,9 @@ function codeOf({ status, headers }: CloudResponse, message: string, isRepeatabl
       return 'auth'
     case 403:
       return /flavor|disk|image/i.test(message) && !/policy/i.test(message) ? 'invalid' : 'denied'
+    case 404:
+      // A create can name something that does not exist. Otherwise the request has not reached the service.
+      return /could not be found/i.test(message) ? 'invalid' : 'unavailable'
     case 409:
       if (/no more ip addresses|IpAddressGenerationFailure/i.test(message)) return 'capacity'
       return isRepeatable ? 'unavailable' : 'conflict'

@@ -51,11 +51,6 @@ export function instanceOf(value: unknown): NovaInstance {
   }
 }
 
-/** Whether a server is only soft-deleted. It then consumes quota until it is reclaimed or force-deleted. */
-export function isSoftDeleted(value: unknown): boolean {
-  return decodeResponse(Server, value, 'compute').status === 'SOFT_DELETED'
-}
-
 function tagsOf(tags: readonly string[]): InstanceTags | undefined {
   const name = tags.find(isInstanceName)
   const agent = tags.find((tag) => tag.startsWith(AGENT_TAG))?.slice(AGENT_TAG.length)

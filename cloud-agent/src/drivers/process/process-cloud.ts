@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { isRunning, type ProcessIdentity } from '@muster/runtime/process/process-identity.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -65,6 +66,7 @@ export function createProcessCloud(settings: ProcessCloudSettings, clock: Clock)
         quota: { instances: remaining, cpus: undefined, memoryMiB: undefined },
       }
     },
+    checkSettings: async () => [],
     async create(request, signal) {
       const id = request.tags.name
       if (request.image !== IMAGE) throw new CloudError('invalid', `There is no image ${request.image}`)
@@ -154,9 +156,16 @@ async function readInstanceFile(folder: string): Promise<InstanceFile | undefine
 /** Deletes `instance.json` first, so that a half-deleted folder no longer counts as a machine. */
 async function removeFolder(folder: string): Promise<void> {
   const removed = `${folder}.removed`
-  await rm(join(folder, INSTANCE_FILE), { force: true })
-  await rename(folder, removed).catch(() => undefined)
-  await rm(removed, { recursive: true, force: true })
+  try {
+    await rm(join(folder, INSTANCE_FILE), { force: true })
+    await rm(removed, { recursive: true, force: true })
+    await rename(folder, removed).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOENT') throw error
+    })
+    await rm(removed, { recursive: true, force: true })
+  } catch (cause) {
+    throw new CloudError('unavailable', `Cannot delete the machine's folder: ${messageOf(cause)}`, { cause })
+  }
 }
 
 /** Hashes a name to one of 16 million loopback addresses, avoiding the host's own 127.0.0.*. */

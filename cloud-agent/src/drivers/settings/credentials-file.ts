@@ -27,20 +27,52 @@ export async function readCredentialsFile(path: string): Promise<string> {
 }
 
 /**
- * Reads keys from an INI-style file with lines such as `apikey = …`, as written by cloud tools. Other lines are
- * ignored, and the first occurrence of a key wins. Error messages never quote the file.
+ * Reads the keys of one profile from an INI-style file with lines such as `apikey = …`, as written by cloud tools.
+ * Error messages never quote the values.
  *
- * @throws {ConfigError} unreadable; invalid - other users can read it; missing
+ * @param profile - the section to read. Defaults to `default`, or to the only one that has the keys
+ * @throws {ConfigError} unreadable; invalid - other users can read it, or the profile is ambiguous; missing
  */
 export async function readKeys<const K extends string>(
   path: string,
   requiredKeys: readonly K[],
+  profile?: string,
 ): Promise<Readonly<Record<K, string>> & Readonly<Record<string, string | undefined>>> {
-  const lines = (await readCredentialsFile(path)).matchAll(/^[ \t]*(\w+)[ \t]*=[ \t]*(\S+)[ \t]*$/gm)
-  const keys = Object.fromEntries([...lines].reverse().map(([, name = '', value = '']) => [name, value]))
-  const missing = requiredKeys.filter((name) => keys[name] === undefined)
-  if (missing.length === 0) return keys as Record<K, string>
+  const profiles = parseProfiles(await readCredentialsFile(path))
+  const candidates = [...profiles].filter(([, keys]) => requiredKeys.some((key) => keys.has(key))).map(([name]) => name)
+  const names = candidates.filter((name) => name !== '').join(', ') || '(none)'
+  if (profile !== undefined && !profiles.has(profile)) {
+    throw new ConfigError('missing', `${path} has no profile ${profile}`, { hint: `Its profiles are: ${names}.` })
+  }
+  // Guessing could create machines in the wrong account.
+  if (profile === undefined && candidates.length > 1 && !candidates.includes('default')) {
+    throw new ConfigError('invalid', `${path} has keys for several profiles: ${names}`, {
+      hint: 'Remove all but one from the file, or name the one to use [default].',
+    })
+  }
+  const keys = profiles.get(profile ?? (candidates.length > 1 ? 'default' : (candidates[0] ?? ''))) ?? new Map()
+  const missing = requiredKeys.filter((name) => !keys.has(name))
+  if (missing.length === 0) return Object.fromEntries(keys) as Record<K, string>
   throw new ConfigError('missing', `${path}: ${missing.join(' and ')} missing`, {
     hint: `The file must contain these lines: ${requiredKeys.map((name) => `${name} = …`).join(', ')}.`,
   })
+}
+
+/** Parses `[NAME]` and `[profile NAME]` sections. Keys before the first section belong to the empty name. */
+export function parseProfiles(text: string): ReadonlyMap<string, ReadonlyMap<string, string>> {
+  let keys = new Map<string, string>()
+  const profiles = new Map([['', keys]])
+  for (const line of text.split('\n').map((item) => item.trim())) {
+    const section = /^\[([^\]]*)\]/
+      .exec(line)?.[1]
+      ?.trim()
+      .replace(/^profile\s+/, '')
+    if (section !== undefined) {
+      keys = profiles.get(section) ?? new Map()
+      profiles.set(section, keys)
+    }
+    const [, name, value] = /^(\w+)[ \t]*=[ \t]*(\S+)$/.exec(line) ?? []
+    if (name !== undefined && value !== undefined) keys.set(name.toLowerCase(), value)
+  }
+  return profiles
 }

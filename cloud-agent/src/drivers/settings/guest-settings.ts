@@ -29,3 +29,11 @@ export function securityGroupNotice(settings: SecurityGroupSettings): GuestNotic
     hint: 'Set "guest_security_groups" in the driver\'s section of the agent\'s config file, and restart the agent.',
   }
 }
+
+/** The lists of security groups that machines can get, each with the name of its setting. */
+export function securityGroupLists(
+  settings: SecurityGroupSettings,
+): readonly (readonly [setting: string, groups: readonly string[]])[] {
+  const { security_groups: own, guest_security_groups: guests } = settings
+  return [['security_groups', own], ...(guests === undefined ? [] : [['guest_security_groups', guests] as const])]
+}

@@ -35,7 +35,8 @@ describe('a CloudStack machine', () => {
     ['Starting', 'starting'],
     ['Stopped', 'stopped'],
     ['Error', 'failed'],
-    ['Expunging', 'ending'],
+    ['Stopping', 'stopping'],
+    ['Shutdown', 'stopped'],
     ['Unknown', 'unknown'],
   ])('in state %s maps to %s', (state, expected) => {
     expect(decodeInstance({ ...MACHINE, state })?.state).toBe(expected)
@@ -43,6 +44,7 @@ describe('a CloudStack machine', () => {
 
   test('counts as gone when it is destroyed but not yet expunged', () => {
     expect(decodeInstance({ ...MACHINE, state: 'Destroyed' })).toBeUndefined()
+    expect(decodeInstance({ ...MACHINE, state: 'Expunging' })).toBeUndefined()
   })
 
   test('has no tags after it is renamed', () => {

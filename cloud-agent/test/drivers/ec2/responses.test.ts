@@ -80,7 +80,11 @@ describe('an EC2 instance', () => {
     ['Client.VolumeLimitExceeded', 'quota'],
     ['Client.InvalidSnapshot.NotFound', 'invalid'],
   ])('terminated with %s has failed with %s', async (code, expected) => {
-    expect(await check('terminated', reason(code))).toMatchObject({ state: 'failed', failure: { code: expected } })
+    expect(await check('terminated', reason(code))).toMatchObject({
+      state: 'failed',
+      isDestroyed: true,
+      failure: { code: expected },
+    })
   })
 
   test.each(['Client.UserInitiatedShutdown', 'Client.InstanceInitiatedShutdown'])(
@@ -94,9 +98,17 @@ describe('an EC2 instance', () => {
     expect(decodeInstances([{ Instances: [{ State: { Name: 'running' } }, {}] }, {}])).toEqual([])
   })
 
-  test('does not count as gone when a lookup by ID returns an empty response', async () => {
-    const { cloud } = await openWith({ DescribeInstances: '<reservationSet/>' })
+  test('counts as gone when a lookup by ID returns an empty list, but not when the list is missing', async () => {
+    const forgotten = await openWith({ DescribeInstances: '<reservationSet/>' })
+    expect(await forgotten.cloud.get('i-1', signal)).toBeUndefined()
+    const { cloud } = await openWith({ DescribeInstances: '<requestId>1</requestId>' })
     await expect(cloud.get('i-1', signal)).rejects.toMatchObject({ code: 'unavailable' })
+  })
+
+  test('does not count as deleted when the response to its termination omits it', async () => {
+    const DescribeInstances = `<reservationSet>${instanceXml('running')}</reservationSet>`
+    const { cloud } = await openWith({ DescribeInstances, TerminateInstances: '<instancesSet/>' })
+    await expect(cloud.delete('i-0123456789abcdef0', signal)).rejects.toThrow('did not confirm the termination')
   })
 })
 

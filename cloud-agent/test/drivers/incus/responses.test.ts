@@ -6,7 +6,7 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { decodeImage, decodeInstance, decodeQuota } from '../../../src/drivers/incus/decode.ts'
 import { createIncusClient } from '../../../src/drivers/incus/incus-client.ts'
-import { openIncusCloud } from '../../../src/drivers/incus/incus-cloud.ts'
+import { createIncusCloud, openIncusCloud } from '../../../src/drivers/incus/incus-cloud.ts'
 import { failureOf, toCloudError } from '../../../src/drivers/incus/incus-error.ts'
 import { flavorsOf, INCUS_FIELDS } from '../../../src/drivers/incus/incus-settings.ts'
 import type { CloudRequest, CloudResponse } from '../../../src/http/cloud-http.ts'
@@ -170,12 +170,59 @@ describe('a server operation', () => {
     const { client, sent: request } = clientWith(
       [202, 200, 200].map((code, at) => responseOf(code, operation(at === 2 ? 200 : 103))),
     )
-    expect(await client.run({ method: 'DELETE', path: '/instances/x' }, signal)).toBe(true)
+    await client.run({ method: 'DELETE', path: '/instances/x' }, signal)
     expect(request.map(({ url }) => new URL(url).pathname)).toEqual([
       '/1.0/instances/x',
       '/1.0/operations/o1/wait',
       '/1.0/operations/o1/wait',
     ])
+  })
+
+  /** An error after the server has sent its status, as LXD 5.0.3 and Incus 6.0 report it (canonical/lxd#18813). */
+  const lateError = (error: string): CloudResponse => {
+    return { status: 200, headers: {}, text: JSON.stringify({ type: 'error', error, error_code: 500, metadata: null }) }
+  }
+  const started = responseOf(202, operation(103))
+  const deletion = { method: 'DELETE', path: '/instances/x' } as const
+
+  test.each([
+    ['in its state', [responseOf(200, operation(400, 'Disk is busy'))]],
+    ['as an error inside HTTP 200', [lateError('Disk is busy'), responseOf(200, operation(400, 'Disk is busy'))]],
+    ['as an error inside HTTP 200, and then forgotten', [lateError('Disk is busy')]],
+    [
+      'as an HTTP error',
+      [{ ...lateError('Disk is busy'), status: 500 }, responseOf(200, operation(400, 'Disk is busy'))],
+    ],
+  ])("fails with the server's message if the failure is reported %s", async (_, responses) => {
+    await expect(clientWith([started, ...responses]).client.run(deletion, signal)).rejects.toThrow(
+      'The operation failed: Disk is busy',
+    )
+  })
+
+  test('has not failed if only the wait for it has timed out', async () => {
+    const waits = [
+      lateError('context deadline exceeded'),
+      responseOf(200, operation(103)),
+      responseOf(200, operation(200)),
+    ]
+    const { client, sent } = clientWith([started, ...waits])
+    await client.run(deletion, signal)
+    expect(sent).toHaveLength(4)
+  })
+
+  test('that is rejected with 404 has failed', async () => {
+    const response = { status: 404, headers: {}, text: errorBody('Storage volume not found', 404) }
+    await expect(clientWith([response]).client.run(deletion, signal)).rejects.toThrow('Storage volume not found')
+  })
+
+  test('a 404 means that an instance is gone only if the list of instances agrees', async () => {
+    const notFound = { status: 404, headers: {}, text: errorBody('not found', 404) }
+    const settings = decodeConfigText('endpoint = https://it', 'it', INCUS_FIELDS)
+    const get = (list: CloudResponse) =>
+      createIncusCloud(clientWith([notFound, list]).client, settings).get('x', signal)
+    expect(await get(responseOf(200, ['/1.0/instances/xx?project=p']))).toBeUndefined()
+    await expect(get(responseOf(200, ['/1.0/instances/x?project=p']))).rejects.toMatchObject({ code: 'unavailable' })
+    await expect(get(notFound)).rejects.toMatchObject({ code: 'unavailable' })
   })
 
   test('is ambiguous if a restarted server has lost it', async () => {

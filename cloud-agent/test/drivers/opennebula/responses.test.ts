@@ -41,7 +41,14 @@ describe('an OpenNebula machine', () => {
     [3, 16, 'unknown'],
     [3, 17, 'running'],
     [3, 36, 'failed'],
+    [3, 38, 'failed'],
     [3, 39, 'failed'],
+    [3, 48, 'failed'],
+    [3, 61, 'failed'],
+    [3, 18, 'stopping'],
+    [3, 20, 'starting'],
+    [3, 70, 'stopping'],
+    [5, 0, 'stopped'],
     [4, 0, 'stopped'],
     [8, 0, 'stopped'],
     [9, 0, 'stopped'],
@@ -99,7 +106,7 @@ test.each([
 test("an account's quota uses its own limit or the default limit", () => {
   const user = (own: number) =>
     parseXml(`<USER><VM_QUOTA><VM><VMS>${own}</VMS><VMS_USED>3</VMS_USED><CPU>-2</CPU><MEMORY>4096</MEMORY><MEMORY_USED>5000</MEMORY_USED></VM></VM_QUOTA>
-      <DEFAULT_USER_QUOTA><VM_QUOTA><VM><VMS>10</VMS><CPU>1</CPU></VM></VM_QUOTA></DEFAULT_USER_QUOTA></USER>`)
+      <DEFAULT_USER_QUOTAS><VM_QUOTA><VM><VMS>10</VMS><CPU>1</CPU></VM></VM_QUOTA></DEFAULT_USER_QUOTAS></USER>`)
   expect(quotaOf(user(5))).toEqual({ instances: 2, cpus: undefined, memoryMiB: 0 })
   expect(quotaOf(user(-1)).instances).toBe(7)
 })

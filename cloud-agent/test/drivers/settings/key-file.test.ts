@@ -17,12 +17,17 @@ function write(text: string, mode = 0o600): string {
   return path
 }
 
-test("reads keys from a file in the cloud CLIs' format, and the first occurrence wins", async () => {
-  const path = write(
-    '[default]\naws_access_key_id = first\naws_secret_access_key=a/b+c=\n[other]\naws_access_key_id = second\n',
-  )
-  const keys = await readKeys(path, ['aws_access_key_id', 'aws_secret_access_key'])
-  expect(keys).toEqual({ aws_access_key_id: 'first', aws_secret_access_key: 'a/b+c=' })
+test('reads the keys of one profile: the requested one, the default, or the only one', async () => {
+  const research = '[research]\nid = second\r\nsecret=a/b+c=\n'
+  const path = write(`[first]\nid = first\ntoken = t\n${research}[default]\nid = third\nsecret = c\n`)
+  expect(await readKeys(path, ['id', 'secret'], 'research')).toEqual({ id: 'second', secret: 'a/b+c=' })
+  expect(await readKeys(path, ['id', 'secret'])).toEqual({ id: 'third', secret: 'c' })
+  await expect(readKeys(path, ['id', 'secret'], 'first')).rejects.toThrow('secret missing')
+  expect(await readKeys(write(`color = on\n${research}`), ['id'])).toMatchObject({ id: 'second' })
+})
+
+test('does not guess between several profiles', async () => {
+  await expect(readKeys(write('[a]\nid = 1\n[b]\nid = 2\n'), ['id'])).rejects.toThrow('several profiles: a, b')
 })
 
 test('reports a missing key without quoting the file', async () => {

@@ -1,0 +1,69 @@
+import { type Static, Type } from 'typebox'
+import type { SettingProblem } from '../../cloud/cloud.ts'
+import { type FirewallRule, firewallProblems, unknownValues } from '../../cloud/setting-problems.ts'
+import { securityGroupLists } from '../settings/guest-settings.ts'
+import type { CloudstackClient, Parameters } from './cloudstack-client.ts'
+import type { CloudstackSettings } from './cloudstack-settings.ts'
+
+const Network = Type.Object({ id: Type.String() })
+const Rule = Type.Object({
+  protocol: Type.String(),
+  startport: Type.Optional(Type.Number()),
+  endport: Type.Optional(Type.Number()),
+  securitygroupname: Type.Optional(Type.String()),
+})
+const SecurityGroup = Type.Object({
+  id: Type.String(),
+  name: Type.String(),
+  ingressrule: Type.Optional(Type.Array(Rule)),
+  egressrule: Type.Optional(Type.Array(Rule)),
+})
+const NETWORKS = { command: 'listNetworks', key: 'network', row: Network }
+const SECURITY_GROUPS = { command: 'listSecurityGroups', key: 'securitygroup', row: SecurityGroup }
+
+/** Checks the configured networks and security groups. @param scope - selects the project, if there is one */
+export async function checkNetworks(
+  client: CloudstackClient,
+  settings: CloudstackSettings,
+  { zoneid, scope }: { readonly zoneid: string; readonly scope: Parameters },
+  signal: AbortSignal,
+): Promise<readonly SettingProblem[]> {
+  const { networks, public_networks: external } = settings
+  const groupLists = securityGroupLists(settings).filter(([, ids]) => ids.length > 0)
+  const hasNetworks = networks.length + external.length > 0
+  const ids = hasNetworks ? (await client.list(NETWORKS, { ...scope, zoneid }, signal)).map(({ id }) => id) : []
+  const groups = groupLists.length === 0 ? [] : await client.list(SECURITY_GROUPS, scope, signal)
+  return [
+    ...unknownValues('networks', networks, ids),
+    ...unknownValues('public_networks', external, ids),
+    ...groupLists.flatMap(([setting, groupIds]) => checkGroups(setting, groupIds, groups)),
+  ]
+}
+
+function checkGroups(
+  setting: string,
+  ids: readonly string[],
+  all: readonly Static<typeof SecurityGroup>[],
+): readonly SettingProblem[] {
+  const unknown = unknownValues(
+    setting,
+    ids,
+    all.map(({ id }) => id),
+  )
+  if (unknown.length > 0) return unknown
+  const groups = all.filter(({ id }) => ids.includes(id))
+  const names = groups.map(({ name }) => name)
+  const ruleOf = (direction: FirewallRule['direction'], rule: Static<typeof Rule>): FirewallRule => {
+    const mayMatchMachines = rule.securitygroupname === undefined || names.includes(rule.securitygroupname)
+    const [protocol, fromPort, toPort] =
+      rule.protocol === 'all' ? [] : ([rule.protocol, rule.startport, rule.endport] as const)
+    return { direction, protocol, fromPort, toPort, mayMatchMachines }
+  }
+  const inbound = groups.flatMap(({ ingressrule = [] }) => ingressrule)
+  const outbound = groups.flatMap(({ egressrule = [] }) => egressrule)
+  return firewallProblems(setting, names, [
+    ...inbound.map((rule) => ruleOf('inbound', rule)),
+    // Groups without egress rules allow all outbound traffic.
+    ...(outbound.length === 0 ? [{ protocol: 'all' }] : outbound).map((rule) => ruleOf('outbound', rule)),
+  ])
+}

@@ -1,0 +1,64 @@
+import type { IpPermission, SecurityGroup, Subnet } from '@aws-sdk/client-ec2'
+import type { SettingProblem } from '../../cloud/cloud.ts'
+import { type FirewallRule, firewallProblems, unknownValues } from '../../cloud/setting-problems.ts'
+import { securityGroupLists } from '../settings/guest-settings.ts'
+import type { SendEc2Request } from './ec2-client.ts'
+import type { Ec2Settings } from './ec2-settings.ts'
+
+/** Checks the subnet and the security groups. */
+export async function checkNetwork(
+  call: SendEc2Request,
+  settings: Ec2Settings,
+  signal: AbortSignal,
+): Promise<readonly SettingProblem[]> {
+  const { subnet: subnetId } = settings
+  // Without a page size, EC2 returns everything at once.
+  const { Subnets: subnets = [] } = await call((ec2, options) => ec2.describeSubnets({}, options), signal)
+  const subnet = subnets.find(({ SubnetId, DefaultForAz }) => (subnetId ? SubnetId === subnetId : DefaultForAz))
+  if (subnet === undefined) return unknownValues('subnet', [subnetId ?? 'a default subnet'], subnets.map(subnetIdOf))
+  const { SecurityGroups: all = [] } = await call((ec2, options) => ec2.describeSecurityGroups({}, options), signal)
+  return securityGroupLists(settings).flatMap(([setting, ids]) => checkGroups(setting, ids, all, subnet))
+}
+
+function checkGroups(
+  setting: string,
+  groupIds: readonly string[],
+  all: readonly SecurityGroup[],
+  subnet: Subnet,
+): readonly SettingProblem[] {
+  const usable = all.filter(({ VpcId }) => VpcId === subnet.VpcId)
+  const unknown = groupIds.flatMap((id) => {
+    const problems = unknownValues(setting, [id], usable.map(groupIdOf))
+    const vpc = all.find(({ GroupId }) => GroupId === id)?.VpcId
+    const message = `${id} belongs to ${vpc}, but the subnet belongs to ${subnet.VpcId}`
+    return vpc === undefined ? problems : problems.map((problem) => ({ ...problem, message }))
+  })
+  if (unknown.length > 0) return unknown
+  const groups = usable.filter(({ GroupId = '', GroupName }) =>
+    groupIds.length === 0 ? GroupName === 'default' : groupIds.includes(GroupId),
+  )
+  const ids = groups.map(groupIdOf)
+  const rules = groups.flatMap(({ IpPermissions = [], IpPermissionsEgress = [] }) => [
+    ...IpPermissions.map((permission) => ruleOf('inbound', permission, ids)),
+    ...IpPermissionsEgress.map((permission) => ruleOf('outbound', permission, ids)),
+  ])
+  return firewallProblems(setting, ids, rules)
+}
+
+function subnetIdOf({ SubnetId = '' }: Subnet): string {
+  return SubnetId
+}
+
+function groupIdOf({ GroupId = '' }: SecurityGroup): string {
+  return GroupId
+}
+
+function ruleOf(direction: FirewallRule['direction'], permission: IpPermission, ids: readonly string[]): FirewallRule {
+  const { IpProtocol, FromPort, ToPort, UserIdGroupPairs = [] } = permission
+  const { IpRanges = [], Ipv6Ranges = [], PrefixListIds = [] } = permission
+  const hasAddresses = IpRanges.length + Ipv6Ranges.length + PrefixListIds.length > 0
+  const mayMatchMachines = hasAddresses || UserIdGroupPairs.some(({ GroupId = '' }) => ids.includes(GroupId))
+  if (IpProtocol === '-1')
+    return { direction, protocol: undefined, fromPort: undefined, toPort: undefined, mayMatchMachines }
+  return { direction, protocol: IpProtocol, fromPort: FromPort, toPort: ToPort, mayMatchMachines }
+}

@@ -1,0 +1,58 @@
+import { Type } from 'typebox'
+import type { SettingProblem } from '../../cloud/cloud.ts'
+import { type FirewallRule, firewallProblems, unknownValues } from '../../cloud/setting-problems.ts'
+import { decodeResponse } from '../../http/decode-response.ts'
+
+const nullableText = Type.Optional(Type.Union([Type.String(), Type.Null()]))
+const nullableNumber = Type.Optional(Type.Union([Type.Number(), Type.Null()]))
+
+/** A Neutron security group. In a rule, null means any. */
+export const SecurityGroup = Type.Object({
+  id: Type.String(),
+  name: Type.String(),
+  security_group_rules: Type.Optional(
+    Type.Array(
+      Type.Object({
+        direction: Type.String(),
+        protocol: nullableText,
+        port_range_min: nullableNumber,
+        port_range_max: nullableNumber,
+        remote_group_id: nullableText,
+      }),
+    ),
+  ),
+})
+
+/** Checks that the requested groups, or else the default group, exist and let a cluster work. */
+export function checkSecurityGroups(
+  setting: string,
+  requested: readonly string[],
+  rows: readonly unknown[],
+): readonly SettingProblem[] {
+  const all = rows.map((row) => decodeResponse(SecurityGroup, row, 'network'))
+  const names = all.map(({ name }) => name)
+  const unknown = unknownValues(setting, requested, [...names, ...all.map(({ id }) => id)], names)
+  if (unknown.length > 0) return unknown
+  const ambiguous = requested.find((name) => names.indexOf(name) !== names.lastIndexOf(name))
+  if (ambiguous !== undefined) {
+    return [{ setting, message: `several groups are named ${ambiguous}`, hint: "Use the group's ID." }]
+  }
+  const selected = requested.length === 0 ? ['default'] : requested
+  const groups = all.filter(({ id, name }) => selected.includes(id) || selected.includes(name))
+  // Neutron creates the default group with the project's first port.
+  if (groups.length === 0) return []
+  const rules = groups.flatMap(({ security_group_rules = [] }) => security_group_rules)
+  return firewallProblems(
+    setting,
+    selected,
+    rules.map(
+      (rule): FirewallRule => ({
+        direction: rule.direction === 'ingress' ? 'inbound' : 'outbound',
+        protocol: rule.protocol ?? undefined,
+        fromPort: rule.port_range_min ?? undefined,
+        toPort: rule.port_range_max ?? undefined,
+        mayMatchMachines: !rule.remote_group_id || groups.some(({ id }) => id === rule.remote_group_id),
+      }),
+    ),
+  )
+}

@@ -1,0 +1,175 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Cloud } from '@muster/cloud-agent/cloud/cloud.ts'
+import { CloudError } from '@muster/cloud-agent/cloud/cloud-error.ts'
+import { createIncusClient } from '@muster/cloud-agent/drivers/incus/incus-client.ts'
+import { createIncusCloud, openIncusCloud } from '@muster/cloud-agent/drivers/incus/incus-cloud.ts'
+import { INCUS_FIELDS } from '@muster/cloud-agent/drivers/incus/incus-settings.ts'
+import { type CloudHttp, createCloudHttp } from '@muster/cloud-agent/http/cloud-http.ts'
+import { decodeConfigText } from '@muster/runtime/config/config.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { imageMissing, testImage } from '../../image/test-image.ts'
+import { until } from '../../until.ts'
+import { type LxdCloud, type LxdClouds, lxdMissing, startLxdClouds } from '../lxd/lxd-clouds.ts'
+import type { Product } from '../lxd/lxd-server.ts'
+import { describeCloud, newOrder, withSetting } from './conformance.ts'
+
+/** Timeout for building the image. The first run on a host bootstraps a Debian tree. */
+const IMAGE_LIMIT_MS = 900_000
+const LIMIT = { timeout: 300_000 }
+const FLAVORS = 'tiny 1 256MiB, roomy 1 300MiB 4GiB 0.01'
+
+/** Deviations from a correctly configured agent. */
+interface Differences {
+  /** Another client's credentials file, or undefined for a client without a certificate. */
+  readonly credentials?: string | undefined
+  /** An additional or changed setting. */
+  readonly line?: string
+  readonly spoil?: (http: CloudHttp) => CloudHttp
+}
+
+/** Opens the cloud over the network, as a remote agent would. */
+function openCloud(cloud: LxdCloud, differences: Differences = {}): Cloud {
+  const { name, url, socketPath, fingerprint } = cloud
+  const { credentials, spoil, line = '' }: Differences = { credentials: cloud.credentials, ...differences }
+  const settings = decodeConfigText(
+    withSetting(`endpoint = ${url}\nproject = ${name}\nflavors = ${FLAVORS}`, line),
+    'it',
+    INCUS_FIELDS,
+  )
+  const pem = credentials === undefined ? undefined : readFileSync(credentials, 'utf8')
+  const identity = pem === undefined ? {} : { clientCertificate: { certificate: pem, key: pem } }
+  const http = createCloudHttp({ clock: systemClock, fingerprint, socketPath, ...identity })
+  return createIncusCloud(createIncusClient(url, name, spoil === undefined ? http : spoil(http)), settings)
+}
+
+/** Tests the `incus` driver against a real server. */
+export function describeServer(product: Product): void {
+  const isMissing = (lxdMissing() ?? imageMissing()) !== undefined
+  describe.skipIf(isMissing)(`two clouds on a real ${product} server`, LIMIT, () => defineTests(product))
+}
+
+function defineTests(product: Product): void {
+  const signal = AbortSignal.timeout(15 * 60_000)
+  let bed: LxdClouds
+  let image: string
+  beforeAll(async () => {
+    const { archive = '' } = await testImage('stock', { hasArchive: true })
+    bed = await startLxdClouds(product)
+    image = await bed.addImage(archive, 'debian')
+  }, IMAGE_LIMIT_MS)
+  afterAll(() => bed?.remove())
+
+  describeCloud(product, async () => {
+    const [cloud] = bed.clouds
+    const read = [
+      'curl',
+      '--silent',
+      '--unix-socket',
+      `/dev/${product}/sock`,
+      'http://lxd/1.0/config/cloud-init.user-data',
+    ]
+    const inProject = (...args: readonly string[]) => bed.lxc(['--project', cloud.name, ...args])
+    const stateOf = (id: string) => bed.lxc(['query', `/1.0/instances/${id}/state?project=${cloud.name}`])
+    return {
+      cloud: openCloud(cloud),
+      bootOf: async (id) => (JSON.parse(await stateOf(id)) as { pid: number }).pid,
+      interruptions: {
+        // The command can lose its connection when the machine goes down.
+        'a power-off': (id) => inProject('exec', id, '--', 'poweroff', '--force').catch(() => undefined),
+        'a pause': (id) => inProject('pause', id),
+      },
+      protection: {
+        message: /protected/,
+        set: (id, isProtected) => inProject('config', 'set', id, `security.protection.delete=${isProtected}`),
+      },
+      mistakes: {
+        lines: ['profiles = default, gone', 'guest_profiles = gone', 'network = gone', 'public_network = gone'],
+        open: (line) => openCloud(cloud, { line }),
+      },
+      flavor: 'tiny',
+      image,
+      userDataOf: (id) => bed.lxc(['exec', id, '--project', cloud.name, '--', ...read]),
+      async leftovers() {
+        const listed = await bed.lxc(['list', '--all-projects', '--format', 'csv', '--columns', 'n'])
+        return listed.split('\n').filter((name) => name !== '')
+      },
+      async limitInstances(count) {
+        if (count === undefined) await bed.lxc(['project', 'unset', cloud.name, 'limits.instances'])
+        else await bed.lxc(['project', 'set', cloud.name, 'limits.instances', String(count)])
+      },
+      withWrongCredentials: openCloud(cloud, { credentials: undefined }),
+      close: async () => undefined,
+    }
+  })
+
+  test("a retry completes a create request whose response was lost, with the flavor's disk size", async () => {
+    const [, cloud] = bed.clouds
+    const dropResponse = (http: CloudHttp) => async (request: Parameters<CloudHttp>[0]) => {
+      const response = await http(request)
+      if (request.method === 'POST') throw new CloudError('ambiguous', 'The answer was lost')
+      return response
+    }
+    const order = newOrder({ flavor: 'roomy', image })
+    const first = openCloud(cloud, { spoil: dropResponse }).create(order, signal)
+    await expect(first).rejects.toMatchObject({ code: 'ambiguous' })
+    const driver = openCloud(cloud)
+    // The instance has been created but not started.
+    await until('it is made', async () => {
+      const [found] = await driver.find(order.tags, undefined, signal)
+      return found?.state === 'stopped' ? found : undefined
+    })
+    const id = await until('it can be started', () => driver.create(order, signal).catch(onlyConflict))
+    expect(await driver.list(signal)).toMatchObject([{ id, state: 'running', tags: order.tags }])
+    const size = ['config', 'device', 'get', id, 'root', 'size', '--project', cloud.name]
+    expect(await bed.lxc(size)).toBe('4GiB\n')
+    expect(await driver.console(id, signal)).toMatch(/\S/)
+    expect((await driver.catalog(signal)).quota).toEqual({ instances: 7, cpus: 7, memoryMiB: 4096 - 300 })
+    await driver.release(order.tags, undefined, signal)
+    expect(await driver.list(signal)).toEqual([])
+  })
+
+  test("reports an operation that fails after it was accepted, with the server's message", async () => {
+    const driver = openCloud(bed.clouds[1], { line: 'network = gone' })
+    const order = newOrder({ flavor: 'tiny', image })
+    const failure = { code: 'invalid', message: expect.stringMatching(/network/i) }
+    await expect(driver.create(order, signal)).rejects.toMatchObject(failure)
+    expect(await driver.get(order.tags.name, signal)).toBeUndefined()
+  })
+
+  test("one cloud's client is denied access to the other", async () => {
+    const [cloud, other] = bed.clouds
+    const driver = openCloud(cloud, { credentials: other.credentials })
+    await expect(driver.list(signal)).rejects.toMatchObject({ name: 'CloudError', code: 'denied' })
+  })
+
+  test('a local socket needs no certificate', async () => {
+    const [{ name }] = bed.clouds
+    const text = `endpoint = unix:${join(bed.folder, 'lxd/unix.socket')}\nproject = ${name}`
+    const driver = await openIncusCloud(decodeConfigText(text, 'incus.conf', INCUS_FIELDS), systemClock)
+    expect(await driver.account(signal)).toMatchObject({ id: name })
+  })
+
+  test('a nonexistent project is reported as an invalid setting', async () => {
+    const text = `endpoint = unix:${join(bed.folder, 'lxd/unix.socket')}\nproject = elsewhere`
+    const driver = await openIncusCloud(decodeConfigText(text, 'incus.conf', INCUS_FIELDS), systemClock)
+    const message = expect.stringContaining('Project not found')
+    await expect(driver.catalog(signal)).rejects.toMatchObject({ name: 'CloudError', code: 'invalid', message })
+  })
+
+  test('a partitioned cloud is unavailable while the other keeps working', async () => {
+    const [cloud, other] = bed.clouds
+    bed.cut({ [cloud.name]: 'interface' })
+    const impatient = AbortSignal.timeout(500)
+    await expect(openCloud(cloud).list(impatient)).rejects.toThrow()
+    expect(await openCloud(other).list(signal)).toEqual([])
+    bed.cut({})
+    expect(await openCloud(cloud).list(signal)).toEqual([])
+  })
+}
+
+/** Ignores the name conflict that occurs while the instance is still being created. */
+function onlyConflict(error: unknown): undefined {
+  if (!(error instanceof CloudError) || error.code !== 'conflict') throw error
+}

@@ -1,0 +1,3 @@
+import { describeServer } from './incus-suite.ts'
+
+describeServer('lxd')

@@ -1,0 +1,108 @@
+import { createEc2Client } from '@muster/cloud-agent/drivers/ec2/ec2-client.ts'
+import { createEc2Cloud } from '@muster/cloud-agent/drivers/ec2/ec2-cloud.ts'
+import { EC2_FIELDS } from '@muster/cloud-agent/drivers/ec2/ec2-settings.ts'
+import { createCloudHttp } from '@muster/cloud-agent/http/cloud-http.ts'
+import { decodeConfigText } from '@muster/runtime/config/config.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { afterAll, beforeAll, describe } from 'vitest'
+import { canBuildTrees, canUseConda } from '../../capabilities.ts'
+import { type RunningProgram, startProgram } from '../../program.ts'
+import { freePort } from '../../running/free-port.ts'
+import { debianTree } from '../../trees/debian-tree.ts'
+import { MOTO } from '../../trees/recipe.ts'
+import { until } from '../../until.ts'
+import { type CloudBed, describeCloud, withSetting } from './conformance.ts'
+
+/** Timeout for installing moto, on the first run on a host. */
+const INSTALL_LIMIT_MS = 900_000
+const REGION = 'eu-west-1'
+const FLAVOR = 't3.small'
+
+/** Where moto differs from EC2. The fake EC2 covers these cases. */
+const DEVIATIONS = {
+  'never creates a second instance for a repeated request': 'moto ignores ClientToken',
+  'delete and release succeed for resources that are gone or never existed': 'moto cannot terminate an instance twice',
+  'reports an exhausted quota, either immediately or as a failed instance': 'moto has no quotas',
+  'reports rejected credentials as an auth error': 'moto does not check signatures',
+  'boots a running instance again for a reboot, but not for a start': 'moto does not record a reboot',
+}
+
+describe.skipIf(!canBuildTrees() || !canUseConda())('an EC2 API that was written independently', () => {
+  let server: RunningProgram
+  let endpoint: string
+  beforeAll(async () => {
+    const tree = await debianTree(MOTO)
+    const port = await freePort()
+    endpoint = `http://127.0.0.1:${port}`
+    const command = [tree, '/opt/moto/bin/moto_server', '--host', '127.0.0.1', '--port', String(port)]
+    // The tree is shared, so nothing may be written to it.
+    server = startProgram('chroot', command, { env: { PYTHONDONTWRITEBYTECODE: '1' } })
+    await until('moto to listen', () => (server.stderr().includes('Running on') ? true : undefined))
+  }, INSTALL_LIMIT_MS)
+  afterAll(() => server?.stop())
+
+  describeCloud('moto', () => openBed(endpoint), DEVIATIONS)
+})
+
+async function openBed(endpoint: string): Promise<CloudBed> {
+  const signal = AbortSignal.timeout(INSTALL_LIMIT_MS)
+  const credentials = { accessKeyId: 'any', secretAccessKey: 'any' }
+  const access = { region: REGION, endpoint, credentials, profile: undefined }
+  const client = await createEc2Client(access, createCloudHttp({ clock: systemClock }), systemClock)
+  const call = <T>(
+    request: (ec2: Parameters<Parameters<typeof client>[0]>[0], options: { abortSignal: AbortSignal }) => Promise<T>,
+  ) => client(request, signal)
+  const addGroup = async (name: string, FromPort: number, ToPort: number) => {
+    const { GroupId } = await call((ec2, options) =>
+      ec2.createSecurityGroup({ GroupName: name, Description: name }, options),
+    )
+    const IpPermissions = [{ IpProtocol: 'tcp', FromPort, ToPort, UserIdGroupPairs: [{ GroupId }] }]
+    await call((ec2, options) => ec2.authorizeSecurityGroupIngress({ GroupId, IpPermissions }, options))
+    return GroupId
+  }
+  const [open, closed] = [await addGroup('cluster', 0, 65_535), await addGroup('ssh', 22, 22)]
+  // moto requires a volume size, where EC2 takes that of the image.
+  const settings = `region = ${REGION}\nflavors = ${FLAVOR}\nimage_owners = amazon\ndisk_gib = 20\nsecurity_groups = ${open}`
+  const openCloud = (line = '') =>
+    createEc2Cloud(client, decodeConfigText(withSetting(settings, line), 'ec2.conf', EC2_FIELDS), systemClock)
+  const cloud = openCloud()
+  return {
+    cloud,
+    flavor: FLAVOR,
+    image: (await cloud.catalog(signal)).images[0]?.id ?? '',
+    async userDataOf(InstanceId) {
+      const { UserData } = await call((ec2, options) =>
+        ec2.describeInstanceAttribute({ InstanceId, Attribute: 'userData' }, options),
+      )
+      return Buffer.from(UserData?.Value ?? '', 'base64').toString('utf8')
+    },
+    async leftovers() {
+      const { Reservations = [] } = await call((ec2, options) => ec2.describeInstances({}, options))
+      const { Volumes = [] } = await call((ec2, options) => ec2.describeVolumes({}, options))
+      const instances = Reservations.flatMap(({ Instances = [] }) => Instances)
+      return [
+        ...instances.filter(({ State }) => State?.Name !== 'terminated').map(({ InstanceId = '' }) => InstanceId),
+        ...Volumes.map(({ VolumeId = '' }) => VolumeId),
+      ]
+    },
+    limitInstances: () => Promise.reject(new Error('moto has no quotas')),
+    bootOf: () => Promise.reject(new Error('moto does not record a reboot')),
+    withWrongCredentials: undefined,
+    interruptions: { 'a stop': (id) => call((ec2, options) => ec2.stopInstances({ InstanceIds: [id] }, options)) },
+    protection: {
+      message: /may not be terminated/,
+      set: (InstanceId, Value) =>
+        call((ec2, options) => ec2.modifyInstanceAttribute({ InstanceId, DisableApiTermination: { Value } }, options)),
+    },
+    mistakes: {
+      lines: [
+        `flavors = ${FLAVOR}, t3.smal`,
+        'subnet = subnet-0123',
+        'security_groups = sg-0123',
+        `security_groups = ${closed}`,
+      ],
+      open: openCloud,
+    },
+    close: async () => undefined,
+  }
+}

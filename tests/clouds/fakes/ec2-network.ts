@@ -1,0 +1,31 @@
+import type { Parameters } from './ec2-parameters.ts'
+
+/** The fake account's ID. */
+export const EC2_OWNER = '111122223333'
+
+const ANYWHERE = { ipProtocol: '-1', groups: [], ipRanges: [{ cidrIp: '0.0.0.0/0' }] }
+
+function groupOf(groupId: string, groupName: string, vpcId: string, inbound: object) {
+  return { ownerId: EC2_OWNER, groupId, groupName, vpcId, ipPermissions: [inbound], ipPermissionsEgress: [ANYWHERE] }
+}
+
+/** A default group admits its own members (Amazon VPC User Guide, "Default security groups for your VPCs"). */
+const GROUPS = [
+  groupOf('sg-1', 'default', 'vpc-1', { ipProtocol: '-1', groups: [{ userId: EC2_OWNER, groupId: 'sg-1' }] }),
+  groupOf('sg-2', 'default', 'vpc-2', { ipProtocol: '-1', groups: [{ userId: EC2_OWNER, groupId: 'sg-2' }] }),
+  groupOf('sg-3', 'ssh', 'vpc-1', { ...ANYWHERE, ipProtocol: 'tcp', fromPort: 22, toPort: 22 }),
+]
+
+/** The response to `DescribeSecurityGroups`. A filter that matches nothing is no error. */
+export function securityGroups(parameters: Parameters): object {
+  const isSelected = ({ groupId, groupName }: (typeof GROUPS)[number]) =>
+    parameters.filters().every(({ name, values }) => values.includes(name === 'group-id' ? groupId : groupName))
+  return { securityGroupInfo: GROUPS.filter(isSelected) }
+}
+
+/** The response to `DescribeSubnets`. */
+export const SUBNETS = {
+  subnetSet: [
+    { subnetId: 'subnet-1', vpcId: 'vpc-1', cidrBlock: '10.0.0.0/16', defaultForAz: true, state: 'available' },
+  ],
+}
