@@ -31,7 +31,10 @@ test(
     const state = () => readdirSync(join(cloud.folder, 'state')).toSorted()
     const before = state()
     const { code, stdout, stderr } = await cloud.command('doctor', '--machine')
-    expect([code, stdout], stderr).toEqual([0, expect.stringMatching(/ok +machine +joined \d+ s after/)])
+    expect([code, stdout], stderr).toEqual([
+      0,
+      expect.stringMatching(/ok +machine +joined \d+ s after.*\nok +deletion +the cloud confirmed/),
+    ])
     expect([cloud.roots(), await cloud.processes(), state()]).toEqual([[], [], before])
 
     cloud.start()
