@@ -30,7 +30,6 @@ import { createViolations, type Violations } from './violations.ts'
 
 const AGENT = 'simulated'
 const livenessTimeoutMs = DEFAULT_LIVENESS_TIMEOUT_MS
-const limits = DEFAULT_LIMITS
 const bootTimeoutMs = 900_000
 /** ID of the cluster in every simulated world. */
 export const CLUSTER = 'clu_1'
@@ -51,6 +50,7 @@ export class World {
   #listAt = 0
   /** Maps each record whose join token was used to the instance that used it. */
   readonly joined: Map<string, string> = new Map()
+  limits = DEFAULT_LIMITS
   /** Name of this cloud in the cluster definition. */
   name = 'here'
   specs: readonly ServiceSpec[] = []
@@ -290,7 +290,7 @@ export class World {
 
   #dispatch(event: StateEvent): void {
     const perceivedEvent = distortEvent(event, this.#disabledSafeguard, this.cloud, this.now)
-    const [{ now, isCreateRepeatable }, randomness] = [this, this.random.fraction()]
+    const [{ now, isCreateRepeatable, limits }, randomness] = [this, this.random.fraction()]
     const inputs = { now, isCreateRepeatable, randomness, agentTag: AGENT, livenessTimeoutMs, limits, bootTimeoutMs }
     const { state, effects, changes } = nextState(this.state, perceivedEvent, inputs)
     if (state !== this.state) this.changedAt = this.now

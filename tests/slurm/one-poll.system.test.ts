@@ -39,6 +39,7 @@ test.skipIf(slurmMissing() !== undefined)('a job that starts while Slurm is bein
   const readQueue = createQueueClient({
     clock: systemClock,
     log: silentLog,
+    connect: async () => undefined,
     run: async (argv) => {
       const text = (await head.output(argv)) ?? ''
       if (!isFirst) return text

@@ -1,6 +1,8 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { ConnectTcp } from '@muster/vm-agent/machine/connect-tcp.ts'
+import { decodeProcess, type RunningProcess } from '@muster/vm-agent/machine/running-programs.ts'
 import { hasProgram } from '../capabilities.ts'
 import { type RunningProgram, startProgram } from '../program.ts'
 import { giveTo, layContext } from '../rig/lay-context.ts'
@@ -49,6 +51,9 @@ export interface SlurmMachine {
   apply(values: Readonly<Record<string, string>>): void
   /** Runs a program there. @returns what it printed; undefined when it failed */
   output(argv: readonly string[]): Promise<string | undefined>
+  processes(): Promise<readonly RunningProcess[]>
+  /** Connects from the machine's network. */
+  readonly connect: ConnectTcp
 }
 
 /** Writes the context's planned files into a separate folder and starts the services that it enables. */
@@ -78,6 +83,12 @@ export function startSlurmMachine(
   return {
     program,
     apply,
+    processes: async () =>
+      (await enter(['sh', '-c', 'cat /proc/[0-9]*/stat'])).stdout.split('\n').flatMap(decodeProcess),
+    async connect({ address: host, port }) {
+      const { code } = await enter(['timeout', '4', 'bash', '-c', `: </dev/tcp/${host}/${port}`])
+      return code === 0 ? undefined : 'failed'
+    },
     run: async (command) => (await enter(['sh', '-c', `${command} 2>&1`])).stdout,
     async output(argv) {
       const { code, stdout } = await enter(argv)

@@ -59,7 +59,12 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster built from the re
   const { signal } = new AbortController()
   const runInHead: RunQueueProgram = (argv, _signal, { environment = {} } = {}) =>
     run(['env', ...Object.entries(environment).map((variable) => variable.join('=')), ...argv])
-  const readQueue = createQueueClient({ clock: systemClock, log: silentLog, run: runInHead }).readQueue
+  const readQueue = createQueueClient({
+    clock: systemClock,
+    log: silentLog,
+    run: runInHead,
+    connect: async () => undefined,
+  }).readQueue
   const read = () => readQueue({ source: 'slurm' }, signal)
   const submit = (options: string) => head.run(`sbatch -D / -o /dev/null ${options} --wrap 'sleep 600'`)
   const reconciler = createPlaceholderReconciler({ clock: systemClock, log: silentLog, run })
@@ -124,6 +129,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster built from the re
     const jobs = createSlurmJobs({
       ...shared,
       nodeName: async () => 'near',
+      processes: near.processes,
       run: (argv) => near.output(argv),
       isDraining: () => isDraining,
       changed,
@@ -172,7 +178,12 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster built from the re
     const after = begin(1)
     await untilState('inval')
     const shared = { clock: systemClock, log: silentLog, changed: createNotifier(), isDraining: () => true }
-    const jobs = createSlurmJobs({ ...shared, nodeName: async () => 'resized', run: (argv) => after.output(argv) })
+    const jobs = createSlurmJobs({
+      ...shared,
+      processes: after.processes,
+      nodeName: async () => 'resized',
+      run: (argv) => after.output(argv),
+    })
     const stop = new AbortController()
     const ended = runServices([jobs.service], { ...shared, signal: stop.signal, stopTimeoutMs: 10_000 })
     await until('the end of its work', () => !jobs.isPending() || undefined)

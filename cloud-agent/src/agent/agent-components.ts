@@ -112,9 +112,10 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const events: EventLog = { ...eventLog, add: (event) => (mayEmit(event.cluster) ? eventLog.add(event) : undefined) }
   const { owner, keyrings, signedUsers, users } = openUsers(deps)
   const userOf = (cluster: string) => users.userOf(deployments.all().get(cluster))
-  const suspensionOf: CloudLimits['suspensionOf'] = (cluster, service, price) => {
+  const suspensionOf: CloudLimits['suspensionOf'] = (cluster, service, price, record) => {
     const deployment = deployments.all().get(cluster)
-    return deployment && whySuspended(deployment, service, price, components)
+    const reason = deployment && whySuspended(deployment, service, price, components)
+    return reason ?? scaling.workers.whyBlocked(cluster, service, clock.now(), record)
   }
   const checkCatalog = createCatalogCheck(() => components.catalogPoller.latest(), deps.settings)
   const whyNotInCatalog: CloudLimits['whyNotInCatalog'] = (cluster, service, size) => {

@@ -1,13 +1,16 @@
 import type { PeerId } from '@muster/mesh/mesh.ts'
 import { MeshError } from '@muster/mesh/mesh-error.ts'
-import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
+import { decodeJson, encodeJson, isSameJson } from '@muster/protocol/encoding/json.ts'
+import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import {
   type Assignment,
   AssignmentRequest,
   type AssignmentResponse,
   type MoveStatus,
 } from '@muster/protocol/wire/clusters/assignments.ts'
+import { MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
 import { hasSucceeded } from '@muster/protocol/wire/machines/apply-result.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
@@ -117,10 +120,11 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const { working, draining } = cachedAssignmentOf(deployment, record.slot.service)
     const isCurrent = request.received === working.digest || request.received === draining.digest
     const context = isCurrent ? contextStatus(working, request) : statuses.of(record.name)?.context
-    const status = { at: clock.now(), context, received: request.received, summary: request.summary }
-    const wasOutdated = isOutdated(record)
+    const health = printableHealth(request)
+    const status = { at: clock.now(), context, received: request.received, summary: request.summary, health }
+    const hasChanged = (isOutdated(record) && isCurrent) || !isSameJson(statuses.of(record.name)?.health, health)
     if (statuses.update(record.name, status)) deps.onStatus(record, status)
-    else if (wasOutdated && isCurrent) changeNotifier.notify()
+    else if (hasChanged) changeNotifier.notify()
     deps.onEviction(record, request.eviction)
     deps.onMove(record, request.move)
     statuses.prune(deps.state().records)
@@ -160,6 +164,20 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
       return update === undefined ? new Uint8Array() : encodeJson(update)
     },
   }
+}
+
+/** The messages come from the machine, and end up on the terminals of the cluster's and the cloud's owners. */
+function printableHealth({ health }: AssignmentRequest): AssignmentRequest['health'] {
+  return (
+    health && {
+      ...withoutUndefined({ isInQueue: health.isInQueue }),
+      conditions: health.conditions.map(({ type, message, since }) => ({
+        type,
+        message: shorten(printable(message), MAX_REASON_LENGTH),
+        since,
+      })),
+    }
+  )
 }
 
 function indexMembers({ records }: Pick<AgentState, 'records'>) {

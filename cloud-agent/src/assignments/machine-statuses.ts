@@ -1,5 +1,5 @@
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
-import type { AssignmentRequest } from '@muster/protocol/wire/clusters/assignments.ts'
+import { decodeJson, isSameJson } from '@muster/protocol/encoding/json.ts'
+import { type AssignmentRequest, MachineHealth } from '@muster/protocol/wire/clusters/assignments.ts'
 import { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Journal } from '../journal/journal.ts'
 
@@ -13,9 +13,10 @@ export interface MachineStatus {
   readonly received?: string | undefined
   /** Summary of the machine's last apply. */
   readonly summary: AssignmentRequest['summary'] | undefined
+  readonly health?: MachineHealth | undefined
 }
 
-/** The latest status of each machine, by record name. The context state is persisted across restarts. */
+/** The latest status of each machine, by record name. Its context state and health are persisted across restarts. */
 export interface MachineStatuses {
   of(record: string): MachineStatus | undefined
   /** Stores a status. @returns whether the context state changed */
@@ -25,6 +26,7 @@ export interface MachineStatuses {
 }
 
 const KEY_PREFIX = 'context '
+const HEALTH_KEY_PREFIX = 'health '
 const Context = MachineReport.properties.context
 
 /** Loads the machine statuses from the journal. */
@@ -36,10 +38,23 @@ export function openMachineStatuses(
     const context = decodeJson(Context, JSON.stringify(journal.getEntry(name)))
     if (context !== undefined) statuses.set(name.slice(KEY_PREFIX.length), { at: 0, context, summary: undefined })
   }
+  for (const key of journal.entryKeys(HEALTH_KEY_PREFIX)) {
+    const [name, health] = [
+      key.slice(HEALTH_KEY_PREFIX.length),
+      decodeJson(MachineHealth, JSON.stringify(journal.getEntry(key))),
+    ]
+    if (health !== undefined)
+      statuses.set(name, { at: 0, context: statuses.get(name)?.context, summary: undefined, health })
+  }
   return {
     of: (record) => statuses.get(record),
     update(record, status) {
       const hasChanged = JSON.stringify(statuses.get(record)?.context) !== JSON.stringify(status.context)
+      const { health } = status
+      if (!isSameJson(statuses.get(record)?.health, health)) {
+        if (health === undefined) journal.deleteEntry(HEALTH_KEY_PREFIX + record)
+        else journal.setEntry(HEALTH_KEY_PREFIX + record, health)
+      }
       statuses.set(record, status)
       if (hasChanged) journal.setEntry(KEY_PREFIX + record, status.context)
       return hasChanged
@@ -50,6 +65,7 @@ export function openMachineStatuses(
         if (records.has(name)) continue
         statuses.delete(name)
         journal.deleteEntry(KEY_PREFIX + name)
+        journal.deleteEntry(HEALTH_KEY_PREFIX + name)
       }
     },
   }

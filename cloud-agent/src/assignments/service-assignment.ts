@@ -23,12 +23,13 @@ export function serviceAssignment(
 ): ServiceAssignment {
   const service = definition.services.find((item) => item.name === name)
   const bundledContext = bundle?.contexts.find(({ reference }) => reference === service?.context)
-  if (bundle === undefined) return withVariants({ secrets: {} })
+  const dependencies = service?.dependsOn === undefined ? {} : { dependsOn: service.dependsOn }
+  if (bundle === undefined) return withVariants({ secrets: {}, ...dependencies })
   const seed = new Secret(bundle.seed)
   // Secret names in a context cannot contain a slash, so no context can obtain the backup key.
   const backupKey = clusterSecret(seed, `keep/${name}`).reveal()
   const keep = service?.keep === undefined ? {} : { keep: { folders: service.keep, key: backupKey } }
-  if (bundledContext === undefined) return withVariants({ secrets: {}, ...keep })
+  if (bundledContext === undefined) return withVariants({ secrets: {}, ...keep, ...dependencies })
   const { reference: _, ...template } = bundledContext
   // The owner's client has already validated the placeholders.
   const context = { ...template, text: renderServiceContext(template.text, service ?? {}).text ?? template.text }
@@ -39,6 +40,7 @@ export function serviceAssignment(
     ...(notice === undefined ? {} : { notice }),
     secrets: Object.fromEntries(secrets),
     ...keep,
+    ...dependencies,
   })
 }
 

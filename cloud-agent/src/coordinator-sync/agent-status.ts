@@ -1,6 +1,6 @@
 import { type CloudReport, type ClusterReport, MAX_AMENDMENTS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { MAX_FAILOVERS } from '@muster/protocol/wire/clusters/deployments.ts'
-import type { CloudCondition } from '@muster/protocol/wire/clusters/status.ts'
+import { type CloudCondition, MAX_CONDITIONS } from '@muster/protocol/wire/clusters/status.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
@@ -50,7 +50,7 @@ export interface StatusSources {
   readonly keyrings: Pick<OwnerKeyrings, 'latestVersionsOf'>
   readonly signedUsers: Pick<SignedUsers, 'latestVersion' | 'version'> | undefined
   readonly owner: Pick<CloudOwner, 'id'>
-  readonly scaling: Pick<ScalingTargets, 'of'>
+  readonly scaling: Pick<ScalingTargets, 'of' | 'workers'>
   deployments(): ReadonlyMap<string, Deployment>
   /** Why the cluster's latest deployment was rejected, if it was. */
   rejectionReasonOf(cluster: string): string | undefined
@@ -178,7 +178,10 @@ export function buildClusterReport(
     conditionOf: (record) => conditionOf(record, state.unreachableSince.get(record.name), sources.now()),
     unchangedSince: ({ name, since }, summary) => observation.since(`${name} ${summary}`, since),
     whyPending: (record) => whyPending(state, usage, record, { limits, now: sources.now() }),
-    conditionsOf: (record) => [...conditionsOf(record)],
+    conditionsOf: (record) => [
+      ...conditionsOf(record),
+      ...scaling.workers.conditionsOf(record, { deployment, statusOf: assignments.statusOf }),
+    ],
   }
   const problem =
     sources.rejectionReasonOf(cluster) ??
@@ -194,6 +197,8 @@ export function buildClusterReport(
     const since = isoTime(observation.since('scaling-failed'))
     conditions.push({ type: 'scaling-failed', message: latestTargets.problem.slice(0, MAX_MESSAGE_LENGTH), since })
   }
+  if (!deployment.isTerminating)
+    conditions.push(...scaling.workers.cloudConditions(cluster).slice(0, MAX_CONDITIONS - conditions.length))
   const report = {
     ...(conditions.length === 0 ? {} : { conditions }),
     ...clusterReport({ cluster, revision }, records, inputs),

@@ -22,8 +22,8 @@ export interface CloudLimits extends Allowance {
   readonly maxConcurrentRequests: number
   /** Returns the user that a cluster is charged to. */
   userOf(cluster: string): ClusterUser
-  /** Why launches of a service are suspended, or undefined if they are allowed. */
-  suspensionOf(cluster: string, service: string, price: Price | undefined): string | undefined
+  /** Why launches of a service are suspended, or undefined if they are allowed. @param record - the one to launch */
+  suspensionOf(cluster: string, service: string, price: Price | undefined, record?: string): string | undefined
   /**
    * Why the cloud does not offer a service's flavor or image to the cluster's owner, or undefined if it does.
    *
@@ -69,7 +69,7 @@ export const ACCESS_REVOKED = 'the owner of this cloud has revoked your access'
 
 /** Describes the limit that blocks launching this record, or returns undefined if none does. */
 export function whyOverLimit(limits: CloudLimits, usage: Usage, record: InstanceRecord): string | undefined {
-  const suspension = limits.suspensionOf(record.cluster, record.slot.service, priceOf(record))
+  const suspension = limits.suspensionOf(record.cluster, record.slot.service, priceOf(record), record.name)
   if (suspension !== undefined) return suspension
   const { account, allowance } = limits.userOf(record.cluster)
   if (allowance === undefined) return ACCESS_REVOKED

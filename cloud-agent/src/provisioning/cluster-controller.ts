@@ -41,7 +41,7 @@ export interface ClusterControllerDeps {
   readonly catalogPoller: Pick<CatalogPoller, 'flavors' | 'current'>
   readonly instanceCache: Pick<InstanceCache, 'cloud'>
   readonly events: Pick<EventLog, 'add'>
-  readonly scaling: Pick<ScalingTargets, 'of' | 'apply' | 'fizzles' | 'moveRequests'>
+  readonly scaling: Pick<ScalingTargets, 'of' | 'apply' | 'fizzles' | 'moveRequests' | 'workers'>
   readonly remoteReadinessPoller: Pick<RemoteReadinessPoller, 'readyCount'>
   readonly deployments: Pick<Deployments, 'all' | 'terminateExpired'>
 }
@@ -106,6 +106,19 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
     const replacements = isAutoscaled(deployment) ? {} : { replacementRequested: deps.scaling.moveRequests.of(cluster) }
     reconciler.dispatch({ type: 'desired-state', desired: { ...scaledState, ...replacements }, readiness })
     if (!isTerminating) reportBlockedServices(deployment, readiness)
+    if (!isTerminating) watchWorkers(deployment, readiness)
+  }
+
+  const watchWorkers = (deployment: Deployment, { isReady }: ClusterReadiness) => {
+    const { cluster } = deployment
+    const [state, now] = [reconciler.state(), clock.now()]
+    const { events, hasChanged } = deps.scaling.workers.observe({
+      ...{ deployment, isReady, now, records: recordsOf(state, cluster), targets: deps.scaling.of(cluster) },
+      statusOf: deps.assignments.statusOf,
+      isUnreachable: (record) => state.unreachableSince.has(record),
+    })
+    for (const event of events) deps.events.add({ cluster, at: isoTime(now), ...event })
+    if (hasChanged) changeNotifier.notify()
   }
 
   const reportBlockedServices = (deployment: Deployment, { isReady }: ClusterReadiness) => {

@@ -2,7 +2,7 @@ import { findQueueService } from '@muster/clusters/definition/scalable-services.
 import type { MemberView, MeshNode, PeerId } from '@muster/mesh/mesh.ts'
 import { MeshError } from '@muster/mesh/mesh-error.ts'
 import type { RequestHandler } from '@muster/mesh/rpc/program-requests.ts'
-import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
+import { decodeJson, encodeJson, isSameJson } from '@muster/protocol/encoding/json.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterService, SpotSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 import {
@@ -26,7 +26,7 @@ import type { EventLog } from '../events/event-log.ts'
 import { clusterReadiness } from '../health/readiness.ts'
 import { type AgentState, recordsOf } from '../lifecycle/agent-state.ts'
 import { type ActiveBackoff, backoffOf, isFull, serviceKey } from '../lifecycle/backoffs.ts'
-import { type InstanceRecord, isActive } from '../lifecycle/instance-record.ts'
+import { type InstanceRecord, isActive, slotNumberOf } from '../lifecycle/instance-record.ts'
 import type { CloudLimits } from '../lifecycle/limits.ts'
 import { type Usage, usageOf } from '../lifecycle/usage.ts'
 import { whyPending } from '../lifecycle/why-pending.ts'
@@ -107,6 +107,7 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
     const state = reconciler.state()
     const limits = launchPolicy.limits()
     const usage = lazyUsage(state, now, limits)
+    const knownWorkers = scaling.of(cluster)?.queue?.services
     const response = handleScaleRequest(request, peer, {
       deployment,
       number,
@@ -134,6 +135,7 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
       },
     })
     number += 1
+    if (!isSameJson(knownWorkers, scaling.of(cluster)?.queue?.services)) changeNotifier.notify()
     trackIdleTime(scaling.of(cluster))
     // Wake the long polls of workers that are waiting for the outcome of a move request.
     if (scaling.of(cluster)?.targets.some(({ requests }) => requests !== undefined) === true) changeNotifier.notify()
@@ -186,14 +188,16 @@ export function handleScaleRequest(request: ScaleRequest, peer: PeerId, context:
 
 /** Extracts the targets to store from a request. Returns undefined for a read-only request. */
 function targetsOf(request: ScaleRequest, generation: number, context: ScaleContext): StoredTargets | undefined {
-  const { targets, allowances, problem, phase, loads } = request
+  const { targets, allowances, problem, phase, loads, workers } = request
   if (targets === undefined) return undefined
-  const evicted = context.targets.of(context.deployment.cluster)?.evicted
+  const { evicted, queue } = context.targets.of(context.deployment.cluster) ?? {}
   const stored: StoredTargets = { generation, at: context.now, targets }
   if (allowances !== undefined) stored.allowances = allowances
   if (problem !== undefined && problem !== '') stored.problem = problem
   if (phase !== undefined) stored.phase = phase
   if (loads !== undefined) stored.loads = loads
+  if (workers !== undefined) stored.queue = { at: context.now, services: workers }
+  else if (queue !== undefined) stored.queue = queue
   if (evicted !== undefined) stored.evicted = settleReportedEvictions(evicted, context.records)
   return stored
 }
@@ -259,7 +263,8 @@ function stateOf(
   const { name: service, spot } = serviceDefinition
   const backoff = context.backoffOf(service)
   const isCloudFull = backoff !== undefined && isFull(backoff)
-  const isBlocked = (since: number) => isCloudFull || now - since > BLOCKED_REPORT_DELAY_MS
+  const areWorkersBlocked = targets.workers.whyBlocked(deployment.cluster, service, now) !== undefined
+  const isBlocked = (since: number) => isCloudFull || areWorkersBlocked || now - since > BLOCKED_REPORT_DELAY_MS
   const pending = serviceRecords.filter(
     (record) => record.phase === 'pending' && isActive(record) && isBlocked(record.since),
   )
@@ -292,6 +297,8 @@ function stateOf(
     state,
     maxInstancesOf(serviceRecords, { quotas: [catalog?.quota, userQuota], flavor: catalogFlavor, isFull: isCloudFull }),
   )
+  const unusable = serviceRecords.filter(targets.workers.isUnusable).map(slotNumberOf)
+  if (unusable.length > 0) state.unusable = unusable
   if (price !== undefined) state.price = price.amount
   if (catalogFlavor !== undefined) state.memoryMiB = Math.floor(catalogFlavor.memoryMiB)
   if (blockedReason !== undefined) state.refusal = blockedReason.slice(0, MAX_MESSAGE_LENGTH)

@@ -1,5 +1,11 @@
 import { decodeJson, isSameJson } from '@muster/protocol/encoding/json.ts'
-import { Allowance, CloudPhase, ScaleTarget, ServiceLoad } from '@muster/protocol/wire/clusters/scaling.ts'
+import {
+  Allowance,
+  CloudPhase,
+  QueueMembers,
+  ScaleTarget,
+  ServiceLoad,
+} from '@muster/protocol/wire/clusters/scaling.ts'
 import { type Static, Type } from 'typebox'
 import type { Journal } from '../journal/journal.ts'
 import type { DesiredState } from '../lifecycle/diff-desired-state.ts'
@@ -8,6 +14,7 @@ import { type DeletedMachineAddresses, openDeletedMachineAddresses } from './del
 import { countUnreplaced, EvictedWorker } from './evicted-workers.ts'
 import { type Fizzles, openFizzles } from './fizzles.ts'
 import { type MoveRequests, openMoveRequests } from './move-requests.ts'
+import { openWorkerWatch, type WorkerWatch } from './worker-watch.ts'
 
 const StoredTargetsSchema = Type.Object({
   /** Generation of the head that sent the targets. Targets from an older head are rejected. */
@@ -19,6 +26,8 @@ const StoredTargetsSchema = Type.Object({
   allowances: Type.Optional(Type.Array(Allowance)),
   phase: Type.Optional(CloudPhase),
   loads: Type.Optional(Type.Array(ServiceLoad)),
+  /** The head's latest report on the workers, and when it was received. */
+  queue: Type.Optional(Type.Object({ at: Type.Integer(), services: Type.Array(QueueMembers) })),
   problem: Type.Optional(Type.String()),
   evicted: Type.Optional(Type.Array(EvictedWorker)),
 })
@@ -32,7 +41,7 @@ export interface ScalingTargets {
   apply(cluster: string, receivedTargets: StoredTargets): boolean
   /** Updates a cluster's evicted workers. Does nothing if the cluster has no targets yet. */
   updateEvictedWorkers(cluster: string, update: (evicted: readonly EvictedWorker[]) => readonly EvictedWorker[]): void
-  /** Resets fizzles and overflow failures after a new deployment, so that this cloud is retried immediately. */
+  /** Resets all backoffs after a new deployment, so that this cloud is retried immediately. */
   retryNow(cluster: string): void
   forget(cluster: string): void
   /** The last fizzle of each vacuum service. */
@@ -40,6 +49,7 @@ export interface ScalingTargets {
   /** Addresses of deleted machines. They are recorded only for clusters with a queue. */
   readonly deletedMachineAddresses: DeletedMachineAddresses
   readonly moveRequests: MoveRequests
+  readonly workers: WorkerWatch
 }
 
 const KEY_PREFIX = 'scaling '
@@ -53,6 +63,7 @@ export function openScalingTargets(
   const fizzles = openFizzles(journal)
   const deletedMachineAddresses = openDeletedMachineAddresses(journal)
   const moveRequests = openMoveRequests(journal)
+  const workers = openWorkerWatch(journal)
   for (const name of journal.entryKeys(KEY_PREFIX)) {
     const stored = decodeJson(StoredTargetsSchema, JSON.stringify(journal.getEntry(name)))
     if (stored !== undefined) byCluster.set(name.slice(KEY_PREFIX.length), stored)
@@ -61,6 +72,7 @@ export function openScalingTargets(
     fizzles,
     deletedMachineAddresses,
     moveRequests,
+    workers,
     of: (cluster) => byCluster.get(cluster),
     apply(cluster, receivedTargets) {
       const before = byCluster.get(cluster)
@@ -72,6 +84,7 @@ export function openScalingTargets(
         item?.problem,
         item?.allowances,
         item?.evicted,
+        item?.queue?.services,
       ]
       if (!isSameJson(persistedFields(before), persistedFields(receivedTargets)))
         journal.setEntry(KEY_PREFIX + cluster, receivedTargets)
@@ -89,6 +102,7 @@ export function openScalingTargets(
       journal.setEntry(KEY_PREFIX + cluster, next)
     },
     retryNow(cluster) {
+      workers.retryNow(cluster)
       fizzles.forget(cluster)
       const before = byCluster.get(cluster)
       if (before?.phase === undefined || before.phase.failures === 0) return
@@ -97,6 +111,7 @@ export function openScalingTargets(
       byCluster.set(cluster, next)
     },
     forget(cluster) {
+      workers.forget(cluster)
       fizzles.forget(cluster)
       deletedMachineAddresses.forget(cluster)
       moveRequests.forget(cluster)

@@ -16,7 +16,7 @@ import { decideVacuum } from './vacuum.ts'
 export interface VacuumControllerDeps {
   readonly clock: Clock
   readonly reconciler: Pick<Reconciler, 'dispatch' | 'state' | 'isLost'>
-  readonly scaling: Pick<ScalingTargets, 'of' | 'apply' | 'fizzles'>
+  readonly scaling: Pick<ScalingTargets, 'of' | 'apply' | 'fizzles' | 'workers'>
   readonly catalogPoller: Pick<CatalogPoller, 'current'>
   readonly events: Pick<EventLog, 'add'>
 }
@@ -71,8 +71,17 @@ function targetOf(service: ClusterService, deployment: Deployment, deps: VacuumC
   const liveRecords = recordsOf(state, cluster).filter((record) => !deps.reconciler.isLost(record))
   const otherMachineCount = liveRecords.filter((record) => record.slot.service !== name && isActive(record)).length
   const remainingCapacity = (definition.clouds.find((item) => item.name === cloud)?.max ?? Infinity) - otherMachineCount
+  const records = liveRecords.filter((record) => record.slot.service === name)
+  const { whyBlocked } = deps.scaling.workers
+  // A pilot that cannot work may stay on, which would count as having found work.
+  const blockedReason = whyBlocked(cluster, name, now)
+  if (blockedReason !== undefined) {
+    const mayRun = (record: InstanceRecord) =>
+      record.phase !== 'pending' || whyBlocked(cluster, name, now, record.name) === undefined
+    return { service: name, count: records.filter(isActive).filter(mayRun).length, idle: [], why: [blockedReason] }
+  }
   const { count, why } = decideVacuum({
-    records: liveRecords.filter((record) => record.slot.service === name),
+    records,
     maxCount: Math.max(0, Math.min(remainingCapacity, shareOf(service, deployment))),
     quota: deps.catalogPoller.current()?.quota.instances,
     fizzleMs: fizzleMsOf(service),

@@ -38,7 +38,8 @@ import { type ScaleUp, type ScalingRequest, SHORT_DECISION_INTERVAL_MS } from '.
 import { decideRestrictedScaleUp } from './scale-up-restricted-jobs.ts'
 import type { CloudView, QueueView } from './scaling-view.ts'
 import { formatUnschedulableJobs } from './unschedulable-jobs.ts'
-import { trackSince, type WorkerId, workerKey } from './worker-id.ts'
+import { unlistedToRemove, withoutUnusableWorkers } from './unusable-workers.ts'
+import { trackSince, type WorkerId } from './worker-id.ts'
 import { nextObservedShapes, type ObservedShapes, workerShapes } from './worker-shapes.ts'
 
 /** A machine that is registered with the batch queue and accepts jobs. */
@@ -57,6 +58,12 @@ export interface QueueWorker extends WorkerId {
   readonly failed?: number | undefined
 }
 
+/** A cluster member that accepts no jobs. */
+export interface UnlistedWorker extends WorkerId {
+  /** Why not, if the queue knows. */
+  readonly reason?: string
+}
+
 /** One snapshot of the batch queue: the pending jobs that more machines would help, and the registered workers. */
 export interface QueueSnapshot {
   /** Epoch milliseconds. */
@@ -66,7 +73,7 @@ export interface QueueSnapshot {
   readonly unfit?: number | undefined
   readonly workers: readonly QueueWorker[]
   /** Cluster members that are not registered with the queue: they are either still starting or broken. */
-  readonly unlisted: readonly WorkerId[]
+  readonly unlisted: readonly UnlistedWorker[]
 }
 
 /** The latest response from a cloud's agent. */
@@ -143,25 +150,21 @@ export interface ScalingDecision {
  * the agents, so this is also the longest delay before a migration starts.
  */
 const QUIET_INTERVAL_MS = 30_000
-/** A member that has not registered with the queue for this long is deleted. */
-const REGISTRATION_TIMEOUT_MS = 600_000
 
 /**
  * The autoscaler's entry point: decides the desired count of each scalable service in each cloud. Pending jobs scale a
  * service up; workers that exceed the idle timeout are removed.
  */
 export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState): ScalingDecision {
-  const input = withUnreachedClouds(rawInput)
+  const { input, unusable } = withoutUnusableWorkers(withUnreachedClouds(rawInput))
   const { now, definition, queue } = input
   const services = scalableServices(definition.services)
   const { workers = [], unlisted = [] } = queue ?? {}
   const unlistedSince = trackSince(unlisted, state.unlistedSince, now)
-  const unregistered = unlisted.filter(
-    (worker) => now - (unlistedSince.get(workerKey(worker)) ?? now) >= REGISTRATION_TIMEOUT_MS,
-  )
+  const unregistered = unlistedToRemove(input, unusable, unlistedSince)
   const blackHoles = queue === undefined ? state.blackHoles : nextBlackHoles(state.blackHoles, workers, now)
   const clouds = definition.clouds
-    .flatMap((cloud) => buildCloudView(cloud, input, unregistered))
+    .flatMap((cloud) => buildCloudView(cloud, input, { unregistered, unusable }))
     .map((cloud) => blockBlackHoleLaunches(cloud, blackHoles, now))
   const shapes = queue === undefined ? state.shapes : nextObservedShapes(state.shapes, workers, input)
   const ceilings = nextCeilings(state.ceilings, input)

@@ -4,7 +4,7 @@ import { scalableServices, serviceForJob } from '../definition/scalable-services
 import type { AutoscalerInput, CloudSnapshot } from './autoscaler.ts'
 import { bootTimeoutMs as defaultBootTimeoutMs } from './boot-timeout.ts'
 import { type CloudView, NO_MACHINES, type OverflowCloud } from './scaling-view.ts'
-import type { WorkerId } from './worker-id.ts'
+import { type WorkerId, workerKey } from './worker-id.ts'
 
 /** An agent that has not responded for this long gets no more launch requests. */
 const UNRESPONSIVE_AFTER_MS = 20_000
@@ -56,12 +56,12 @@ export function withUnreachedClouds(input: AutoscalerInput): AutoscalerInput {
  * An unresponsive cloud keeps its last known machines, because they may still be working, and unconfirmed targets count
  * as applied. Once the cloud is considered lost, its work may go elsewhere, but its machines still count against `max`
  * because they may still exist. A machine counts as provisioning until it appears in the queue, even if it has already
- * joined the mesh.
+ * joined the mesh, or until it is known to be unusable.
  */
 export function buildCloudView(
   cloud: ClusterCloud,
   { now, clouds, queue, definition }: AutoscalerInput,
-  unregistered: readonly WorkerId[],
+  { unregistered, unusable }: Record<'unregistered' | 'unusable', readonly WorkerId[]>,
 ): readonly CloudView[] {
   const { name, weight = 1, max = Number.POSITIVE_INFINITY } = cloud
   const snapshot = clouds.get(name)
@@ -78,6 +78,8 @@ export function buildCloudView(
     ? {}
     : { refusal: 'its agent is not responding', unreplaced: 0 }
   const isLost = now - snapshot.at >= LOST_AFTER_MS
+  const removed = new Set(unregistered.map(workerKey))
+  const retainedUnusable = unusable.filter((worker) => !removed.has(workerKey(worker)))
   const serviceEntries = services.map((counts) => {
     const { service, live, provisioning } = counts
     const countOf = (workers: readonly WorkerId[]) =>
@@ -88,11 +90,21 @@ export function buildCloudView(
     if (isLost) return [service, { ...NO_MACHINES, allowed: max === 0 ? 0 : allowed, ...unresponsiveFields }] as const
     const joinedCount = Math.max(live, sent - provisioning - counts.drained)
     const registeredCount = queue === undefined ? joinedCount : Math.min(joinedCount, countOf(queue.workers))
-    const startingCount = provisioning + Math.max(0, joinedCount - registeredCount - countOf(unregistered))
+    const unlistedCount = Math.max(0, joinedCount - registeredCount - countOf(unregistered))
+    const unusableCount = Math.min(unlistedCount, countOf(retainedUnusable))
+    const startingCount = provisioning + unlistedCount - unusableCount
+    const drained = counts.drained + unusableCount
     // In a cloud that is being evacuated, provisioning machines add no capacity.
     return [
       service,
-      { ...counts, live: registeredCount, provisioning: isLeaving ? 0 : startingCount, allowed, ...unresponsiveFields },
+      {
+        ...counts,
+        live: registeredCount,
+        provisioning: isLeaving ? 0 : startingCount,
+        drained,
+        allowed,
+        ...unresponsiveFields,
+      },
     ] as const
   })
   const freeCapacity = Math.max(0, Math.min(quota, max - machines))

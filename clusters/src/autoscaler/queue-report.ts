@@ -51,6 +51,12 @@ const QueueMachine = Type.Object({
   failed: Type.Optional(Type.Integer({ minimum: 0, description: 'How many of those jobs failed within seconds.' })),
 })
 
+const UnavailableMachine = Type.Object({
+  address: QueueMachine.properties.address,
+  name: QueueMachine.properties.name,
+  reason: Type.String({ maxLength: 1000, description: 'Why it gets no jobs. Shown to the cluster owner.' }),
+})
+
 /**
  * One consistent snapshot of a batch queue. The command of `demand: { source: command }` prints this as JSON. The
  * schema is published as `docs/reference/queue-report.schema.json`.
@@ -61,6 +67,9 @@ export const QueueReport = Type.Object({
     description: 'Jobs that are pending for lack of machines. Omit jobs that are pending for other reasons.',
   }),
   machines: Type.Array(QueueMachine, { maxItems: 20_000, description: 'Machines that accept jobs.' }),
+  unavailable: Type.Optional(
+    Type.Array(UnavailableMachine, { maxItems: 20_000, description: 'Machines that the queue knows and cannot use.' }),
+  ),
   unfit: Type.Optional(
     jobs('Jobs that no machine could run even if it were empty. They are reported to the cluster owner.'),
   ),

@@ -45,7 +45,8 @@ export interface ServiceInCloud
   /** Machines that are finishing their jobs before deletion. The drain can be canceled unless they are migrating. */
   readonly draining: number
   /**
-   * Cordoned by the owner and kept running. These machines accept no jobs but still count as machines of the service.
+   * Cordoned by the owner, or unusable, and kept running. These machines accept no jobs but still count as machines of
+   * the service.
    */
   readonly drained: number
   /**

@@ -35,6 +35,11 @@ const SCHEDULER_INTERVAL_SECONDS = 5
  * the job until someone releases it.
  */
 const QUEUE_AFTER_FAILED_LAUNCH = 'nohold_on_prolog_fail'
+/**
+ * Time after which an allocation ends if its `srun` or `salloc` no longer responds, because it was lost with the head.
+ * By default, it would occupy its workers forever. Batch jobs are not affected.
+ */
+const INACTIVE_LIMIT_SECONDS = 300
 /** Fraction of a worker's memory that is available to jobs. The rest is for the system. */
 const MEMORY_FOR_JOBS = 0.9
 
@@ -54,6 +59,7 @@ function slurmConfig({ name, address }: { readonly name: string; readonly addres
     'PartitionName=main Nodes=ALL Default=YES MaxTime=INFINITE State=UP',
     'ReturnToService=2',
     `SlurmdTimeout=${WORKER_TIMEOUT_SECONDS}`,
+    `InactiveLimit=${INACTIVE_LIMIT_SECONDS}`,
     '# Workers in different clouds may not reach each other, so the head contacts each one directly.',
     'TreeWidth=65533',
     'DebugFlags=NO_CONF_HASH',
@@ -211,7 +217,8 @@ function planWorker({ head = '', features }: SlurmSettings, facts: InstanceFacts
   const isAddress = /^[\d.]+$/.test(head)
   return [
     ...(isAddress ? [headName(head)] : []),
-    // The comment makes the file change when the head moves, so slurmd restarts and registers with the new head.
+    // The comment makes the file change when the head moves, so slurmd restarts and registers with the new head. The
+    // agent reads it to check the connection.
     configFile(`# The head is at ${head}.\n${slurmConfig({ name: 'head', address: isAddress ? HEAD_NAME : head })}`),
     {
       kind: 'edit',

@@ -216,7 +216,58 @@ const holesInTurn = scenario({
   },
 })
 
-/** The head's decisions: bursts, restarts, moves, black holes, and the loss of the head itself. */
+const behindNat = scenario({
+  name: "one cloud's workers cannot reach the head: it gets only rare trial workers, and the other cloud does the work",
+  // The first workers take up all of it.
+  definition: clusterWith({ max: 10 }),
+  async play(cluster) {
+    const [cern, torino] = [cluster.site('cern'), cluster.site('torino')]
+    torino.workerFault = 'reported'
+    submit(cluster, 200, 16)
+    await runUntil(cluster, 20 * MINUTE, () => torino.world.joinedCount('worker') > 0)
+    await cluster.run(MINUTE)
+    const [reason, first] = [torino.whyBlocked(), torino.world.cloud.machines.size]
+    await cluster.run(13 * MINUTE)
+    const [early, elsewhere] = [torino.world.cloud.machines.size, cern.world.joinedCount('worker')]
+    cluster.agentDeaths = 0.01
+    await cluster.run(100 * MINUTE)
+    cluster.queue.cancel()
+    return [
+      ...(reason?.includes('cannot reach head:6817') === true ? [] : [`the reason is ${reason}`]),
+      ...atMost(first, early, 'workers made in the first quarter of an hour'),
+      ...atMost(0, 9 - elsewhere, 'workers are missing in the other cloud'),
+      ...atMost(3, torino.world.cloud.machines.size - first, 'trial workers made'),
+    ]
+  },
+})
+
+const neverRegistering = scenario({
+  name: 'workers never register, in any cloud: they are not relaunched in a loop, and a trial worker ends the block',
+  definition: clusterWith({ max: 10 }),
+  async play(cluster) {
+    for (const site of cluster.sites) site.workerFault = 'silent'
+    submit(cluster, 10)
+    await cluster.run(60 * MINUTE)
+    return atMost(14, made(cluster), 'workers made')
+  },
+  judge: ({ sites }) => (sites.some((site) => site.whyBlocked() === undefined) ? [] : ['all clouds stay blocked']),
+})
+
+const briefOutage = scenario({
+  name: 'all workers lose the head for some minutes: launches resume as soon as they are back, and no job is lost',
+  async play(cluster) {
+    submit(cluster, 10, 40)
+    await cluster.run(12 * MINUTE)
+    for (const site of cluster.sites) site.workerFault = 'reported'
+    await cluster.run(4 * MINUTE)
+    for (const site of cluster.sites) site.workerFault = undefined
+    await cluster.run(MINUTE)
+    return cluster.sites.flatMap((site) => site.whyBlocked() ?? [])
+  },
+  judge: (cluster) => [...atMost(10, made(cluster), 'workers made'), ...atMost(0, cluster.queue.lost, 'jobs lost')],
+})
+
+/** The head's decisions: bursts, restarts, moves, black holes, unusable workers, and the loss of the head itself. */
 export const HEAD_SCENARIOS = {
   burst,
   largeBurst,
@@ -230,4 +281,7 @@ export const HEAD_SCENARIOS = {
   crowdedOut,
   blackHole,
   holesInTurn,
+  behindNat,
+  neverRegistering,
+  briefOutage,
 } as const

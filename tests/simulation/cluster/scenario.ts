@@ -77,6 +77,7 @@ export function scenario({ name, play, judge = () => [], ...options }: Play): Sc
       const found = (await play(cluster)) ?? []
       cluster.network.heal()
       cluster.blackHoles.clear()
+      for (const site of cluster.sites) site.workerFault = undefined
       cluster.agentDeaths = 0
       await runUntil(cluster, 12 * HOUR, () => leftOver(cluster).length === 0)
       cluster.stop()

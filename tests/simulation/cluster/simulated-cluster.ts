@@ -140,7 +140,7 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
   const machinesOf = sites.map((at) =>
     createJobMachines(at, {
       slots: worker?.slots ?? 1,
-      isReached: () => network.isOpen(at.name, home),
+      isReached: () => network.isOpen(at.name, home) && at.workerFault === undefined,
       isBlackHole: () => blackHoles.has(at.name),
     }),
   )

@@ -1,3 +1,4 @@
+import type { MachineStatus } from '@muster/cloud-agent/assignments/machine-statuses.ts'
 import type { CloudCatalog } from '@muster/cloud-agent/cloud/cloud.ts'
 import { desiredStateOf } from '@muster/cloud-agent/deployments/desired-state.ts'
 import type { Deployment } from '@muster/cloud-agent/deployments/open-deployment.ts'
@@ -35,6 +36,13 @@ import { createSameItems } from './same-list.ts'
 
 const SIZE = { flavor: 'small', cpus: 4, memoryMiB: 4096 }
 const BOOT_TIMEOUT_MS = 900_000
+const CUT_OFF: MachineStatus = {
+  ...{ at: 0, context: undefined, summary: undefined },
+  health: {
+    conditions: [{ type: 'dependency-unreachable', message: 'cannot reach head:6817', since: '2027-01-15T08:00:00Z' }],
+    isInQueue: false,
+  },
+}
 
 /** Dependencies of a site. */
 export interface SiteOptions {
@@ -70,6 +78,10 @@ export interface Site {
   fixedMembers(): readonly MemberView[]
   /** Runs one step of the agent. @param deaths - fraction of steps in which it is killed */
   step(deaths: number): void
+  /** Set while its workers cannot run jobs: `reported` if they know why, `silent` if they just never register. */
+  workerFault: 'reported' | 'silent' | undefined
+  /** Why the agent launches no workers, if that is so. */
+  whyBlocked(): string | undefined
   /** Evacuates the workers to other clouds. */
   leave(): void
   /** Submits or withdraws a worker's move request. */
@@ -103,8 +115,33 @@ export function createSite(options: SiteOptions): Site {
     scaling.deletedMachineAddresses.observe(change, definition.services)
     if (scaling.of(CLUSTER) !== before) world.specs = agent.specs()
   }
-  return {
-    ...{ name, world, aheadMs },
+  world.limits = {
+    ...DEFAULT_LIMITS,
+    suspensionOf: (cluster, service, _price, record) =>
+      agent.scaling.workers.whyBlocked(cluster, service, world.now, record),
+  }
+  let watched: readonly unknown[] = []
+  const watchWorkers = () => {
+    const { scaling, isReady } = agent
+    const { state, now } = world
+    const targets = scaling.of(CLUSTER)
+    // Without a change, once in half a minute is enough for the timeouts.
+    const basis = [
+      state.records,
+      targets?.queue?.services.map(({ accepting }) => accepting.length).join(),
+      Math.floor(now / 30_000),
+    ]
+    if (site.workerFault === undefined && basis.every((one, index) => one === watched[index])) return
+    watched = basis
+    scaling.workers.observe({
+      ...{ deployment, targets, isReady, now, records: recordsOf(state, CLUSTER) },
+      statusOf: () => (site.workerFault === 'reported' ? CUT_OFF : undefined),
+      isUnreachable: (record) => state.unreachableSince.has(record),
+    })
+  }
+  const site: Site = {
+    ...{ name, world, aheadMs, workerFault: undefined },
+    whyBlocked: () => agent.scaling.workers.cloudConditions(CLUSTER)[0]?.message,
     handle: (request, peer) => agent.handle(request, peer),
     lastHeadRequestAt: () => agent.scaling.of(CLUSTER)?.at,
     memberOf: (record) => memberOf(record, definition),
@@ -128,8 +165,10 @@ export function createSite(options: SiteOptions): Site {
       world.specs = agent.specs()
       world.run(1, part)
       if (world.crashes > deaths) [agent, deaths] = [start(), world.crashes]
+      watchWorkers()
     },
   }
+  return site
 }
 
 /** @returns a function that lists a cloud's reachable members; cached, because it is called often and rarely changes */
@@ -205,7 +244,7 @@ function startAgent(
       scaling,
       catalogPoller: { current: catalog },
       assignments: { statusOf: () => undefined },
-      launchPolicy: { limits: () => DEFAULT_LIMITS },
+      launchPolicy: { limits: () => world.limits },
       events: { add: () => undefined },
       changeNotifier: createNotifier(),
     }),

@@ -9,6 +9,7 @@ import type { ApplyContext } from '../apply/apply-context.ts'
 import { type ApplyGate, createApplyGate } from '../apply/apply-gate.ts'
 import type { ApplyDeps } from '../apply/apply-report.ts'
 import { type Assignments, createAssignments } from '../assignment/assignment-service.ts'
+import { createHealthService } from '../assignment/health-service.ts'
 import type { PollTimeouts } from '../assignment/poll-assignment.ts'
 import { workOfApplies } from '../assignment/remaining-work.ts'
 import { createBackupService } from '../backup/backup-service.ts'
@@ -26,6 +27,8 @@ import { createEvictionWatch, type EvictionWatch, isEvicted } from '../eviction/
 import { createLeaseService } from '../lease/lease-service.ts'
 import { powerOff } from '../lease/power-off.ts'
 import { createWorkMeter, MACHINE_WORK, NO_WORK } from '../lease/work-meter.ts'
+import { createTcpConnector } from '../machine/connect-tcp.ts'
+import { runningProcesses } from '../machine/running-programs.ts'
 import { createTreeReader } from '../machine/small-file.ts'
 import type { AgentSettings } from './agent-settings.ts'
 
@@ -88,7 +91,9 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   const drainChanged = createNotifier()
   evictions.onChange(drainChanged.notify)
   const isAssigned = () => assignments.view() !== undefined
-  const drainDeps = { clock, log, root, isAssigned, isDraining, changed: drainChanged, run: createDrainRunner(clock) }
+  const processes = async () => (root === '/' ? runningProcesses() : [])
+  const batchDeps = { clock, log, root, processes, run: createDrainRunner(clock) }
+  const drainDeps = { ...batchDeps, isAssigned, isDraining, changed: drainChanged }
   const jobs = Object.values(BATCH_SYSTEMS).map((system) => system.createDrain(drainDeps))
   const backup = createBackupService({
     ...{ clock, random, log, root, membership, isDraining },
@@ -97,12 +102,37 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   })
   const work = [workOfApplies(gate), ...jobs, backup]
   const { restore } = backup
-  const assignments = createAssignments({ ...deps, gate, applyDeps, membership, replanning, restore, work, evictions })
+  const mesh = () => membership.session()?.mesh
+  const connect = createTcpConnector(clock)
+  const isReportedByHead = () =>
+    mesh()
+      ?.definition()
+      ?.services.some(({ ownsDemand }) => ownsDemand) === true
+  const health = createHealthService({
+    ...{ clock, log, connect, mesh, changed: drainChanged },
+    checks: Object.values(BATCH_SYSTEMS).flatMap(
+      (system) => system.createCheck?.({ ...batchDeps, connect, isReportedByHead }) ?? [],
+    ),
+    record: () => assignments.record(),
+  })
+  const assignments = createAssignments({
+    ...deps,
+    gate,
+    applyDeps,
+    membership,
+    replanning,
+    restore,
+    work,
+    evictions,
+    health,
+  })
   assignments.onChange(drainChanged.notify)
   // Start order matters: replanning may need the secrets of the assignment.
-  const demand = createDemandService({ clock, log, membership })
+  const demand = createDemandService({ clock, log, root, membership })
   const lease = openLease(deps, gate, membership)
-  const services = [membership, assignments, ...jobs, replanning, backup, evictions].map(({ service }) => service)
+  const services = [membership, assignments, ...jobs, replanning, backup, evictions, health].map(
+    ({ service }) => service,
+  )
   return { membership, replanning, assignments, gate, applyDeps, services: [...services, demand, lease] }
 }
 

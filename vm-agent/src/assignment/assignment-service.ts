@@ -20,6 +20,7 @@ import { type EvictionWatch, isEvicted } from '../eviction/eviction-watch.ts'
 import { type AssignmentRecord, reportOf } from './assignment-state.ts'
 import { createAssignmentStore } from './assignment-store.ts'
 import { type AssignmentView, assignmentViewOf } from './assignment-view.ts'
+import type { HealthService } from './health-service.ts'
 import type { AssignmentEvent } from './next-assignment.ts'
 import { agentsFor, createAssignmentPoller, DEFAULT_TIMEOUTS, type PollTimeouts } from './poll-assignment.ts'
 import type { RemainingWork } from './remaining-work.ts'
@@ -41,6 +42,7 @@ export interface AssignmentsDeps {
   /** Work that must finish before a draining machine counts as drained. */
   readonly work: readonly RemainingWork[]
   readonly evictions: Pick<EvictionWatch, 'notice' | 'onChange'>
+  readonly health: Pick<HealthService, 'health' | 'onChange'>
   /** @default DEFAULT_TIMEOUTS */
   readonly waits?: PollTimeouts | undefined
 }
@@ -125,7 +127,9 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const isBusy = store.state().isApplying || deps.work.some((one) => one.isPending())
     const eviction = evictionOf(deps.evictions.notice())
     const isDrained = assignment()?.isDraining === true && !isBusy
+    const health = deps.health.health()
     return {
+      ...(health === undefined ? {} : { health }),
       ...reportOf(store.state()),
       ...moveOf(store.state().record),
       isDrained,
@@ -173,7 +177,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     })
     const stops = [
       stopFollowing,
-      ...[membership, deps.evictions, ...deps.work].map((one) => one.onChange(notifier.notify)),
+      ...[membership, deps.evictions, deps.health, ...deps.work].map((one) => one.onChange(notifier.notify)),
     ]
     ready()
     tasks.start((life) => loop(tasks, life))

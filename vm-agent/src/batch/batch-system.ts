@@ -4,6 +4,8 @@ import type { Demand } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import type { ConnectTcp } from '../machine/connect-tcp.ts'
+import type { RunningProcess } from '../machine/running-programs.ts'
 import type { BatchJobs } from './drain-service.ts'
 import type { RunQueueProgram } from './queue-program.ts'
 
@@ -19,6 +21,13 @@ export interface BatchSystem {
    * so this runs on every machine and must do nothing where the batch system is not installed.
    */
   createDrain(deps: DrainDeps): BatchJobs
+  /** On a worker: creates the check of whether the queue can run a job here. Omit it if only the head can know. */
+  createCheck?(deps: CheckDeps): CheckWorker
+  /**
+   * Whether this machine runs the queue. If so, the queue is polled even without `demand`, because `read` also keeps
+   * jobs away from workers that the head cannot reach. Omit it if `read` changes nothing.
+   */
+  isHead?(root: string): Promise<boolean>
   /** Name of a process that exists on a worker only while a job runs. It keeps a busy worker from powering off. */
   readonly jobProcess?: string
 }
@@ -28,6 +37,8 @@ export interface QueueDeps {
   readonly clock: Clock
   readonly log: Log
   readonly run: RunQueueProgram
+  /** Probes the workers. @default this machine's network */
+  readonly connect?: ConnectTcp
 }
 
 /** The head's access to a batch system. It may keep state between calls. */
@@ -65,6 +76,26 @@ export interface DrainDeps {
   isDraining(): boolean
   /** Notifies when `isDraining` may have changed. */
   readonly changed: Notifier
+  /** Lists the machine's processes; none if it is simulated. */
+  processes(): Promise<readonly RunningProcess[]>
   /** Runs a program. @returns its output; undefined if it failed */
   run(argv: readonly [string, ...string[]], signal: AbortSignal): Promise<string | undefined>
 }
+
+/** Dependencies of `BatchSystem.createCheck`. */
+export interface CheckDeps extends Pick<DrainDeps, 'clock' | 'log' | 'root' | 'processes' | 'run'> {
+  readonly connect: ConnectTcp
+  /** Whether the head reports to the cloud agents which workers it can use, as it does with `demand`. */
+  isReportedByHead(): boolean
+}
+
+/**
+ * Whether the queue can run a job on this worker. `pending`: not yet, and nothing is known to be wrong. `cut-off`: the
+ * network fails between the worker and the head, in either direction. `unusable`: anything else is wrong.
+ */
+export type WorkerCheck =
+  | { readonly state: 'usable' }
+  | { readonly state: 'pending' | 'cut-off' | 'unusable'; readonly message: string }
+
+/** @returns undefined if this machine is not configured as a worker of the batch system */
+export type CheckWorker = (signal: AbortSignal) => Promise<WorkerCheck | undefined>

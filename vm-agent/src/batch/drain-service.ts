@@ -79,3 +79,13 @@ export function createDrainRunner(clock: Clock): DrainDeps['run'] {
     return exitCode === 0 ? new TextDecoder().decode(output) : undefined
   }
 }
+
+/** @returns a function that takes whether a condition is true, and returns for how many milliseconds it has been */
+export function createStopwatch(clock: Clock): (isTrue: boolean) => number {
+  let since: number | undefined
+  return (isTrue) => {
+    const now = clock.monotonic()
+    since = isTrue ? (since ?? now) : undefined
+    return now - (since ?? now)
+  }
+}

@@ -2,6 +2,7 @@ import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import { BATCH_SYSTEMS } from '../batch/registry.ts'
 import type { Membership } from '../cluster/membership.ts'
 import type { FollowQueue } from './queue-follower.ts'
 
@@ -12,14 +13,32 @@ export type ClusterSession = NonNullable<ReturnType<Membership['session']>>
 export interface DemandDeps {
   readonly clock: Clock
   readonly log: Log
+  readonly root: string
   readonly membership: Pick<Membership, 'session' | 'onChange'>
 }
 
-/** Runs the autoscaler if this machine is the head. Other machines never load its code. */
-export function createDemandService({ clock, log, membership }: DemandDeps): Service {
+/** Interval at which a machine of a fixed service polls a queue that has no `demand`, or checks whether it has one. */
+const UNSCALED_INTERVAL_MS = 5_000
+
+/**
+ * Runs the autoscaler if this machine is the head. Other machines never load its code. A head without `demand` only
+ * polls its queue; see `BatchSystem.isHead`.
+ */
+export function createDemandService({ clock, log, root, membership }: DemandDeps): Service {
   const loadFollower = async (): Promise<FollowQueue> => {
     const { openQueueFollower } = await import('./open-queue-follower.ts')
     return openQueueFollower(clock, log)
+  }
+  let pollUnscaled: ReturnType<typeof import('./open-queue-follower.ts').openUnscaledQueue> | undefined
+  const pollOwnQueues = async (signal: AbortSignal) => {
+    const startedAt = clock.monotonic()
+    for (const [source, system] of Object.entries(BATCH_SYSTEMS)) {
+      if ((await system.isHead?.(root)) !== true) continue
+      pollUnscaled ??= (await import('./open-queue-follower.ts')).openUnscaledQueue(clock, log)
+      await pollUnscaled(source, signal)
+    }
+    // Listing a long queue slows the batch system down.
+    await clock.sleep(UNSCALED_INTERVAL_MS + (clock.monotonic() - startedAt), signal)
   }
   return {
     name: 'demand',
@@ -31,7 +50,9 @@ export function createDemandService({ clock, log, membership }: DemandDeps): Ser
       try {
         while (!signal.aborted) {
           const session = membership.session()
-          if (session === undefined || !hasQueue(session)) await changed.next(signal)
+          if (root === '/' && session?.mesh.membership()?.role === 'fixed' && !hasQueue(session))
+            await pollOwnQueues(signal)
+          else if (session === undefined || !hasQueue(session)) await changed.next(signal)
           else {
             follow ??= await loadFollower()
             const { pollMs } = await follow(session, signal)

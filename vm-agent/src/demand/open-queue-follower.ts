@@ -1,7 +1,7 @@
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { createQueueClient } from '../batch/queue-client.ts'
-import { createQueueProgramRunner } from '../batch/queue-program.ts'
+import { createQueueProgramRunner, QueueError } from '../batch/queue-program.ts'
 import { createScaleRequestSender } from './peer-requests.ts'
 import { createQueueFollower, type FollowQueue } from './queue-follower.ts'
 import { createDefinitionReader } from './read-definition.ts'
@@ -16,4 +16,17 @@ export function openQueueFollower(clock: Clock, log: Log): FollowQueue {
     sendScaleRequest: createScaleRequestSender(clock),
     ...createQueueClient({ clock, log, run }),
   })
+}
+
+/** @returns a function that polls a batch system's queue, and discards the report */
+export function openUnscaledQueue(clock: Clock, log: Log): (source: string, signal: AbortSignal) => Promise<void> {
+  const { readQueue } = createQueueClient({ clock, log, run: createQueueProgramRunner(clock) })
+  return async (source, signal) => {
+    try {
+      await readQueue({ source }, signal)
+    } catch (error) {
+      // The workers report a queue that is down.
+      if (!(error instanceof QueueError)) throw error
+    }
+  }
 }

@@ -19,7 +19,7 @@ import type { QueueClient } from '../batch/queue-client.ts'
 import { QueueError } from '../batch/queue-program.ts'
 import type { ClusterSession } from './demand-service.ts'
 import type { SendScaleRequest } from './peer-requests.ts'
-import { queueReading, unreachableMachines } from './queue-workers.ts'
+import { queueMembersIn, queueReading, unreachableMachines } from './queue-workers.ts'
 import type { ReadDefinition } from './read-definition.ts'
 
 /** Dependencies of `createQueueFollower`. */
@@ -177,7 +177,9 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
         targets: targets.map(explain),
         allowances: [...decision.allowances],
         ...(phase === undefined ? {} : { phase }),
-        ...(reading === undefined ? {} : { loads: serviceLoads(decision, reading, cloud) }),
+        ...(reading === undefined
+          ? {}
+          : { loads: serviceLoads(decision, reading, cloud), workers: queueMembersIn(reading, cloud) }),
         ...(problem === '' ? {} : { problem: problem.slice(0, 1000) }),
       }
     })
@@ -253,8 +255,8 @@ interface SettledClouds {
 }
 
 /**
- * Extracts the parts of a decision that cloud agents act on, for comparison with `isSameJson`: desired counts, and idle
- * counts for cost accounting. The human-readable reasons are left out and may be slightly stale.
+ * Extracts the parts of a decision that cloud agents act on, for comparison with `isSameJson`: desired counts, idle
+ * counts for cost accounting, and which workers accept jobs. The human-readable reasons are left out and may be slightly stale.
  */
 function decisionKeyOf(
   { services }: ClusterDefinition,
@@ -269,7 +271,7 @@ function decisionKeyOf(
   const onSpot = services.flatMap(({ name, spot }) =>
     spot === undefined ? [] : reading?.workers.filter(({ service }) => service === name).length,
   )
-  return [counts, [...phases], allowances, unused, onSpot]
+  return [counts, [...phases], allowances, unused, onSpot, reading?.workers.length, reading?.unlisted]
 }
 
 /** Whether every cloud has responded since `since` and acknowledged the last targets. */

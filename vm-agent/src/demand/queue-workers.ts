@@ -1,8 +1,11 @@
 import type { QueueSnapshot, QueueWorker } from '@muster/clusters/autoscaler/autoscaler.ts'
 import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
+import type { WorkerId } from '@muster/clusters/autoscaler/worker-id.ts'
 import { machineName } from '@muster/clusters/definition/slots.ts'
 import type { MemberView } from '@muster/mesh/mesh.ts'
-import { MAX_UNREACHABLE } from '@muster/protocol/wire/clusters/scaling.ts'
+import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
+import { MAX_UNAVAILABLE, MAX_UNREACHABLE, type QueueMembers } from '@muster/protocol/wire/clusters/scaling.ts'
+import { MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
 
 /**
  * Matches the machines in a queue report to cluster members. Non-members are dropped, since no cloud agent could delete
@@ -10,7 +13,7 @@ import { MAX_UNREACHABLE } from '@muster/protocol/wire/clusters/scaling.ts'
  * slot.
  */
 export function queueReading(
-  { waiting, machines, unfit }: QueueReport,
+  { waiting, machines, unfit, unavailable = [] }: QueueReport,
   members: readonly Pick<MemberView, 'role' | 'status' | 'slot' | 'address' | 'isDraining'>[],
   readAt: number,
 ): QueueSnapshot {
@@ -25,6 +28,12 @@ export function queueReading(
     byName ??= membersByName(workers)
     return byName.get(name)
   }
+  const memberOf = (address: string, name: string) => {
+    // Machines that share an address can be distinguished only by name.
+    const there = address === '' ? undefined : byAddress.get(address)
+    return there?.length === 1 ? there[0] : memberNamed(name)
+  }
+  const reasons = new Map(unavailable.map(({ address = '', name = '', reason }) => [memberOf(address, name), reason]))
   const known = new Map<Pick<MemberView, 'slot'>, QueueWorker>()
   for (const {
     address = '',
@@ -37,9 +46,7 @@ export function queueReading(
     ended,
     failed,
   } of machines) {
-    // Machines that share an address can be distinguished only by name.
-    const there = address === '' ? undefined : byAddress.get(address)
-    const member = there?.length === 1 ? there[0] : memberNamed(name)
+    const member = memberOf(address, name)
     if (member === undefined) continue
     const { service, cloud, slot } = member.slot
     known.set(member, { service, cloud, slot, slots, usedSlots, memoryMiB, usedMemoryMiB, features, ended, failed })
@@ -49,8 +56,30 @@ export function queueReading(
     waiting,
     unfit,
     workers: [...known.values()],
-    unlisted: workers.filter((member) => isReachable(member) && !known.has(member)).map(slotOf),
+    unlisted: workers
+      .filter((member) => isReachable(member) && !known.has(member))
+      .map((member) => {
+        const reason = reasons.get(member)
+        return reason === undefined ? slotOf(member) : { ...slotOf(member), reason }
+      }),
   }
+}
+
+/** Lists which of one cloud's workers the queue can use, for that cloud's agent. */
+export function queueMembersIn({ workers, unlisted }: QueueSnapshot, cloud: string): QueueMembers[] {
+  const isHere = (worker: WorkerId) => worker.cloud === cloud
+  const [listed, missing] = [workers.filter(isHere), unlisted.filter(isHere)]
+  return Array.from(new Set([...listed, ...missing].map(({ service }) => service)), (service) => ({
+    service,
+    accepting: listed
+      .flatMap((worker) => (worker.service === service ? worker.slot : []))
+      .sort((left, right) => left - right),
+    unavailable: missing
+      .flatMap(({ service: own, slot, reason }) =>
+        own === service && reason !== undefined ? { slot, reason: shorten(printable(reason), MAX_REASON_LENGTH) } : [],
+      )
+      .slice(0, MAX_UNAVAILABLE),
+  }))
 }
 
 /** While a cloud agent is down, its workers' records and addresses expire. The queue may still list those workers. */

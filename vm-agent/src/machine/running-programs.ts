@@ -1,9 +1,28 @@
 import { readdir, readFile } from 'node:fs/promises'
 
-/** Returns the names of all running processes. The kernel truncates each to 15 characters. */
-export async function runningPrograms(): Promise<readonly string[]> {
+/** A process of this machine. */
+export interface RunningProcess {
+  readonly pid: number
+  readonly parent: number
+  /** The kernel truncates it to 15 characters. */
+  readonly name: string
+}
+
+/** Lists all processes that have not exited. */
+export async function runningProcesses(): Promise<readonly RunningProcess[]> {
   const ids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name))
   // A process may exit at any time.
-  const names = await Promise.all(ids.map((id) => readFile(`/proc/${id}/comm`, 'utf8').catch(() => '')))
-  return names.map((name) => name.trim())
+  const lines = await Promise.all(ids.map((id) => readFile(`/proc/${id}/stat`, 'utf8').catch(() => '')))
+  return lines.flatMap(decodeProcess)
+}
+
+/** Parses `/proc/PID/stat`. Returns an empty list for a zombie or malformed text. */
+export function decodeProcess(stat: string): readonly RunningProcess[] {
+  const [, pid, name = '', state, parent] = /^(\d+) \((.*)\) (\S) (\d+) /s.exec(stat) ?? []
+  return pid === undefined || state === 'Z' ? [] : [{ pid: Number(pid), parent: Number(parent), name }]
+}
+
+/** Returns the names of all running processes. */
+export async function runningPrograms(): Promise<readonly string[]> {
+  return (await runningProcesses()).map(({ name }) => name)
 }

@@ -1,4 +1,4 @@
-import { queueReading, unreachableMachines } from '@muster/vm-agent/demand/queue-workers.ts'
+import { queueMembersIn, queueReading, unreachableMachines } from '@muster/vm-agent/demand/queue-workers.ts'
 import { expect, test } from 'vitest'
 
 const member = (cloud: string, slot: number, address: string) => ({
@@ -68,4 +68,14 @@ test('queue machines count as unreachable if their member is gone or was never s
   if (first === undefined || second === undefined) throw new Error('there are members')
   const awaited = ['10.0.0.2', '10.0.0.3', '10.0.0.4']
   expect(unreachableMachines(awaited, [first, { ...second, status: 'gone' }])).toEqual(['10.0.0.3', '10.0.0.4'])
+})
+
+test("each agent learns which of its workers accept jobs, and the queue's reasons for the others", () => {
+  const machines = [{ address: '10.0.0.2', slots: 1, usedSlots: 0 }]
+  const unavailable = [{ address: '10.0.0.3', reason: 'disk is full' }]
+  const reading = queueReading({ waiting: [], machines, unavailable }, MEMBERS, 0)
+  expect(['a', 'b'].map((cloud) => queueMembersIn(reading, cloud))).toEqual([
+    [{ service: 'worker', accepting: [0], unavailable: [{ slot: 1, reason: 'disk is full' }] }],
+    [{ service: 'worker', accepting: [], unavailable: [] }],
+  ])
 })

@@ -2,6 +2,8 @@ import { type Static, Type } from 'typebox'
 import { MAX_REASON_LENGTH, Timestamp } from '../common.ts'
 import { EntryNotice } from '../contexts/entry-notices.ts'
 import { ApplySummary } from '../machines/machines.ts'
+import { ClusterLabel } from './clusters.ts'
+import { Condition, MAX_CONDITIONS } from './status.ts'
 
 /*
  * The long poll between a cluster machine and the cloud agent that created it, over `/muster/context/1`. The machine
@@ -51,6 +53,15 @@ export const MoveStatus = Type.Object({
 })
 export type MoveStatus = Static<typeof MoveStatus>
 
+/** What a machine has found out about its connections and its batch system. */
+export const MachineHealth = Type.Object({
+  /** Only `dependency-unreachable`, `queue-pending` and `queue-unusable`; the agent ignores other types. */
+  conditions: Type.Array(Condition, { maxItems: MAX_CONDITIONS }),
+  /** Whether its queue can run a job on it. Absent unless it is a worker of a batch system that Muster can check. */
+  isInQueue: Type.Optional(Type.Boolean()),
+})
+export type MachineHealth = Static<typeof MachineHealth>
+
 /** A machine's status report and request for its assignment. */
 export const AssignmentRequest = Type.Object({
   /** Digest of the assignment that the machine has; absent before the first. */
@@ -63,6 +74,8 @@ export const AssignmentRequest = Type.Object({
     Type.Literal('failed'),
   ]),
   summary: Type.Optional(ApplySummary),
+  /** Absent if there is nothing to report. */
+  health: Type.Optional(MachineHealth),
   /** True once a draining machine has finished its work and can be deleted. */
   isDrained: Type.Boolean(),
   /** Null if there is no eviction notice. Absent on machines that cannot be evicted, and while unknown. */
@@ -94,6 +107,8 @@ export const Assignment = Type.Object({
   notice: Type.Optional(EntryNotice),
   /** Values for the `{{cluster.secret.NAME}}` placeholders in the context. */
   secrets: Type.Record(Type.String({ pattern: '^[a-z0-9-]{1,63}$' }), Type.String({ maxLength: 200 })),
+  /** The services whose ports the machine must be able to reach; absent if there are none. */
+  dependsOn: Type.Optional(Type.Array(ClusterLabel, { maxItems: 64 })),
   /** The folders to back up; absent for a service without `keep`. */
   keep: Type.Optional(
     Type.Object({

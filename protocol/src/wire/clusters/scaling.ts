@@ -66,6 +66,22 @@ export const MAX_UNREACHABLE = 1000
 /** Cluster-internal addresses of machines, as the queue knows them. */
 const Addresses = Type.Array(Type.String({ maxLength: 100 }), { maxItems: MAX_UNREACHABLE })
 
+/** Maximum number of unavailable workers that one request explains, for each service. */
+export const MAX_UNAVAILABLE = 200
+const AllMachineNumbers = Type.Array(Count, { maxItems: 20_000 })
+
+/** How the queue sees the workers of one service in the agent's cloud. */
+export const QueueMembers = Type.Object({
+  service: ClusterLabel,
+  /** Slots of the workers on which it can run jobs. */
+  accepting: AllMachineNumbers,
+  /** Workers that it knows and cannot use. */
+  unavailable: Type.Array(Type.Object({ slot: Count, reason: Type.String({ maxLength: MAX_REASON_LENGTH }) }), {
+    maxItems: MAX_UNAVAILABLE,
+  }),
+})
+export type QueueMembers = Static<typeof QueueMembers>
+
 const ResponseNumber = Type.Integer({ minimum: 0 })
 
 /** The head's upper bound on a service's machine count in one cloud. It may be too high, but never too low. */
@@ -90,6 +106,8 @@ export const ScaleRequest = Type.Object({
   phase: Type.Optional(CloudPhase),
   /** Sent with the targets, unless the queue is not responding. */
   loads: Type.Optional(Type.Array(ServiceLoad, { maxItems: 64 })),
+  /** Sent like `loads`. Services without workers are omitted. */
+  workers: Type.Optional(Type.Array(QueueMembers, { maxItems: 64 })),
   /** Machines in the queue that the head cannot reach. The agent reports which of them are `gone`. */
   unreachable: Type.Optional(Addresses),
   /** Why the queue cannot be read. */
@@ -121,6 +139,8 @@ export const ScaleState = Type.Object({
   currency: Type.Optional(Type.String({ maxLength: 3 })),
   /** Slots of the live machines that are old enough to migrate for price. */
   aged: Type.Optional(MachineNumbers),
+  /** Slots of the live machines that are known to be unable to run jobs. */
+  unusable: Type.Optional(AllMachineNumbers),
   /** Slots of the live machines that have requested a move. */
   moveRequested: Type.Optional(MachineNumbers),
   /** How many of the draining machines are migrating. */

@@ -1,6 +1,11 @@
-import { runningPrograms } from '../../machine/running-programs.ts'
+import { readFile } from 'node:fs/promises'
+import { hostname } from 'node:os'
 import type { BatchSystem } from '../batch-system.ts'
+import { createCondorCheck } from './check.ts'
 import { createCondorJobs } from './drain.ts'
+
+/** The files that the `[condor]` plugin writes. */
+const CONFIG_FILES = ['/etc/condor/config.d/49-muster-head', '/etc/condor/config.d/50-muster']
 
 /** HTCondor, controlled through its `condor_*` tools. */
 export const htcondor: BatchSystem = {
@@ -8,7 +13,18 @@ export const htcondor: BatchSystem = {
   createDrain: (deps) =>
     createCondorJobs({
       ...deps,
-      isRunning: async (program) => deps.root === '/' && (await runningPrograms()).includes(program),
+      isRunning: async (program) => (await deps.processes()).some(({ name }) => name === program),
+    }),
+  createCheck: (deps) =>
+    createCondorCheck({
+      ...deps,
+      async settings() {
+        if (deps.root !== '/') return undefined
+        const config = (await Promise.all(CONFIG_FILES.map((path) => readFile(path, 'utf8').catch(() => '')))).join('')
+        const head = /^CONDOR_HOST = (\S+)$/m.exec(config)?.[1]
+        const isWorker = /^DAEMON_LIST = .*STARTD/m.test(config)
+        return head === undefined || !isWorker ? undefined : { name: hostname().split('.')[0] ?? '', head }
+      },
     }),
   jobProcess: 'condor_starter',
 }

@@ -1,3 +1,5 @@
+import type { TcpTarget } from '../../machine/connect-tcp.ts'
+
 /** Command that lists idle and running jobs, one per line. Each expression evaluates to a number or a single token. */
 export const CONDOR_JOBS = [
   ...['condor_q', '-allusers', '-constraint', 'JobStatus == 1 || JobStatus == 2', '-autoformat'],
@@ -130,6 +132,20 @@ export function condorAddresses(machines: string, jobs: string): readonly string
   const listed = machines.split('\n').map((line) => addressOf(line.split(' ')[1] ?? ''))
   const working = decodeCondorJobs(jobs).map(({ isRunning, address }) => (isRunning ? address : ''))
   return [...new Set([...listed, ...working])].filter((address) => address !== '')
+}
+
+/**
+ * Returns where the head connects to each machine in the output of `CONDOR_MACHINES`, by short host name. Machines that
+ * use a connection broker are omitted, because they connect to the head instead.
+ */
+export function condorTargets(machines: string): ReadonlyMap<string, TcpTarget> {
+  return new Map(
+    machines.split('\n').flatMap((line) => {
+      const [host = '', contact = ''] = line.trim().split(' ')
+      const [address, port] = [addressOf(contact), Number(/:(\d+)[?>]/.exec(contact)?.[1])]
+      return address === '' || contact.includes('CCBID=') ? [] : [[host.split('.')[0] ?? host, { address, port }]]
+    }),
+  )
 }
 
 /** Extracts the IP address from an HTCondor contact string such as `<10.0.0.1:9618?alias=w1>`. */

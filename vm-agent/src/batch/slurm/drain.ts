@@ -1,26 +1,21 @@
 import type { DrainDeps } from '../batch-system.ts'
-import { type BatchJobs, createBatchJobs } from '../drain-service.ts'
+import { type BatchJobs, createBatchJobs, createStopwatch } from '../drain-service.ts'
+import { UNREACHABLE_FROM_HEAD } from '../worker-probes.ts'
+import { DRAIN_REASON, readNode, type SlurmNode } from './node.ts'
 
 /** Dependencies of `createSlurmJobs`. */
-export interface SlurmJobsDeps extends Pick<DrainDeps, 'clock' | 'log' | 'run' | 'isDraining' | 'changed'> {
+export interface SlurmJobsDeps
+  extends Pick<DrainDeps, 'clock' | 'log' | 'run' | 'processes' | 'isDraining' | 'changed'> {
   /** Returns this machine's Slurm node name; undefined if Slurm is not installed. */
   nodeName(): Promise<string | undefined>
 }
 
-/** A worker as listed by `sinfo`. */
-export interface SlurmNode {
-  /** `idle`, `draining`, `drained`, `allocated`, `inval` and others, possibly with a suffix character. */
-  readonly state: string
-  /** Whether any of its CPUs are allocated. */
-  readonly isBusy: boolean
-  /** Why it is drained. */
-  readonly reason: string
-}
-
-/** Number of consecutive failed polls of the head after which the worker checks for jobs locally. */
-const MAX_FAILED_POLLS = 5
-/** Drain reason that marks a node as drained by Muster. Nodes drained by anyone else are never resumed. */
-export const DRAIN_REASON = 'drained by Muster'
+/** Number of consecutive failed requests to the head after which the worker checks for jobs locally. */
+const MAX_FAILURES = 5
+/** How long jobs may stay in the state COMPLETING. They have ended, and this leaves time for an epilog. */
+const COMPLETING_TIMEOUT_MS = 300_000
+/** How long jobs that have ended may wait for a head to report to. It covers the replacement of a head. */
+const UNREPORTED_TIMEOUT_MS = 900_000
 
 /**
  * Returns the next state to request from the head: `wait` while jobs are running, or undefined if the node is already
@@ -36,31 +31,43 @@ export function nextSlurmStep(
   const isInvalid = node.state.startsWith('inval')
   const isDrained = node.state.startsWith('drain') || (isInvalid && isOurs)
   if (!isDraining) return isDrained && isOurs ? 'RESUME' : undefined
-  if (!isDrained) return 'DRAIN'
+  // The head resumes a node that it has drained itself, so that reason must be replaced.
+  if (!isDrained || node.reason.startsWith(UNREACHABLE_FROM_HEAD)) return 'DRAIN'
   return node.state.startsWith('drained') || (isInvalid && !node.isBusy) ? undefined : 'wait'
 }
 
-/** Drains or resumes this machine in Slurm. */
-export function createSlurmJobs({ log, run, nodeName, ...deps }: SlurmJobsDeps): BatchJobs {
-  let failedPolls = 0
-  /** Whether slurmd was stopped while the head was unreachable. */
+/** Drains or resumes this machine in Slurm. A drain waits for running jobs, but not for a broken Slurm. */
+export function createSlurmJobs({ log, run, nodeName, processes, ...deps }: SlurmJobsDeps): BatchJobs {
+  let failures = 0
+  /** Whether slurmd was stopped because the head could not drain the node. */
   let isStopped = false
+  const [completingMs, unreportedMs] = [createStopwatch(deps.clock), createStopwatch(deps.clock)]
 
-  /** @returns null if the head does not respond */
-  const poll = async (name: string, signal: AbortSignal): Promise<SlurmNode | undefined | null> => {
-    const text = await run(['sinfo', '--noheader', '--Node', `--nodes=${name}`, '--format=%T %C %E'], signal)
-    if (text === undefined) return null
-    const [line = ''] = text.trim().split('\n')
-    const [state = '', processors = '', ...reason] = line.split(' ')
-    return state === '' ? undefined : { state, isBusy: !processors.startsWith('0/'), reason: reason.join(' ') }
+  /** A slurmstepd outlives its job's processes for as long as it cannot report their end. */
+  const hasLocalJobs = async () => {
+    const all = await processes()
+    const steps = new Set(all.filter(({ name }) => name === 'slurmstepd').map(({ pid }) => pid))
+    const haveEnded = steps.size > 0 && !all.some(({ pid, parent }) => steps.has(parent) && !steps.has(pid))
+    return unreportedMs(haveEnded) < UNREPORTED_TIMEOUT_MS && steps.size > 0
   }
 
   /** Stops slurmd after its last job ends, so that a returning head cannot schedule another. */
   const stopIdle = async (signal: AbortSignal) => {
-    const hasJobs = async () => (await run(['pgrep', '-x', 'slurmstepd'], signal)) !== undefined
-    if (await hasJobs()) return false
-    isStopped = (await run(['systemctl', 'stop', 'slurmd'], signal)) !== undefined
-    return isStopped && !(await hasJobs())
+    if (await hasLocalJobs()) return false
+    const findDaemons = async () => (await processes()).filter(({ name }) => name === 'slurmd').map(({ pid }) => pid)
+    // Stop the unit even without a process, because it may be about to restart.
+    const isUnitStopped = (await run(['systemctl', 'stop', 'slurmd'], signal)) !== undefined
+    const daemons = await findDaemons()
+    isStopped ||= isUnitStopped || daemons.length > 0
+    if (daemons.length > 0) await run(['sh', '-c', `kill -KILL ${daemons.join(' ')}`], signal)
+    return !(await hasLocalJobs())
+  }
+
+  /** Only the head knows all jobs: a multi-node job or an allocation may have no process here. */
+  const isOnlyCompleting = async (name: string, node: SlurmNode | undefined, signal: AbortSignal) => {
+    if (node?.isBusy !== false) return false
+    const states = await run(['squeue', '--noheader', '--all', `--nodelist=${name}`, '--format=%t'], signal)
+    return states !== undefined && /^(CG\s*)*$/.test(states)
   }
 
   return createBatchJobs({
@@ -69,18 +76,26 @@ export function createSlurmJobs({ log, run, nodeName, ...deps }: SlurmJobsDeps):
     async step(isDraining, signal) {
       const name = await nodeName()
       if (name === undefined) return true
-      if (!isDraining && isStopped) isStopped = (await run(['systemctl', 'start', 'slurmd'], signal)) === undefined
-      const node = await poll(name, signal)
-      failedPolls = node === null ? failedPolls + 1 : 0
-      if (node === null) return isDraining && failedPolls >= MAX_FAILED_POLLS && stopIdle(signal)
-      const next = nextSlurmStep(isDraining, node)
-      if (next === 'DRAIN' || next === 'RESUME') {
-        log.info({ name, state: next }, 'updating the node state in Slurm')
-        await run(['scontrol', 'update', `NodeName=${name}`, `State=${next}`, `Reason=${DRAIN_REASON}`], signal)
-        // An idle worker drains immediately, so check again without waiting for the next poll.
-        return nextSlurmStep(isDraining, (await poll(name, signal)) ?? node) === undefined
+      if (!isDraining) {
+        for (const stopwatch of [completingMs, unreportedMs]) stopwatch(false)
+        if (isStopped) isStopped = (await run(['systemctl', 'start', 'slurmd'], signal)) === undefined
       }
-      return next === undefined
+      let node = await readNode(run, name, signal)
+      const state = node === null ? undefined : nextSlurmStep(isDraining, node)
+      if (state === 'DRAIN' || state === 'RESUME') {
+        log.info({ name, state }, 'updating the node state in Slurm')
+        await run(['scontrol', 'update', `NodeName=${name}`, `State=${state}`, `Reason=${DRAIN_REASON}`], signal)
+        // An idle worker drains immediately, so check again without waiting for the next poll.
+        node = (await readNode(run, name, signal)) ?? node
+      }
+      const next = node === null ? 'DRAIN' : nextSlurmStep(isDraining, node)
+      failures = isDraining && next === 'DRAIN' ? failures + 1 : 0
+      if (node === null || next === 'DRAIN')
+        return failures >= MAX_FAILURES && node?.isBusy !== true && stopIdle(signal)
+      if (!isDraining) return next === undefined
+      // A head that has lost its state does not know the jobs that still run here.
+      if (node === undefined) return !(await hasLocalJobs())
+      return next === undefined || completingMs(await isOnlyCompleting(name, node, signal)) >= COMPLETING_TIMEOUT_MS
     },
   })
 }

@@ -16,7 +16,7 @@ export const SLURM_JOBS = [
 /** Command that lists the nodes. A node appears once per partition. */
 export const SLURM_NODES = [
   ...['sinfo', '--noheader', '--Node'],
-  '--Format=NodeList:|,StateCompact:|,CPUsState:|,NodeAddr:|,Memory:|,AllocMem:|,Features:',
+  '--Format=NodeList:|,StateCompact:|,CPUsState:|,NodeAddr:|,Memory:|,AllocMem:|,Features:|,Port:|,Reason:',
 ] as const
 /** Stops Slurm from truncating long job array expressions. */
 export const SLURM_ENVIRONMENT = { SLURM_BITSTR_LEN: '0' } as const

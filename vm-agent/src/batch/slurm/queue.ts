@@ -5,10 +5,12 @@ import type { Unexplained } from '../used-slots.ts'
 import { decodeSlurmEnded, SLURM_ENDED } from './parse-history.ts'
 import { decodeSlurmQueue, SLURM_ENVIRONMENT, SLURM_JOBS, SLURM_NODES, slurmAddresses } from './parse-queue.ts'
 import { createPlaceholderReconciler } from './placeholders.ts'
+import { createUnreachableNodeGuard } from './unreachable-nodes.ts'
 
 /** Creates the head's access to Slurm. */
 export function createSlurmQueue(deps: QueueDeps): BatchQueue {
   const { run } = deps
+  const guardNodes = createUnreachableNodeGuard(deps)
   let unexplained: Unexplained = new Map()
   return {
     async read(_demand, signal) {
@@ -18,7 +20,8 @@ export function createSlurmQueue(deps: QueueDeps): BatchQueue {
       const snapshot = decodeSlurmQueue(jobs, nodes, unexplained)
       unexplained = snapshot.unexplained
       const ended = decodeSlurmEnded(await run(SLURM_ENDED, signal))
-      return { ...withEndedJobs(snapshot.report, ended), awaited: slurmAddresses(nodes) }
+      const report = await guardNodes(snapshot.report, nodes, signal)
+      return { ...withEndedJobs(report, ended), awaited: slurmAddresses(nodes) }
     },
     removeMachines: (addresses, signal) => removeNodes(run, addresses, signal),
     reconcilePlaceholders: createPlaceholderReconciler(deps),

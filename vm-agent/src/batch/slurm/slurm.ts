@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import type { BatchSystem } from '../batch-system.ts'
+import { createSlurmCheck } from './check.ts'
 import { createSlurmJobs } from './drain.ts'
 
 /** Slurm counts as installed if this file exists. */
@@ -12,7 +14,32 @@ export const slurm: BatchSystem = {
   createDrain: (deps) =>
     createSlurmJobs({
       ...deps,
-      nodeName: async () => (deps.root === '/' && existsSync(SLURM_CONFIG) ? hostname().split('.')[0] : undefined),
+      nodeName: async () => (deps.root === '/' && existsSync(SLURM_CONFIG) ? nodeName() : undefined),
     }),
+  createCheck: (deps) =>
+    createSlurmCheck({
+      ...deps,
+      async settings() {
+        const head = headOfWorker(await readConfig(deps.root))
+        return head === undefined ? undefined : { name: nodeName(), head }
+      },
+    }),
+  async isHead(root) {
+    const config = await readConfig(root)
+    return config.startsWith(`ClusterName=muster\nSlurmctldHost=${nodeName()}(`)
+  },
   jobProcess: 'slurmstepd',
+}
+
+/** Returns the head's address if the `[slurm]` plugin has written this configuration for a worker. */
+export function headOfWorker(config: string): string | undefined {
+  return /^# The head is at (\S+)\.$/m.exec(config)?.[1]
+}
+
+async function readConfig(root: string): Promise<string> {
+  return root === '/' ? readFile(SLURM_CONFIG, 'utf8').catch(() => '') : ''
+}
+
+function nodeName(): string {
+  return hostname().split('.')[0] ?? ''
 }

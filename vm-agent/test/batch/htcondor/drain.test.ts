@@ -61,3 +61,24 @@ test('a machine is not drained while HTCondor ignores the command, even between 
   await clock.advance(5_000)
   expect(jobs.isPending()).toBe(false)
 })
+
+test.each([true, false])(
+  'a daemon that never stops delays the drain only while a job runs; it responds: %s',
+  async (isResponsive) => {
+    const running = new Set(['condor_master', 'condor_startd', 'condor_starter'])
+    const { jobs, clock, reported, state } = start(running)
+    state.isResponsive = isResponsive
+    await clock.advance(3_600_000)
+    expect(jobs.isPending()).toBe(true)
+    running.delete('condor_starter')
+    await clock.advance(310_000)
+    expect(jobs.isPending()).toBe(false)
+    expect(reported.at(-1)).toBe('systemctl stop --no-block condor')
+  },
+)
+
+test('a job that outlives its master is waited for', async () => {
+  const { jobs, clock } = start(new Set(['condor_starter']))
+  await clock.advance(600_000)
+  expect(jobs.isPending()).toBe(true)
+})

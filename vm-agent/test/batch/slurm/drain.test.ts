@@ -3,7 +3,9 @@ import { runServices } from '@muster/runtime/lifecycle/service.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
-import { createSlurmJobs, DRAIN_REASON, nextSlurmStep } from '../../../src/batch/slurm/drain.ts'
+import { createSlurmJobs, nextSlurmStep } from '../../../src/batch/slurm/drain.ts'
+import { DRAIN_REASON } from '../../../src/batch/slurm/node.ts'
+import type { RunningProcess } from '../../../src/machine/running-programs.ts'
 
 test.each([
   [true, 'idle', 'none', 'DRAIN'],
@@ -14,6 +16,7 @@ test.each([
   [false, 'draining', DRAIN_REASON, 'RESUME'],
   [false, 'drained', 'broken disk', undefined],
   [false, 'mixed', 'none', undefined],
+  [true, 'drained', 'the head cannot reach slurmd:6818', 'DRAIN'],
   [true, 'inval', 'Low CPUs', 'DRAIN'],
   [true, 'inval', DRAIN_REASON, undefined],
   [false, 'inval', DRAIN_REASON, 'RESUME'],
@@ -30,13 +33,15 @@ test('the jobs of an invalid worker are waited for', () => {
  *
  * @param name - its Slurm node name, if it has one
  */
-function start(name: string | undefined, run: (program: string) => string | undefined) {
+function start(name: string | undefined, run: (program: string, argv: readonly string[]) => string | undefined) {
   const clock = createVirtualClock()
   const shared = { clock, log: silentLog, changed: createNotifier() }
+  const machine = { processes: [] as readonly RunningProcess[] }
   const jobs = createSlurmJobs({
     ...shared,
     nodeName: async () => name,
-    run: async ([program]) => run(program),
+    run: async (argv) => run(argv[0], argv),
+    processes: async () => machine.processes,
     isDraining: () => true,
   })
   const stop = new AbortController()
@@ -45,7 +50,7 @@ function start(name: string | undefined, run: (program: string) => string | unde
     stop.abort()
     await ended
   })
-  return { jobs, clock }
+  return { jobs, clock, machine }
 }
 
 test('a machine without Slurm has no jobs to wait for', async () => {
@@ -64,19 +69,74 @@ test('a worker without jobs is drained as soon as the head is notified', async (
   expect(jobs.isPending()).toBe(false)
 })
 
+const SLURMD = { pid: 10, parent: 1, name: 'slurmd' }
+const STEP = { pid: 11, parent: 1, name: 'slurmstepd' }
+const JOB = { pid: 12, parent: 11, name: 'python' }
+const HOUR = 3_600_000
+
 test('while the head is unreachable, the machine waits for running jobs and blocks new ones itself', async () => {
-  let running: string | undefined = '4711\n'
   const printed: string[] = []
-  const { jobs, clock } = start('node', (program) => {
+  const { jobs, clock, machine } = start('node', (program) => {
     printed.push(program)
-    if (program === 'systemctl') return ''
-    return program === 'pgrep' ? running : undefined
+    return program === 'systemctl' ? '' : undefined
   })
-  await clock.advance(60_000)
+  machine.processes = [STEP, JOB]
+  await clock.advance(HOUR)
   expect(jobs.isPending()).toBe(true)
   expect(printed).not.toContain('systemctl')
-  running = undefined
+  machine.processes = []
   await clock.advance(10_000)
   expect(jobs.isPending()).toBe(false)
-  expect(printed.slice(-3)).toEqual(['pgrep', 'systemctl', 'pgrep'])
+  expect(printed.at(-1)).toBe('systemctl')
+})
+
+test('a machine whose image lacks Slurm is drained within seconds', async () => {
+  const { jobs, clock } = start('node', () => undefined)
+  await clock.advance(20_000)
+  expect(jobs.isPending()).toBe(false)
+})
+
+test.each([undefined, 'idle 0/2/0/2 none'])(
+  'a slurmd that cannot be drained or stopped is killed: %s',
+  async (node) => {
+    const printed: string[] = []
+    const { jobs, clock, machine } = start('node', (program, argv) => {
+      printed.push(argv.join(' '))
+      return program === 'sinfo' ? node : undefined
+    })
+    machine.processes = [SLURMD]
+    await clock.advance(20_000)
+    expect(jobs.isPending()).toBe(false)
+    expect(printed.at(-1)).toBe('sh -c kill -KILL 10')
+  },
+)
+
+test('a job that has ended and cannot report that is not waited for forever', async () => {
+  const { jobs, clock, machine } = start('node', () => undefined)
+  machine.processes = [STEP]
+  await clock.advance(HOUR / 6)
+  expect(jobs.isPending()).toBe(true)
+  await clock.advance(HOUR / 6)
+  expect(jobs.isPending()).toBe(false)
+})
+
+test.each([
+  ['0/0/2/2', 'CG\n', false],
+  ['0/0/2/2', 'CG\nS\n', true],
+  ['1/0/1/2', 'CG\nR\n', true],
+])('with CPUs %s and jobs %j, the drain is still waiting after ten minutes: %s', async (cpus, states, isPending) => {
+  const { jobs, clock } = start('node', (program) =>
+    program === 'squeue' ? states : `draining* ${cpus} ${DRAIN_REASON}`,
+  )
+  await clock.advance(60_000)
+  expect(jobs.isPending()).toBe(true)
+  await clock.advance(HOUR / 6)
+  expect(jobs.isPending()).toBe(isPending)
+})
+
+test('a job that the head has forgotten is waited for', async () => {
+  const { jobs, clock, machine } = start('node', () => '')
+  machine.processes = [STEP, JOB]
+  await clock.advance(HOUR / 2)
+  expect(jobs.isPending()).toBe(true)
 })

@@ -1,0 +1,61 @@
+import { REGISTRATION_TIMEOUT_MS } from '@muster/clusters/autoscaler/unusable-workers.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Condition } from '@muster/protocol/wire/clusters/status.ts'
+import type { MachineStatus } from '../assignments/machine-statuses.ts'
+
+/**
+ * Whether a joined worker can run jobs.
+ * - `configuring`: its context is being applied
+ * - `pending`: it is not in its queue yet, and nothing is known to be wrong
+ * - `cut-off`: it cannot reach a service that it needs, or the head cannot reach it
+ * - `unusable`: something else is wrong
+ */
+export type WorkerHealth =
+  | { readonly state: 'working' }
+  | { readonly state: 'configuring' | 'pending' | 'cut-off' | 'unusable'; readonly message: string }
+
+/** What the head has reported about a worker. Undefined in a cluster without `demand`. */
+export type QueueVerdict = { readonly isAccepting: boolean; readonly reason?: string | undefined } | undefined
+
+/** How long a worker may be `pending` before that counts as a failure. */
+const PENDING_TIMEOUT_MS = 90_000
+/** The same for `configuring`. It ends before the head deletes the worker, which would start the cycle again. */
+const CONFIGURING_TIMEOUT_MS = REGISTRATION_TIMEOUT_MS - 60_000
+
+/**
+ * Combines a worker's own report with the head's. If there is a queue, it decides: a worker that runs jobs is working
+ * even if it cannot reach another service. Without one, a worker needs all the services that it depends on.
+ */
+export function workerHealth(
+  status: Pick<MachineStatus, 'context' | 'summary' | 'health'> | undefined,
+  service: Pick<ClusterService, 'context' | 'dependsOn'>,
+  verdict: QueueVerdict,
+): WorkerHealth {
+  const { context, summary, health } = status ?? {}
+  const messageOf = (type: Condition['type']) => health?.conditions.find((one) => one.type === type)?.message
+  const [unusable, unreachable, pending] = (['queue-unusable', 'dependency-unreachable', 'queue-pending'] as const).map(
+    messageOf,
+  )
+  if (unusable !== undefined) return { state: 'unusable', message: unusable }
+  if (verdict === undefined ? health?.isInQueue === true : verdict.isAccepting && health?.isInQueue !== false)
+    return { state: 'working' }
+  if (unreachable !== undefined) return { state: 'cut-off', message: unreachable }
+  if (verdict?.reason !== undefined) return { state: 'unusable', message: verdict.reason }
+  if (service.context !== undefined && (context?.state ?? 'applying') === 'applying')
+    return { state: 'configuring', message: 'its context has not been applied yet' }
+  if (status === undefined && service.dependsOn !== undefined)
+    return { state: 'pending', message: 'it has not reported yet' }
+  // A context with a failed step may still have set up everything that jobs need.
+  const isApplied = summary === undefined || summary.outcome === 'applied' || summary.outcome === 'unchanged'
+  if (context?.state === 'failed' && !isApplied)
+    return { state: 'unusable', message: 'its context could not be applied' }
+  if (pending !== undefined) return { state: 'pending', message: pending }
+  return verdict === undefined ? { state: 'working' } : { state: 'pending', message: 'the queue does not list it' }
+}
+
+/** Whether a worker has been starting for too long. Without a head that would delete it, a context may take any time. */
+export function isOverdue({ state }: WorkerHealth, forMs: number, hasHead: boolean): boolean {
+  return state === 'pending'
+    ? forMs >= PENDING_TIMEOUT_MS
+    : state === 'configuring' && hasHead && forMs >= CONFIGURING_TIMEOUT_MS
+}

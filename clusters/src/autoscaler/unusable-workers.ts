@@ -1,0 +1,56 @@
+import { scalableServices } from '../definition/scalable-services.ts'
+import type { AutoscalerInput } from './autoscaler.ts'
+import { type WorkerId, workerKey } from './worker-id.ts'
+
+/** A member that has not accepted jobs for this long is deleted. Until then, it can be inspected and may recover. */
+export const REGISTRATION_TIMEOUT_MS = 600_000
+/** The timeout for an unusable worker that keeps its service at `max` while another machine could run the jobs. */
+const CROWDING_TIMEOUT_MS = 60_000
+
+/**
+ * Moves the workers that their agents report as unusable from the queue's workers to its unlisted ones. A queue may
+ * list such a worker as idle for a long time.
+ */
+export function withoutUnusableWorkers(input: AutoscalerInput): {
+  readonly input: AutoscalerInput
+  readonly unusable: readonly WorkerId[]
+} {
+  const { queue, clouds } = input
+  const unusable = [...clouds].flatMap(([cloud, { response }]) =>
+    response.services.flatMap(({ service, unusable: slots = [] }) => slots.map((slot) => ({ service, cloud, slot }))),
+  )
+  if (queue === undefined || unusable.length === 0) return { input, unusable: [] }
+  const keys = new Set(unusable.map(workerKey))
+  const isOther = (worker: WorkerId) => !keys.has(workerKey(worker))
+  const [workers, unlisted] = [queue.workers.filter(isOther), [...queue.unlisted.filter(isOther), ...unusable]]
+  return { input: { ...input, queue: { ...queue, workers, unlisted } }, unusable }
+}
+
+/** Selects the unlisted workers to delete. @param unlistedSince - see `AutoscalerState` */
+export function unlistedToRemove(
+  input: AutoscalerInput,
+  unusable: readonly WorkerId[],
+  unlistedSince: ReadonlyMap<string, number>,
+): readonly WorkerId[] {
+  const { now, queue } = input
+  const crowded = unusable.length === 0 ? [] : crowdedServices(input)
+  const crowding = new Set(unusable.filter(({ service }) => crowded.includes(service)).map(workerKey))
+  return (queue?.unlisted ?? []).filter((worker) => {
+    const key = workerKey(worker)
+    return now - (unlistedSince.get(key) ?? now) >= (crowding.has(key) ? CROWDING_TIMEOUT_MS : REGISTRATION_TIMEOUT_MS)
+  })
+}
+
+/** The services that need more workers and have a cloud for them, but are at their `max`. */
+function crowdedServices({ definition, clouds, queue }: AutoscalerInput): readonly string[] {
+  const hasPendingJobs = queue?.waiting.some(({ jobs }) => jobs > 0) === true
+  return scalableServices(definition.services).flatMap(({ name, min, max }) => {
+    const states = [...clouds.values()].flatMap(({ response }) =>
+      response.services.filter((one) => one.service === name),
+    )
+    const usableCount = queue?.workers.filter(({ service }) => service === name).length ?? 0
+    const isAtMax = states.reduce((sum, { allowed }) => sum + allowed, 0) >= max
+    const hasCloud = states.some(({ refusal }) => refusal === undefined)
+    return isAtMax && hasCloud && (hasPendingJobs || usableCount < min) ? [name] : []
+  })
+}

@@ -1,0 +1,175 @@
+import type { Mesh } from '@muster/mesh/mesh.ts'
+import { isSameJson } from '@muster/protocol/encoding/json.ts'
+import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
+import type { MachineHealth } from '@muster/protocol/wire/clusters/assignments.ts'
+import { type Condition, MAX_CONDITIONS } from '@muster/protocol/wire/clusters/status.ts'
+import { MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
+import type { Notifier } from '@muster/runtime/async/notifier.ts'
+import type { Service } from '@muster/runtime/lifecycle/service.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
+import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import type { CheckWorker, WorkerCheck } from '../batch/batch-system.ts'
+import { type ConnectTcp, formatUnreachable } from '../machine/connect-tcp.ts'
+import type { AssignmentRecord } from './assignment-state.ts'
+
+/** Dependencies of `createHealthService`. */
+export interface HealthDeps {
+  readonly clock: Clock
+  readonly log: Log
+  readonly connect: ConnectTcp
+  /** One for each batch system. */
+  readonly checks: readonly CheckWorker[]
+  mesh(): Pick<Mesh, 'definition' | 'membership' | 'resolve'> | undefined
+  record(): AssignmentRecord | undefined
+  /** Notifies when `record` may have changed. */
+  readonly changed: Notifier
+}
+
+/** Checks whether this machine can do its work. The results go to its cloud agent with each assignment request. */
+export interface HealthService {
+  readonly service: Service
+  /** Undefined if there is nothing to report. */
+  health(): MachineHealth | undefined
+  /** Calls the listener when `health` may have changed. @returns a function that unsubscribes */
+  onChange(listener: () => void): () => void
+}
+
+const INTERVAL_MS = 20_000
+const FAILED_INTERVAL_MS = 10_000
+/** Interval while a worker is registering, and before a failure is confirmed. */
+const SHORT_INTERVAL_MS = 3_000
+/** Maximum number of ports to check, which are all checked at once. */
+const MAX_PORTS = 64
+
+const CONDITION_TYPES = {
+  pending: 'queue-pending',
+  'cut-off': 'dependency-unreachable',
+  unusable: 'queue-unusable',
+} as const satisfies Record<Exclude<WorkerCheck['state'], 'usable'>, Condition['type']>
+
+type Finding = Omit<Condition, 'since'>
+
+/**
+ * Periodically connects to the services that this machine depends on and, on a worker, checks its batch system. A
+ * failure is reported once two checks in a row have failed. A worker reports `queue-pending` until its first result.
+ */
+export function createHealthService(deps: HealthDeps): HealthService {
+  const { clock, log, connect } = deps
+  const listeners = new Set<() => void>()
+  let result: MachineHealth | undefined
+  let hasFailed = false
+  const uncheckedSince = isoTime(clock.now())
+
+  const isWorker = () => deps.mesh()?.membership()?.role === 'worker'
+
+  const checkDependencies = async (names: readonly string[], signal: AbortSignal): Promise<readonly Finding[]> => {
+    const mesh = deps.mesh()
+    const services = mesh?.definition()?.services.filter(({ name }) => names.includes(name)) ?? []
+    // A port without such a probe may not be a TCP port.
+    const ports = services.flatMap(({ name, provides = [] }) =>
+      provides
+        .filter(({ probe }) => probe?.type === 'tcp' || probe?.type === 'http')
+        .map(({ port }) => ({ name, port })),
+    )
+    const messages = await Promise.all(
+      ports.slice(0, MAX_PORTS).map(async ({ name, port }) => {
+        const [best] = mesh?.resolve(name) ?? []
+        if (best === undefined) return [`cannot reach ${name}:${port}: no machine of that service is known`]
+        const target = { address: best.address, port }
+        const failure = await connect(target, signal)
+        return failure === undefined ? [] : [formatUnreachable(name, target, failure)]
+      }),
+    )
+    return messages.flat().map((message) => ({ type: 'dependency-unreachable', message }))
+  }
+
+  const checkQueue = async (signal: AbortSignal) => {
+    for (const check of isWorker() ? deps.checks : []) {
+      const found = await check(signal)
+      if (found !== undefined) return found
+    }
+    return undefined
+  }
+
+  const publish = (findings: readonly Finding[], queue: WorkerCheck | undefined) => {
+    const distinct = new Map(
+      findings.map(({ type, message }) => [shorten(printable(message), MAX_REASON_LENGTH), type]),
+    )
+    const conditions = Array.from(distinct, ([message, type]) => {
+      const since = result?.conditions.find((known) => known.type === type)?.since ?? isoTime(clock.now())
+      return { type, message, since }
+    }).slice(0, MAX_CONDITIONS)
+    const next = { conditions, ...(queue === undefined ? {} : { isInQueue: queue.state === 'usable' }) }
+    if (isSameJson(next, result)) return
+    for (const { type, message } of conditions) if (type !== 'queue-pending') log.warn({}, message)
+    result = next
+    for (const listener of listeners) listener()
+  }
+
+  /** @returns the time until the next check */
+  const checkOnce = async ({ assignment }: AssignmentRecord, signal: AbortSignal) => {
+    if (deps.mesh()?.membership() === undefined) return SHORT_INTERVAL_MS
+    const [dependencies, queue] = await Promise.all([
+      checkDependencies(assignment.dependsOn ?? [], signal),
+      checkQueue(signal),
+    ])
+    signal.throwIfAborted()
+    const ofQueue =
+      queue === undefined || queue.state === 'usable'
+        ? []
+        : [{ type: CONDITION_TYPES[queue.state], message: queue.message }]
+    const findings = [...ofQueue, ...dependencies]
+    const isFailure = findings.some(({ type }) => type !== 'queue-pending')
+    const isConfirmed = !isFailure || hasFailed
+    hasFailed = isFailure
+    if (isConfirmed) publish(findings, queue)
+    if (!isConfirmed || queue?.state === 'pending') return SHORT_INTERVAL_MS
+    return isFailure ? FAILED_INTERVAL_MS : INTERVAL_MS
+  }
+
+  /** The record to check, unless the machine is draining or its context is about to change it. */
+  const settledRecord = () => {
+    const record = deps.record()
+    if (record === undefined || record.assignment.isDraining) return undefined
+    const isChanging = record.assignment.context !== undefined && (record.outcome?.phase ?? 'begun') === 'begun'
+    return isChanging ? undefined : record
+  }
+
+  return {
+    health() {
+      const assignment = deps.record()?.assignment
+      if (assignment === undefined || assignment.isDraining) return undefined
+      if (result !== undefined)
+        return result.conditions.length === 0 && result.isInQueue === undefined ? undefined : result
+      const message = 'it has not checked its connections yet'
+      return isWorker() ? { conditions: [{ type: 'queue-pending', message, since: uncheckedSince }] } : undefined
+    },
+    onChange(listener) {
+      listeners.add(listener)
+      return () => void listeners.delete(listener)
+    },
+    service: {
+      name: 'health',
+      async run({ signal, ready }) {
+        ready()
+        try {
+          while (!signal.aborted) {
+            const record = settledRecord()
+            if (deps.record()?.assignment.isDraining === true) result = undefined
+            if (record === undefined) {
+              await deps.changed.next(signal)
+              continue
+            }
+            const pause = timeoutSignal(clock, await checkOnce(record, signal), signal)
+            while (settledRecord() === record && !pause.signal.aborted)
+              await deps.changed.next(pause.signal).catch(() => undefined)
+            pause.cancel()
+          }
+        } catch (error) {
+          if (!signal.aborted) throw error
+        }
+      },
+    },
+  }
+}

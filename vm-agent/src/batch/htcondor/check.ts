@@ -1,0 +1,41 @@
+import { formatUnreachable } from '../../machine/connect-tcp.ts'
+import type { CheckDeps, CheckWorker, WorkerCheck } from '../batch-system.ts'
+
+/** Dependencies of `createCondorCheck`. */
+export interface CondorCheckDeps extends Pick<CheckDeps, 'processes' | 'run' | 'connect'> {
+  /** Returns this worker's host name and its head's address; undefined if the machine is not an HTCondor worker. */
+  settings(): Promise<{ readonly name: string; readonly head: string } | undefined>
+}
+
+const COLLECTOR_PORT = 9618
+
+/** Checks that this worker's startd runs, and that the head lists it with a slot that accepts jobs. */
+export function createCondorCheck({ settings, processes, run, connect }: CondorCheckDeps): CheckWorker {
+  return async (signal): Promise<WorkerCheck | undefined> => {
+    const own = await settings()
+    if (own === undefined) return undefined
+    const head = { address: own.head, port: COLLECTOR_PORT }
+    const failure = await connect(head, signal)
+    if (failure !== undefined) return { state: 'cut-off', message: formatUnreachable('head', head, failure) }
+    const running = new Set((await processes()).map(({ name }) => name))
+    if (!running.has('condor_master')) {
+      const isInstalled = (await run(['condor_version'], signal)) !== undefined
+      const message = isInstalled ? 'condor_master is not running' : 'HTCondor is not installed in its image'
+      return { state: 'unusable', message }
+    }
+    // The master starts it some seconds later, and restarts it.
+    if (!running.has('condor_startd')) return { state: 'pending', message: 'condor_startd is not running' }
+    const constraint = `split(Machine, ".")[0] == ${JSON.stringify(own.name)}`
+    const states = await run(['condor_status', '-constraint', constraint, '-autoformat', 'State'], signal)
+    if (states === undefined) {
+      const message = `head:${COLLECTOR_PORT} (${head.address}) rejects or ignores its requests; compare their secrets and clocks`
+      return { state: 'unusable', message }
+    }
+    if (/^(Unclaimed|Matched|Claimed|Preempting|Backfill)$/m.test(states)) return { state: 'usable' }
+    const [state = ''] = states.trim().split('\n')
+    // A new slot is in the state Owner for a moment.
+    const message =
+      state === '' ? 'condor_startd has not registered with the head' : `its slots are in the state ${state}`
+    return { state: 'pending', message }
+  }
+}

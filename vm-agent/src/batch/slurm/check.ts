@@ -1,0 +1,91 @@
+import { formatUnreachable } from '../../machine/connect-tcp.ts'
+import type { CheckDeps, CheckWorker, WorkerCheck } from '../batch-system.ts'
+import { UNREACHABLE_FROM_HEAD } from '../worker-probes.ts'
+import { DRAIN_REASON, formatNodeState, readNode, type SlurmNode } from './node.ts'
+
+/** Dependencies of `createSlurmCheck`. */
+export interface SlurmCheckDeps extends Omit<CheckDeps, 'root'> {
+  /** Returns this worker's node name and its head's address; undefined if the machine is not a Slurm worker. */
+  settings(): Promise<{ readonly name: string; readonly head: string } | undefined>
+}
+
+const SLURMCTLD_PORT = 6817
+/** Time that the head needs to probe a new node and drain it if it is unreachable. */
+const HEAD_PROBE_MS = 15_000
+/** A restarted head ignores missing jobs for `BatchStartTimeout`, which is 10 seconds by default. */
+const REGISTER_AFTER_MS = 15_000
+/** Minimum interval between registrations because of allocated CPUs without a job process, which can be legitimate. */
+const REGISTER_INTERVAL_MS = 600_000
+const ACCEPTING = /^(idle|mixed|allocated|completing|planned|reserved)[+-]?$/
+
+/**
+ * Checks that Slurm can run a job on this worker.
+ *
+ * It also repairs the head's record of this worker's jobs. A head that was restored from a backup lists jobs as running
+ * that have ended since. Slurm compares a node's jobs only when the node registers, and not right after the head has
+ * started, which is when nodes do register. So slurmd is made to register again a little later.
+ */
+export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
+  const { clock, log, run, connect } = deps
+  /** The slurmd process that has been in touch with the head without interruption, and since when. */
+  let contact: { readonly pid: number; readonly since: number; registeredAt: number | undefined } | undefined
+  /** When the head began to list jobs here although none had a process. */
+  let emptySince: number | undefined
+
+  const reconcileJobs = async (
+    known: NonNullable<typeof contact>,
+    node: SlurmNode,
+    hasSteps: boolean,
+    signal: AbortSignal,
+  ) => {
+    const now = clock.monotonic()
+    emptySince = node.isBusy && !hasSteps ? (emptySince ?? now) : undefined
+    const isDue =
+      known.registeredAt === undefined
+        ? now - known.since >= REGISTER_AFTER_MS
+        : now - (emptySince ?? now) >= REGISTER_AFTER_MS && now - known.registeredAt >= REGISTER_INTERVAL_MS
+    if (!isDue) return
+    // An idle node has nothing to compare, and must not delay a later comparison.
+    known.registeredAt = node.isBusy ? now : Number.NEGATIVE_INFINITY
+    if (!node.isBusy) return
+    log.info({}, 'reloading slurmd, so that the head compares its jobs with those that run here')
+    await run(['sh', '-c', `kill -HUP ${known.pid}`], signal)
+  }
+
+  return async (signal): Promise<WorkerCheck | undefined> => {
+    const settings = await deps.settings()
+    if (settings === undefined) return undefined
+    const previous = contact
+    contact = undefined
+    const head = { address: settings.head, port: SLURMCTLD_PORT }
+    const failure = await connect(head, signal)
+    if (failure !== undefined) return { state: 'cut-off', message: formatUnreachable('head', head, failure) }
+    const processes = await deps.processes()
+    const find = (program: string) => processes.find(({ name }) => name === program)
+    const slurmd = find('slurmd')
+    if (slurmd === undefined || find('munged') === undefined) {
+      const isInstalled = (await run(['slurmd', '-V'], signal)) !== undefined
+      const daemon = find('munged') === undefined ? 'munged' : 'slurmd'
+      return {
+        state: 'unusable',
+        message: isInstalled ? `${daemon} is not running` : 'Slurm is not installed in its image',
+      }
+    }
+    const node = await readNode(run, settings.name, signal)
+    if (node === null) {
+      const message = `head:${SLURMCTLD_PORT} (${head.address}) rejects or ignores its requests; compare their MUNGE keys, clocks and Slurm versions`
+      return { state: 'unusable', message }
+    }
+    if (node === undefined) return { state: 'pending', message: 'slurmd has not registered with the head' }
+    contact =
+      previous?.pid === slurmd.pid ? previous : { pid: slurmd.pid, since: clock.monotonic(), registeredAt: undefined }
+    await reconcileJobs(contact, node, find('slurmstepd') !== undefined, signal)
+    if (node.reason.startsWith(UNREACHABLE_FROM_HEAD)) return { state: 'cut-off', message: node.reason }
+    if (node.reason === DRAIN_REASON) return { state: 'pending', message: 'the Slurm node has not been resumed' }
+    if (!ACCEPTING.test(node.state)) return { state: 'unusable', message: formatNodeState(node) }
+    const isProbed = deps.isReportedByHead() || clock.monotonic() - contact.since >= HEAD_PROBE_MS
+    return isProbed
+      ? { state: 'usable' }
+      : { state: 'pending', message: 'the head is checking its connection to slurmd' }
+  }
+}

@@ -1,0 +1,40 @@
+import type { DrainDeps } from '../batch-system.ts'
+
+/** A worker as listed by `sinfo`. */
+export interface SlurmNode {
+  /** `idle`, `draining`, `drained`, `allocated`, `inval` and others, possibly with a suffix character. */
+  readonly state: string
+  /** Whether any of its CPUs are allocated. */
+  readonly isBusy: boolean
+  /** Why it is drained or down; `none` otherwise. */
+  readonly reason: string
+}
+
+/** Drain reason that marks a node as drained by its own agent. Nodes drained by anyone else are never resumed. */
+export const DRAIN_REASON = 'drained by Muster'
+
+/** Gets one node from the head. @returns undefined if the head does not know it; null if the request fails */
+export async function readNode(
+  run: DrainDeps['run'],
+  name: string,
+  signal: AbortSignal,
+): Promise<SlurmNode | undefined | null> {
+  const text = await run(['sinfo', '--noheader', '--Node', `--nodes=${name}`, '--format=%T %C %E'], signal)
+  if (text === undefined) return null
+  // Slurm's tools may print warnings first.
+  const [, state, allocated, reason = ''] = /^(\S+) (\d+)\/\d+\/\d+\/\d+ ?(.*)$/m.exec(text) ?? []
+  return state === undefined ? undefined : { state, isBusy: allocated !== '0', reason }
+}
+
+const STATE_NAMES: readonly (readonly [RegExp, string])[] = [
+  [/^(drain|drng)/, 'drained'],
+  [/^down/, 'down'],
+  [/^inval/, 'invalid'],
+  [/\*$/, 'not responding'],
+]
+
+/** Explains why a node gets no jobs. Takes the short or the long form of its state. */
+export function formatNodeState({ state, reason }: Pick<SlurmNode, 'state' | 'reason'>): string {
+  const name = STATE_NAMES.find(([pattern]) => pattern.test(state))?.[1] ?? state
+  return `the Slurm node is ${name}${reason === 'none' || reason === '' ? '' : `: ${reason}`}`
+}

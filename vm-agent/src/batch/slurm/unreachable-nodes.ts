@@ -1,0 +1,77 @@
+import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
+import type { TcpTarget } from '../../machine/connect-tcp.ts'
+import type { QueueDeps } from '../batch-system.ts'
+import { QueueError } from '../queue-program.ts'
+import { createWorkerProbes, UNREACHABLE_FROM_HEAD, withProbeResults } from '../worker-probes.ts'
+import { formatNodeState } from './node.ts'
+
+interface Node extends TcpTarget {
+  readonly name: string
+  /** Such as `idle`, `drng` or `down`, followed by `*` if the node is not responding. */
+  readonly state: string
+  readonly hasAllocatedCpus: boolean
+  readonly reason: string
+}
+
+/** States of a node that is neither drained nor down. Other suffixes than `*` mean that it is not meant to be running. */
+const IN_SERVICE = /^(idle|mix|alloc|comp|plnd)[a-z]*[*-]?$/
+
+/**
+ * Keeps jobs away from nodes that the head cannot connect to. Slurm shows such a node as idle, sends it jobs, and then
+ * waits for them in the state COMPLETING. The node is drained, with a reason that the worker reads and reports, and is
+ * resumed once it is reachable.
+ *
+ * @returns a function that takes a report and the output of `SLURM_NODES`, and returns the corrected report
+ */
+export function createUnreachableNodeGuard(deps: QueueDeps) {
+  const { log, run } = deps
+  const probeWorkers = createWorkerProbes('slurmd', deps)
+
+  const update = async ({ name }: Node, state: string, reason: string | undefined, signal: AbortSignal) => {
+    log.info({ name, state, reason }, 'updating the node state in Slurm')
+    const reasons = reason === undefined ? [] : [`Reason=${reason}`]
+    await run(['scontrol', 'update', `NodeName=${name}`, `State=${state}`, ...reasons], signal)
+  }
+
+  const reconcile = async (node: Node, failure: string | null, signal: AbortSignal) => {
+    if (failure === null) return isDrainedAsUnreachable(node) ? update(node, 'RESUME', undefined, signal) : undefined
+    if (IN_SERVICE.test(node.state)) return update(node, 'DRAIN', failure, signal)
+    if (!node.state.startsWith('drng') || node.hasAllocatedCpus) return
+    // DOWN releases completing jobs, but it would also kill suspended ones.
+    const states = await run(['squeue', '--noheader', '--all', `--nodelist=${node.name}`, '--format=%t'], signal)
+    if (/^(CG\s+)+$/.test(states)) await update(node, 'DOWN', node.reason, signal)
+  }
+
+  return async (report: QueueReport, text: string, signal: AbortSignal): Promise<QueueReport> => {
+    const nodes = new Map(text.split('\n').flatMap(decodeNode))
+    const probed = new Map(
+      [...nodes].filter(
+        ([, node]) => IN_SERVICE.test(node.state) || node.state.startsWith('drng') || isDrainedAsUnreachable(node),
+      ),
+    )
+    const results = await probeWorkers(probed, signal)
+    for (const node of probed.values()) {
+      const failure = results.get(node.name)
+      if (failure === undefined) continue
+      await reconcile(node, failure, signal).catch((error: unknown) => {
+        if (!(error instanceof QueueError)) throw error
+        log.warn({ name: node.name, error }, 'cannot update the node state in Slurm; retrying')
+      })
+    }
+    const unavailable = [...nodes.values()]
+      .filter((node) => /^(drain|drng|down|inval|fail)|\*$/.test(node.state) && !isDrainedAsUnreachable(node))
+      .map((node) => ({ name: node.name, address: node.address, reason: formatNodeState(node) }))
+    return withProbeResults(unavailable.length === 0 ? report : { ...report, unavailable }, probed, results)
+  }
+}
+
+function isDrainedAsUnreachable({ reason }: Node): boolean {
+  return reason.startsWith(UNREACHABLE_FROM_HEAD)
+}
+
+function decodeNode(line: string): readonly (readonly [string, Node])[] {
+  const [name = '', state = '', cpus = '', address = '', , , , port = '', ...reason] = line.split('|')
+  if (!(Number(port) > 0)) return []
+  const hasAllocatedCpus = !cpus.startsWith('0/')
+  return [[name, { name, state, address, port: Number(port), hasAllocatedCpus, reason: reason.join('|').trim() }]]
+}

@@ -1,0 +1,152 @@
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { expect, test } from 'vitest'
+import { createCondorCheck } from '../../src/batch/htcondor/check.ts'
+import { createQueueClient } from '../../src/batch/queue-client.ts'
+import { createSlurmCheck } from '../../src/batch/slurm/check.ts'
+
+const { signal } = new AbortController()
+
+interface Machine {
+  failure?: string | undefined
+  programs: readonly string[]
+  /** The output of the query for its own node; undefined if that fails. */
+  node: string | undefined
+  isInstalled?: boolean
+}
+
+function depsOf(machine: Machine, isReportedByHead = true) {
+  const commands: string[] = []
+  return {
+    ...{ clock: createVirtualClock(), log: silentLog, commands, isReportedByHead: () => isReportedByHead },
+    settings: async () => ({ name: 'w1', head: '10.0.0.5' }),
+    connect: async () => machine.failure,
+    processes: async () => machine.programs.map((name, index) => ({ pid: 10 + index, parent: 1, name })),
+    async run(argv: readonly string[]) {
+      commands.push(argv.join(' '))
+      if (machine.isInstalled === false) return undefined
+      return argv[0] === 'sinfo' || argv[0] === 'condor_status' ? machine.node : ''
+    },
+  }
+}
+
+const SLURM: Machine = { programs: ['slurmd', 'munged'], node: 'idle 0/2/0/2 none\n' }
+
+test.each<[Partial<Machine>, string, string?]>([
+  [{}, 'usable'],
+  [{ failure: 'timed out' }, 'cut-off', 'cannot reach head:6817 (10.0.0.5): timed out'],
+  [{ node: 'drained* 0/0/2/2 the head cannot reach slurmd:6818 (1.2.3.4): timed out' }, 'cut-off', 'slurmd:6818'],
+  [{ programs: ['munged'] }, 'unusable', 'slurmd is not running'],
+  [{ programs: [], isInstalled: false }, 'unusable', 'Slurm is not installed'],
+  [{ node: undefined }, 'unusable', 'MUNGE keys'],
+  [{ node: '' }, 'pending', 'not registered'],
+  [{ node: 'inval 0/0/2/2 Low RealMemory' }, 'unusable', 'invalid: Low RealMemory'],
+  [{ node: 'drained 0/0/2/2 broken disk' }, 'unusable', 'drained: broken disk'],
+  [{ node: 'idle* 0/2/0/2 none' }, 'unusable', 'not responding'],
+])('a Slurm worker with %j is %s', async (change, state, message) => {
+  const check = await createSlurmCheck(depsOf({ ...SLURM, ...change }))(signal)
+  expect(check).toEqual({ state, message: message && expect.stringContaining(message) })
+})
+
+test('without demand, a Slurm worker is usable only after the head has had time to probe it', async () => {
+  const deps = depsOf(SLURM, false)
+  const check = createSlurmCheck(deps)
+  expect((await check(signal))?.state).toBe('pending')
+  await deps.clock.advance(15_000)
+  expect((await check(signal))?.state).toBe('usable')
+})
+
+test('a busy slurmd registers again, once, some time after the head is back', async () => {
+  const machine: Machine = { programs: [...SLURM.programs, 'slurmstepd'], node: 'allocated 2/0/0/2 none' }
+  const deps = depsOf(machine)
+  const check = createSlurmCheck(deps)
+  const reloadsIn = async (checks: number) => {
+    deps.commands.length = 0
+    for (let left = checks; left > 0; left -= 1) {
+      await check(signal)
+      await deps.clock.advance(20_000)
+    }
+    return deps.commands.filter((command) => command.endsWith('kill -HUP 10')).length
+  }
+  await reloadsIn(2)
+  expect(await reloadsIn(100)).toBe(0)
+  machine.failure = 'connection refused'
+  await reloadsIn(1)
+  machine.failure = undefined
+  expect([await reloadsIn(1), await reloadsIn(100)]).toEqual([0, 1])
+  // The head was replaced between two checks.
+  machine.programs = SLURM.programs
+  expect(await reloadsIn(10)).toBe(1)
+})
+
+test.each<[Partial<Machine>, string, string?]>([
+  [{}, 'usable'],
+  [{ failure: 'no route to host' }, 'cut-off', 'cannot reach head:9618 (10.0.0.5): no route to host'],
+  [{ programs: [] }, 'unusable', 'condor_master is not running'],
+  [{ programs: [], isInstalled: false }, 'unusable', 'not installed'],
+  [{ node: undefined }, 'unusable', 'secrets'],
+  [{ node: '' }, 'pending', 'not registered'],
+  [{ node: 'Drained\n' }, 'pending', 'Drained'],
+])('an HTCondor worker with %j is %s', async (change, state, message) => {
+  const machine = { programs: ['condor_master', 'condor_startd'], node: 'Unclaimed\n', ...change }
+  const check = await createCondorCheck(depsOf(machine))(signal)
+  expect(check).toEqual({ state, message: message && expect.stringContaining(message) })
+})
+
+/** A head that cannot connect to the addresses in `blocked`. */
+function startHead(source: string, outputs: Record<string, string>, blocked: Set<string>) {
+  const clock = createVirtualClock()
+  const updates: string[] = []
+  const { readQueue } = createQueueClient({
+    ...{ clock, log: silentLog },
+    connect: async ({ address }) => (blocked.has(address) ? 'timed out' : undefined),
+    async run(argv) {
+      if (argv[0] === 'scontrol') updates.push(argv.slice(2).join(' '))
+      return outputs[argv.includes('--format=%t') ? 'states' : (argv[0] ?? '')] ?? ''
+    },
+  })
+  return async () => {
+    await clock.advance(30_000)
+    return { ...(await readQueue({ source }, signal)), updates: updates.splice(0) }
+  }
+}
+
+test('the head drains a Slurm node that it cannot reach, releases its completing jobs, and resumes it later', async () => {
+  const reason = 'the head cannot reach slurmd:6818 (1.2.3.4): timed out'
+  const node = (state: string, cpus: string, why: string) => `w1|${state}|${cpus}|1.2.3.4|900|0|(null)|6818|${why}\n`
+  const outputs = { sinfo: node('idle', '0/2/0/2', 'none'), states: 'R\n' }
+  const blocked = new Set(['1.2.3.4'])
+  const poll = startHead('slurm', outputs, blocked)
+  expect(await poll()).toMatchObject({
+    machines: [],
+    unavailable: [{ reason }],
+    updates: [`NodeName=w1 State=DRAIN Reason=${reason}`],
+  })
+  outputs.sinfo = node('drng*', '1/0/1/2', reason)
+  expect((await poll()).updates).toEqual([])
+  Object.assign(outputs, { sinfo: node('drng*', '0/0/2/2', reason), states: 'CG\nS\n' })
+  expect((await poll()).updates).toEqual([])
+  outputs.states = 'CG\n'
+  expect((await poll()).updates).toEqual([`NodeName=w1 State=DOWN Reason=${reason}`])
+  blocked.clear()
+  expect((await poll()).updates).toEqual(['NodeName=w1 State=RESUME'])
+  outputs.sinfo = node('drain', '0/0/2/2', 'broken disk')
+  expect(await poll()).toMatchObject({
+    unavailable: [{ reason: 'the Slurm node is drained: broken disk' }],
+    updates: [],
+  })
+})
+
+test('an HTCondor worker counts only while the head can reach it, unless it uses a broker', async () => {
+  const line = (name: string, contact: string) => `${name} <${contact}> Unclaimed false 1 1 true 900 900\n`
+  const machines = line('w1', '10.0.0.1:9618?alias=w1') + line('w2', '10.0.0.2:9618?CCBID=10.0.0.5')
+  const blocked = new Set(['10.0.0.2'])
+  const poll = startHead('htcondor', { condor_status: machines }, blocked)
+  expect((await poll()).machines).toHaveLength(2)
+  blocked.add('10.0.0.1')
+  expect((await poll()).machines).toHaveLength(2)
+  expect(await poll()).toMatchObject({
+    machines: [{ name: 'w2' }],
+    unavailable: [{ reason: 'the head cannot reach condor_startd:9618 (10.0.0.1): timed out' }],
+  })
+})
