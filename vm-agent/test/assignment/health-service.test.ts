@@ -13,9 +13,9 @@ const PROVIDES = [
 ]
 const UNREACHABLE = 'cannot reach cache:3128 (10.0.0.5): timed out'
 
-function start(role: 'worker' | 'fixed') {
+function start(role: 'worker' | 'fixed', queue?: WorkerCheck) {
   const clock = createVirtualClock()
-  const world: { failure?: string | undefined; queue?: WorkerCheck } = {}
+  const world: { failure?: string | undefined; queue: WorkerCheck | undefined } = { queue }
   const record: AssignmentRecord = {
     ...{ cluster: 'clu_1', outcome: null, isRestored: true },
     assignment: { digest: '', secrets: {}, isDraining: false, dependsOn: ['cache'] },
@@ -55,8 +55,7 @@ test('a machine reports an unreachable dependency within half a minute, with a s
 })
 
 test('a worker is pending until a check has passed, and a single failed check is not reported', async () => {
-  const { clock, world, health } = start('worker')
-  world.queue = { state: 'unusable', message: 'slurmd is not running' }
+  const { clock, world, health } = start('worker', { state: 'unusable', message: 'slurmd is not running' })
   await clock.advance(1)
   expect(health()).toMatchObject({ conditions: [{ type: 'queue-pending' }] })
   world.queue = { state: 'usable' }

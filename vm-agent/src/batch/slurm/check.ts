@@ -52,6 +52,14 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
     await run(['sh', '-c', `kill -HUP ${known.pid}`], signal)
   }
 
+  const checkMissing = async (daemon: string, signal: AbortSignal): Promise<WorkerCheck> => {
+    const isInstalled = (await run(['slurmd', '-V'], signal)) !== undefined
+    return {
+      state: 'unusable',
+      message: isInstalled ? `${daemon} is not running` : 'Slurm is not installed in its image',
+    }
+  }
+
   return async (signal): Promise<WorkerCheck | undefined> => {
     const settings = await deps.settings()
     if (settings === undefined) return undefined
@@ -63,14 +71,8 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
     const processes = await deps.processes()
     const find = (program: string) => processes.find(({ name }) => name === program)
     const slurmd = find('slurmd')
-    if (slurmd === undefined || find('munged') === undefined) {
-      const isInstalled = (await run(['slurmd', '-V'], signal)) !== undefined
-      const daemon = find('munged') === undefined ? 'munged' : 'slurmd'
-      return {
-        state: 'unusable',
-        message: isInstalled ? `${daemon} is not running` : 'Slurm is not installed in its image',
-      }
-    }
+    if (find('munged') === undefined) return checkMissing('munged', signal)
+    if (slurmd === undefined) return checkMissing('slurmd', signal)
     const node = await readNode(run, settings.name, signal)
     if (node === null) {
       const message = `head:${SLURMCTLD_PORT} (${head.address}) rejects or ignores its requests; compare their MUNGE keys, clocks and Slurm versions`
@@ -80,12 +82,14 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
     contact =
       previous?.pid === slurmd.pid ? previous : { pid: slurmd.pid, since: clock.monotonic(), registeredAt: undefined }
     await reconcileJobs(contact, node, find('slurmstepd') !== undefined, signal)
-    if (node.reason.startsWith(UNREACHABLE_FROM_HEAD)) return { state: 'cut-off', message: node.reason }
-    if (node.reason === DRAIN_REASON) return { state: 'pending', message: 'the Slurm node has not been resumed' }
-    if (!ACCEPTING.test(node.state)) return { state: 'unusable', message: formatNodeState(node) }
-    const isProbed = deps.isReportedByHead() || clock.monotonic() - contact.since >= HEAD_PROBE_MS
-    return isProbed
-      ? { state: 'usable' }
-      : { state: 'pending', message: 'the head is checking its connection to slurmd' }
+    return checkNode(node, deps.isReportedByHead() || clock.monotonic() - contact.since >= HEAD_PROBE_MS)
   }
+}
+
+/** @param isProbed - whether the head would have drained the node by now if it could not reach it */
+function checkNode(node: SlurmNode, isProbed: boolean): WorkerCheck {
+  if (node.reason.startsWith(UNREACHABLE_FROM_HEAD)) return { state: 'cut-off', message: node.reason }
+  if (node.reason === DRAIN_REASON) return { state: 'pending', message: 'the Slurm node has not been resumed' }
+  if (!ACCEPTING.test(node.state)) return { state: 'unusable', message: formatNodeState(node) }
+  return isProbed ? { state: 'usable' } : { state: 'pending', message: 'the head is checking its connection to slurmd' }
 }

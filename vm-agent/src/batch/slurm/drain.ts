@@ -70,32 +70,41 @@ export function createSlurmJobs({ log, run, nodeName, processes, ...deps }: Slur
     return states !== undefined && /^(CG\s*)*$/.test(states)
   }
 
+  /** Requests the node state that is due, if any. @returns the node as `readNode` does */
+  const updateNode = async (name: string, isDraining: boolean, signal: AbortSignal) => {
+    const node = await readNode(run, name, signal)
+    const state = node === null ? undefined : nextSlurmStep(isDraining, node)
+    if (state !== 'DRAIN' && state !== 'RESUME') return node
+    log.info({ name, state }, 'updating the node state in Slurm')
+    await run(['scontrol', 'update', `NodeName=${name}`, `State=${state}`, `Reason=${DRAIN_REASON}`], signal)
+    // An idle worker drains immediately, so check again without waiting for the next poll.
+    return (await readNode(run, name, signal)) ?? node
+  }
+
+  const drain = async (name: string, signal: AbortSignal) => {
+    const node = await updateNode(name, true, signal)
+    const next = node === null ? 'DRAIN' : nextSlurmStep(true, node)
+    failures = next === 'DRAIN' ? failures + 1 : 0
+    if (node === null || next === 'DRAIN') return failures >= MAX_FAILURES && node?.isBusy !== true && stopIdle(signal)
+    // A head that has lost its state does not know the jobs that still run here.
+    if (node === undefined) return !(await hasLocalJobs())
+    return next === undefined || completingMs(await isOnlyCompleting(name, node, signal)) >= COMPLETING_TIMEOUT_MS
+  }
+
+  const resume = async (name: string, signal: AbortSignal) => {
+    failures = 0
+    for (const stopwatch of [completingMs, unreportedMs]) stopwatch(false)
+    if (isStopped) isStopped = (await run(['systemctl', 'start', 'slurmd'], signal)) === undefined
+    const node = await updateNode(name, false, signal)
+    return node !== null && nextSlurmStep(false, node) === undefined
+  }
+
   return createBatchJobs({
     ...deps,
     name: 'slurm jobs',
     async step(isDraining, signal) {
       const name = await nodeName()
-      if (name === undefined) return true
-      if (!isDraining) {
-        for (const stopwatch of [completingMs, unreportedMs]) stopwatch(false)
-        if (isStopped) isStopped = (await run(['systemctl', 'start', 'slurmd'], signal)) === undefined
-      }
-      let node = await readNode(run, name, signal)
-      const state = node === null ? undefined : nextSlurmStep(isDraining, node)
-      if (state === 'DRAIN' || state === 'RESUME') {
-        log.info({ name, state }, 'updating the node state in Slurm')
-        await run(['scontrol', 'update', `NodeName=${name}`, `State=${state}`, `Reason=${DRAIN_REASON}`], signal)
-        // An idle worker drains immediately, so check again without waiting for the next poll.
-        node = (await readNode(run, name, signal)) ?? node
-      }
-      const next = node === null ? 'DRAIN' : nextSlurmStep(isDraining, node)
-      failures = isDraining && next === 'DRAIN' ? failures + 1 : 0
-      if (node === null || next === 'DRAIN')
-        return failures >= MAX_FAILURES && node?.isBusy !== true && stopIdle(signal)
-      if (!isDraining) return next === undefined
-      // A head that has lost its state does not know the jobs that still run here.
-      if (node === undefined) return !(await hasLocalJobs())
-      return next === undefined || completingMs(await isOnlyCompleting(name, node, signal)) >= COMPLETING_TIMEOUT_MS
+      return name === undefined || (isDraining ? drain : resume)(name, signal)
     },
   })
 }
