@@ -5,7 +5,10 @@ import { type ClusterMachine, machinesOf, runIn } from './machines.ts'
 
 /** The cluster of this folder, and the person who changes it. */
 export interface BatchCluster
-  extends Pick<ClusterWorld, 'muster' | 'musterJson' | 'file' | 'coordinator' | 'close' | 'lastCopyAt'>,
+  extends Pick<
+      ClusterWorld,
+      'api' | 'openPage' | 'muster' | 'musterJson' | 'file' | 'coordinator' | 'close' | 'lastCopyAt'
+    >,
     AsyncDisposable {
   /** Saves the contexts of all its services. @param campaign - see `contextsOf` */
   publish(campaign: string): Promise<void>

@@ -1,5 +1,7 @@
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
+import type { Browser } from 'playwright-core'
+import { type MonitoredPage, openPageOf } from '../browser/chromium.ts'
 import { createCommandLine } from '../cli/harness/command-line.ts'
 import { copiesIn } from '../clouds/backups.ts'
 import { type ConfiguredAgent, configureAgent } from '../clouds/configured-agent.ts'
@@ -14,6 +16,8 @@ import type { Bed } from './bed.ts'
 export interface ClusterWorld extends AsyncDisposable {
   readonly api: ApiClient
   readonly coordinator: Pick<Coordinator, 'kill' | 'start'>
+  /** Opens a page of the coordinator as the person, in a signed-in browser. */
+  openPage(browser: Browser): Promise<MonitoredPage>
   /** Runs `muster` to completion and forwards its progress output. @returns its results @throws if it fails */
   muster(...args: readonly string[]): Promise<string>
   /** The same, but silent and in this process, for polling. */
@@ -40,7 +44,8 @@ export async function startClusterWorld(bed: Bed, report: (line: string) => void
   await using stack = new AsyncDisposableStack()
   const coordinator = await startCoordinator({ address: bed.control.address })
   stack.defer(() => coordinator.stop())
-  const { api } = await signUp(coordinator.url)
+  const person = await signUp(coordinator.url)
+  const { api } = person
   const { token } = await api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })
   const cli = stack.use(createCommandLine(coordinator.url))
 
@@ -79,6 +84,7 @@ export async function startClusterWorld(bed: Bed, report: (line: string) => void
   const started = stack.move()
   return {
     ...{ api, coordinator, muster, musterJson, file: cli.file, shell },
+    openPage: (browser) => openPageOf(person, browser, coordinator.url),
     lastCopyAt: () => Math.max(0, ...stateFolders.flatMap(copiesIn).map(({ takenAt }) => Date.parse(takenAt))),
     close: async (cloud) => await closing.get(cloud)?.(),
     [Symbol.asyncDispose]: () => started.disposeAsync(),

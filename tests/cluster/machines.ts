@@ -1,5 +1,7 @@
 import type { Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import { type Cuts, cutRules } from '../clouds/lxd/networks.ts'
 import { startProgram } from '../program.ts'
+import { inNamespace } from '../rig/namespaces.ts'
 import type { Bed } from './bed.ts'
 import type { ClusterWorld } from './cluster-world.ts'
 
@@ -47,4 +49,9 @@ export function lxcVariables({ folder }: Pick<Bed, 'folder'>): Readonly<Record<s
 /** Acts as an administrator of the clouds. */
 export function lxc(bed: Bed, args: readonly string[], stdin = '') {
   return startProgram('lxc', args, { env: lxcVariables(bed), stdin }).ended
+}
+
+/** Replaces the outages of the clouds' networks. */
+export function cutNetworks({ control }: Bed, cuts: Cuts): void {
+  inNamespace(control.namespace.replace(/-control$/, ''), 'nft -f -', cutRules(cuts))
 }

@@ -6,6 +6,7 @@ import { batchCloudsMissing, startBatchClouds } from './batch-clouds.ts'
 
 const HELP = `npm run test:system -- cluster [autonomy | --open]
 npm run test:system -- autonomy
+npm run test:system -- outages
 
 Deploys a Slurm cluster on two real clouds: two projects of an LXD on this machine, each
 with a network, a quota and a cloud agent of its own. Machines are system containers; all
@@ -16,9 +17,10 @@ takes minutes. Needs root.
             it down; add "autonomy" to run that test next on the same clouds
   autonomy  runs without a coordinator: jobs launch workers, machines are killed, a cloud
             fills up and is closed, the head fails over, and workers move away
+  outages   puts each cloud behind NAT, then powers the head off for longer than every timeout
   --open    runs no tests: clouds, coordinator and agents stay up until Ctrl-C
 `
-const TESTS: readonly string[] = ['cluster', 'autonomy']
+const TESTS: readonly string[] = ['cluster', 'autonomy', 'outages']
 const started = performance.now()
 
 async function main(): Promise<number> {

@@ -20,6 +20,11 @@ export const SUITES: readonly Suite[] = [
     summary: 'the same cluster scales, heals and fails over without a coordinator',
   },
   {
+    name: 'outages',
+    command: ['tests/cluster/main.ts', 'outages'],
+    summary: 'the same clouds: NAT is reported and stops launches, and a powered-off head keeps its files',
+  },
+  {
     name: 'openstack',
     command: ['tests/clouds/openstack/main.ts'],
     summary: 'the driver and a cluster on a real OpenStack',
