@@ -68,7 +68,7 @@ test('a busy slurmd registers again, once, some time after the head is back', as
     }
     return deps.commands.filter((command) => command.endsWith('kill -HUP 10')).length
   }
-  await reloadsIn(2)
+  await reloadsIn(3)
   expect(await reloadsIn(100)).toBe(0)
   machine.failure = 'connection refused'
   await reloadsIn(1)

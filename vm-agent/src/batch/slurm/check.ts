@@ -12,8 +12,8 @@ export interface SlurmCheckDeps extends Omit<CheckDeps, 'root'> {
 const SLURMCTLD_PORT = 6817
 /** Time that the head needs to probe a new node and drain it if it is unreachable. */
 const HEAD_PROBE_MS = 15_000
-/** A restarted head ignores missing jobs for `BatchStartTimeout`, which is 10 seconds by default. */
-const REGISTER_AFTER_MS = 15_000
+/** A restarted head ignores missing jobs for `BatchStartTimeout` plus `MessageTimeout`, 20 seconds by default. */
+const REGISTER_AFTER_MS = 30_000
 /** Minimum interval between registrations because of allocated CPUs without a job process, which can be legitimate. */
 const REGISTER_INTERVAL_MS = 600_000
 const ACCEPTING = /^(idle|mixed|allocated|completing|planned|reserved)[+-]?$/
