@@ -39,7 +39,9 @@ describe.skipIf(slurmMissing() !== undefined)('Slurm workers that cannot work', 
       settings: async () => ({ name, head: address }),
     })
     const untilCheck = (text: string) =>
-      until(text, async () => JSON.stringify(await check(signal)).includes(text) || undefined, EVERY)
+      expect
+        .poll(async () => JSON.stringify(await check(signal)), { timeout: EVERY.timeoutMs, interval: EVERY.everyMs })
+        .toContain(text)
     return { ...worker, check, untilCheck }
   }
   const jobs = async () => (await head.run(`squeue --noheader --sort=j --format='%j %t'`)).trim()
@@ -48,11 +50,12 @@ describe.skipIf(slurmMissing() !== undefined)('Slurm workers that cannot work', 
     return head.run(`sbatch -D / -o /dev/null --job-name=${name} --nodelist=${node} --wrap '${script}'`)
   }
 
-  beforeAll(() => {
+  beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'muster-slurm-'))
     lab = createLab([{ name: 'north' }])
     headHost = lab.addHost('north', 'boss')
     head = start(headHost, 'slurm-head')
+    await until('the head', () => head.output(['sinfo']))
   })
   afterAll(async () => {
     await Promise.all(machines.map(({ program }) => program.stop('SIGKILL')))
