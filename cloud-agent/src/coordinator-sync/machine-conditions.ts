@@ -79,9 +79,11 @@ export function machineConditions(inputs: ConditionInputs): (record: InstanceRec
     const hasPassed = health === 'passing' || (observation.held(passedKey) ?? true)
     if (hasPassed) observation.since(passedKey)
     if (health === 'passing') return []
+    const { provides = [] } = services.find(({ name }) => name === record.slot.service) ?? {}
+    const ports = provides.flatMap(({ port, probe }) => (probe === undefined ? [] : port)).join(' or ')
     return hasPassed && health === 'failing'
-      ? [condition(record, 'probe-failing', 'its service is failing its probe')]
-      : [condition(record, 'probe-pending', 'its service has not passed its probe yet')]
+      ? [condition(record, 'probe-failing', `its service is failing its probe on port ${ports}`)]
+      : [condition(record, 'probe-pending', `its service has not passed its probe on port ${ports} yet`)]
   }
 
   return (record) => {

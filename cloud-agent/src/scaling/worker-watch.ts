@@ -160,11 +160,14 @@ export function openWorkerWatch(
       return isAllowed ? undefined : formatBlock(block)
     },
     cloudConditions: (cluster) =>
-      blocksOf(cluster).map(([, block]) => ({
-        type: 'workers-blocked',
-        message: formatBlock(block),
-        since: isoTime(block.since),
-      })),
+      // After a new deployment, nothing is known to be wrong until the next worker is tried.
+      blocksOf(cluster)
+        .filter(([, { retryAt, trial }]) => retryAt > 0 || trial !== undefined)
+        .map(([, block]) => ({
+          type: 'workers-blocked',
+          message: formatBlock(block),
+          since: isoTime(block.since),
+        })),
     retryNow(cluster) {
       for (const [key, block] of blocksOf(cluster)) setBlock(key, { ...block, failures: 0, retryAt: 0 })
     },

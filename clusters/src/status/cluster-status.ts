@@ -268,8 +268,9 @@ function reportedFindings(
     ...{ state: 'degraded', reason: `${name}: ${reason}`, since, nextSteps },
     advice: 'none',
   })
-  // The only other cause that suspends autoscaled launches is the budget.
-  const overBudget = isPaused === true ? undefined : needed.find((entry) => entry.blockedReason)?.blockedReason
+  // Apart from a pause and the conditions, only the budget suspends autoscaled launches.
+  const isUnexplained = (reason: string) => isPaused !== true && !conditions.some(({ message }) => message === reason)
+  const overBudget = needed.flatMap(({ blockedReason }) => blockedReason ?? []).find(isUnexplained)
   const raiseBudget = { text: 'Raise the budget in the definition and deploy it, or wait for the next period.' }
   const hasProblem = problem !== undefined && rejectedRevisionOf(cloud) === undefined
   return [
@@ -292,7 +293,10 @@ function rejectedRevisionOf({ problem }: DeployedCloud): number | undefined {
 function stepsOfCondition({ type }: CloudCondition, cloud: string, steps: NextSteps): readonly NextStep[] {
   switch (type) {
     case 'workers-blocked':
-      return [{ text: `Fix the cause, or remove ${cloud} from the definition.` }, steps.events()]
+      return [
+        { text: `Fix the cause and deploy again to retry now, or remove ${cloud} from the definition.` },
+        steps.events(),
+      ]
     case 'scaling-failed':
       return [steps.events()]
     case 'refused':

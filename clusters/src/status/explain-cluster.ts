@@ -23,6 +23,7 @@ export interface ServiceExplanation {
 }
 
 const NOT_WORKING: readonly State[] = ['degraded', 'failed', 'unreachable', 'stopped']
+const RAISE_MAX = 'Raise "max"'
 const ADD_CLOUD = 'Add a cloud with free capacity.'
 const FIX_MACHINES = 'Fix the machines that are not working; their status says how.'
 
@@ -40,23 +41,35 @@ export function explainCluster(
     const hasStarted = machinesIn('starting', 'ready', 'degraded', 'failed', 'unreachable', 'stopped').length > 0
     const dependencyObstacles = desired > 0 && !hasStarted ? explainDependencies(service) : []
     const obstacles = [...obstaclesOf(service, definition, deployment), ...dependencyObstacles]
+    const why = explainDesired(service, definition, deployment, desired)
     const hasProblems = status.machines.some(({ state }) => NOT_WORKING.includes(state))
+    const blockedClouds = deployment.clouds.filter(({ conditions = [] }) =>
+      conditions.some(
+        ({ type, message }) =>
+          type === 'workers-blocked' && obstacles.concat(why).some((text) => text.includes(message)),
+      ),
+    )
+    // More capacity would only add machines that cannot work.
+    const isPointless = (way: string) =>
+      way === ADD_CLOUD
+        ? hasProblems || blockedClouds.length > 0
+        : way.startsWith(RAISE_MAX) && (blockedClouds.length > 0 || machinesIn(...NOT_WORKING).length > 0)
     return {
       service: service.name,
       desired,
       counts: sumCounts(placements),
       why: [
-        ...explainDesired(service, definition, deployment, desired),
+        ...why,
         ...formatByReason('Not working', machinesIn(...NOT_WORKING)),
         ...formatByReason('Draining', machinesIn('draining')),
       ],
       obstacles,
       ways: [
         ...(hasProblems && obstacles.length > 0 ? [FIX_MACHINES] : []),
-        ...suggestionsFor(service, definition, deployment, { desired, obstacles }).filter(
-          // More capacity does not help while the machines that exist are not working.
-          (way) => !hasProblems || way !== ADD_CLOUD,
+        ...blockedClouds.map(
+          ({ name }) => `Fix what keeps workers from working in ${name}, then deploy again to retry now.`,
         ),
+        ...suggestionsFor(service, definition, deployment, { desired, obstacles }).filter((way) => !isPointless(way)),
       ],
     }
   })
@@ -138,7 +151,9 @@ function suggestionsFor(
     ...(deployment.isPaused === true ? ['Resume the cluster.'] : []),
     ...(isBudgetSpent ? ['Raise the budget in the definition, and deploy it.'] : []),
     ...evacuatingClouds.map((cloud) => `Use the cloud ${cloud} again.`),
-    ...fullClouds.map((cloud) => `Raise "max" for the cloud ${cloud.name} (currently ${cloud.max}) in the definition.`),
+    ...fullClouds.map(
+      (cloud) => `${RAISE_MAX} for the cloud ${cloud.name} (currently ${cloud.max}) in the definition.`,
+    ),
   ]
   if (kind !== 'scalable') {
     return [
@@ -147,7 +162,7 @@ function suggestionsFor(
     ]
   }
   const limitSuggestions = [
-    ...(desired >= max ? [`Raise "max" for ${name} (currently ${max}) in the definition.`] : []),
+    ...(desired >= max ? [`${RAISE_MAX} for ${name} (currently ${max}) in the definition.`] : []),
     ...(min > 0 && desired <= min ? [`Lower "min" for ${name} (currently ${min}) to run fewer machines.`] : []),
     ...(name === serviceForJob(scalableServices(services), 1)?.name ? minimumSuggestions(clouds, desired) : []),
   ]

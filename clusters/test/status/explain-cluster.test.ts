@@ -171,3 +171,16 @@ test('a failing probe is not answered with more capacity', () => {
     'Fix the machines that are not working; their status says how.',
   ])
 })
+
+test('a cloud whose workers cannot work is the obstacle, and a higher "max" is not suggested', () => {
+  const message = 'workers cannot work in this cloud (cannot reach head:6817); a trial worker is starting'
+  const here = cloud('here', {
+    machines: [0, 1, 2, 3].map((slot) => machine(slot)),
+    needed: [{ service: 'worker', count: 4, why: ['pending jobs need 9 slots'], blockedReason: message }],
+    conditions: [{ type: 'workers-blocked', message, since: '2026-01-31T12:00:00Z' }],
+  })
+  expect(workersOf([here])).toMatchObject({
+    obstacles: [`here: ${message}`],
+    ways: ['Fix what keeps workers from working in here, then deploy again to retry now.'],
+  })
+})
