@@ -1,3 +1,4 @@
+import { CloudOrderError } from '@muster/clusters/operations/cloud-machines.ts'
 import { ConsoleError } from '@muster/clusters/operations/read-console.ts'
 import { DeployError, type DeployErrorCode } from '@muster/clusters/planning/deploy-error.ts'
 import { BootstrapError } from '@muster/contexts/bootstrap/bootstrap-error.ts'
@@ -5,6 +6,7 @@ import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { CodedError, ContextError, PairingError } from '@muster/protocol/errors/coded-error.ts'
 import { OrderError, type OrderErrorCode } from '@muster/protocol/orders/order-error.ts'
 import { ReleaseError } from '@muster/protocol/release/release-error.ts'
+import type { CloudOrderRefusal } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import type { ConsoleRefusal } from '@muster/protocol/wire/clusters/consoles.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 
@@ -83,6 +85,15 @@ const EXIT_BY_CONSOLE: Readonly<Record<ConsoleRefusal, ExitCode>> = {
   'cloud-silent': EXIT.tryAgain,
 }
 
+const EXIT_BY_CLOUD_ORDER: Readonly<Record<CloudOrderRefusal, ExitCode>> = {
+  'unknown-client': EXIT.notPermitted,
+  expired: EXIT.tryAgain,
+  'data-loss': EXIT.failed,
+  'not-possible': EXIT.failed,
+  'no-such-machine': EXIT.failed,
+  'ambiguous-machine': EXIT.usage,
+}
+
 const EXIT_BY_DEPLOY: Readonly<Record<DeployErrorCode, ExitCode>> = {
   'unknown-cloud': EXIT.failed,
   'last-cloud': EXIT.failed,
@@ -107,6 +118,7 @@ export function exitCodeOf(error: unknown): ExitCode {
     return EXIT.badInput
   if (error instanceof PairingError) return error.code === 'pin-format' ? EXIT.usage : EXIT.tryAgain
   if (error instanceof OrderError) return EXIT_BY_ORDER[error.code]
+  if (error instanceof CloudOrderError) return EXIT_BY_CLOUD_ORDER[error.code]
   if (error instanceof ConsoleError) return EXIT_BY_CONSOLE[error.code]
   if (error instanceof DeployError) return EXIT_BY_DEPLOY[error.code]
   if (error instanceof ApiError) return exitCodeOfApi(error)

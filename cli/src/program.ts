@@ -6,6 +6,7 @@ import { addClientCommands } from './commands/client.ts'
 import { addCloudAdd } from './commands/cloud/add.ts'
 import { addCloudDisable, addCloudEnable } from './commands/cloud/enable.ts'
 import { addCloudList } from './commands/cloud/list.ts'
+import { addCloudMachines } from './commands/cloud/machines.ts'
 import { addCloudRemove } from './commands/cloud/remove.ts'
 import { addCloudDecline, addCloudShare, addCloudTake } from './commands/cloud/share.ts'
 import { addCloudShow } from './commands/cloud/show.ts'
@@ -193,6 +194,7 @@ const CLOUD_COMMANDS = [
   addCloudAdd,
   addCloudList,
   addCloudShow,
+  addCloudMachines,
   addCloudShare,
   addCloudTake,
   addCloudDecline,

@@ -11,6 +11,7 @@ export const COMMAND_LINE: CommandLine<AgentIo> = {
     ['enroll', async () => (await import('./commands/enroll.ts')).registerEnroll],
     ['run', async () => (await import('./commands/run.ts')).registerRun],
     ['instances', async () => (await import('./commands/instances.ts')).registerInstances],
+    ['machines', async () => (await import('./commands/machines.ts')).registerMachines],
     ['doctor', async () => (await import('./commands/doctor/doctor.ts')).registerDoctor],
   ]),
 }

@@ -56,6 +56,8 @@ export interface Limits {
   readonly accessRequestsPerGuest: Limit
   /** Console requests per account. */
   readonly consolesPerAccount: Limit
+  /** Requests of a cloud's owner to list, stop or delete machines. An open page sends one every few seconds. */
+  readonly cloudOrdersPerAccount: Limit
   readonly tokensPerAccount: number
   /** Users and groups with which one resource can be shared. */
   readonly sharesPerResource: number
@@ -132,6 +134,7 @@ export const DEFAULT_LIMITS: Limits = {
   mailboxBytesPerAccount: 32_000_000,
   pinRequestsPerMachine: { count: 10, windowMs: 60 * MINUTE_MS },
   accessRequestsPerGuest: { count: 2, windowMs: 24 * 60 * MINUTE_MS },
+  cloudOrdersPerAccount: { count: 1200, windowMs: 10 * MINUTE_MS },
   consolesPerAccount: { count: 60, windowMs: 10 * MINUTE_MS },
   tokensPerAccount: 100,
   sharesPerResource: 100,

@@ -14,7 +14,7 @@ clouds: [${cloud}]
 const SETTINGS = ['prices = process 3600', 'currency = EUR']
 const LIMITS = ['--machines', '2', '--money', '20000 EUR']
 
-test("another user uses a cloud within the owner's limits, and neither can touch the other's machines", async () => {
+test("another user uses a cloud within the owner's limits, and neither can change the other's cluster", async () => {
   await using stack = new AsyncDisposableStack()
   const coordinator = await startCoordinator()
   stack.defer(() => coordinator.stop())
@@ -53,17 +53,6 @@ test("another user uses a cloud within the owner's limits, and neither can touch
   for (const person of [alice, bob]) expect(await person.muster('cluster', 'console', 'farm', 'worker-0')).not.toBe('')
   const [address = ''] = /\/ip4\/\S+\/p2p\/12D3Koo\w+/.exec(await bob.muster('cloud', 'show', 'here')) ?? []
 
-  await cloud.agent().stop()
-  await bob.muster('cloud', 'unshare', 'here', 'alice')
-  cloud.start()
-  await until('the agent to have heard of it', async () => {
-    const shown = await bob.muster('cloud', 'share', 'here')
-    return shown.includes('Only you can use here.') || undefined
-  })
-  const refused = await alice.attempt('cluster', 'scale', 'farm', 'worker=1')
-  expect([refused.code, cloud.roots().length]).toEqual([expect.any(Number), 3])
-  expect(refused.code).not.toBe(0)
-
   await coordinator.kill()
   for (const person of [alice, bob]) {
     expect(await person.muster('cluster', 'console', 'farm', 'worker-0', '--via', address)).not.toBe('')
@@ -72,6 +61,20 @@ test("another user uses a cloud within the owner's limits, and neither can touch
   expect([foreign.code, foreign.stderr]).toEqual([expect.any(Number), expect.stringContaining('You have no cluster')])
   await bob.muster('cluster', 'scale', 'farm', 'worker=2', '--via', address)
   expect(cloud.roots()).toHaveLength(4)
+
+  await coordinator.start()
+  await cloud.agent().stop()
+  await bob.muster('cloud', 'unshare', 'here', 'alice')
+  cloud.start()
+  const isRevoked = async () => (await bob.muster('cloud', 'share', 'here')).includes('Only you can use here.')
+  await until(
+    "alice's workers to be deleted",
+    async () => (cloud.roots().length === 2 && (await isRevoked())) || undefined,
+    { timeoutMs: 120_000 },
+  )
+  expect((await alice.attempt('cluster', 'scale', 'farm', 'worker=1')).code).not.toBe(0)
+
+  await coordinator.kill()
   for (const person of [alice, bob]) await person.muster('cluster', 'delete', 'farm', '--yes', '--via', address)
   await until('no machine to be left', () => cloud.roots().length === 0 || undefined, { timeoutMs: 120_000 })
 }, 300_000)

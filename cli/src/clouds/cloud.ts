@@ -1,7 +1,10 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cloud, EnrollmentToken, StoredCatalog } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { openOwnerClient } from '../auth/owner-client.ts'
+import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import { isLoopback } from '../contexts/user-data.ts'
 import type { CliDeps } from '../deps.ts'
@@ -17,6 +20,19 @@ export async function findCloud(deps: CliDeps, api: ApiClient, reference: string
   throw new CliError('not-found', `You have no cloud named "${reference}"`, {
     hint: 'Run "muster cloud list" to see your clouds, or add one: muster cloud add NAME',
   })
+}
+
+/** Finds a cloud that the account owns, and opens the client that signs for it. @throws {CliError} not-found, not-allowed */
+export async function openOwnCloud(
+  deps: CliDeps,
+  name: string,
+): Promise<{ readonly cloud: Cloud; readonly client: OwnerClient }> {
+  const api = await openServer(deps)
+  const cloud = await findCloud(deps, api, name)
+  if (cloud.owner !== undefined) {
+    throw new CliError('not-allowed', `You do not own ${referenceOf(cloud)}`, { hint: `Contact ${cloud.owner}.` })
+  }
+  return { cloud, client: await openOwnerClient(deps, api) }
 }
 
 /** Fetches a cloud's catalog. Returns undefined if its agent has not reported one yet. */

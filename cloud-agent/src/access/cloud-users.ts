@@ -78,7 +78,12 @@ export function openCloudUsers(
     if (cluster.owner === getOwnerId()) return { account: cluster.owner, allowance: NO_LIMIT }
     const entry = entryOf(cluster)
     const allowance = guestNotice?.isRefused === true ? undefined : entry?.allowance
-    return { account: entry === undefined ? cluster.owner : String(idOf(entry)), allowance, isGuest: true }
+    return {
+      account: entry === undefined ? cluster.owner : String(idOf(entry)),
+      allowance,
+      isGuest: true,
+      ...(entry !== undefined && isGroup(entry) ? { group: entry.account } : {}),
+    }
   }
   return {
     guestNotice,

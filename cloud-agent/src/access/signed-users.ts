@@ -24,6 +24,8 @@ export interface PendingTransfer {
 export interface SignedUsers {
   /** The users on the access list. Empty once the client that signed the list has been removed. */
   all(): readonly AllowedAccount[]
+  /** Whether the stored list no longer counts, because its signer was removed or the cloud has a new owner. */
+  isVoid(): boolean
   /** Version of the list in effect, or 0 if there is none. */
   version(): number
   /** The pending ownership transfer in the access list that is in effect, if any. */
@@ -68,6 +70,7 @@ export function openSignedUsers({ journal, keyrings, cloudId, owner, log }: Sign
 
   return {
     all: () => (activeList !== undefined && isTrusted(activeList) ? activeList.users : NO_USERS),
+    isVoid: () => activeList !== undefined && !isTrusted(activeList),
     version,
     pendingTransfer() {
       const { heir, version: received } = activeList !== undefined && isTrusted(activeList) ? activeList.value : {}

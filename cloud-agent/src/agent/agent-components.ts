@@ -1,6 +1,7 @@
 import { machineName } from '@muster/clusters/definition/slots.ts'
 import type { NetworkHost } from '@muster/mesh/mesh.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { CloudMachinesRequest, CloudMachinesResponse } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import { createNotifier, type Notifier } from '@muster/runtime/async/notifier.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -18,6 +19,8 @@ import { createCatalogCheck } from '../catalog/catalog-check.ts'
 import { type CatalogPoller, createCatalogPoller } from '../catalog/catalog-poller.ts'
 import type { Cloud } from '../cloud/cloud.ts'
 import { createInstanceCache, type InstanceCache } from '../cloud/instance-cache.ts'
+import { handleMachinesRequest } from '../cloud-machines/cloud-machines.ts'
+import { createCloudOrderHandler } from '../cloud-machines/cloud-orders.ts'
 import type { AgentSettings, ConfiguredDriver } from '../config/agent-settings.ts'
 import { handleConsoleRequest } from '../consoles/console-handler.ts'
 import { createConsoleReader } from '../consoles/read-console.ts'
@@ -43,6 +46,7 @@ import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
 import { type CoordinatorMesh, createCoordinatorMesh } from '../mesh/coordinator-addresses.ts'
 import { createPeerClient, type SendToPeer } from '../mesh/peer-agents.ts'
 import { createOrderHandler, type OrderHandler } from '../orders/order-handler.ts'
+import { type AllowanceController, createAllowanceController } from '../provisioning/allowance-controller.ts'
 import { type LaunchPolicy, openLaunchPolicy } from '../provisioning/launch-policy.ts'
 import { whySuspended } from '../provisioning/suspension.ts'
 import { createReconciler, type Reconciler } from '../reconciler/reconciler.ts'
@@ -87,7 +91,10 @@ export interface AgentComponents {
   /** Undefined if `remote_users` is turned off. */
   readonly signedUsers: SignedUsers | undefined
   readonly owner: CloudOwner
-  /** Handles a signed console request. Returns undefined if the request is malformed. */
+  /** Carries out a request of the cloud's owner, who must already be authenticated. */
+  handleMachines(request: CloudMachinesRequest): CloudMachinesResponse
+  readonly allowances: AllowanceController
+  /** Handles a signed console request or order of the cloud's owner. Returns undefined if the request is malformed. */
   handleConsole(request: string, signal: AbortSignal): Promise<string | undefined>
   /** The rejection message for each cluster whose latest deployment was rejected, by cluster ID. */
   readonly deploymentRejections: Map<string, string>
@@ -166,7 +173,18 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const readConsole = createConsoleReader({ ...deps, cloud: instanceCache.cloud, state: reconciler.state })
   const keyringOf = (cluster: string) => keyrings.of(deployments.all().get(cluster)?.owner ?? '')
   const consoleDeps = { readConsole, keyringOf, requireFresh: createReplayGuard(clock) }
-  const handleConsole = (request: string, signal: AbortSignal) => handleConsoleRequest(request, consoleDeps, signal)
+  const deploymentOf = (cluster: string) => deployments.all().get(cluster)
+  const handleMachines = (request: CloudMachinesRequest) =>
+    handleMachinesRequest(request, { log, reconciler, deploymentOf, limits: launchPolicy.limits })
+  const handleCloudOrder = createCloudOrderHandler({
+    ...deps,
+    cloudId: enrollment.agent.cloudId,
+    keyring: () => keyrings.of(owner.id()),
+    handle: handleMachines,
+  })
+  const handleConsole = async (request: string, signal: AbortSignal) =>
+    (await handleConsoleRequest(request, consoleDeps, signal)) ?? (await handleCloudOrder(request))
+  const allowances = createAllowanceController({ ...shared, clock, reconciler, catalogPoller })
   const core = {
     ...shared,
     firstSeen: createFirstSeen(),
@@ -175,6 +193,8 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     clusterNodes,
     catalogPoller,
     handleConsole,
+    handleMachines,
+    allowances,
   }
   const sendToPeer = createPeerClient(clock, clusterNodes)
   const budgets = createBudgetController({ ...deps, ...core, sendToPeer, deployments: deployments.all })

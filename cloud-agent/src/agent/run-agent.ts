@@ -51,6 +51,7 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
       ...deps,
       stateFolder: deps.settings.stateFolder,
       machines: (requestSignal) => fetchMachineList(components, requestSignal),
+      handleMachines: components.handleMachines,
       retryNow() {
         reconciler.dispatch({ type: 'retry-launches' })
         catalogPoller.refresh()
@@ -69,6 +70,7 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
       limits: components.launchPolicy.limits,
     }),
     components.budgets.service,
+    components.allowances.service,
     createClusterController({ ...components, journal: deps.journal, clock, remoteReadinessPoller }),
     createOrderService({ ...components, clock }),
     ...createSyncServices(deps, components, connection),

@@ -9,6 +9,7 @@ import { AgentError } from '../enrollment/agent-error.ts'
  * Sends one request to the running agent over its control socket.
  *
  * @param decode - returns undefined for a message that is not the expected response
+ * @param fields - the rest of the request
  * @returns the response, or undefined if no agent is running
  * @throws {AgentError} not-ready - the agent is running but not responding
  */
@@ -17,6 +18,7 @@ export async function requestAgent<A extends { readonly type: string }>(
   command: string,
   decode: (message: object) => A | undefined,
   signal: AbortSignal,
+  fields: object = {},
 ): Promise<A | undefined> {
   const options = {
     socket: join(stateFolder, CONTROL_SOCKET),
@@ -26,7 +28,7 @@ export async function requestAgent<A extends { readonly type: string }>(
     signal,
   }
   try {
-    for await (const response of requestDaemon({ command }, options)) return response
+    for await (const response of requestDaemon({ ...fields, command }, options)) return response
     return undefined
   } catch (cause) {
     if (cause instanceof ControlError && cause.code === 'no-daemon') return undefined

@@ -1,3 +1,4 @@
+import { CloudOrderError } from '@muster/clusters/operations/cloud-machines.ts'
 import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { StorageError } from '@muster/mesh/storage/storage-error.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
@@ -21,6 +22,7 @@ const EXIT_BY_CODE: Readonly<Record<AgentErrorCode, ExitCode>> = {
 /** Maps an error to an exit code. */
 export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof AgentError) return EXIT_BY_CODE[error.code]
+  if (error instanceof CloudOrderError) return error.code === 'ambiguous-machine' ? EXIT.usage : EXIT.failed
   if (error instanceof JournalError && error.code === 'in-use') return EXIT.tryAgain
   if (error instanceof ConfigError || error instanceof JournalError || error instanceof StorageError) {
     return EXIT.badConfig

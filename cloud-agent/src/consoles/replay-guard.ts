@@ -23,16 +23,7 @@ export function createReplayGuard(clock: Pick<Clock, 'now' | 'monotonic'>): Requ
   const seen = new Map<string, { readonly firstAt: number; readonly validUntil: number }>()
   return ({ by, value: { cluster, machine, expiresAt } }) => {
     const now = clock.now()
-    const validUntil = Date.parse(expiresAt) + MAX_CLOCK_SKEW_MS
-    if (!(now < validUntil && validUntil - now <= MAX_CONSOLE_QUERY_TTL_MS + 2 * MAX_CLOCK_SKEW_MS)) {
-      throw new ConsoleError(
-        'expired',
-        `The request has expired or is not valid yet: the agent's time is ${isoTime(now)}`,
-        {
-          hint: 'Try again. If that time differs from yours, correct whichever clock is wrong.',
-        },
-      )
-    }
+    const validUntil = requireUnexpired(expiresAt, now)
     for (const [key, item] of seen) if (item.validUntil <= now || seen.size > MAX_REMEMBERED) seen.delete(key)
     const key = [by, cluster, machine.service, machine.cloud, machine.slot, machine.generation, validUntil].join(' ')
     const { firstAt = clock.monotonic() } = seen.get(key) ?? {}
@@ -41,4 +32,24 @@ export function createReplayGuard(clock: Pick<Clock, 'now' | 'monotonic'>): Requ
       throw new ConsoleError('expired', 'The agent has already handled this request', { hint: 'Try again.' })
     }
   }
+}
+
+/**
+ * Requires that a signed request has not expired, and is not valid for too long.
+ *
+ * @returns the time until which it is accepted, in epoch milliseconds
+ * @throws {ConsoleError} expired
+ */
+export function requireUnexpired(expiresAt: string, now: number): number {
+  const validUntil = Date.parse(expiresAt) + MAX_CLOCK_SKEW_MS
+  if (!(now < validUntil && validUntil - now <= MAX_CONSOLE_QUERY_TTL_MS + 2 * MAX_CLOCK_SKEW_MS)) {
+    throw new ConsoleError(
+      'expired',
+      `The request has expired or is not valid yet: the agent's time is ${isoTime(now)}`,
+      {
+        hint: 'Try again. If that time differs from yours, correct whichever clock is wrong.',
+      },
+    )
+  }
+  return validUntil
 }

@@ -1,11 +1,14 @@
 import { join } from 'node:path'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { CloudMachinesRequest, type CloudMachinesResponse } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import { Refusal } from '@muster/runtime/control/control-error.ts'
 import { createControlService } from '@muster/runtime/control/control-service.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
+import { Type } from 'typebox'
+import { Value } from 'typebox/value'
 import { PROGRAM } from '../config/agent-version.ts'
 import type { ListedMachine } from './machine-list.ts'
 
@@ -13,7 +16,9 @@ import type { ListedMachine } from './machine-list.ts'
 export const CONTROL_SOCKET = 'agent.sock'
 /** Version of the control protocol. */
 export const CONTROL_VERSION = 1
-const MAX_REQUEST_BYTES = 4096
+const MAX_REQUEST_BYTES = 65_536
+
+const MachinesCommand = Type.Object({ command: Type.Literal('machines'), request: CloudMachinesRequest })
 
 /** Dependencies of `createAgentControl`. */
 export interface AgentControlDeps {
@@ -23,11 +28,13 @@ export interface AgentControlDeps {
   readonly stateFolder: string
   /** @throws {CloudError} if the instances cannot be listed */
   machines(signal: AbortSignal): Promise<readonly ListedMachine[]>
+  /** Whoever can open the socket can also read the cloud's credentials, so these requests need no signature. */
+  handleMachines(request: CloudMachinesRequest): CloudMachinesResponse
   /** Clears the backoffs for errors that an operator has to fix, so that launches are retried now. */
   retryNow(): void
 }
 
-/** Serves the local control socket: `instances` (the running agent holds the journal lock) and `try-again`. */
+/** Serves the local control socket: `instances` (the running agent holds the journal lock), `machines` and `try-again`. */
 export function createAgentControl(deps: AgentControlDeps): Service {
   return createControlService({
     ...deps,
@@ -35,7 +42,12 @@ export function createAgentControl(deps: AgentControlDeps): Service {
     version: CONTROL_VERSION,
     program: PROGRAM,
     maxRequestBytes: MAX_REQUEST_BYTES,
-    async handle({ command }, client) {
+    async handle(message, client) {
+      const { command } = message
+      if (Value.Check(MachinesCommand, message)) {
+        await client.send(deps.handleMachines(message.request))
+        return true
+      }
       if (command === 'try-again') {
         deps.retryNow()
         await client.send({ type: 'trying' })

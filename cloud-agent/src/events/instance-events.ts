@@ -102,6 +102,7 @@ function formatMaintenance(
 const STOP_REASONS: Readonly<Record<StopReason, string>> = {
   owner: 'its owner requested it',
   'cloud-owner': "the cloud's owner requested it",
+  allowance: "it is beyond what the cloud's owner allows you",
   expired: 'the cluster has expired',
   unused: 'this overflow cloud is not in use',
   removed: 'it is no longer deployed, and the deletion of its data was not confirmed',
@@ -117,7 +118,7 @@ function formatRetention(
   { stop, power, failure, isOutdated }: InstanceRecord,
 ): Pick<AgentEvent, 'text' | 'isProblem'> | undefined {
   if (stop !== undefined && stop.reason !== before.stop?.reason) {
-    const isProblem = stop.reason === 'removed' || stop.reason === 'cloud-owner'
+    const isProblem = ['removed', 'cloud-owner', 'allowance'].includes(stop.reason)
     return { text: `is being stopped and keeps its disk: ${STOP_REASONS[stop.reason]}`, isProblem }
   }
   if (failure !== undefined && before.failure === undefined) {
@@ -193,5 +194,6 @@ const REASONS: Readonly<Record<TerminationReason, string>> = {
   silent: 'it is no longer reachable',
   stopped: 'it was powered off',
   deleted: 'it was deleted outside of Muster',
+  allowance: 'it is beyond your allowance',
   'cloud-owner': "the cloud's owner deleted it",
 }

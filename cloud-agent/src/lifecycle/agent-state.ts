@@ -97,6 +97,8 @@ export type StateEvent =
   | { readonly type: 'idle'; readonly cluster: string; readonly idleMs: ReadonlyMap<string, number> }
   /** Clears the backoffs for errors that an operator has to fix, because the cause may have been fixed. */
   | { readonly type: 'retry-launches' }
+  /** The cloud's owner has confirmed the deletion of an orphan. */
+  | { readonly type: 'delete-orphan'; readonly instance: string }
   /** A timer tick. */
   | { readonly type: 'tick' }
 
@@ -165,6 +167,8 @@ export function nextState(state: AgentState, event: StateEvent, inputs: StateInp
       return stateOnly({ ...state, costs: addIdleTime(state.costs, event.cluster, event.idleMs, inputs.now) })
     case 'retry-launches':
       return stateOnly({ ...state, backoffs: clearOperatorBackoffs(state.backoffs) })
+    case 'delete-orphan':
+      return { state, effects: [event], changes: [] }
     case 'tick':
       return onTick(state, inputs)
   }

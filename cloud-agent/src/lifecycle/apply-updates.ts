@@ -3,7 +3,7 @@ import { type Backoffs, backOffAfter, clearAfterCreate, clearAfterJoin, expireCa
 import { addMachineCosts } from './costs.ts'
 import { withDiscarded } from './discarded.ts'
 import { hasData, type InstanceRecord, isSpot, mayExist } from './instance-record.ts'
-import { addCost } from './monthly-spending.ts'
+import { addCost, isBilled } from './monthly-spending.ts'
 import { nextRecord, type RecordUpdate } from './next-record.ts'
 import { toLaunchKey } from './usage.ts'
 
@@ -23,10 +23,13 @@ export function applyUpdates(state: AgentState, updates: readonly RecordUpdate[]
   for (const { record: name, event } of updates) {
     const before = (copy ?? state.records).get(name)
     if (before === undefined) continue
-    const { record, effects: recordEffects } = nextRecord(before, event, inputs)
+    const { record: next, effects: recordEffects } = nextRecord(before, event, inputs)
+    const isResumed = before.instance !== undefined && !isBilled(before) && isBilled(next)
+    const record = isResumed ? { ...next, billedSince: inputs.now } : next
     backoffs = updateBackoffs(backoffs, before, record, inputs)
-    if (before.instance !== undefined && record.instance === undefined) {
+    if (isBilled(before) && !isBilled(record))
       spending = addCost(spending, inputs.limits.userOf(before.cluster).account, before, inputs.now)
+    if (before.instance !== undefined && record.instance === undefined) {
       costs = addMachineCosts(costs, before, inputs.now)
     }
     for (const effect of recordEffects) effects.push({ type: 'record', record: name, effect })

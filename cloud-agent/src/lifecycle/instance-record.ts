@@ -48,6 +48,8 @@ export interface InstanceRecord {
   readonly maintenance: Maintenance | undefined
   /** When the cloud first reported the instance as stopped. */
   readonly stoppedSince: number | undefined
+  /** When it was last started after Muster had stopped it. Its earlier costs are already in the monthly spending. */
+  readonly billedSince?: number
   /** Set while Muster keeps the machine powered off. */
   readonly stop: { readonly reason: StopReason; readonly since: number } | undefined
   /** The start, stop or reboot in progress. */
@@ -125,6 +127,7 @@ export interface Termination {
  * - `unhealthy`: it kept failing its probe
  * - `stopped`: it was powered off
  * - `deleted`: it was deleted outside of Muster
+ * - `allowance`: its owner is a guest, and has lost access or exceeded a limit
  * - `cloud-owner`: the cloud's owner deleted it, which needs no confirmation from the cluster's owner
  */
 export type TerminationReason =
@@ -141,6 +144,7 @@ export type TerminationReason =
   | 'unhealthy'
   | 'stopped'
   | 'deleted'
+  | 'allowance'
   | 'cloud-owner'
 
 /** The resources and price of one instance. */

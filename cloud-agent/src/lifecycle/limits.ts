@@ -39,6 +39,8 @@ export interface ClusterUser {
   readonly allowance: Allowance | undefined
   /** True for everyone but the cloud's owner. */
   readonly isGuest?: boolean
+  /** The name of the group, if `account` is one. */
+  readonly group?: string
 }
 
 /** The account of a guest, or undefined for the cloud's owner. */

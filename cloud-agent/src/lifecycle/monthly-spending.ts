@@ -14,7 +14,12 @@ export interface Spending {
 /** Monthly spending by account ID. */
 export type SpendingByAccount = ReadonlyMap<string, Spending>
 
-/** Adds the cost of a machine whose instance was just deleted. */
+/** Whether a machine counts toward spending limits: it was created, and Muster has not stopped it. */
+export function isBilled({ instance, stop, stoppedSince }: InstanceRecord): boolean {
+  return instance !== undefined && (stop === undefined || stoppedSince === undefined)
+}
+
+/** Adds the cost of a machine that was just deleted or stopped. */
 export function addCost(
   spending: SpendingByAccount,
   account: string,
@@ -44,10 +49,10 @@ export function moneySpent(
 
 /** Billing starts at the request, and a machine that was never created costs nothing. */
 function costOf(record: InstanceRecord, now: number): Price | undefined {
-  const { instance, requestedAt } = record
+  const { requestedAt, billedSince = requestedAt } = record
   const price = priceOf(record)
-  if (instance === undefined || requestedAt === undefined || price === undefined) return undefined
-  const hours = Math.max(0, now - Math.max(requestedAt, Date.parse(`${monthOf(now)}-01T00:00:00Z`))) / HOUR_MS
+  if (!isBilled(record) || billedSince === undefined || price === undefined) return undefined
+  const hours = Math.max(0, now - Math.max(billedSince, Date.parse(`${monthOf(now)}-01T00:00:00Z`))) / HOUR_MS
   return { amount: hours * price.amount, currency: price.currency }
 }
 

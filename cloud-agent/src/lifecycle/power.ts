@@ -28,9 +28,10 @@ const MAX_REBOOT_TRIES = 3
 /** How long after a start or reboot an unreachable machine is assumed to be booting. */
 const REJOIN_TIMEOUT_MS = 300_000
 
-/** Keeps a machine powered off. Only the cloud's owner can override her own stop. */
+/** Keeps a machine powered off. The cluster's owner cannot override a stop by the cloud's owner or her limits. */
 export function powerOff(record: InstanceRecord, reason: StopReason, now: number): PowerStep {
   if (record.stop?.reason === reason || record.stop?.reason === 'cloud-owner') return { record, effects: [] }
+  if (record.stop?.reason === 'allowance' && reason !== 'cloud-owner') return { record, effects: [] }
   return begin({ ...record, stop: { reason, since: now } }, 'stop', now)
 }
 

@@ -83,7 +83,7 @@ export function retainUpdates(desired: DesiredState, record: InstanceRecord): Re
 }
 
 function stopEvents({ stop }: InstanceRecord, reason: StopReason | undefined): readonly RecordEvent[] {
-  if (stop?.reason === reason || stop?.reason === 'cloud-owner') return []
+  if (stop?.reason === reason || stop?.reason === 'cloud-owner' || stop?.reason === 'allowance') return []
   if (reason !== undefined) return [{ type: 'power-off', reason }]
   return stop === undefined ? [] : [{ type: 'power-on', reason: stop.reason }]
 }

@@ -80,11 +80,17 @@ test("group members share the group's limits unless they have their own", () => 
   expect(users.whyAccessDenied({ ...CAROL, groups })).toBeUndefined()
   expect(users.userOf({ ...CAROL, groups })).toEqual({
     account: 'bob/pool',
+    group: 'bob/pool',
     allowance: { ...NO_LIMIT, machines: 5 },
     isGuest: true,
   })
   const ofAtlas = users.userOf({ ...CAROL, groups: ['cern:atlas users'] })
-  expect(ofAtlas).toEqual({ account: 'cern:atlas users', allowance: { ...NO_LIMIT, cpus: 8 }, isGuest: true })
+  expect(ofAtlas).toEqual({
+    account: 'cern:atlas users',
+    group: 'cern:atlas users',
+    allowance: { ...NO_LIMIT, cpus: 8 },
+    isGuest: true,
+  })
   users.whyAccessDenied(ALICE)
   expect(users.userOf({ ...ALICE, groups })).toEqual({ account: ALICE.owner, allowance: NO_LIMIT, isGuest: true })
 })

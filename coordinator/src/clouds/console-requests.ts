@@ -1,8 +1,10 @@
 import { MAX_CONSOLE_REQUESTS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { SignedCloudOrder } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import type { ConsoleRequest, PendingConsoleRequest, SealedConsole } from '@muster/protocol/wire/clusters/consoles.ts'
 import { ApiError, notFound } from '../http/errors/api-error.ts'
 import { type PollResult, pollUntilUpdate } from '../http/long-poll.ts'
 import type { Parts } from '../parts.ts'
+import type { StoredCloud } from '../store/clouds/clouds.ts'
 import type { StoredCluster } from '../store/clusters/clusters.ts'
 import type { Transaction } from '../store/store.ts'
 import { cloudTopic, consoleRequestTopic } from '../topics.ts'
@@ -26,17 +28,45 @@ export async function relayConsoleRequest(
   { cloud, request: query }: ConsoleRequest,
   signal: AbortSignal,
 ): Promise<SealedConsole> {
-  const { store, clock, wakeups, ids } = parts
+  const { store, clock } = parts
   const part = (await store.read.deployedClouds.ofCluster(clusterId)).find(({ name }) => name === cloud)
   if (part === undefined) throw new ApiError('not-deployed', `The cluster has no machines in a cloud named ${cloud}.`)
   const { cloudId, peer } = part
   const served = (await store.read.clouds.ofCluster(clusterId)).find(({ id }) => id === cloudId)
   if (served?.agent?.peer !== peer || !isCloudOnline(served, clock.now())) throw new ApiError('agent-silent')
+  const bucket = { name: `console:${accountId}`, limit: parts.limits.consolesPerAccount }
+  return await relay(parts, { cloudId, query, bucket }, signal)
+}
+
+/** Relays a signed order of a cloud's owner in the same way. @throws {ApiError} agent-silent, slow-down */
+export async function relayCloudOrder(
+  parts: Parts,
+  cloud: StoredCloud,
+  { request: query }: SignedCloudOrder,
+  signal: AbortSignal,
+): Promise<SealedConsole> {
+  if (!isCloudOnline(cloud, parts.clock.now())) throw new ApiError('agent-silent')
+  const bucket = { name: `cloud-order:${cloud.ownerId}`, limit: parts.limits.cloudOrdersPerAccount }
+  return await relay(parts, { cloudId: cloud.id, query, bucket }, signal)
+}
+
+/** A signed request for a cloud's agent, and the rate limit that it counts against. */
+interface RelayedRequest {
+  readonly cloudId: string
+  readonly query: string
+  readonly bucket: Parameters<Parts['rateLimits']['check']>[1][number]
+}
+
+async function relay(
+  parts: Parts,
+  { cloudId, query, bucket }: RelayedRequest,
+  signal: AbortSignal,
+): Promise<SealedConsole> {
+  const { store, clock, wakeups, ids } = parts
   const id = ids('req')
   const subscription = wakeups.subscribe(consoleRequestTopic(id))
   try {
     await store.write(async (tx) => {
-      const bucket = { name: `console:${accountId}`, limit: parts.limits.consolesPerAccount }
       await parts.rateLimits.check(tx, [bucket])
       await parts.rateLimits.count(tx, [bucket])
       await tx.consoleRequests.insert({ id, cloudId, request: query, expiresAt: clock.now() + RESPONSE_TIMEOUT_MS })

@@ -132,6 +132,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   'POST /clouds/{id}/token': 'owner',
   'GET /clouds/{id}/catalog': 'use',
   'GET /clouds/{id}/access': 'owner',
+  'POST /clouds/{id}/orders': 'owner',
   'PUT /clouds/{id}/access': 'owner',
   'POST /clouds/{id}/owner': 'own',
   'DELETE /clouds/{id}/owner': 'own',

@@ -10,7 +10,8 @@ import {
   type NewCloud,
   StoredCatalog,
 } from '../wire/clusters/cloud-agents.ts'
-import type { SealedConsole } from '../wire/clusters/consoles.ts'
+import type { SignedCloudOrder } from '../wire/clusters/cloud-machines.ts'
+import { SealedConsole } from '../wire/clusters/consoles.ts'
 import { API_BASE, type Page, pageOf } from '../wire/common.ts'
 import type { AccessChange } from '../wire/machines/machine-access.ts'
 import type { PageOptions } from './paging.ts'
@@ -38,6 +39,8 @@ export interface CloudsApi {
   access(cloudId: string, name?: string, options?: CallOptions): Promise<StoredCloudAccess>
   /** Stores a new access list for the cloud's agent. @throws {ApiError} keyring-changed, wrong-statement */
   setAccess(cloudId: string, change: AccessChange, options?: CallOptions): Promise<void>
+  /** Relays a signed order to the cloud's agent, and returns its sealed response. Owner only. @throws {ApiError} agent-silent */
+  order(cloudId: string, order: SignedCloudOrder, options?: CallOptions): Promise<SealedConsole>
   /** Accepts an ownership transfer. @throws {ApiError} wrong-statement, cloud-in-use, cloud-name-taken */
   takeOver(cloudId: string, acceptance: NewCloudOwner, options?: CallOptions): Promise<void>
   /**
@@ -109,6 +112,10 @@ export function createCloudsApi({ send, run }: Requester): CloudsApi {
     },
     async setAccess(cloudId, body, options) {
       await run({ ...options, method: 'PUT', path: pathOf(cloudId, '/access'), body })
+    },
+    async order(cloudId, body, options) {
+      const path = pathOf(cloudId, '/orders')
+      return (await send({ ...options, method: 'POST', path, body, response: SealedConsole, extraMs: 10_000 })).value
     },
     async takeOver(cloudId, body, options) {
       await run({ ...options, method: 'POST', path: pathOf(cloudId, '/owner'), body })

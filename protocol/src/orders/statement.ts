@@ -16,6 +16,7 @@ export type Purpose =
   | 'take-over'
   | 'welcome'
   | 'console'
+  | 'cloud-order'
   | 'cluster-order'
   | 'amendment'
 

@@ -20,7 +20,7 @@ import { type Command, Option } from 'commander'
 import { openOwnerClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
 import { CliError } from '../../cli-error.ts'
-import { findCatalog, findCloud } from '../../clouds/cloud.ts'
+import { findCatalog, findCloud, openOwnCloud } from '../../clouds/cloud.ts'
 import { guestTable } from '../../clouds/format-guests.ts'
 import { type LimitOptions, readLimits } from '../../clouds/parse-limits.ts'
 import type { CommandHost } from '../../command-host.ts'
@@ -72,7 +72,7 @@ export function addCloudShare(parent: Command, host: CommandHost): void {
   )
   const unshare = parent
     .command('unshare')
-    .description('Revoke access to a cloud (running machines are not affected), or leave a cloud shared with you')
+    .description("Revoke access to a cloud and end that user's spending there, or leave a cloud shared with you")
     .argument('<cloud>', 'Cloud name or ID; OWNER/NAME for a cloud shared with you')
     .argument('[person]', 'User or group, as listed by "muster cloud share"; omit to remove your own access')
     .option('--transfer', 'Only cancel the pending ownership transfer')
@@ -205,18 +205,13 @@ async function close(deps: CliDeps, name: string, person: string, { renew = fals
     })
   }
   deps.terminal.print(`${printable(person)} can no longer launch machines in ${cloud.name}${formatSyncDelay(cloud)}`)
+  if (cloud.report?.users?.some(({ account, machines }) => account === person && machines > 0) === true) {
+    deps.terminal.note(
+      `Their workers get ten minutes to finish and are then deleted. Machines with data are stopped, and keep their disks until you delete them: muster cloud machines ${cloud.name}`,
+    )
+  }
   deps.terminal.printJson({ cloudId: cloud.id, with: person })
   return EXIT.done
-}
-
-/** @throws {CliError} not-found, not-allowed */
-async function openOwnCloud(deps: CliDeps, name: string) {
-  const api = await openServer(deps)
-  const cloud = await findCloud(deps, api, name)
-  if (cloud.owner !== undefined) {
-    throw new CliError('not-allowed', `You do not own ${referenceOf(cloud)}`, { hint: `Contact ${cloud.owner}.` })
-  }
-  return { cloud, client: await openOwnerClient(deps, api) }
 }
 
 /** @throws {CliError} not-allowed */

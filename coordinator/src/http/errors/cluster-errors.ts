@@ -101,7 +101,8 @@ export const CLUSTER_ERRORS = {
     status: 503,
     title: 'The cloud agent is not responding',
     hint: 'Check the agent. "muster cloud show NAME" shows when it was last seen.',
-    explanation: 'Only a cloud’s agent can read the consoles of its machines, and it did not respond in time.',
+    explanation:
+      'Only a cloud’s agent can list and stop its machines or read their consoles, and it did not respond in time.',
   },
   'mesh-off': {
     status: 503,

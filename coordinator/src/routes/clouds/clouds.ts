@@ -11,13 +11,14 @@ import {
   NewCloud,
   StoredCatalog,
 } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { SignedCloudOrder } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import { PendingConsoleRequest, SealedConsole } from '@muster/protocol/wire/clusters/consoles.ts'
 import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { type Access, accessOf, decideAccess } from '../../access.ts'
 import { changeCloud, createCloud, issueEnrollment, removeCloud } from '../../clouds/change.ts'
-import { acceptConsoleResponse } from '../../clouds/console-requests.ts'
+import { acceptConsoleResponse, relayCloudOrder } from '../../clouds/console-requests.ts'
 import { enrollAgent } from '../../clouds/enroll.ts'
 import { createAgentExchange } from '../../clouds/exchange.ts'
 import { presentCloud, presentClouds } from '../../clouds/present.ts'
@@ -42,6 +43,8 @@ import type { Repositories } from '../../store/repositories.ts'
 import { wireTime } from '../../wire-time.ts'
 
 const SMALL_BODY = 16_384
+/** Body limit for a signed order. */
+const ORDER_BODY = 50_000
 /** Body limit for sealed console output. */
 const CONSOLE_RESPONSE_BODY = 310_000
 /** Body limit for a large public cloud's catalog, or for reports on 10,000 machines. */
@@ -211,6 +214,24 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
       await store.write(async (tx) => removeCloud(parts, tx, await findOwnCloud(tx, request, request.params.id)))
       return reply.code(204).send(null)
     },
+  })
+
+  app.post('/clouds/:id/orders', {
+    bodyLimit: ORDER_BODY,
+    onRequest: parts.guards.account('clusters:write'),
+    schema: {
+      tags,
+      summary: 'List, stop or delete the machines in your cloud; the coordinator only relays the signed order',
+      ...needsAccount('clusters:write'),
+      params: ById,
+      body: SignedCloudOrder,
+      response: {
+        200: success(SealedConsole, 'Encrypted to the client that signed the order.'),
+        ...problems(...account, 'agent-silent', 'too-large'),
+      },
+    },
+    handler: async (request, reply) =>
+      relayCloudOrder(parts, await findOwnCloud(read, request, request.params.id), request.body, closedSignal(reply)),
   })
 
   app.post('/clouds/enroll', {

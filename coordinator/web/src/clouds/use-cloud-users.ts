@@ -1,4 +1,9 @@
 import {
+  changeCloudMachines,
+  listCloudMachines,
+  throughCoordinator,
+} from '@muster/clusters/operations/cloud-machines.ts'
+import {
   cancelCloudTransfer,
   proposeCloudTransfer,
   readCloudUsers,
@@ -8,6 +13,7 @@ import {
   unshareCloud,
 } from '@muster/protocol/orders/cloud-users.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
+import type { CloudMachine, MachineAction } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import type { CloudAllowance } from '@muster/protocol/wire/clusters/clouds.ts'
 import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
 import { type Owner, useOwner } from '../orders/owner-query.ts'
@@ -20,6 +26,29 @@ export function useCloudUsers(cloudId: string) {
     queryFn: ({ signal }) => readCloudUsers(known(owner).client, cloudId, signal),
     enabled: owner !== undefined,
   })
+}
+
+/** Lists every machine in one of the account's clouds. The agent responds itself, so it must be online. */
+export function useCloudMachines(cloudId: string, isOnline: boolean) {
+  const { data: owner } = useOwner()
+  return useQuery({
+    queryKey: ['cloud-machines', cloudId, owner?.client.keyring().version],
+    queryFn: ({ signal }) => listCloudMachines(throughCoordinator(known(owner).client, cloudId, Date.now, signal)),
+    enabled: owner !== undefined && isOnline,
+    refetchInterval: ({ state }) => (state.status === 'error' ? 30_000 : 5_000),
+    retry: false,
+  })
+}
+
+/** Starts, stops or deletes machines in one of the account's clouds. */
+export function useChangeCloudMachines(cloudId: string, action: MachineAction) {
+  const queries = useQueryClient()
+  return useSigned(
+    async ({ client }, { machines, deleteData }: { machines: readonly CloudMachine[]; deleteData: boolean }) => {
+      await changeCloudMachines(throughCoordinator(client, cloudId, Date.now), action, machines, deleteData)
+      await queries.invalidateQueries({ queryKey: ['cloud-machines', cloudId] })
+    },
+  )
 }
 
 /** Shares a cloud with a user or group, subject to limits. */

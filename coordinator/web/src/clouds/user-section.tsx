@@ -134,7 +134,7 @@ function OwnUsers({ cloud, title }: { readonly cloud: Cloud; readonly title: str
       <Text size="sm" c="dimmed">
         {guests.length === 0 ? 'Only you have access. ' : 'You and these users and groups have access. '}
         {isOpen ? (
-          'Users cannot see each other’s clusters.'
+          'Users cannot see each other’s clusters. When you stop sharing, their workers are deleted and their machines with data are stopped.'
         ) : (
           <>
             You cannot add users here because the agent’s config file sets <Code>remote_users = off</Code>, or the agent

@@ -176,11 +176,12 @@ export type Maintenance = Static<typeof Maintenance>
  * Why Muster keeps a machine powered off.
  * - `owner`: the cluster's owner stopped it
  * - `cloud-owner`: the cloud's owner stopped it
+ * - `allowance`: its owner is a guest of the cloud, and has lost access or exceeded a limit
  * - `expired`: the cluster is past its `endsAt`
  * - `unused`: it belongs to an overflow cloud that is not in use
  * - `removed`: the deployment no longer includes it, but nobody has confirmed the deletion of its data
  */
-export const StopReason = Type.Enum(['owner', 'cloud-owner', 'expired', 'unused', 'removed'])
+export const StopReason = Type.Enum(['owner', 'cloud-owner', 'allowance', 'expired', 'unused', 'removed'])
 export type StopReason = Static<typeof StopReason>
 
 /**

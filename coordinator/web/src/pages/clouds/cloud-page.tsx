@@ -14,6 +14,7 @@ import { CatalogSection } from '../../clouds/catalog-section.tsx'
 import { CloudProblems } from '../../clouds/cloud-problems.tsx'
 import { CloudStateBadge } from '../../clouds/cloud-state.tsx'
 import { CloudSwitch } from '../../clouds/cloud-switch.tsx'
+import { MachineSection } from '../../clouds/machine-section.tsx'
 import { RemoveCloud } from '../../clouds/remove-cloud.tsx'
 import { RenewToken } from '../../clouds/renew-token.tsx'
 import { IncomingTransfer } from '../../clouds/transfer-cloud.tsx'
@@ -78,6 +79,7 @@ function CloudDetails({ cloud }: { readonly cloud: Cloud }) {
           <UserSection cloud={cloud} />
         </div>
       )}
+      {cloud.owner === undefined && cloud.report !== undefined && <MachineSection cloud={cloud} />}
       {catalog.data && (
         <Stack data-stale={isStale}>
           <CatalogSection catalog={catalog.data.catalog} />

@@ -1,0 +1,105 @@
+import { CloudOrderError } from '@muster/clusters/operations/cloud-machines.ts'
+import { ConsoleError } from '@muster/clusters/operations/read-console.ts'
+import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { knowsClient } from '@muster/protocol/orders/keyring.ts'
+import { sealFor } from '@muster/protocol/orders/sealed.ts'
+import { readStatement, type Statement } from '@muster/protocol/orders/statement.ts'
+import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import {
+  type CloudMachinesRequest,
+  type CloudMachinesResponse,
+  CloudOrder,
+} from '@muster/protocol/wire/clusters/cloud-machines.ts'
+import type { Log } from '@muster/runtime/logging/log.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import { Type } from 'typebox'
+import { requireUnexpired } from '../consoles/replay-guard.ts'
+import type { Journal } from '../journal/journal.ts'
+import { rejectionOf } from './cloud-machines.ts'
+
+/** Dependencies of `createCloudOrderHandler`. */
+export interface CloudOrderDeps {
+  readonly clock: Pick<Clock, 'now'>
+  readonly log: Log
+  readonly journal: Pick<Journal, 'getEntry' | 'setEntry'>
+  readonly cloudId: string
+  /** The keyring of the cloud's owner, if it is known. */
+  keyring(): Keyring | undefined
+  handle(request: CloudMachinesRequest): CloudMachinesResponse
+}
+
+/** The orders that changed something, until they expire. They are persisted, so that a restart allows no replay. */
+const HandledOrders = Type.Array(Type.Object({ nonce: Type.String(), validUntil: Type.Number() }))
+const JOURNAL_KEY = 'cloud orders'
+
+/**
+ * Creates the handler for orders that the coordinator relays. The coordinator is not trusted, so each must be signed by
+ * one of the clients of the cloud's owner.
+ *
+ * @returns a function that returns the sealed response, or undefined if the request is no signed `CloudOrder`
+ */
+export function createCloudOrderHandler(deps: CloudOrderDeps): (request: string) => Promise<string | undefined> {
+  const { clock, journal, log } = deps
+  let handled = decodeJson(HandledOrders, JSON.stringify(journal.getEntry(JOURNAL_KEY) ?? [])) ?? []
+  /** For redeliveries after a lost response. */
+  const responses = new Map<string, CloudMachinesResponse>()
+
+  const remember = (nonce: string, validUntil: number) => {
+    const isValid = (order: { readonly validUntil: number }) => order.validUntil > clock.now()
+    for (const order of handled) if (!isValid(order)) responses.delete(order.nonce)
+    handled = [...handled.filter(isValid), { nonce, validUntil }]
+    try {
+      journal.setEntry(JOURNAL_KEY, handled)
+    } catch (error) {
+      log.error({ error }, 'failed to write an order to the journal')
+      throw new CloudOrderError('not-possible', "The agent's journal is not writable", {
+        hint: 'Free disk space on its host.',
+      })
+    }
+  }
+
+  const respond = ({ by, value: { cloudId, nonce, expiresAt, request } }: Statement<CloudOrder>) => {
+    if (cloudId !== deps.cloudId || !knowsClient(deps.keyring(), by)) {
+      throw new CloudOrderError('unknown-client', "This cloud's agent does not recognize this browser or CLI", {
+        hint: 'Authorize it with "muster client link" in the CLI, or on the settings page in a browser. On the agent\'s host, you can use "muster-cloud-agent machines" instead.',
+      })
+    }
+    const validUntil = requireUnexpired(expiresAt, clock.now())
+    if (request.type === 'list') return deps.handle(request)
+    const earlier = responses.get(nonce)
+    if (earlier !== undefined) return earlier
+    if (handled.some((order) => order.nonce === nonce)) {
+      throw new CloudOrderError('expired', 'The agent has already handled this order', { hint: 'Try again.' })
+    }
+    remember(nonce, validUntil)
+    const response = deps.handle(request)
+    responses.set(nonce, response)
+    return response
+  }
+
+  const responseTo = (order: Statement<CloudOrder>): CloudMachinesResponse => {
+    try {
+      return respond(order)
+    } catch (error) {
+      if (error instanceof CloudOrderError) return rejectionOf(error)
+      if (!(error instanceof ConsoleError)) throw error
+      return rejectionOf(new CloudOrderError('expired', error.message, { hint: error.hint ?? '' }))
+    }
+  }
+
+  return async (request) => {
+    const order = decodeOrder(request)
+    return order && (await sealFor([order.value.sealing], encodeJson(responseTo(order))))
+  }
+}
+
+function decodeOrder(request: string): Statement<CloudOrder> | undefined {
+  try {
+    return readStatement('cloud-order', CloudOrder, decodeBase64url(request))
+  } catch (error) {
+    if (error instanceof CodedError) return undefined
+    throw error
+  }
+}
