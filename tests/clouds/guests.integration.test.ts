@@ -73,7 +73,7 @@ test("a cloud's owner sees a guest's machines, stops their spending by revoking 
   await bob.muster('cloud', 'terminate', 'here', 'lab/head-0', '--yes', '--delete-data')
   expect(cloud.roots()).toEqual([])
   await until('alice to be notified', async () => {
-    const log = await alice.muster('cluster', 'logs', 'lab')
+    const log = await alice.muster('cluster', 'events', 'lab')
     return (log.includes('has revoked your access') && log.includes("the cloud's owner deleted it")) || undefined
   })
   expect([await bob.muster('cloud', 'machines', 'here'), cloud.roots()]).toEqual(['No machines.\n', []])

@@ -1,7 +1,7 @@
 import { formatAllowance } from '@muster/clusters/planning/format-catalog.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { AgentState } from './agent-state.ts'
-import { hasData, type InstanceRecord, mayExist, terminationOf } from './instance-record.ts'
+import { hasData, type InstanceRecord, mayExist, type Termination, terminationOf } from './instance-record.ts'
 import { ACCESS_REVOKED, type Allowance, type CloudLimits, hasSpendingLimit, whyOverSpendingLimit } from './limits.ts'
 import type { RecordEvent, RecordUpdate } from './next-record.ts'
 import { type Usage, usageOf } from './usage.ts'
@@ -18,7 +18,7 @@ export interface AllowanceInputs {
 }
 
 /** How long a machine beyond the allowance may drain. It overrides `drainSeconds`, which the guest chooses. */
-export const ALLOWANCE_DRAIN_TIMEOUT_MS = 10 * MINUTE_MS
+const ALLOWANCE_DRAIN_TIMEOUT_MS = 10 * MINUTE_MS
 
 /**
  * Ends the spending of guests beyond what the cloud's owner has granted: after a revocation, past a spending limit, or
@@ -104,11 +104,7 @@ function updatesFor(
     if (message === undefined)
       return record.stop?.reason === 'allowance' ? { type: 'power-on', reason: 'allowance' } : undefined
     const termination = { ...terminationOf('allowance'), message }
-    if (record.phase === 'draining' && now - record.since >= ALLOWANCE_DRAIN_TIMEOUT_MS)
-      return { type: 'terminate', termination }
-    // With this reason, the guest cannot cancel a drain that had already begun.
-    if (record.phase === 'draining')
-      return record.termination?.reason === 'allowance' ? undefined : { type: 'drain', termination }
+    if (record.phase === 'draining') return limitDrain(record, termination, now)
     if (record.termination !== undefined || (!isWorker(record) && busyClusters.has(record.cluster))) return undefined
     // The cloud's owner may have stopped it in order to examine it.
     if (record.stop?.reason === 'cloud-owner' || record.stop?.reason === 'allowance') return undefined
@@ -118,4 +114,10 @@ function updatesFor(
     const event = eventFor(record)
     return event === undefined ? [] : [{ record: record.name, event }]
   })
+}
+
+function limitDrain(record: InstanceRecord, termination: Termination, now: number): RecordEvent | undefined {
+  if (now - record.since >= ALLOWANCE_DRAIN_TIMEOUT_MS) return { type: 'terminate', termination }
+  // With this reason, the guest cannot cancel a drain that had already begun.
+  return record.termination?.reason === 'allowance' ? undefined : { type: 'drain', termination }
 }

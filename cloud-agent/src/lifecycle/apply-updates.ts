@@ -3,7 +3,7 @@ import { type Backoffs, backOffAfter, clearAfterCreate, clearAfterJoin, expireCa
 import { addMachineCosts } from './costs.ts'
 import { withDiscarded } from './discarded.ts'
 import { hasData, type InstanceRecord, isSpot, mayExist } from './instance-record.ts'
-import { addCost, isBilled } from './monthly-spending.ts'
+import { addCost, isBilled, withBillingResumed } from './monthly-spending.ts'
 import { nextRecord, type RecordUpdate } from './next-record.ts'
 import { toLaunchKey } from './usage.ts'
 
@@ -24,8 +24,7 @@ export function applyUpdates(state: AgentState, updates: readonly RecordUpdate[]
     const before = (copy ?? state.records).get(name)
     if (before === undefined) continue
     const { record: next, effects: recordEffects } = nextRecord(before, event, inputs)
-    const isResumed = before.instance !== undefined && !isBilled(before) && isBilled(next)
-    const record = isResumed ? { ...next, billedSince: inputs.now } : next
+    const record = withBillingResumed(before, next, inputs.now)
     backoffs = updateBackoffs(backoffs, before, record, inputs)
     if (isBilled(before) && !isBilled(record))
       spending = addCost(spending, inputs.limits.userOf(before.cluster).account, before, inputs.now)

@@ -19,6 +19,11 @@ export function isBilled({ instance, stop, stoppedSince }: InstanceRecord): bool
   return instance !== undefined && (stop === undefined || stoppedSince === undefined)
 }
 
+/** Notes when a stopped machine runs again, so that the time in between is not counted. */
+export function withBillingResumed(before: InstanceRecord, after: InstanceRecord, now: number): InstanceRecord {
+  return before.instance !== undefined && !isBilled(before) && isBilled(after) ? { ...after, billedSince: now } : after
+}
+
 /** Adds the cost of a machine that was just deleted or stopped. */
 export function addCost(
   spending: SpendingByAccount,

@@ -53,7 +53,7 @@ Examples:
   muster cloud unshare cern alice                              # Revoke access first, so that nothing is replaced
   muster cloud terminate cern --user alice --yes --delete-data # Then delete what is left
 
-The order is signed locally and verified by the cloud agent. The cluster's owner sees it in the cluster's log.`
+The order is signed locally and verified by the cloud agent. The cluster's owner sees it in the cluster's events.`
 
 /** `muster cloud machines`, `stop`, `start` and `terminate` */
 export function addCloudMachines(parent: Command, host: CommandHost): void {

@@ -145,7 +145,7 @@ function Confirmation({
   const confirm = () => change.mutate({ machines: [machine], deleteData: loss !== undefined }, { onSuccess: onClose })
   const explanation = (
     <>
-      <Text size="sm">{EFFECTS[action]} The cluster’s owner sees this in the cluster’s log.</Text>
+      <Text size="sm">{EFFECTS[action]} The cluster’s owner sees this in the cluster’s events.</Text>
       {replacement !== undefined && (
         <Alert color="yellow" variant="light">
           {replacement}.
