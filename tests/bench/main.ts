@@ -9,6 +9,7 @@ import { autonomy } from './autonomy/autonomy.ts'
 import { bootCost } from './boot-cost.ts'
 import { claimToApplied } from './claim-to-applied.ts'
 import { clouds } from './cloud-agent/clouds.ts'
+import { greedyGuest } from './cloud-agent/greedy-guest.ts'
 import { coordinatorRequests } from './coordinator/coordinator-requests.ts'
 import { idleCoordinator } from './coordinator/idle-coordinator.ts'
 import { idleMachines } from './coordinator/idle-machines.ts'
@@ -50,6 +51,7 @@ const BENCHMARKS: readonly Benchmark[] = [
   meshScenarios,
   autonomy,
   clouds,
+  greedyGuest,
   realCluster,
   scaling,
 ]

@@ -22,6 +22,7 @@ import { conditionOf } from '../lifecycle/power.ts'
 import { type Usage, usageOf } from '../lifecycle/usage.ts'
 import { whyPending } from '../lifecycle/why-pending.ts'
 import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
+import type { AllowanceController } from '../provisioning/allowance-controller.ts'
 import type { Reconciler } from '../reconciler/reconciler.ts'
 import { overflowPhaseOf } from '../scaling/overflow-cloud.ts'
 import type { ScalingTargets } from '../scaling/scaling-targets.ts'
@@ -56,6 +57,7 @@ export interface StatusSources {
   rejectionReasonOf(cluster: string): string | undefined
   /** Whether the owner has enabled launches in this cloud, and the owner's limits. */
   readonly launchPolicy: { isEnabled(): boolean; limits(): CloudLimits }
+  readonly allowances: Pick<AllowanceController, 'conditionsOf'>
   readonly users: Pick<CloudUsers, 'report' | 'guestNotice'>
   /** Epoch milliseconds. */
   now(): number
@@ -143,6 +145,7 @@ export type ReportSources = Pick<
   | 'scaling'
   | 'assignments'
   | 'firstSeen'
+  | 'allowances'
   | 'clusterNodes'
   | 'rejectionReasonOf'
   | 'launchPolicy'
@@ -192,7 +195,7 @@ export function buildClusterReport(
     scalingTargetReport(deployment, target, sources.catalogPoller.current()?.flavors ?? [], limits),
   )
   const phase = overflowPhaseOf(deployment, latestTargets)
-  const conditions: CloudCondition[] = []
+  const conditions: CloudCondition[] = [...sources.allowances.conditionsOf(cluster)]
   if (latestTargets?.problem !== undefined && !deployment.isTerminating) {
     const since = isoTime(observation.since('scaling-failed'))
     conditions.push({ type: 'scaling-failed', message: latestTargets.problem.slice(0, MAX_MESSAGE_LENGTH), since })

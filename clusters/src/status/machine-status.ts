@@ -125,6 +125,11 @@ function assessStop(
         return ['its owner stopped it', steps.start(slot)]
       case 'cloud-owner':
         return [`the owner of ${slot.cloud} stopped it`, { text: `Ask the owner of ${slot.cloud} to start it again.` }]
+      case 'allowance':
+        return [
+          `it is beyond what the owner of ${slot.cloud} allows you`,
+          { text: `Ask the owner of ${slot.cloud} to allow more. The machine then starts by itself, with its data.` },
+        ]
       case 'expired':
         return ['the cluster has expired', { text: 'Deploy the cluster with a later "endsAt".' }, steps.deleteData()]
       case 'removed':

@@ -186,6 +186,25 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await page.setViewportSize({ width: 1280, height: 900 })
   })
 
+  test("the cloud's page lists its machines, and deletes one after warning that it will be replaced", async () => {
+    await page.goto('/clouds')
+    await page.getByRole('link', { name: 'here' }).click()
+    const running = page.getByRole('table', { name: 'Machines' }).getByRole('row').filter({ hasText: 'running' })
+    await running.nth(1).waitFor()
+    const before = cloud.roots()
+    await page.getByRole('button', { name: /^Delete \S+\/farm\/worker-1$/ }).click()
+    const dialog = page.getByRole('dialog')
+    await dialog.getByText('deleted ones will be replaced').waitFor()
+    expect(await findViolations(page)).toEqual([])
+    await dialog.getByRole('button', { name: 'Delete the machine' }).click()
+    await dialog.waitFor({ state: 'detached' })
+    const replacement = await until('a replacement', () => cloud.roots().find((root) => !before.includes(root)), {
+      timeoutMs: 120_000,
+    })
+    await running.filter({ hasText: replacement.split('/').at(-2) ?? '' }).waitFor(LONG_TIMEOUT)
+    expect(cloud.roots()).toHaveLength(2)
+  })
+
   test('another user is granted access with limits, the limits change, and access is revoked', async () => {
     const { api } = await signUp(coordinator.url, 'bob')
     await page.goto('/clouds')
@@ -198,6 +217,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await dialog.getByLabel('Monthly budget').fill('much')
     await dialog.getByText('Enter an amount and a currency').waitFor()
     await dialog.getByLabel('Monthly budget').fill('20 EUR')
+    await dialog.getByText('This cloud has no prices in EUR').waitFor()
     expect(await findViolations(page)).toEqual([])
     await dialog.getByRole('button', { name: 'Share', exact: true }).click()
     const row = page.getByRole('table', { name: 'Access' }).getByRole('row').filter({ hasText: 'bob' })

@@ -11,6 +11,7 @@ import { readStatement } from '@muster/protocol/orders/statement.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { CloudAccess } from '@muster/protocol/wire/clusters/cloud-access.ts'
 import type { AgentExchange, CloudReport, ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { CloudOrder } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import {
@@ -108,6 +109,15 @@ export async function startFakeAgent(
 
   /** Only the first machine of each service has a console. */
   async function response({ id, request }: PendingConsoleRequest): Promise<void> {
+    const order = readOrder(request)
+    if (order !== undefined) {
+      // Without a cloud, there are no instances for the cloud's owner to see.
+      const sealed = await sealFor(
+        [order.sealing],
+        new TextEncoder().encode(JSON.stringify({ type: 'machines', machines: [] })),
+      )
+      return await clouds.sendConsoleResponse(id, { response: sealed }).catch(ignoreNotFound)
+    }
     const { machine, sealing } = readStatement('console', ConsoleQuery, decodeBase64url(request)).value
     const name = `${machine.service}-${machine.slot}`
     const response: ConsoleResponse =
@@ -158,4 +168,18 @@ export async function startFakeAgent(
       await running
     },
   })
+}
+
+/** Returns undefined for a console request, which is signed for another purpose. */
+function readOrder(request: string): CloudOrder | undefined {
+  try {
+    return readStatement('cloud-order', CloudOrder, decodeBase64url(request)).value
+  } catch {
+    return undefined
+  }
+}
+
+/** A page that was closed no longer waits for its response. */
+function ignoreNotFound(error: unknown): void {
+  if (!(error instanceof ApiError && error.code === 'not-found')) throw error
 }
