@@ -42,7 +42,7 @@ export function eventOfStatus(
   if (context === undefined || context.state === 'applying') return undefined
   const name = `${context.name}@${context.version}`
   const isProblem = context.state === 'failed'
-  const text = isProblem ? formatFailure(name, summary) : `applied context ${name}`
+  const text = isProblem ? `${formatFailure(name, summary)}. See its console for details` : `applied context ${name}`
   return { cluster: record.cluster, at: isoTime(at), machine: machineName(record.slot), text, isProblem }
 }
 
@@ -54,7 +54,7 @@ export function formatFailure(name: string, summary: MachineStatus['summary']): 
   }
   const parts = [failures > 0 ? `${failures} failed` : '', notDone > 0 ? `${notDone} skipped` : '']
   const counts = parts.filter((part) => part !== '').join(', ')
-  return `applied ${name} only partially: ${counts}. See its console for details`
+  return `applied ${name} only partially: ${counts}`
 }
 
 /** Whether the cloud refuses to delete a machine, or takes too long. @param now - epoch milliseconds */

@@ -65,7 +65,7 @@ test('applying a context emits an event only when it succeeds or fails', () => {
   expect(reported('applying')).toBeUndefined()
   expect(reported('configured')).toMatchObject({ text: 'applied context squid@3', isProblem: false })
   expect(reported('failed', 'disk-full')).toMatchObject({
-    text: 'failed to apply squid@3 (disk-full); retrying',
+    text: 'failed to apply squid@3 (disk-full); retrying. See its console for details',
     isProblem: true,
   })
 })

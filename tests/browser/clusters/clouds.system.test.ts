@@ -141,7 +141,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await page.getByLabel('Passphrase', { exact: true }).fill(PASSPHRASE)
     await page.getByRole('button', { name: 'Unseal', exact: true }).click()
     await start.click()
-    await page.getByText('All machines are ready').waitFor(LONG_TIMEOUT)
+    await page.getByText('1 machine ready').waitFor(LONG_TIMEOUT)
     await machines().filter({ hasText: 'worker-0' }).getByText('worker@1, applied').waitFor()
     expect(await unlabeledControls(page)).toEqual([])
   })
@@ -151,7 +151,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await page.getByRole('button', { name: 'Scale…' }).click()
     await page.getByText('1 worker in here: new').waitFor()
     await page.getByRole('button', { name: 'Launch 1 machine' }).click()
-    await machines().filter({ hasText: 'worker-1' }).getByText('ready').waitFor(LONG_TIMEOUT)
+    await machines().filter({ hasText: 'worker-1' }).getByText('ready', { exact: true }).waitFor(LONG_TIMEOUT)
     await page.getByRole('list', { name: 'Events' }).getByText('worker-1').first().waitFor()
   })
 
@@ -175,7 +175,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
   test('the pages are accessible in both color schemes, wide and narrow', async () => {
     const views = [
       ['/clouds', 'here'],
-      [`${path}?tab=machines`, 'All machines are ready'],
+      [`${path}?tab=machines`, '2 machines ready'],
       [`${path}?tab=usage`, 'You requested 2.'],
     ] as const
     for (const [address, text] of views) {
@@ -296,10 +296,10 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     const press = (name: string | RegExp) => page.getByRole('button', { name, exact: true }).click()
 
     await press('Pause')
-    await page.getByText('The cluster is paused').waitFor()
+    await page.getByText('The cluster is paused', { exact: true }).waitFor()
     expect((await stored()).isPaused).toBe(true)
     await press('Resume cluster')
-    await page.getByText('The cluster is paused').waitFor({ state: 'detached' })
+    await page.getByText('The cluster is paused', { exact: true }).waitFor({ state: 'detached' })
     expect((await stored()).isPaused).not.toBe(true)
 
     await press('Move workers out of north')

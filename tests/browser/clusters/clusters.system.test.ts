@@ -116,7 +116,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await dialog.getByRole('button', { name: 'Done' }).click()
     await dialog.waitFor({ state: 'detached' })
     expect(await page.content()).not.toContain(section.split('token = ')[1]?.trim())
-    await box(/^squid-0Alive/).waitFor()
+    await box(/^squid-0ready/).waitFor()
     expect(await page.getByText('Connections between other members are not shown').count()).toBe(1)
   })
 
@@ -135,14 +135,14 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
   test('the machine appears in the machine list with a link to its cluster', async () => {
     await page.goto('/machines')
     const section = page.getByRole('region', { name: 'Machines of lab' })
-    await section.getByRole('row').filter({ hasText: 'squid-0' }).getByText('joined').waitFor()
+    await section.getByRole('row').filter({ hasText: 'squid-0' }).getByText('joined manually').waitFor()
     await page.getByRole('searchbox', { name: 'Search machines' }).fill('torino')
     expect(await section.getByRole('row').count()).toBe(2)
     expect(await findViolations(page)).toEqual([])
     await page.goto('/')
-    await page.getByRole('region', { name: 'Clusters' }).getByText('1 joined').waitFor()
+    await page.getByRole('region', { name: 'Clusters' }).getByText('1 ready', { exact: true }).waitFor()
     await page.getByRole('region', { name: 'Clusters' }).getByRole('link', { name: 'lab' }).click()
-    await box(/^squid-0Alive/).waitFor()
+    await box(/^squid-0ready/).waitFor()
   })
 
   test('its box can be reached by keyboard and opens its details', async () => {
@@ -162,10 +162,10 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await page.getByRole('tab', { name: 'Members' }).click()
     const row = page.getByRole('table', { name: 'Members' }).getByRole('row')
     await row.filter({ hasText: 'squid-0' }).waitFor()
-    // The page header and the filter count the same members.
-    await page.getByText('2 alive', { exact: true }).waitFor()
-    await page.getByText('alive (2)').waitFor()
-    await page.getByRole('button', { name: 'Status' }).click()
+    // The coordinator is a member, but not a machine.
+    await page.getByText('2 members').waitFor()
+    await page.getByRole('region', { name: 'Cluster status' }).getByText('1 ready', { exact: true }).waitFor()
+    await page.getByRole('button', { name: 'Liveness' }).click()
     await page.getByRole('searchbox', { name: 'Search members' }).fill('torino')
     await row.filter({ hasText: 'coordinator' }).waitFor({ state: 'detached' })
     expect(await row.count()).toBe(2)
@@ -177,7 +177,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
       [`${path}?tab=members`, 'squid'],
       [`${path}?tab=services`, 'squid'],
       [`${path}?tab=definition`, 'squid'],
-      ['/clusters', '2 alive'],
+      ['/clusters', '1 ready'],
     ] as const
     for (const [address, text] of views) {
       await page.goto(address)
@@ -188,11 +188,11 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     expect(opened.consoleErrors).toEqual([])
   })
 
-  test('a machine that is stopped is soon no longer alive', async () => {
+  test('a machine that is stopped is soon no longer ready', async () => {
     await page.goto(path)
-    await box(/^squid-0Alive/).waitFor()
+    await box(/^squid-0ready/).waitFor()
     await agent?.stop()
-    await box(/^squid-0(Left|Gone|Suspect)/).waitFor({ timeout: 120_000 })
+    await box(/^squid-0(stopped|unreachable|degraded)/).waitFor({ timeout: 120_000 })
   })
 
   test('the view is grayed out when the coordinator is unreachable', async () => {
@@ -202,6 +202,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await page.route('**/api/**', (route) => route.abort())
     await page.clock.fastForward(60_000)
     await page.getByText('No response from the coordinator').waitFor()
+    await page.getByText('Status unknown').waitFor()
     await page.locator('.mesh-frame[data-stale]').waitFor()
     await page.unroute('**/api/**')
     await page.clock.resume()
