@@ -55,6 +55,8 @@ export interface AgentState {
 export interface Alarm {
   readonly reason: 'many-missing' | 'many-silent' | 'other-account' | 'other-agent'
   readonly since: number
+  /** Set if only guests have machines. They can silence those at will, so the owner's launches go on. */
+  readonly isGuestsOnly?: boolean
 }
 
 /** The state of a new agent. */
@@ -335,7 +337,7 @@ function onTick(state: AgentState, inputs: StateInputs): StateStep {
     due.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'tick' } })),
     inputs,
   )
-  if (first.state.alarm !== undefined) return first
+  if (first.state.alarm !== undefined && first.state.alarm.isGuestsOnly !== true) return first
   const second = applyUpdates(first.state, launchUpdates(first.state, inputs), inputs)
   return {
     state: second.state,

@@ -6,7 +6,7 @@ import type { AgentState, StateEffect, StateInputs, StateStep } from './agent-st
  * each missing machine is checked individually.
  */
 const ALARM_MIN_COUNT = 3
-const ALARM_FRACTION = 0.45
+export const ALARM_FRACTION = 0.45
 
 /** Whether so many machines are missing at once that the fault is probably in the agent's view, not in the machines. */
 export function exceedsAlarmThreshold(missing: number, total: number): boolean {

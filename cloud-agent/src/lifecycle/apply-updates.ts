@@ -61,7 +61,7 @@ function updateBackoffs(
   backoffs: Backoffs,
   before: InstanceRecord,
   after: InstanceRecord,
-  { now, randomness }: StateInputs,
+  { now, randomness, limits }: StateInputs,
 ): Backoffs {
   if (after === before) return backoffs
   const launchKey = toLaunchKey(after)
@@ -79,5 +79,8 @@ function updateBackoffs(
   const wasEvicted = code === 'capacity' && isSpot(before)
   if (before.peer !== undefined && (code === 'unavailable' || wasEvicted)) return backoffs
   const message = code === 'not-joined' ? NOT_JOINED_MESSAGE : termination.message
-  return code === undefined ? backoffs : backOffAfter(backoffs, { ...launchKey, code, message }, now, randomness)
+  const isGuest = limits.userOf(after.cluster).isGuest === true
+  return code === undefined
+    ? backoffs
+    : backOffAfter(backoffs, { ...launchKey, code, message, isGuest }, now, randomness)
 }

@@ -40,6 +40,8 @@ export interface Failure {
   readonly flavor: string
   /** Spot and on-demand capacity run out independently of each other. */
   readonly isSpot?: boolean
+  /** Whether the machine is a guest's. */
+  readonly isGuest?: boolean
 }
 
 interface BackoffRule {
@@ -54,15 +56,23 @@ interface BackoffRule {
  */
 const RULES: Readonly<Record<Exclude<Backoff['code'], 'ambiguous'>, BackoffRule>> = {
   auth: { scope: () => 'cloud', firstMs: 60 * MINUTE_MS, maxMs: 60 * MINUTE_MS },
-  denied: { scope: () => 'cloud', firstMs: 60 * MINUTE_MS, maxMs: 60 * MINUTE_MS },
+  denied: { scope: (failure) => guestScope(failure) ?? 'cloud', firstMs: 60 * MINUTE_MS, maxMs: 60 * MINUTE_MS },
   unavailable: { scope: () => 'cloud', firstMs: 15_000, maxMs: 5 * MINUTE_MS },
   throttled: { scope: () => 'cloud', firstMs: 30_000, maxMs: 10 * MINUTE_MS },
-  quota: { scope: (failure) => capacityScope(failure, 'quota'), ...CAPACITY_BACKOFF },
+  quota: { scope: (failure) => guestScope(failure) ?? capacityScope(failure, 'quota'), ...CAPACITY_BACKOFF },
   capacity: { scope: (failure) => capacityScope(failure, 'capacity'), ...CAPACITY_BACKOFF },
   'not-admitted': { scope: ({ service }) => `service ${service}`, firstMs: 15_000, maxMs: 5 * MINUTE_MS },
   conflict: { scope: ({ service }) => `service ${service}`, firstMs: MINUTE_MS, maxMs: 30 * MINUTE_MS },
   'not-joined': { scope: ({ service }) => `service ${service}`, firstMs: 10 * MINUTE_MS, maxMs: 30 * MINUTE_MS },
   invalid: { scope: ({ service }) => `service ${service}`, firstMs: Infinity, maxMs: Infinity },
+}
+
+/**
+ * A guest can provoke a denial or a quota error, for example by requesting a public address, so it blocks only that
+ * service. Spot launches keep their own scope, which triggers the fallback to on-demand.
+ */
+function guestScope({ isGuest, isSpot, code, service }: Failure): BackoffScope | undefined {
+  return isGuest === true && !(isSpot === true && code === 'quota') ? `service ${service}` : undefined
 }
 
 /** The scope to block after a quota or capacity error. */

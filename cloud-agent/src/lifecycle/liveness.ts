@@ -1,5 +1,5 @@
 import type { AgentState, StateInputs, StateStep } from './agent-state.ts'
-import { exceedsAlarmThreshold } from './alarms.ts'
+import { ALARM_FRACTION, exceedsAlarmThreshold } from './alarms.ts'
 import { applyUpdates } from './apply-updates.ts'
 import { hasData, type InstanceRecord, isWorking, terminationOf } from './instance-record.ts'
 import type { RecordUpdate } from './next-record.ts'
@@ -61,11 +61,12 @@ export function applyUnreachableReport(state: AgentState, report: UnreachableRep
     )
   // Adopted machines never connect to an agent with a different key, so they are no evidence of a partition.
   const identified = members.filter(({ peer }) => peer !== undefined)
-  const alarm = alarmAfter(
-    state,
-    exceedsAlarmThreshold(identified.filter(countsTowardAlarm).length, identified.length),
-    now,
-  )
+  // Guests can silence their machines at will, so the owner's reachable machines rule out a partition.
+  const own = identified.filter(({ cluster }) => inputs.limits.userOf(cluster).isGuest !== true)
+  const isPartitioned =
+    exceedsAlarmThreshold(identified.filter(countsTowardAlarm).length, identified.length) &&
+    (own.length === 0 || own.filter(countsTowardAlarm).length > own.length * ALARM_FRACTION)
+  const alarm = alarmAfter(state, isPartitioned, own.length === 0, now)
   // Restart the timers after an alarm, because the alarm clears before the last machines have reconnected.
   const timerStartOf = (name: string) => (wasPartitioned ? now : (state.unreachableSince.get(name) ?? 0))
   const unreachableSince = new Map(
@@ -102,7 +103,14 @@ function shouldBeReachable(record: InstanceRecord): boolean {
   return isWorking(record) && record.stop === undefined
 }
 
-function alarmAfter({ alarm }: AgentState, isPartitioned: boolean, now: number): AgentState['alarm'] {
-  if (isPartitioned) return alarm ?? { reason: 'many-silent', since: now }
-  return alarm?.reason === 'many-silent' ? undefined : alarm
+function alarmAfter(
+  { alarm }: AgentState,
+  isPartitioned: boolean,
+  isGuestsOnly: boolean,
+  now: number,
+): AgentState['alarm'] {
+  if (alarm !== undefined && alarm.reason !== 'many-silent') return alarm
+  if (!isPartitioned) return undefined
+  if (alarm !== undefined && (alarm.isGuestsOnly ?? false) === isGuestsOnly) return alarm
+  return { reason: 'many-silent', since: alarm?.since ?? now, ...(isGuestsOnly ? { isGuestsOnly } : {}) }
 }

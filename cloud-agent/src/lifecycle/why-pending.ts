@@ -16,7 +16,8 @@ export function whyPending(
   pending: InstanceRecord,
   { limits, now }: { readonly limits: CloudLimits; readonly now: number },
 ): string | undefined {
-  if (alarm !== undefined) return `launches are suspended by an alarm: ${alarm.reason}`
+  const isExempt = alarm?.isGuestsOnly === true && limits.userOf(pending.cluster).isGuest !== true
+  if (alarm !== undefined && !isExempt) return `launches are suspended by an alarm: ${alarm.reason}`
   const record = withSpotFallback(pending, backoffs, usage, now)
   const backoff = backoffOf(backoffs, toLaunchKey(record), usage.inFlightScopes, now)
   return backoff === undefined ? whyOverLimit(limits, usage, record) : `${backoff.code}: ${backoff.message}`

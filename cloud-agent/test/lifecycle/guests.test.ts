@@ -3,6 +3,7 @@ import { headAndWorkers } from '../../simulator/sample-specs.ts'
 import { type AgentState, EMPTY_STATE, nextState, recordsOf, type StateEvent } from '../../src/lifecycle/agent-state.ts'
 import type { ServiceSpec } from '../../src/lifecycle/diff-desired-state.ts'
 import { type Allowance, type CloudLimits, DEFAULT_LIMITS, NO_LIMIT } from '../../src/lifecycle/limits.ts'
+import type { RecordEvent } from '../../src/lifecycle/next-record.ts'
 
 const SIZE = { flavor: 'small', cpus: 2, memoryMiB: 1024 }
 const MONEY = { amount: 100, currency: 'EUR' }
@@ -37,6 +38,13 @@ function createAgent(allowance: Partial<Allowance>, change: Partial<CloudLimits>
       const desired = { cluster, cloud: 'here', services, cordoned: new Set<string>() }
       dispatch({ type: 'desired-state', desired, readiness: { isReady: () => true } })
     },
+    dispatch,
+    /** Sends an event to each of a cluster's records. */
+    send(cluster: string, eventFor: (name: string) => RecordEvent) {
+      for (const { name } of recordsOf(state, cluster))
+        dispatch({ type: 'record', update: { record: name, event: eventFor(name) } })
+    },
+    state: () => state,
     tick: () => dispatch({ type: 'tick' }),
     phases: (cluster: string) => recordsOf(state, cluster).map(({ phase }) => phase),
   }
@@ -100,5 +108,36 @@ describe('what is unknown is forbidden', () => {
     agent.desire('own', { specHash: 'other', size: { ...SIZE, flavor: 'huge' } })
     agent.tick()
     expect(agent.phases('own')).toEqual(['requested', 'pending'])
+  })
+})
+
+describe("a guest cannot suspend the owner's launches", () => {
+  test.each(['denied', 'quota'] as const)('with a request that the cloud rejects as %s', (code) => {
+    const agent = createAgent({})
+    agent.desire('guest', {})
+    agent.tick()
+    agent.send('guest', () => ({ type: 'refused', failure: { code, message: 'no public addresses' } }))
+    agent.send('guest', () => ({ type: 'released' }))
+    for (const cluster of ['guest', 'own']) agent.desire(cluster, {})
+    agent.tick()
+    expect([agent.phases('own'), agent.phases('guest')]).toEqual([['requested'], ['pending']])
+  })
+
+  test('by cutting off many machines', () => {
+    const agent = createAgent({})
+    const launch = (cluster: string, count: number) => {
+      agent.desire(cluster, { count })
+      agent.tick()
+      agent.send(cluster, (peer) => ({ type: 'joined', peer, address: undefined, isWorker: true }))
+    }
+    launch('guest', 5)
+    const unreachableSince = new Map(recordsOf(agent.state(), 'guest').map(({ name }) => [name, -1]))
+    const alarmAfterReport = () => {
+      agent.dispatch({ type: 'unreachable', unreachableSince, suspectedSince: new Map() })
+      return agent.state().alarm?.reason
+    }
+    expect(alarmAfterReport()).toBe('many-silent')
+    launch('own', 1)
+    expect([agent.phases('own'), alarmAfterReport()]).toEqual([['joined'], undefined])
   })
 })
