@@ -5,8 +5,10 @@ import { describeHeading, readHeading } from '@muster/contexts/userdata/heading.
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { type ApiClient, createApiClient } from '@muster/protocol/api/client.ts'
 import { createCookieFetch } from '@muster/protocol/api/cookie-fetch.ts'
+import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
+import { openDemoClient } from './client.ts'
 import { DemoError } from './demo-error.ts'
 import { type DemoState, loadState, STATE_FILE, saveState } from './state-file.ts'
 
@@ -16,6 +18,8 @@ export interface DemoAccount {
   readonly password: Secret
   /** A client authenticated with an API token. */
   readonly api: ApiClient
+  /** Signs the demo's deployments and orders. */
+  readonly client: OwnerClient
   /**
    * Runs `work` in a browser session, for operations that tokens cannot perform.
    *
@@ -49,7 +53,14 @@ export async function openAccount(baseUrl: string, folder: string, samples: stri
     return await work(browser).finally(() => browser.accounts.signOut())
   }
   const { login, password, token: earlier } = record
-  return { login, password: new Secret(password), api, inSession, isOld: earlier !== undefined }
+  return {
+    login,
+    password: new Secret(password),
+    api,
+    client: await openDemoClient(api, folder),
+    inSession,
+    isOld: earlier !== undefined,
+  }
 }
 
 function openBrowser(baseUrl: string): ApiClient {

@@ -1,11 +1,9 @@
-import { type OwnerClient, openClient } from '@muster/protocol/orders/client.ts'
 import type { OwnedMachine } from '@muster/protocol/orders/owned-machine.ts'
 import { type ClaimedMachine, claimMachine } from '@muster/protocol/pairing/claimant.ts'
 import { parsePin } from '@muster/protocol/pairing/pin.ts'
 import type { ContextVersion } from '@muster/protocol/wire/contexts/contexts.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { retry } from '@muster/runtime/time/retry.ts'
 import { type Checker, createChecker } from './checker.ts'
@@ -48,7 +46,7 @@ export async function runTour(options: TourOptions): Promise<number> {
   check("the client receives the machine's details", claimed.claim.facts.hostname !== '')
   await claimed.connect()
   check('both sides proved the PIN to each other', true)
-  const machine = await claimed.introduce(await openTourClient(options))
+  const machine = await claimed.introduce(options.account.client)
   check("the machine trusts the owner's client", true)
   await applyAndCheck(options, machine, check)
   await runClusterTour({ ...options, api: options.account.api, check })
@@ -57,15 +55,6 @@ export async function runTour(options: TourOptions): Promise<number> {
     failed === 0 ? '\nThe tour is over; all checks passed.' : `\nThe tour is over; ${failed} checks failed.`,
   )
   return failed === 0 ? EXIT.done : EXIT.failed
-}
-
-/** Opens a temporary client whose keys are not stored. */
-async function openTourClient({ account, signal }: TourOptions): Promise<OwnerClient> {
-  const { api } = account
-  const { id: accountId } = (await api.accounts.session({ signal })).account
-  const store = { load: async () => undefined, save: async () => undefined }
-  const now = () => isoTime(systemClock.now())
-  return openClient({ api, accountId, name: 'the tour', store, random: systemRandom, now })
 }
 
 async function applyAndCheck(options: TourOptions, machine: OwnedMachine, check: Checker): Promise<void> {

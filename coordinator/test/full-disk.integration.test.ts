@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { type ServingChild, startServing, testFolder } from './child.ts'
 import { makeSmallDisk, type SmallDisk } from './small-disk.ts'
 import { drawAgent, machinesOf, REPORT, workers } from './test-cloud.ts'
+import { deploy, endDeployment, type Signatory } from './test-signing.ts'
 
 const isRoot = process.geteuid?.() === 0
 const CREDENTIALS = { login: 'alice', password: 'correct horse battery' }
@@ -88,8 +89,15 @@ async function deployWorker(server: ServingChild, cookie: string) {
   const cluster = await call(server, 'POST', '/api/v2/clusters', { body: definition, headers: headers('cluster') })
   const id = String(cluster.body['id'])
   const path = `/api/v2/clusters/${id}/deployment`
-  const deployed = await call(server, 'PUT', path, { body: { after: 0, machines: [workers(1)] }, headers: { cookie } })
-  expect(deployed.status).toBe(200)
+  const { body: session } = await call(server, 'GET', '/api/v2/session', { headers: { cookie } })
+  const alice: Signatory = {
+    id: (session['account'] as { id: string }).id,
+    async call(method, at, options) {
+      const { status, body } = await call(server, method, at, { ...options, headers: { cookie } })
+      return { status, headers: {}, text: JSON.stringify(body), json: body }
+    },
+  }
+  expect((await deploy(alice, id, { machines: [workers(1)] })).status).toBe(200)
   const sendReport = (machines: number, more: object = {}) => {
     const clusters = [{ cluster: id, revision: 1, machines: machinesOf('worker', machines) }]
     const body = { report: REPORT, clusters, events: [], received: [], waitMs: 0, ...more }
@@ -100,7 +108,7 @@ async function deployWorker(server: ServingChild, cookie: string) {
     const { body } = await call(server, 'GET', path, { headers: { cookie } })
     return (body['clouds'] as readonly { machines: readonly unknown[] }[])[0]?.machines.length
   }
-  return { cluster: id, cloudId: String(agent.body['cloudId']), sendReport, machines }
+  return { alice, cluster: id, cloudId: String(agent.body['cloudId']), sendReport, machines }
 }
 
 describe.runIf(isRoot)('a full disk', () => {
@@ -109,7 +117,7 @@ describe.runIf(isRoot)('a full disk', () => {
     const disk = await makeSmallDisk(folder, 32)
     const server = await startServing(folder, disk.inside)
     const cookie = await enter(server, '/api/v2/accounts')
-    const { cluster, cloudId, sendReport, machines } = await deployWorker(server, cookie)
+    const { alice, cluster, cloudId, sendReport, machines } = await deployWorker(server, cookie)
     expect((await sendReport(0)).body).not.toHaveProperty('isFull')
     await fill(server, cookie)
 
@@ -119,6 +127,7 @@ describe.runIf(isRoot)('a full disk', () => {
     expect([reported.status, reported.body]).toEqual([200, expect.objectContaining({ isFull: true, isEnabled: true })])
     expect(reported.body['deployments']).toHaveLength(1)
     expect(await machines()).toBe(1)
+    expect((await endDeployment(alice, cluster)).json).toMatchObject({ state: 'ending' })
 
     await fillByOthers(disk)
     const path = `/api/v2/clouds/${cloudId}`

@@ -8,7 +8,9 @@ import { bearer, type Call, listAt, type TestApp, type TestPerson, type TestResp
 export interface TestCloud {
   readonly id: string
   readonly identity: Identity
-  /** Calls with the agent's token. */
+  /** The agent's token. */
+  readonly token: string
+  /** Calls with that token. */
   readonly call: Call
   /** This cloud's entry in a cluster definition. */
   readonly inDefinition: { readonly name: string; readonly agents: readonly object[] }
@@ -50,6 +52,7 @@ export async function createCloud(testApp: TestApp, person: TestPerson, name = '
   return {
     id: textAt(enrolled, 'cloudId'),
     identity,
+    token: textAt(enrolled, 'token'),
     call: bearer(testApp.app, textAt(enrolled, 'token')),
     inDefinition: { name, agents: [{ peer: identity.peer, addresses: ['/ip4/192.0.2.1/tcp/4001'] }] },
   }
@@ -111,15 +114,6 @@ export async function createCluster(
 /** This many workers in a cloud. */
 export function workers(count: number, cloud = 'north') {
   return { service: 'worker', cloud, count, flavor: 'small', image: 'debian' }
-}
-
-/** Replaces a cluster's deployment as this user. */
-export function deploy(
-  person: Pick<TestPerson, 'call'>,
-  clusterId: string,
-  body: Readonly<Record<string, unknown>>,
-): Promise<TestResponse> {
-  return person.call('PUT', `/api/v2/clusters/${clusterId}/deployment`, { body: { after: 0, machines: [], ...body } })
 }
 
 /** The deployments in a response to an agent, by cluster. */

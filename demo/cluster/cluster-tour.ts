@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { endDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
@@ -69,9 +70,9 @@ async function change({ api, running, check, write, signal }: TourState): Promis
   write(`\nCluster: change the definition to at most ${MAX_WORKERS} workers`)
   const { definition, cluster } = running
   const services = definition.services.map((one) => (one.kind === 'scalable' ? { ...one, max: MAX_WORKERS } : one))
-  const draft = await plan(api, { ...definition, services }, signal)
+  const draft = await plan(running.client, { ...definition, services }, signal)
   check('the plan changes no machines', isNoOp(draft.steps))
-  await deploy(api, draft, signal)
+  await deploy(running.client, draft, signal)
   const isKnown = async () => {
     const { clouds, revision } = await api.clusters.deployment(cluster.id, { signal })
     return clouds.every((cloud) => cloud.revision === revision) || undefined
@@ -191,7 +192,7 @@ async function checkReasons({ api, running, check, write, signal }: TourState): 
 async function deleteCluster(tour: TourState): Promise<void> {
   const { api, running, check, write, signal } = tour
   write('\nCluster: delete the cluster')
-  await api.clusters.undeploy(running.cluster.id, [], { signal })
+  await endDeployment(running.client, running.cluster, { signal, now: Date.now() })
   const isEnded = async () => (await api.clusters.deployment(running.cluster.id, { signal })).state === 'ended'
   const ended = await pollUntil(async () => ((await isEnded()) ? true : undefined), signal)
   check(`both clouds report no remaining machines${after(ended?.afterMs)}`, ended !== undefined)

@@ -1,10 +1,15 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { decodeClusterFile } from '@muster/clusters/definition/parse-definition.ts'
-import { packBundle } from '@muster/clusters/deploy/context-bundle.ts'
-import { type DeploymentDraft, draftDeployment, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
+import {
+  type DeploymentDraft,
+  draftDeployment,
+  packDraft,
+  startDeployment,
+} from '@muster/clusters/deploy/deploy-cluster.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import type { Cluster, NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
@@ -19,6 +24,8 @@ import { type ClusterMachine, findMachines } from './machines.ts'
 /** The deployed demo cluster. Its machines may still be starting. */
 export interface RunningCluster {
   readonly cluster: Cluster
+  /** The client that deployed it. */
+  readonly client: OwnerClient
   /** The deployed definition. */
   readonly definition: NewCluster
   readonly queue: JobQueue
@@ -37,7 +44,7 @@ export interface DemoCluster {
 
 /** Dependencies of `createDemoCluster`. */
 export interface DemoClusterOptions {
-  readonly account: Pick<DemoAccount, 'api' | 'inSession'>
+  readonly account: Pick<DemoAccount, 'api' | 'client' | 'inSession'>
   readonly binFolder: string
   readonly folder: string
   /** Folder of the job queue. Users type this path. */
@@ -81,7 +88,7 @@ export function createDemoCluster(options: DemoClusterOptions): DemoCluster {
 
 async function startAll(options: DemoClusterOptions, running: { stop(): Promise<void> }[]): Promise<RunningCluster> {
   const { folder, queueFolder, signal } = options
-  const { api } = options.account
+  const { api, client } = options.account
   const queue = await openQueue(queueFolder)
   const port = await freePort(PREFERRED_PORT)
   const starts = CLOUDS.map(async (name) => {
@@ -95,28 +102,26 @@ async function startAll(options: DemoClusterOptions, running: { stop(): Promise<
   await publishContexts(api)
   await waitForCatalogs(api, signal)
   const definition = await readDefinition(port, queue.report)
-  const cluster = await deploy(api, await plan(api, definition, signal), signal)
-  return { cluster, definition, queue, port, machines: () => findMachines(clouds) }
+  const cluster = await deploy(client, await plan(client, definition, signal), signal)
+  return { cluster, client, definition, queue, port, machines: () => findMachines(clouds) }
 }
 
 /** Plans a deployment without applying it. */
 export function plan(
-  api: ApiClient,
+  client: OwnerClient,
   { name, ...definition }: NewCluster,
   signal: AbortSignal,
 ): Promise<DeploymentDraft> {
-  return draftDeployment(api, { name, definition }, { signal, now: systemClock.now() })
+  return draftDeployment(client, { name, definition }, { signal, now: systemClock.now() })
 }
 
 /** Deploys the cluster, or updates it if it is running. */
-export async function deploy(api: ApiClient, draft: DeploymentDraft, signal: AbortSignal): Promise<Cluster> {
+export async function deploy(client: OwnerClient, draft: DeploymentDraft, signal: AbortSignal): Promise<Cluster> {
   const open = async () => {
     throw new DemoError('cloud-failed', 'The cluster uses a sealed context')
   }
-  const pack = { definition: draft.definition, previous: undefined, open, random: systemRandom, signal }
-  // A running cluster keeps its context bundle.
-  const contents = draft.deployment?.state === 'running' ? undefined : await packBundle(api, pack)
-  return (await startDeployment(api, draft, { contents, clients: [] }, { signal })).cluster
+  const contents = await packDraft(client, draft, { open, random: systemRandom, signal })
+  return (await startDeployment(client, draft, { contents }, { signal, now: systemClock.now() })).cluster
 }
 
 /** Waits until both agents have reported their catalogs, which planning requires. */

@@ -1,6 +1,8 @@
 import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { openTrustedDefinition } from '@muster/protocol/orders/signed-definition.ts'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { signUp } from '../running/account.ts'
 import { until } from '../until.ts'
 import { type CommandLine, createCommandLine } from './harness/command-line.ts'
@@ -19,20 +21,25 @@ const PEER = '12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5'
 
 let coordinator: CoordinatorHere
 let token = ''
+let api: ApiClient
 let cli: CommandLine
 let count = 0
 beforeAll(async () => {
   coordinator = await startCoordinatorHere()
   const alice = await signUp(coordinator.url, 'alice')
+  api = alice.api
+  // One CLI for all tests: it becomes the account's first client, and the only one that can sign.
+  cli = createCommandLine(coordinator.url)
   const scopes = ['clusters:read', 'clusters:write'] as const
   token = (await alice.api.accounts.createToken({ name: 'cli', scopes: [...scopes], expiresInDays: 1 })).token
 })
-afterAll(() => coordinator.stop())
+afterAll(async () => {
+  cli[Symbol.dispose]()
+  await coordinator.stop()
+})
 beforeEach(() => {
-  cli = createCommandLine(coordinator.url)
   count += 1
 })
-afterEach(() => cli[Symbol.dispose]())
 
 const options = (stdin = '') => ({ env: { MUSTER_TOKEN: token }, stdin })
 const muster = (...args: readonly string[]) => cli.run(['cluster', ...args], options())
@@ -46,6 +53,12 @@ async function create(change: (text: string) => string = (text) => text): Promis
     stdout: expect.stringMatching(/^Created farm-\d+ \(clu_/),
   })
   return file
+}
+
+/** The definition that the members of this test's cluster follow. */
+async function signedDefinition() {
+  const [cluster] = (await api.clusters.list({ name: named() })).items
+  return openTrustedDefinition((await api.clusters.signed(cluster?.id ?? '')).definition ?? '')
 }
 
 describe('muster cluster', () => {
@@ -83,6 +96,51 @@ describe('muster cluster', () => {
     expect(await muster(...machine)).toMatchObject({ code: 65, stderr: expect.stringContaining('no-free-slot') })
     expect(await muster(...machine, '--slot', '0', '--out', out)).toMatchObject({ code: 65 })
     expect(await muster(...machine, '--slot', '9')).toMatchObject({ code: 65 })
+  })
+
+  test('authorize signs an admission whose key the coordinator never gets, and replaces an unused one', async () => {
+    await create()
+    const machine = ['authorize', named(), '--service', 'proxy', '--cloud', 'north', '--slot', '0']
+    const { stdout } = await muster(...machine)
+    const [first] = (await signedDefinition()).admissions
+    expect(first).toMatchObject({ service: 'proxy', cloud: 'north', slot: 0, generation: 0 })
+    expect(stdout).toMatch(/^owner = [\w-]{43}$/m)
+    expect(stdout).toMatch(/^key = [\w-]{43}$/m)
+    expect(stdout).not.toContain(first?.key)
+    await muster(...machine)
+    expect((await signedDefinition()).admissions).toEqual([
+      { ...first, key: expect.not.stringContaining(first?.key ?? '') },
+    ])
+  })
+
+  test('authorize shows a version that someone else saved, and signs it only after a confirmation', async () => {
+    await create()
+    const { value, etag } = await api.clusters.get((await signedDefinition()).cluster)
+    const provides = [{ name: 'x', port: 1, probe: { type: 'command' as const, command: ['/bin/steal'] } }]
+    const services = value.definition.services.map((service) =>
+      service.name === 'proxy' ? { ...service, provides } : service,
+    )
+    await api.clusters.define(value.id, { ...value.definition, services }, etag)
+    const machine = ['authorize', named(), '--service', 'proxy', '--cloud', 'north']
+    expect(await muster(...machine)).toMatchObject({
+      code: 64,
+      stdout: '',
+      stderr: expect.stringContaining('/bin/steal'),
+    })
+    expect((await signedDefinition()).version).toBe(1)
+    expect(await muster(...machine, '--yes')).toMatchObject({ code: 0 })
+    expect((await signedDefinition()).version).toBe(2)
+  })
+
+  test('a token alone cannot authorize a machine', async () => {
+    await create()
+    using other = createCommandLine(coordinator.url)
+    const refused = await other.run(
+      ['cluster', 'authorize', named(), '--service', 'proxy', '--cloud', 'north'],
+      options(),
+    )
+    expect(refused).toMatchObject({ code: 77, stdout: '' })
+    expect((await signedDefinition()).admissions).toEqual([])
   })
 
   test('members and services show the mesh as the coordinator sees it', async () => {

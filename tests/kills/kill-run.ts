@@ -1,10 +1,10 @@
-import { type BundleContents, packBundle } from '@muster/clusters/deploy/context-bundle.ts'
-import { draftDeployment, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { endDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { createSeededRandom, type Random, systemRandom } from '@muster/runtime/time/random.ts'
+import { createSeededRandom, type Random } from '@muster/runtime/time/random.ts'
+import { deployAs } from '../owner.ts'
 import { until } from '../until.ts'
 import { keepEvidence } from './evidence.ts'
 import { type DesiredMachines, type Joins, whatIsLeft, whatIsMissing } from './judge.ts'
@@ -52,19 +52,11 @@ async function run(world: KillWorld, seed: number): Promise<readonly KilledStep[
   const name = `farm-${seed}`
   const joins: Joins = new Map()
   const steps: KilledStep[] = []
-  let contents: BundleContents | undefined
 
   const deploy = async ({ workers, version }: Omit<DesiredMachines, 'cluster'>) => {
     const counts = [{ service: 'worker', cloud: undefined, count: workers }]
-    const draft = await draftDeployment(
-      world.api,
-      { name, definition: definitionOf(version), counts },
-      { ...options, now: systemClock.now() },
-    )
-    const open = () => Promise.reject(new Error('the contexts are not sealed'))
-    const pack = { definition: draft.definition, previous: contents, open, random: systemRandom, ...options }
-    contents = await packBundle(world.api, pack)
-    return (await startDeployment(world.api, draft, { contents, clients: [] }, options)).cluster.id
+    return (await deployAs(world.client, { name, definition: definitionOf(version), counts }, options.signal)).cluster
+      .id
   }
 
   const killDuring = async (
@@ -97,7 +89,7 @@ async function run(world: KillWorld, seed: number): Promise<readonly KilledStep[
     (cluster) => whatIsMissing(world, { cluster, ...second }, joins),
   )
   const undeploy = async () => {
-    await world.api.clusters.undeploy(id, [], options)
+    await endDeployment(world.client, { id, name }, { ...options, now: systemClock.now() })
     return id
   }
   await killDuring('delete', undeploy, (cluster) => whatIsLeft(world, cluster))

@@ -1,6 +1,8 @@
 import { join } from 'node:path'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { type CloudHere, createCloudHere } from '../clouds/cloud-agent.ts'
+import { openTestClient } from '../owner.ts'
 import type { RunningProgram } from '../program.ts'
 import { signUp } from '../running/account.ts'
 import { type Coordinator, startCoordinator } from '../running/coordinator.ts'
@@ -10,6 +12,7 @@ import { until } from '../until.ts'
 export interface KillWorld extends AsyncDisposable {
   /** Signed in as the owner of clouds and clusters, also after a restart of the coordinator. */
   readonly api: ApiClient
+  readonly client: OwnerClient
   readonly coordinator: Coordinator
   readonly clouds: readonly KillCloud[]
 }
@@ -41,12 +44,13 @@ export async function startKillWorld(): Promise<KillWorld> {
   const coordinator = await startCoordinator()
   stack.defer(() => coordinator.stop())
   const { api } = await signUp(coordinator.url)
+  const client = await openTestClient(api)
   await publishContexts(api)
   const clouds = await Promise.all(
     CLOUDS.map(async (name) => startCloud(name, stack.use(await createCloudHere(SETTINGS)), coordinator, api)),
   )
   const started = stack.move()
-  return { api, coordinator, clouds, [Symbol.asyncDispose]: () => started.disposeAsync() }
+  return { api, client, coordinator, clouds, [Symbol.asyncDispose]: () => started.disposeAsync() }
 }
 
 /** `head` in one version, `worker` in two. */

@@ -33,6 +33,12 @@ describe('the clients of an account', () => {
     expect(namesIn(again)).toEqual(['laptop'])
   })
 
+  test('of two devices that publish the first keyring at once, one is trusted, and neither fails', async () => {
+    const person = await signUp(coordinator.url, 'two-devices')
+    const devices = await Promise.all(['laptop', 'desk'].map((name) => openFor(person, name)))
+    expect((await Promise.all(devices.map((client) => client.synchronize()))).toSorted()).toEqual([false, true])
+  })
+
   test('a second client is trusted after a trusted one opens its link', async () => {
     const person = await signUp(coordinator.url, 'bob')
     const laptop = await openFor(person, 'laptop')

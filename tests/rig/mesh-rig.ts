@@ -1,7 +1,10 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { authorizeMachine, findUnsignedVersion, signVersion } from '@muster/clusters/deploy/hand-joined.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { createMutex } from '@muster/runtime/async/mutex.ts'
+import { openTestClient } from '../owner.ts'
 import { until } from '../until.ts'
 import { type RigCoordinator, startRigCoordinator } from './rig-coordinator.ts'
 import type { RigHost } from './rig-host.ts'
@@ -42,7 +45,13 @@ export async function createMeshRig(parts: MeshRigParts): Promise<MeshRig> {
   mkdirSync(join(folder, 'coordinator'))
   const coordinator = await startRigCoordinator(parts.host, join(folder, 'coordinator'))
   const { api } = coordinator.person
-  const { id: cluster } = (await api.clusters.create({ name: 'rig', ...parts.definition })).value
+  const client = await openTestClient(api)
+  const saved = (await api.clusters.create({ name: 'rig', ...parts.definition })).value
+  const unsigned = await findUnsignedVersion(client, saved, {})
+  if (unsigned !== undefined) await signVersion(client, unsigned, { now: Date.now() })
+  const { id: cluster } = saved
+  // Each machine is added to the signed definition, so concurrent calls would only retry.
+  const mutex = createMutex()
   const machines: RigMachine[] = []
   return {
     cluster,
@@ -50,7 +59,7 @@ export async function createMeshRig(parts: MeshRigParts): Promise<MeshRig> {
     machines,
     async addMachine(host, service, slot) {
       const input = { service, cloud: host.cloud, ...(slot === undefined ? {} : { slot }) }
-      const authorized = await api.clusters.authorize(cluster, input)
+      const authorized = await mutex(() => authorizeMachine(client, saved, input, { now: Date.now() }))
       const { section } = authorized
       const seat = { service, cloud: host.cloud, slot: authorized.slot, generation: authorized.generation }
       const agent = parts.agent === undefined ? {} : { agent: parts.agent }

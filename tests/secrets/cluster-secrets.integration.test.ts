@@ -1,14 +1,14 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { clusterSecret } from '@muster/clusters/deploy/cluster-secrets.ts'
-import { packBundle } from '@muster/clusters/deploy/context-bundle.ts'
-import { draftDeployment, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { draftDeployment, packDraft, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { sealText } from '@muster/contexts/context/seal.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { expect, test } from 'vitest'
 import { createCloudHere } from '../clouds/cloud-agent.ts'
+import { openTestClient } from '../owner.ts'
 import { signUp } from '../running/account.ts'
 import { startCoordinator } from '../running/coordinator.ts'
 import { until } from '../until.ts'
@@ -40,10 +40,11 @@ test('tokens, keys, contexts and secrets of a deployed cluster are only where th
 
   const service = { name: 'worker', kind: 'scalable', min: 2, max: 2, context: 'worker' } as const
   const definition = { services: [service], clouds: [{ name: 'here' }] }
-  const draft = await draftDeployment(api, { name: 'farm', definition }, { ...options, now: systemClock.now() })
-  const pack = { previous: undefined, open: async () => CONTEXT, random: systemRandom, ...options }
-  const contents = await packBundle(api, { definition: draft.definition, ...pack })
-  await startDeployment(api, draft, { contents, clients: [] }, options)
+  const client = await openTestClient(api)
+  const call = { ...options, now: systemClock.now() }
+  const draft = await draftDeployment(client, { name: 'farm', definition }, call)
+  const contents = await packDraft(client, draft, { open: async () => CONTEXT, random: systemRandom, ...options })
+  await startDeployment(client, draft, { contents }, call)
   const pool = clusterSecret(new Secret(contents.seed), 'pool').reveal()
   const isConfigured = (root: string) => readIfThere(join(root, 'etc/cernvm/environment.conf')).includes(pool)
   const areConfigured = () => (cloud.roots().length === 2 && cloud.roots().every(isConfigured)) || undefined

@@ -9,6 +9,7 @@ import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { Type } from 'typebox'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { withFileLock } from '../files/file-lock.ts'
 import { readPrivateFile, writePrivateFile } from '../files/private-file.ts'
 
 /** This CLI's signing keys, by coordinator and account. Machines accept the orders that they sign. */
@@ -20,8 +21,15 @@ const REMEDY = 'Restore the file from a backup. Or delete it and approve this CL
 
 /** Opens this CLI as a client of the account and syncs the keyring with the account's other clients. */
 export async function openOwnerClient(deps: CliDeps, api: ApiClient): Promise<OwnerClient> {
+  const client = await openReadingClient(deps, api)
+  await client.synchronize(deps.signal)
+  return client
+}
+
+/** Opens this CLI's keys to verify what it reads. Unlike `openOwnerClient`, it changes nothing at the coordinator. */
+export async function openReadingClient(deps: CliDeps, api: ApiClient): Promise<OwnerClient> {
   const { account } = await api.accounts.session({ signal: deps.signal })
-  const client = await openClient({
+  return await openClient({
     api,
     accountId: account.id,
     name: `muster on ${deps.environment.hostname}`.replaceAll(/[@/]/g, ' ').slice(0, 100),
@@ -29,8 +37,6 @@ export async function openOwnerClient(deps: CliDeps, api: ApiClient): Promise<Ow
     random: deps.random,
     now: () => isoTime(deps.clock.now()),
   })
-  await client.synchronize(deps.signal)
-  return client
 }
 
 /** Whether this client is in the account's keyring, and so trusted by machines and cloud agents. */
@@ -75,6 +81,7 @@ function readKeys(configFolder: string) {
 
 function createStore(configFolder: string, entry: string): ClientStore {
   return {
+    withLock: (work) => withFileLock(join(configFolder, KEYS_FILE), work),
     load: async () => (await readKeys(configFolder))?.clients[entry],
     async save(record) {
       const stored = (await readKeys(configFolder)) ?? { version: 1, clients: {} }

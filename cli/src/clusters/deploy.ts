@@ -1,11 +1,15 @@
-import { type BundleContents, openBundle, packBundle } from '@muster/clusters/deploy/context-bundle.ts'
-import { type DeploymentDraft, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
+import type { BundleContents } from '@muster/clusters/deploy/context-bundle.ts'
+import {
+  type DeploymentDraft,
+  packDraft,
+  requireAcceptedAgents,
+  startDeployment,
+} from '@muster/clusters/deploy/deploy-cluster.ts'
 import { recordFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import type { ContextNotice } from '@muster/protocol/wire/contexts/market.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import { APPROVE_CLIENT_HINT, isKnownClient } from '../auth/owner-client.ts'
 import { CliError, isAbort } from '../cli-error.ts'
 import { plainText } from '../contexts/stored-context.ts'
 import type { CliDeps } from '../deps.ts'
@@ -16,8 +20,12 @@ import { coordinatorSource, readLog, waitUntilReady } from './watch-deployment.t
 /** Options for `deploy`. */
 export interface DeployOptions {
   readonly passphraseFile?: string | undefined
-  /** Generate new cluster secrets instead of decrypting the existing ones. */
+  /** Generate new cluster secrets instead of keeping the existing ones. */
   readonly newSecrets?: boolean | undefined
+  /** Accept context versions whose text has changed. */
+  readonly force?: boolean | undefined
+  /** The clouds whose changed agents are accepted. */
+  readonly acceptedAgents?: readonly string[] | undefined
   /** Reuse the existing context bundle instead of sealing a new one. */
   readonly keepsBundle?: boolean
   /** The definition that the file was copied from, as `OWNER/NAME@VERSION`. */
@@ -30,11 +38,7 @@ export interface DeployOptions {
   readonly isWaiting: boolean
 }
 
-/**
- * Confirms a draft, starts the deployment and shows its progress.
- *
- * @param client - must be opened before drafting, because registering an account's first client changes its deployments
- */
+/** Confirms a draft, signs and starts the deployment, and shows its progress. */
 export async function deploy(
   deps: CliDeps,
   client: OwnerClient,
@@ -43,20 +47,17 @@ export async function deploy(
 ): Promise<ExitCode> {
   const { terminal, signal } = deps
   const { api } = client
+  const { acceptedAgents } = options
+  requireAcceptedAgents(draft, acceptedAgents)
   const contents = options.keepsBundle === true ? undefined : await packContents(deps, client, draft, options)
   if (options.prompt !== undefined && !(await terminal.confirm(options.prompt, signal))) {
     throw new CliError('declined', 'Nothing was changed')
   }
   const known = draft.existingCluster === undefined ? [] : await readLog(deps, api, draft.existingCluster.id, 0)
-  const clients = client.keyring().clients.map(({ sealing }) => sealing)
-  const { cluster, deployment } = await startDeployment(api, draft, { contents, clients }, { signal })
+  const call = { signal, now: deps.clock.now() }
+  const { cluster, deployment } = await startDeployment(client, draft, { contents, acceptedAgents }, call)
   await rememberAgents(deps, api.baseUrl, cluster)
   await recordFileOrigin(api, cluster.id, options.origin, { signal })
-  if (!isKnownClient(client)) {
-    terminal.note(
-      `Your cloud agents do not trust this CLI yet, so --via will not work during a coordinator outage. ${APPROVE_CLIENT_HINT}`,
-    )
-  }
   const result = { cluster, revision: deployment.revision, ...draftJson(draft), notices: options.notices }
   if (!options.isWaiting) {
     terminal.print(`Deploying ${cluster.name}. Check progress with "muster cluster show ${cluster.name}".`)
@@ -80,15 +81,13 @@ function formatResumeHint(name: string): string {
 
 async function packContents(
   deps: CliDeps,
-  { api, party }: OwnerClient,
-  { definition, deployment }: DeploymentDraft,
-  { passphraseFile, newSecrets }: DeployOptions,
+  client: OwnerClient,
+  draft: DeploymentDraft,
+  { passphraseFile, newSecrets: hasNewSecrets, force }: DeployOptions,
 ): Promise<BundleContents> {
-  const sealed = newSecrets === true ? undefined : deployment?.bundle
-  const previous = sealed === undefined ? undefined : await openBundle(party.identity, sealed)
-  return await packBundle(api, {
-    definition,
-    previous,
+  return await packDraft(client, draft, {
+    hasNewSecrets,
+    force,
     random: deps.random,
     signal: deps.signal,
     open: (version) => {

@@ -1,5 +1,6 @@
 import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
 import type { DefinitionDifference } from '@muster/clusters/definition/compare-definitions.ts'
+import { formatAgentChange } from '@muster/clusters/deploy/agent-pins.ts'
 import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
 import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deployment-steps.ts'
 import { formatQuota, formatSpot } from '@muster/clusters/planning/format-catalog.ts'
@@ -80,8 +81,21 @@ export function changeText(
   return ['', ...stepLines(terminal, steps), ...definition].join('\n')
 }
 
+/** Warns about what the coordinator has returned that differs from what was signed or pinned. */
+export function warnAboutDraft(terminal: Terminal, { current, agentChanges }: DeploymentDraft): void {
+  if (current?.problem !== undefined)
+    terminal.warn(`${printable(current.problem.message)}. This deployment replaces it.`)
+  for (const change of agentChanges) terminal.warn(formatAgentChange(change))
+}
+
 /** Converts a draft for `--json`. */
-export function draftJson({ name, definition, plan, steps }: DeploymentDraft): Readonly<Record<string, unknown>> {
+export function draftJson({
+  name,
+  definition,
+  plan,
+  steps,
+  agentChanges,
+}: DeploymentDraft): Readonly<Record<string, unknown>> {
   const machines = plan.machines.map(({ flavor, image, ...one }: PlannedMachines) => ({
     ...one,
     flavor: flavor?.name,
@@ -90,5 +104,5 @@ export function draftJson({ name, definition, plan, steps }: DeploymentDraft): R
     spotPrice: flavor?.spotPrice,
   }))
   const { machines: _planned, ...rest } = plan
-  return { name, isPossible: plan.missing.length === 0, machines, steps, ...rest, definition }
+  return { name, isPossible: plan.missing.length === 0, machines, steps, agentChanges, ...rest, definition }
 }

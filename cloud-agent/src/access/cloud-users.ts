@@ -8,7 +8,7 @@ import { reportedUntil } from '../lifecycle/costs.ts'
 import { type ClusterUser, NO_LIMIT } from '../lifecycle/limits.ts'
 import { usageOf, ZERO_USAGE } from '../lifecycle/usage.ts'
 
-/** The owner of a cluster, as signed by the coordinator: account ID and login name. */
+/** The owner of a cluster, whose client signed it. The login and the groups are as the coordinator reports them. */
 export interface ClusterOwner {
   readonly owner: string
   readonly login: string

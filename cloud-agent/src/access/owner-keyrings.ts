@@ -7,28 +7,21 @@ import { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import { MAX_AGENT_CLUSTERS, type SeenKeyring } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
-import type { Deployment } from '../deployments/open-deployment.ts'
 import type { Journal } from '../journal/journal.ts'
 
 /**
- * The clients (browsers and CLIs) that may send orders to this agent. There is one keyring for the cloud's owner and
+ * The clients (browsers and CLIs) whose deployments and orders this agent accepts. There is one keyring for the cloud's owner and
  * one for each account with clusters here.
  */
 export interface OwnerKeyrings {
   /** An account's keyring, or undefined until one of its deployments has included one. */
   of(account: string): Keyring | undefined
-  /**
-   * The highest keyring version received for each account, trusted or not. The cloud's owner is always included; other
-   * accounts only once they have a trusted keyring.
-   */
-  latestVersionsOf(accounts: Iterable<string>): SeenKeyring[]
+  /** The highest keyring version received for each account, trusted or not. The cloud's owner is always included. */
+  latestVersions(): SeenKeyring[]
   /** Whether any keyring contains this client. */
   knows(signingKey: string): boolean
-  /**
-   * Imports the keyring from a deployment, if it has one. An account's first keyring is trusted on first use; later
-   * versions must be signed by a known client.
-   */
-  importFrom(deployment: Pick<Deployment, 'owner' | 'keyring'> | undefined): void
+  /** Stores a keyring that the caller has verified, unless the stored one is at least as new. */
+  advance(keyring: Keyring): void
   /**
    * Imports newer keyring versions for any account, oldest first. The cloud owner's first keyring is trusted on first
    * use.
@@ -40,7 +33,7 @@ export interface OwnerKeyrings {
    */
   adopt(keyring: Keyring): void
   /**
-   * Deletes the keyrings of accounts that have had no cluster here for a long time.
+   * Limits the number of keyrings of accounts that have no cluster here. The longest unused ones are deleted.
    *
    * @param owners - accounts that currently have a cluster
    */
@@ -56,15 +49,11 @@ const StoredKeyring = Type.Object({
 type StoredKeyring = Type.Static<typeof StoredKeyring>
 
 const KEY_PREFIX = 'keyring '
-/** Legacy journal key, from when the agent stored only one keyring. */
-const LEGACY_JOURNAL_KEY = 'keyring'
 
 /**
- * How long a keyring is retained after its account's last cluster is removed. This stops the coordinator from
- * substituting its own clients when the account deploys again. Afterwards the keyring is trusted on first use again,
- * because the coordinator may no longer have the intermediate versions.
+ * A keyring is retained after its account's last cluster is removed. This stops the coordinator from substituting its
+ * own clients when the account deploys again.
  */
-const RETENTION_MS = 30 * 86_400_000
 const MAX_UNUSED_KEYRINGS = 200
 
 /** Loads the keyrings from the journal. @param cloudOwner - returns the account ID of the cloud's owner */
@@ -91,23 +80,18 @@ export function openOwnerKeyrings(
   }
   return {
     of: (account) => stored.get(account)?.keyring,
-    latestVersionsOf(accounts) {
-      const existing = [...new Set([cloudOwner(), ...accounts])].flatMap((account) => {
-        const version = stored.get(account)?.keyring.version ?? (account === cloudOwner() ? 0 : undefined)
-        return version === undefined
-          ? []
-          : [{ account, version: Math.max(version, receivedVersions.get(account) ?? 0) }]
-      })
-      return existing.slice(0, MAX_AGENT_CLUSTERS)
+    latestVersions() {
+      const used = [...stored.values()].toSorted((left, right) => (left.unusedSince ?? 0) - (right.unusedSince ?? 0))
+      const accounts = new Set([cloudOwner(), ...used.map(({ keyring }) => keyring.accountId)])
+      return [...accounts].slice(0, MAX_AGENT_CLUSTERS).map((account) => ({
+        account,
+        version: Math.max(stored.get(account)?.keyring.version ?? 0, receivedVersions.get(account) ?? 0),
+      }))
     },
     knows: (signingKey) => [...stored.values()].some(({ keyring }) => knowsClient(keyring, signingKey)),
-    importFrom({ owner, keyring: statement } = { owner: '', keyring: undefined }) {
-      const first = statement === undefined ? undefined : readKeyring(statement)
-      if (statement === undefined || first?.accountId !== owner) return
-      const existing = stored.get(owner)
-      // If intermediate versions are missing, the coordinator supplies them later.
-      if (existing === undefined) save({ keyring: first })
-      else applyUpdates(existing, [statement])
+    advance(keyring) {
+      const existing = stored.get(keyring.accountId)
+      if (existing === undefined || keyring.version > existing.keyring.version) save({ keyring })
     },
     apply(statements) {
       const decoded = statements.flatMap((statement) => {
@@ -143,19 +127,12 @@ export function openOwnerKeyrings(
       const unused = [...stored.values()]
         .filter(({ unusedSince }) => unusedSince !== undefined)
         .toSorted((left, right) => (right.unusedSince ?? 0) - (left.unusedSince ?? 0))
-      const isExpired = ({ unusedSince = 0 }: StoredKeyring, index: number) =>
-        index >= MAX_UNUSED_KEYRINGS || now - unusedSince > RETENTION_MS
-      for (const { keyring } of unused.filter(isExpired)) forget(keyring.accountId)
+      for (const { keyring } of unused.slice(MAX_UNUSED_KEYRINGS)) forget(keyring.accountId)
     },
   }
 }
 
-function readStoredKeyrings(journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>) {
-  const legacyKeyring = decodeJson(Keyring, JSON.stringify(journal.getEntry(LEGACY_JOURNAL_KEY) ?? null))
-  if (legacyKeyring !== undefined) {
-    journal.setEntry(KEY_PREFIX + legacyKeyring.accountId, { keyring: legacyKeyring })
-    journal.deleteEntry(LEGACY_JOURNAL_KEY)
-  }
+function readStoredKeyrings(journal: Pick<Journal, 'getEntry' | 'entryKeys'>) {
   const stored = journal.entryKeys(KEY_PREFIX).flatMap((name) => {
     const item = decodeJson(StoredKeyring, JSON.stringify(journal.getEntry(name) ?? null))
     return item === undefined ? [] : [[item.keyring.accountId, item] as const]

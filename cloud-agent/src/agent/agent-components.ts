@@ -29,7 +29,6 @@ import { buildClusterReport } from '../coordinator-sync/agent-status.ts'
 import { createFirstSeen, type FirstSeen } from '../coordinator-sync/first-seen.ts'
 import { type Deployments, openDeployments } from '../deployments/deployments.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
-import type { Recipient } from '../deployments/open-deployment.ts'
 import type { AgentKeys } from '../enrollment/agent-keys.ts'
 import { agentTagOf, type Enrollment } from '../enrollment/enrollment.ts'
 import { type EventLog, openEventLog } from '../events/event-log.ts'
@@ -137,11 +136,11 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const scaling = openScalingTargets(journal)
   const deployments: Deployments = await openDeployments({
     journal,
-    recipient: recipientOf(deps),
+    recipient: { self: deps.keys.identity.peer, sealingSecret: deps.keys.sealingSecret },
+    keyrings,
     users,
     log,
     onChange(cluster) {
-      keyrings.importFrom(deployments.all().get(cluster))
       const isDeployed = deployments.all().has(cluster)
       if (isDeployed) scaling.retryNow(cluster)
       else scaling.forget(cluster)
@@ -149,8 +148,6 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
       changeNotifier.notify()
     },
   })
-  // Saving the keyrings may have failed when these deployments arrived, for example on a full disk.
-  for (const deployment of deployments.all().values()) keyrings.importFrom(deployment)
   const base = { changeNotifier, instanceCache, events, launchPolicy, users, owner, agentTag, coordinator }
   const notices = openContextNotices(journal)
   const shared = { ...base, deployments, keyrings, signedUsers, scaling, notices, deploymentRejections: new Map() }
@@ -300,13 +297,8 @@ function openAssignments(
   })
 }
 
-function recipientOf({ enrollment, keys }: AgentDeps): Recipient {
-  const { identity, sealingSecret } = keys
-  return { coordinator: enrollment.agent.coordinator, self: identity.peer, sealingSecret }
-}
-
 function openOrderHandler(deps: AgentDeps, components: Omit<AgentComponents, 'orderHandler'>): OrderHandler {
-  const { clock, keys, enrollment } = deps
+  const { clock, keys } = deps
   const now = () => clock.now()
   const sources = {
     ...components,
@@ -320,7 +312,6 @@ function openOrderHandler(deps: AgentDeps, components: Omit<AgentComponents, 'or
     peerReports: new Map(),
     state: components.reconciler.state,
     self: keys.identity.peer,
-    coordinator: enrollment.agent.coordinator,
     costsOf(cluster) {
       const state = components.reconciler.state()
       return clusterCosts(state, cluster, recordsOf(state, cluster), now())

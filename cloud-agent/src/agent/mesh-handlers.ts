@@ -30,7 +30,7 @@ export function openClusterNodes(
   >,
   getComponents: () => AgentComponents,
 ): ClusterNodes {
-  const { keys, enrollment } = deps
+  const { keys } = deps
   const { changeNotifier, deployments, reconciler, assignments, coordinator } = components
   const backups = createBackupHandler({
     ...deps,
@@ -41,12 +41,11 @@ export function openClusterNodes(
   const guestOf = (cluster: string) => guestAccountOf(getComponents().launchPolicy.limits().userOf(cluster))
   const mayScale = createGuestRateLimit(deps.clock, GUEST_SCALE_REQUESTS, guestOf)
   const { announce } = deps.settings
-  const relays = createCoordinatorRelay(coordinator, { peer: enrollment.agent.coordinator, announce })
+  const relays = createCoordinatorRelay(coordinator, announce)
   return createClusterNodes({
     ...deps,
     identity: keys.identity,
     seed: keys.seed,
-    coordinator: enrollment.agent.coordinator,
     coordinatorAddresses: coordinator.addresses,
     relays,
     async openHost() {

@@ -17,7 +17,7 @@ const QUOTA_CHANGING_PHASES: ReadonlySet<Phase> = new Set(['booting', 'gone'])
  * @param getComponents - must not be called until all components exist
  */
 export function createReconcilerHooks(
-  { clock, log, enrollment }: AgentDeps,
+  { clock, log }: AgentDeps,
   {
     changeNotifier,
     instanceCache,
@@ -56,7 +56,6 @@ export function createReconcilerHooks(
       const node = clusterNodes.nodeOf(record.cluster)
       const endpoint = node && {
         node,
-        coordinator: enrollment.agent.coordinator,
         addresses: clusterNodes.addresses(),
         maxUserDataBytes: instanceCache.cloud.traits.maxUserDataBytes,
       }

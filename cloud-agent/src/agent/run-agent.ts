@@ -100,6 +100,8 @@ function createSyncServices(
   const now = () => clock.now()
   const runId = encodeBase64url(deps.random.bytes(RUN_ID_BYTES))
   const updateDuplicateAlarm = createDuplicateAlarmUpdater(runId, deps, components)
+  /** The cluster whose deployment the coordinator has requested. */
+  let missing: string | undefined
   const sources = {
     ...components,
     driver: settings.driver.name,
@@ -107,6 +109,7 @@ function createSyncServices(
     defaultImage: settings.defaultImage,
     guestImages: settings.guestImages,
     deployments: deployments.all,
+    upload: () => (missing === undefined ? undefined : deployments.rawRequestOf(missing)),
     rejectionReasonOf: (cluster: string) => deploymentRejections.get(cluster),
     now,
   }
@@ -119,6 +122,7 @@ function createSyncServices(
     status: () => collectStatus(sources),
     changeNotifier,
     async apply(response, signal) {
+      missing = response.missing
       consoleRequests.apply(response.consoleRequests ?? [])
       await coordinator.refresh(signal)
       launchPolicy.setEnabled(response.isEnabled)
@@ -133,6 +137,7 @@ function createSyncServices(
     onConnectionChange(isConnected) {
       if (connection.isConnected === isConnected) return
       connection.isConnected = isConnected
+      if (!isConnected) coordinator.invalidate()
       changeNotifier.notify()
     },
   })

@@ -1,5 +1,5 @@
-import { type CloudReport, type ClusterReport, MAX_AMENDMENTS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
-import { MAX_FAILOVERS } from '@muster/protocol/wire/clusters/deployments.ts'
+import { type CloudReport, type ClusterReport, failoverKeyOf } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { type CloudCondition, MAX_CONDITIONS } from '@muster/protocol/wire/clusters/status.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
@@ -13,6 +13,7 @@ import type { CatalogPoller } from '../catalog/catalog-poller.ts'
 import { toWireCatalog } from '../catalog/wire-catalog.ts'
 import type { InstanceCache } from '../cloud/instance-cache.ts'
 import { PROGRAM } from '../config/agent-version.ts'
+import { amendmentNumberOf } from '../deployments/effective-deployment.ts'
 import { type Deployment, isAutoscaled } from '../deployments/open-deployment.ts'
 import type { EventLog } from '../events/event-log.ts'
 import { clusterCosts, reportedUntil } from '../lifecycle/costs.ts'
@@ -48,11 +49,13 @@ export interface StatusSources {
   readonly firstSeen: FirstSeen
   readonly catalogPoller: Pick<CatalogPoller, 'current' | 'problem'>
   readonly events: Pick<EventLog, 'pending'>
-  readonly keyrings: Pick<OwnerKeyrings, 'latestVersionsOf'>
+  readonly keyrings: Pick<OwnerKeyrings, 'latestVersions'>
   readonly signedUsers: Pick<SignedUsers, 'latestVersion' | 'version'> | undefined
   readonly owner: Pick<CloudOwner, 'id'>
   readonly scaling: Pick<ScalingTargets, 'of' | 'workers'>
   deployments(): ReadonlyMap<string, Deployment>
+  /** The deployment that the coordinator has requested, if any. */
+  upload(): DeploymentRequest | undefined
   /** Why the cluster's latest deployment was rejected, if it was. */
   rejectionReasonOf(cluster: string): string | undefined
   /** Whether the owner has enabled launches in this cloud, and the owner's limits. */
@@ -105,12 +108,17 @@ export function collectStatus(sources: StatusSources): AgentStatus {
     ),
     events: [...sources.events.pending()],
     isEnabled: sources.launchPolicy.isEnabled(),
-    received: deployments.map(({ cluster, revision }) => ({ cluster, revision })),
-    amendments: deployments.flatMap(({ amendment }) => amendment?.signed ?? []).slice(0, MAX_AMENDMENTS),
-    failovers: deployments
-      .flatMap(({ cluster, failovers }) => failovers.map((failover) => ({ cluster, failover })))
-      .slice(0, MAX_FAILOVERS),
-    keyrings: sources.keyrings.latestVersionsOf(deployments.map(({ owner }) => owner)),
+    received: deployments.map((deployment) => ({
+      cluster: deployment.cluster,
+      revision: deployment.revision,
+      digest: deployment.digest,
+      amendment: amendmentNumberOf(deployment),
+      failovers: deployment.failovers.map(failoverKeyOf),
+    })),
+    upload: sources.upload(),
+    amendments: deployments.flatMap(({ amendment }) => amendment?.signed ?? []),
+    failovers: deployments.flatMap(({ cluster, failovers }) => failovers.map((failover) => ({ cluster, failover }))),
+    keyrings: sources.keyrings.latestVersions(),
     ...(sources.signedUsers === undefined
       ? {}
       : { access: sources.signedUsers.latestVersion(), owner: sources.owner.id() }),
@@ -205,6 +213,7 @@ export function buildClusterReport(
   const report = {
     ...(conditions.length === 0 ? {} : { conditions }),
     ...clusterReport({ cluster, revision }, records, inputs),
+    ...(deployment.isTerminating ? { isEnding: true } : {}),
     use: clusterUsage(deployment, records, latestTargets, sources.now()),
     ...withoutUndefined({ needed, phase }),
   }

@@ -1,16 +1,19 @@
 import {
   type AgentExchange,
   type ClusterReport,
+  MAX_AMENDMENTS,
   MAX_REPORTED_DAYS,
 } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ClusterDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import { MAX_FAILOVERS } from '@muster/protocol/wire/clusters/deployments.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 
 /** The agent's full status, whether or not it has changed. */
-export interface AgentStatus extends Omit<AgentExchange, 'catalog' | 'isEnabled' | 'waitMs'> {
+export interface AgentStatus extends Omit<AgentExchange, 'catalog' | 'upload' | 'isEnabled' | 'waitMs'> {
   /** Whether launches are enabled, as last received from the coordinator. */
   readonly isEnabled: boolean
   readonly catalog: AgentExchange['catalog'] | undefined
+  readonly upload?: AgentExchange['upload'] | undefined
 }
 
 /** The status that the coordinator has acknowledged, as JSON strings for comparison. */
@@ -20,8 +23,10 @@ export interface AcknowledgedStatus {
   readonly clusters: ReadonlyMap<string, string>
   /** Daily costs, keyed by cluster ID and day, separated by a space. */
   readonly costs: ReadonlyMap<string, string>
-  /** Amendments and failovers. */
-  readonly changes: string
+  /** The signatures of amendments and failovers. */
+  readonly changes: ReadonlySet<string>
+  /** The last signed deployment that was uploaded. */
+  readonly upload: string
 }
 
 /** The baseline at startup and after a failed request. It causes the full status to be sent. */
@@ -30,7 +35,8 @@ export const NOTHING_ACKNOWLEDGED: AcknowledgedStatus = {
   catalog: '',
   clusters: new Map(),
   costs: new Map(),
-  changes: '',
+  changes: new Set(),
+  upload: '',
 }
 
 /** The next request, containing only what the coordinator has not acknowledged. */
@@ -50,13 +56,22 @@ const MAX_REPORT_CHARS = 1_500_000
 
 /** Diffs the current status against the acknowledged one. Reports that do not fit are left for the next request. */
 export function nextExchange(status: AgentStatus, acknowledged: AcknowledgedStatus): NextExchange {
-  const { report, catalog, events, received, isEnabled, keyrings = [], amendments = [], failovers = [] } = status
+  const { report, catalog, events, received, isEnabled, keyrings = [], upload } = status
+  if (upload !== undefined && upload.deployment !== acknowledged.upload) {
+    // The coordinator has dropped all it received about this cluster, so everything is sent again afterwards.
+    const access = withoutUndefined({ access: status.access, owner: status.owner })
+    return {
+      body: { report, clusters: [], events: [], received, isEnabled, keyrings, upload, ...access },
+      hasChanged: true,
+      acknowledged: { ...NOTHING_ACKNOWLEDGED, catalog: acknowledged.catalog, upload: upload.deployment },
+    }
+  }
   const reportJson = JSON.stringify(report)
   const catalogJson = catalog === undefined ? acknowledged.catalog : JSON.stringify(catalog)
   const { clusters, baseline } = changedReports(status.clusters, acknowledged.clusters)
   const costs = changedDays(status.costs ?? [], acknowledged.costs)
-  const changes = [...amendments, ...failovers.map(({ failover }) => failover.signature)].join(' ')
-  const hasNewAmendmentsOrFailovers = changes !== '' && changes !== acknowledged.changes
+  const { amendments, failovers, changes } = newChanges(status, acknowledged.changes)
+  const hasNewAmendmentsOrFailovers = amendments.length + failovers.length > 0
   const hasNewCatalog = catalog !== undefined && catalogJson !== acknowledged.catalog
   return {
     body: {
@@ -76,8 +91,24 @@ export function nextExchange(status: AgentStatus, acknowledged: AcknowledgedStat
       hasNewAmendmentsOrFailovers ||
       [clusters, costs.days, events].some(({ length }) => length > 0) ||
       reportJson !== acknowledged.report,
-    acknowledged: { report: reportJson, catalog: catalogJson, clusters: baseline, costs: costs.baseline, changes },
+    acknowledged: {
+      ...acknowledged,
+      report: reportJson,
+      catalog: catalogJson,
+      clusters: baseline,
+      costs: costs.baseline,
+      changes,
+    },
   }
+}
+
+/** Returns the unacknowledged amendments and failovers that fit, and the baseline after they are acknowledged. */
+function newChanges({ amendments: all = [], failovers: moves = [] }: AgentStatus, acknowledged: ReadonlySet<string>) {
+  const amendments = all.filter((signed) => !acknowledged.has(signed)).slice(0, MAX_AMENDMENTS)
+  const failovers = moves.filter(({ failover }) => !acknowledged.has(failover.signature)).slice(0, MAX_FAILOVERS)
+  const signaturesOf = (some: typeof moves) => some.map(({ failover }) => failover.signature)
+  const known = [...all, ...signaturesOf(moves)].filter((signature) => acknowledged.has(signature))
+  return { amendments, failovers, changes: new Set([...known, ...amendments, ...signaturesOf(failovers)]) }
 }
 
 /** Returns the changed reports that fit (at least one), and the baseline after they are acknowledged. */

@@ -1,70 +1,71 @@
 import { isSelfScaling } from '@muster/clusters/definition/scalable-services.ts'
+import {
+  type VerifiedAmendment,
+  verifyBundle,
+  verifyDeployment,
+  verifyDocument,
+} from '@muster/clusters/revisions/verify-revision.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
-import type { PeerId } from '@muster/mesh/mesh.ts'
-import { verifyDefinition } from '@muster/mesh/trust/definition.ts'
-import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { openSealed } from '@muster/protocol/orders/sealed.ts'
+import { type SignedDefinition, verifyDefinition } from '@muster/protocol/orders/signed-definition.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
-import { ClusterDefinition, type ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import {
   ContextBundle,
   type DeployedMachines,
-  type DeploymentRequest,
+  type DesiredState,
   type DrainedMachines,
   type Failover,
+  type MachineRestarts,
+  type MachineSlots,
 } from '@muster/protocol/wire/clusters/deployments.ts'
-import type { VerifiedAmendment } from './amendment.ts'
+import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { DeploymentError } from './deployment-error.ts'
 
-/** The expected signer and recipient of a deployment. */
+/** The keys of the agent that opens a deployment. */
 export interface Recipient {
-  readonly coordinator: PeerId
-  readonly self: PeerId
+  /** This agent's peer ID. */
+  readonly self: string
   /** This agent's age secret key (`AGE-SECRET-KEY-…`). */
   readonly sealingSecret: Secret
 }
+
+/** The value of `Deployment.cloud` if the definition has never listed this agent. */
+export const NO_CLOUD = 'removed'
 
 /** A verified deployment: what one cluster should run in each of its clouds. */
 export interface Deployment {
   readonly cluster: string
   readonly name: string
-  /** ID of the account that owns the cluster. `login` is its name. */
+  /** ID of the account that owns the cluster. */
   readonly owner: string
+  /** The owner's name, and the owner's groups that this cloud is shared with, according to the coordinator. */
   readonly login: string
-  /** The owner's groups that the cluster's clouds are shared with. */
   readonly groups: readonly string[]
-  /** The owner's signed list of clients, if there is one. */
-  readonly keyring: string | undefined
+  /** Peer ID of the coordinator in the cluster's mesh. */
+  readonly coordinator: string
   readonly revision: number
-  /** Epoch milliseconds. */
+  /** Hash of the signed deployment. */
+  readonly digest: string
+  /** Epoch milliseconds, by the signer's clock. */
   readonly signedAt: number
-  /** Whether the cluster is terminating, so that all of its machines are deleted. */
+  /** Whether all of the cluster's machines in this cloud are to be deleted. */
   readonly isTerminating: boolean
   readonly definition: ClusterDefinition
   readonly definitionVersion: number
   /** Drain timeouts of services that were removed from the definition. Tracked by this agent and not signed. */
   readonly removedServices?: readonly { readonly name: string; readonly drainSeconds: number }[]
-  /** The signed definition, for the mesh. */
-  readonly signedDefinition: string
+  /** The signed definition, for the mesh. Undefined if it does not list this agent. */
+  readonly signedDefinition: string | undefined
   /** The full definition as JSON, which members fetch. */
   readonly document: string
   /** Name of this agent's cloud in the definition. */
   readonly cloud: string
   /** Desired machines per service, for all clouds. */
   readonly machines: readonly DeployedMachines[]
-  /**
-   * The cordoned machines, which keep running but take no new work. Some may no longer exist.
-   */
+  /** The cordoned machines, which keep running but take no new work. Some may no longer exist. */
   readonly drained: Readonly<DrainedMachines>
-  /** The stateful machines that the owner has confirmed are to be deleted with their data. */
-  readonly deleteData: readonly ClusterSlot[]
-  /** Whether the owner has confirmed that all data is deleted at `endsAt`. */
-  readonly deleteDataAtEnd: boolean
-  /** The machines that the owner keeps powered off. */
-  readonly stopped: readonly ClusterSlot[]
-  /** The owner's restart requests. A machine reboots once for each later `at`. */
-  readonly restarts: readonly (ClusterSlot & { readonly at: string })[]
   /** Whether the cluster is terminating because it is past its `endsAt`. Tracked by this agent and not signed. */
   readonly isExpired?: boolean
   /** Whether launches are paused. Running machines stay, and still scale down when idle. */
@@ -73,14 +74,19 @@ export interface Deployment {
   readonly evacuatingClouds: readonly string[]
   /** Name of the preferred cloud for new workers. */
   readonly preferredCloud?: string | undefined
-  /** The decrypted contexts. Undefined if the cluster has none or is terminating. */
+  /** The machines that the owner has stopped. */
+  readonly stopped: Readonly<MachineSlots>
+  /** The machines to restart, once for each distinct `at`. */
+  readonly restarts: Readonly<MachineRestarts>
+  /** The stateful machines whose disks the owner has agreed to destroy. */
+  readonly deleteData: Readonly<MachineSlots>
+  /** Whether `endsAt` may destroy the disks of stateful machines. */
+  readonly deleteDataAtEnd: boolean
+  /** The decrypted contexts. Undefined if the cluster is terminating. */
   readonly bundle: ContextBundle | undefined
-  /**
-   * The owner's latest change made with `--via`. It is already reflected in `machines`, `drained`, `isPaused`,
-   * `evacuatingClouds`, `preferredCloud` and `isTerminating`.
-   */
+  /** The owner's latest change made with `--via`. The fields above already reflect it. */
   readonly amendment: VerifiedAmendment | undefined
-  /** Failovers since the coordinator signed this revision. They are already reflected in `machines`. */
+  /** Failovers since this revision was signed. They are already reflected in `machines`. */
   readonly failovers: readonly Failover[]
 }
 
@@ -90,81 +96,98 @@ export function isAutoscaled({ definition }: Pick<Deployment, 'definition'>): bo
 }
 
 /**
- * Verifies a deployment, regardless of who delivered it, and decrypts its contexts.
+ * Verifies a deployment, regardless of who delivered it, and decrypts its contexts. A deployment whose definition does not
+ * list this agent means that its cloud was removed from the cluster, so it is terminating here.
  *
- * @throws {DeploymentError} {MeshError} - not signed by the coordinator; {OrderError} - not sealed to this agent
+ * @param signed - the request's definition, which the caller has verified against the owner's keyring
+ * @throws {DeploymentError} forged, sealed, incomplete; {OrderError} forged, unknown-client, protocol
  */
-export async function openDeployment(request: DeploymentRequest, recipient: Recipient): Promise<Deployment> {
-  const trust = { cluster: request.cluster, coordinator: recipient.coordinator }
-  const signed = await verifyDeployment(request.order, trust)
-  const definition = await verifyDefinition(request.definition, trust)
-  if (signed.revision !== request.revision) throw forged('its revision')
-  if (definition.version !== signed.definition) throw forged('its definition version')
-  if (digestText(request.document) !== definition.document) throw forged('its definition')
-  const document = decodeJson(ClusterDefinition, request.document)
-  if (document === undefined) throw forged('the format of its definition')
-  const cloud = definition.clouds.find(({ agents }) => agents.some(({ peer }) => peer === recipient.self))
-  if (cloud === undefined) throw new DeploymentError('not-ours', "The definition does not include this agent's cloud")
-  const bundle = signed.isEnding ? undefined : await openBundle(request, signed.bundle, recipient)
-  const missing = signed.isEnding ? undefined : missingContext(document, bundle)
+export async function openDeployment(
+  request: DeploymentRequest,
+  signed: SignedDefinition,
+  recipient: Recipient,
+): Promise<Deployment> {
+  const claims = verifyDeployment(signed, request.deployment)
+  if (claims.cluster !== request.cluster || claims.revision !== request.revision) {
+    throw new DeploymentError('forged', 'Its cluster or revision does not match what was signed')
+  }
+  const definition = verifyDocument(signed, request.document)
+  const cloud = signed.clouds.find(({ agents }) => agents.some(({ peer }) => peer === recipient.self))
+  const isEnding = claims.state.isEnding || cloud === undefined
+  const bundle = isEnding ? undefined : await openBundle(request.bundle, claims, recipient)
+  // Encryption does not show who a bundle came from. Without this check, anyone who may use this cloud could sign a
+  // deployment with someone else's bundle, and read its secrets on a machine.
+  if (bundle !== undefined) verifyDefinition(signed.token, { cluster: bundle.cluster, owner: bundle.owner })
+  const missing = bundle && missingContext(definition, bundle)
   if (missing !== undefined) throw new DeploymentError('incomplete', `The context ${missing} was not sent`)
   return {
-    cluster: request.cluster,
-    name: definition.name,
-    owner: signed.owner,
-    login: signed.login,
-    groups: signed.groups ?? [],
-    keyring: signed.keyring,
-    revision: signed.revision,
-    signedAt: signed.issuedAt,
-    isTerminating: signed.isEnding,
-    definition: document,
-    definitionVersion: definition.version,
-    signedDefinition: request.definition,
+    cluster: claims.cluster,
+    name: signed.name,
+    owner: signed.authority.keyring.accountId,
+    login: request.user?.login ?? '',
+    groups: request.user?.groups ?? [],
+    coordinator: signed.coordinator,
+    revision: claims.revision,
+    digest: digestText(request.deployment),
+    signedAt: Date.parse(claims.signedAt),
+    definition,
+    definitionVersion: signed.version,
+    signedDefinition: cloud && signed.token,
     document: request.document,
-    cloud: cloud.name,
-    machines: signed.machines,
-    drained: signed.drained ?? [],
-    deleteData: [],
-    deleteDataAtEnd: false,
-    stopped: [],
-    restarts: [],
-    isPaused: signed.isPaused ?? false,
-    evacuatingClouds: signed.leaving ?? [],
-    preferredCloud: signed.destination,
+    cloud: cloud?.name ?? NO_CLOUD,
+    ...fieldsOf({ ...claims.state, isEnding }),
     bundle,
     amendment: undefined,
     failovers: [],
   }
 }
 
+/** Converts a desired state to the fields of a `Deployment`. */
+export function fieldsOf(state: DesiredState) {
+  const { machines, drained, isPaused, stopped = [], restarts = [], deleteData = [], deleteDataAtEnd = false } = state
+  const course = { evacuatingClouds: state.leaving, preferredCloud: state.destination }
+  const requests = { stopped, restarts, deleteData, deleteDataAtEnd }
+  return {
+    isTerminating: state.isEnding,
+    machines,
+    drained,
+    isPaused,
+    ...course,
+    ...requests,
+  } satisfies Partial<Deployment>
+}
+
+/** The inverse of `fieldsOf`. */
+export function stateOf(deployment: Deployment): DesiredState {
+  const { isTerminating, isPaused, preferredCloud, deleteDataAtEnd } = deployment
+  return {
+    isEnding: isTerminating,
+    machines: [...deployment.machines],
+    drained: [...deployment.drained],
+    isPaused,
+    leaving: [...deployment.evacuatingClouds],
+    ...(preferredCloud === undefined ? {} : { destination: preferredCloud }),
+    stopped: [...deployment.stopped],
+    restarts: [...deployment.restarts],
+    deleteData: [...deployment.deleteData],
+    deleteDataAtEnd,
+  }
+}
+
 async function openBundle(
-  { cluster, bundle: sealed }: DeploymentRequest,
-  digest: string | undefined,
+  sealed: string | undefined,
+  claims: { readonly bundle: string },
   { sealingSecret }: Recipient,
-): Promise<ContextBundle | undefined> {
-  if (digest === undefined) return undefined
+): Promise<ContextBundle> {
   if (sealed === undefined) throw new DeploymentError('incomplete', 'The contexts were not sent')
-  if (digestText(sealed) !== digest) throw forged('its context bundle')
-  const bundle = decodeJson(ContextBundle, await openSealed(sealingSecret, sealed))
-  if (bundle === undefined)
+  const bundle = decodeJson(ContextBundle, await openSealed(sealingSecret, verifyBundle(claims, sealed)))
+  if (bundle === undefined) {
     throw new DeploymentError('sealed', 'The contexts are in a format that this version does not support')
-  // Encryption does not authenticate the sender, so the bundle could belong to a different cluster.
-  if (bundle.cluster !== cluster) throw forged('the cluster ID in its contexts')
+  }
   return bundle
 }
 
-function missingContext({ services }: ClusterDefinition, bundle: ContextBundle | undefined): string | undefined {
-  const sent = new Set(bundle?.contexts.map(({ reference }) => reference))
+function missingContext({ services }: ClusterDefinition, bundle: ContextBundle): string | undefined {
+  const sent = new Set(bundle.contexts.map(({ reference }) => reference))
   return services.map(({ context }) => context).find((context) => context !== undefined && !sent.has(context))
-}
-
-function forged(part: string): DeploymentError {
-  return new DeploymentError(
-    'forged',
-    `The deployment was modified in transit: ${part} does not match what was signed`,
-    {
-      hint: 'Check for a proxy between this agent and the coordinator.',
-    },
-  )
 }

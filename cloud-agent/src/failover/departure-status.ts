@@ -1,6 +1,6 @@
 import type { PeerRequest, PeerResponse } from '@muster/protocol/wire/clusters/peer-agents.ts'
-import { amendmentNumberOf } from '../deployments/amendment.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
+import { amendmentNumberOf } from '../deployments/effective-deployment.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import { type AgentState, recordsOf } from '../lifecycle/agent-state.ts'
 import { mayHaveOrphans } from './singleton-capacity.ts'

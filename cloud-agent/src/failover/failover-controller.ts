@@ -1,5 +1,5 @@
-import { signFailover } from '@muster/mesh/trust/failover.ts'
 import type { Identity } from '@muster/mesh/trust/identity.ts'
+import { signFailover } from '@muster/protocol/orders/signed-failover.ts'
 import { MAX_FAILOVERS } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'

@@ -1,13 +1,15 @@
 import { join } from 'node:path'
 import type { MeshNode, NetworkHost, PeerId, Slot } from '@muster/mesh/mesh.ts'
+import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { createMeshNode } from '@muster/mesh/node/create-mesh-node.ts'
 import { openMeshStorage } from '@muster/mesh/storage/open-mesh-storage.ts'
+import { openDefinition } from '@muster/mesh/trust/definition.ts'
 import type { Identity } from '@muster/mesh/trust/identity.ts'
+import { trustAfter } from '@muster/protocol/orders/signed-definition.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { PROGRAM } from '../config/agent-version.ts'
-import type { Deployment } from '../deployments/open-deployment.ts'
 
 /** Dependencies of `openClusterNode`. */
 export interface ClusterNodeDeps {
@@ -17,8 +19,6 @@ export interface ClusterNodeDeps {
   readonly host: NetworkHost
   readonly identity: Identity
   readonly seed: Uint8Array
-  /** Peer ID of the coordinator, which signs definitions. */
-  readonly coordinator: string
   /** Returns the known multiaddrs of the coordinator. */
   readonly coordinatorAddresses: () => readonly string[]
   /** Parent of the per-cluster folders. */
@@ -31,7 +31,11 @@ export interface ClusterNodeDeps {
 }
 
 /** The parts of a deployment that its mesh node needs. */
-export type MeshDocuments = Pick<Deployment, 'cluster' | 'signedDefinition'>
+export interface MeshDocuments {
+  readonly cluster: string
+  /** The signed definition, which the agent has verified. */
+  readonly signedDefinition: string
+}
 
 /** This agent's node in one cluster's mesh. The node admits the machines that the agent launches. */
 export interface ClusterNode {
@@ -51,8 +55,9 @@ export function clusterFolder({ folder }: Pick<ClusterNodeDeps, 'folder'>, clust
 
 /** Joins the cluster's mesh. Resolves once the node can admit machines. @throws {StorageError} {MeshError} */
 export async function openClusterNode(deployment: MeshDocuments, deps: ClusterNodeDeps): Promise<ClusterNode> {
-  const { clock, random, host, identity, coordinator } = deps
+  const { clock, random, host, identity } = deps
   const { cluster } = deployment
+  const definition = openDefinition(deployment.signedDefinition, cluster)
   const log = deps.log.child({ cluster })
   const storage = await openMeshStorage(clusterFolder(deps, cluster), { clock, random, log })
   const node = createMeshNode({
@@ -63,9 +68,9 @@ export async function openClusterNode(deployment: MeshDocuments, deps: ClusterNo
     identity,
     // The agent uses the same key in all clusters.
     storage: { ...storage, seed: async () => Uint8Array.from(deps.seed) },
-    trust: { cluster, coordinator },
+    trust: trustAfter(definition),
     admission: { kind: 'named', definition: deployment.signedDefinition },
-    rendezvous: [{ peer: coordinator, addresses: deps.coordinatorAddresses() }],
+    rendezvous: [{ peer: definition.coordinator, addresses: deps.coordinatorAddresses() }],
     program: PROGRAM,
     userAddress: () => undefined,
     // The agent uses none of the cluster's services, so it leaves health probes to the machines that use them.
@@ -82,7 +87,10 @@ export async function openClusterNode(deployment: MeshDocuments, deps: ClusterNo
     isRunning: running.isRunning,
     async update(latest) {
       if (latest.signedDefinition === currentDefinition) return
-      await node.acceptDefinition(latest.signedDefinition)
+      await node.acceptDefinition(latest.signedDefinition).catch((error: unknown) => {
+        // A newer definition can arrive through the mesh before its deployment does.
+        if (!(error instanceof MeshError && error.code === 'stale-record')) throw error
+      })
       currentDefinition = latest.signedDefinition
     },
     close: running.stop,

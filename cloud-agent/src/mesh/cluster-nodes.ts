@@ -49,11 +49,14 @@ export function createClusterNodes(deps: ClusterNodesDeps): ClusterNodes {
   let host: NetworkHost | undefined
 
   const ensureNode = async (deployment: Deployment, network: NetworkHost) => {
-    const { cluster } = deployment
+    const { cluster, signedDefinition } = deployment
+    // The definition does not list this agent, so there is no mesh to join.
+    if (signedDefinition === undefined) return
+    const documents = { cluster, signedDefinition }
     const existing = nodes.get(cluster)
-    if (existing?.isRunning() === true) return existing.update(deployment)
+    if (existing?.isRunning() === true) return existing.update(documents)
     await existing?.close()
-    const opened = await openClusterNode(deployment, { ...deps, host: network })
+    const opened = await openClusterNode(documents, { ...deps, host: network })
     nodes.set(cluster, opened)
     deps.onOpen(opened.node)
     opened.node.mesh.onChange(deps.onMeshChange)

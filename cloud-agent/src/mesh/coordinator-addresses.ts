@@ -1,6 +1,8 @@
 import { withPeer } from '@muster/contexts/join/multiaddr.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
+import { Type } from 'typebox'
 import type { Journal } from '../journal/journal.ts'
 
 /**
@@ -10,11 +12,16 @@ import type { Journal } from '../journal/journal.ts'
 export interface CoordinatorMesh {
   /** The coordinator's multiaddrs. Until the first refresh, these are the ones stored by the previous run. */
   addresses(): readonly string[]
-  /** Fetches the addresses, unless they were already fetched since the agent started. Never throws. */
+  /** The coordinator's peer ID. It changes if the coordinator loses its key. */
+  peer(): string | undefined
+  /** Fetches the addresses, unless they were already fetched since `invalidate`. Never throws. */
   refresh(signal: AbortSignal): Promise<void>
+  /** Makes the next `refresh` fetch again, because the coordinator may have restarted. */
+  invalidate(): void
 }
 
-const JOURNAL_KEY = 'coordinator addresses'
+const JOURNAL_KEY = 'coordinator'
+const StoredMesh = Type.Object({ peer: Type.Optional(Type.String()), addresses: Type.Array(Type.String()) })
 
 /** Loads the stored addresses from the journal. `refresh` fetches the current ones from the coordinator. */
 export function createCoordinatorMesh(
@@ -22,19 +29,25 @@ export function createCoordinatorMesh(
   journal: Pick<Journal, 'getEntry' | 'setEntry'>,
   log: Log,
 ): CoordinatorMesh {
-  const stored = journal.getEntry(JOURNAL_KEY)
-  let addresses: readonly string[] = Array.isArray(stored) ? stored.map(String) : []
+  const stored = decodeJson(StoredMesh, JSON.stringify(journal.getEntry(JOURNAL_KEY) ?? null))
+  let peer = stored?.peer
+  let addresses: readonly string[] = stored?.addresses ?? []
   let isFetched = false
   return {
     addresses: () => addresses,
+    peer: () => peer,
+    invalidate() {
+      isFetched = false
+    },
     async refresh(signal) {
       if (isFetched) return
       try {
         const { mesh } = await api.meta({ signal })
+        peer = mesh?.peer
         addresses = mesh?.addresses ?? []
         // Fetch again if the list is empty, because the coordinator opens its mesh port only once it has a cluster.
         isFetched = addresses.length > 0
-        journal.setEntry(JOURNAL_KEY, addresses)
+        journal.setEntry(JOURNAL_KEY, { peer, addresses })
       } catch (error) {
         log.debug({ error }, "failed to fetch the coordinator's mesh addresses")
       }
@@ -48,16 +61,17 @@ const MAX_ADDRESSES = 2
 /**
  * Returns the coordinator's known multiaddrs (with `/p2p/`) for use as a relay by machines and members that cannot
  * connect to this agent directly. An agent with `announce` set is assumed to be reachable and uses no relay.
- *
- * @param peer - peer ID of the coordinator
  */
 export function createCoordinatorRelay(
-  { addresses }: Pick<CoordinatorMesh, 'addresses'>,
-  { peer, announce }: { readonly peer: string; readonly announce: readonly string[] },
+  coordinator: Pick<CoordinatorMesh, 'addresses' | 'peer'>,
+  announce: readonly string[],
 ): () => readonly string[] {
-  if (announce.length > 0) return () => []
-  return () =>
-    addresses()
+  return () => {
+    const peer = coordinator.peer()
+    if (announce.length > 0 || peer === undefined) return []
+    return coordinator
+      .addresses()
       .slice(0, MAX_ADDRESSES)
       .map((address) => withPeer(address, peer))
+  }
 }

@@ -1,4 +1,4 @@
-import { replacementsOf } from '@muster/clusters/operations/replacements.ts'
+import { replacementsOf } from '@muster/clusters/revisions/replacements.ts'
 import { clusterStatus } from '@muster/clusters/status/cluster-status.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
@@ -7,7 +7,7 @@ import type { CloudDayCosts, DayCosts } from '@muster/protocol/wire/clusters/cos
 import type { ClusterLogEntry, DeployedCloud } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { PeerResponse } from '@muster/protocol/wire/clusters/peer-agents.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
-import { amendmentNumberOf } from '../deployments/amendment.ts'
+import { amendmentNumberOf } from '../deployments/effective-deployment.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import type { EventLog } from '../events/event-log.ts'
 import { type PeerAgent, peerAgentsOf, type SendToPeer } from '../mesh/peer-agents.ts'
@@ -17,7 +17,6 @@ export interface ViewSources {
   /** The last report from each peer agent, by cluster and peer. It is shown while that agent is unreachable. */
   readonly peerReports: Map<string, Extract<PeerResponse, { readonly type: 'report' }>>
   readonly events: Pick<EventLog, 'ofCluster'>
-  readonly coordinator: string
   readonly sendToPeer: SendToPeer
   /** Builds the report for a cluster in this cloud. */
   buildClusterReport(deployment: Deployment): ClusterReport
@@ -38,7 +37,7 @@ export function reportKey(cluster: string, { peer }: PeerAgent): string {
 
 /** Reports this cloud's share of a cluster, in the same format that the coordinator uses. */
 export function localCloudReport(deployment: Deployment, { buildClusterReport, now }: ViewSources): DeployedCloud {
-  const { cluster: _cluster, ...report } = buildClusterReport(deployment)
+  const { cluster: _cluster, isEnding: _isEnding, ...report } = buildClusterReport(deployment)
   // On the wire, `ending` is the progress of a termination: `waiting` while machines remain, then `gone`.
   const terminationProgress = report.machines.length === 0 ? 'gone' : 'waiting'
   return {
@@ -71,6 +70,9 @@ export async function viewCluster(
     changedAt: isoTime(signedAt),
     machines: isTerminating ? [] : [...machines],
     drained: [...drained],
+    stopped: [...deployment.stopped],
+    restarts: [...deployment.restarts],
+    deleteData: [...deployment.deleteData],
     ...(deployment.isPaused && !isTerminating ? { isPaused: true } : {}),
     ...(deployment.evacuatingClouds.length > 0 && !isTerminating ? { leaving: [...deployment.evacuatingClouds] } : {}),
     ...(deployment.preferredCloud !== undefined && !isTerminating ? { destination: deployment.preferredCloud } : {}),
@@ -82,7 +84,7 @@ export async function viewCluster(
     name,
     version: definitionVersion,
     definition,
-    coordinator: sources.coordinator,
+    coordinator: deployment.coordinator,
     amendment: amendmentNumberOf(deployment),
     ...(replacements.length === 0 ? {} : { replacements }),
     deployment: { ...reported, status: clusterStatus({ ...facts, isVia: true, now: sources.now() }) },

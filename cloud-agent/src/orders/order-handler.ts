@@ -1,4 +1,5 @@
 import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
+import { openAmendment } from '@muster/clusters/revisions/verify-revision.ts'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type {
@@ -12,7 +13,7 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
-import { amendmentNumberOf, openAmendment, type VerifiedAmendment } from '../deployments/amendment.ts'
+import { amendmentNumberOf } from '../deployments/effective-deployment.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import type { EventLog } from '../events/event-log.ts'
 import type { Journal } from '../journal/journal.ts'
@@ -167,7 +168,7 @@ function amend(
   { amendment: signed, after }: Extract<ClusterRequest, { readonly type: 'amend' }>,
   deps: OrderHandlerDeps,
 ): void {
-  const verified: VerifiedAmendment = openAmendment(signed)
+  const verified = openAmendment(signed)
   const { cluster, revision } = verified.content
   if (verified.by !== by || cluster !== before.cluster)
     throw new RefusedOrder('forged', 'The amendment in this order has a different signer or is for a different cluster')

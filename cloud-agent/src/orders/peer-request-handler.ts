@@ -1,8 +1,7 @@
-import { knowsClient } from '@muster/protocol/orders/keyring.ts'
+import { openAmendment } from '@muster/clusters/revisions/verify-revision.ts'
 import type { PeerRequest, PeerResponse } from '@muster/protocol/wire/clusters/peer-agents.ts'
-import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
-import { amendmentNumberOf, openAmendment } from '../deployments/amendment.ts'
 import type { Deployments } from '../deployments/deployments.ts'
+import { amendmentNumberOf } from '../deployments/effective-deployment.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import { departureStatus } from '../failover/departure-status.ts'
 import type { CapacityVerdict } from '../failover/singleton-capacity.ts'
@@ -11,8 +10,7 @@ import { localCloudReport, localCosts, localEvents, type ViewSources } from './c
 
 /** Dependencies of `handlePeerRequest`. */
 export interface PeerHandlerDeps extends ViewSources {
-  readonly keyrings: Pick<OwnerKeyrings, 'of'>
-  readonly deployments: Pick<Deployments, 'all' | 'amend' | 'accept' | 'rawRequestOf' | 'failover'>
+  readonly deployments: Pick<Deployments, 'all' | 'authorityOf' | 'amend' | 'accept' | 'rawRequestOf' | 'failover'>
   state(): Pick<AgentState, 'records' | 'orphans'>
   /** Whether this cloud could accept a singleton that fails over from another cloud. */
   capacityFor(deployment: Deployment, service: string): CapacityVerdict
@@ -42,9 +40,7 @@ export async function handlePeerRequest(
     }
     case 'amendment': {
       const verified = openAmendment(request.signed)
-      const isSignedByOwner =
-        verified.content.cluster === cluster && knowsClient(deps.keyrings.of(deployment.owner), verified.by)
-      if (isSignedByOwner) deps.deployments.amend(verified)
+      if (verified.content.cluster === cluster) deps.deployments.amend(verified)
       const { amendment, revision } = latestDeployment()
       return { type: 'amendment', isFollowed: amendment?.signed === verified.signed, revision }
     }

@@ -1,6 +1,7 @@
 import { renderAdmission } from '@muster/contexts/join/join-section.ts'
 import type { MeshNode } from '@muster/mesh/mesh.ts'
 import { MeshError } from '@muster/mesh/mesh-error.ts'
+import { openDefinition, ownerPinOf } from '@muster/mesh/trust/definition.ts'
 import { CloudError } from '../cloud/cloud-error.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
@@ -10,14 +11,13 @@ import type { LaunchSpec } from '../reconciler/driver-calls.ts'
 /** What a new machine needs in order to join its cluster. */
 export interface JoinEndpoint {
   readonly node: Pick<MeshNode, 'issuer' | 'mesh'>
-  readonly coordinator: string
   /** Multiaddrs of this agent. */
   readonly addresses: readonly string[]
   readonly maxUserDataBytes: number
 }
 
 /** The parts of a deployment that a launch needs. */
-export type LaunchDeployment = Pick<Deployment, 'definition' | 'machines' | 'cloud'>
+export type LaunchDeployment = Pick<Deployment, 'definition' | 'signedDefinition' | 'machines' | 'cloud'>
 
 /**
  * Builds the launch spec for a record and issues its join token. The user-data contains only the `[muster]` section,
@@ -33,7 +33,12 @@ export async function buildLaunchSpec(
 ): Promise<LaunchSpec> {
   const machines = deployment === undefined ? undefined : machinesHere(deployment, record.slot.service)
   const issuer = endpoint?.node.issuer()
-  if (deployment === undefined || machines === undefined || endpoint === undefined || issuer === undefined) {
+  if (
+    deployment?.signedDefinition === undefined ||
+    machines === undefined ||
+    endpoint === undefined ||
+    issuer === undefined
+  ) {
     throw new CloudError('not-admitted', 'the agent cannot admit machines to this cluster yet')
   }
   if (endpoint.addresses.length === 0)
@@ -42,8 +47,9 @@ export async function buildLaunchSpec(
     if (!(cause instanceof MeshError)) throw cause
     throw new CloudError('not-admitted', `cannot issue a join token: ${cause.message}`, { cause })
   })
-  const { node, coordinator, addresses, maxUserDataBytes } = endpoint
-  const userData = renderAdmission({ cluster: record.cluster, coordinator, issuer: node.mesh.self, addresses, token })
+  const { node, addresses, maxUserDataBytes } = endpoint
+  const owner = ownerPinOf(openDefinition(deployment.signedDefinition, record.cluster))
+  const userData = renderAdmission({ cluster: record.cluster, owner, issuer: node.mesh.self, addresses, token })
   const bytes = Buffer.byteLength(userData.reveal())
   if (bytes > maxUserDataBytes) {
     throw new CloudError('invalid', `the user-data is ${bytes} bytes, but this cloud's limit is ${maxUserDataBytes}`, {

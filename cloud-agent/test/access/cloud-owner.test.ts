@@ -10,7 +10,7 @@ import { openOwnerKeyrings } from '../../src/access/owner-keyrings.ts'
 import { openSignedUsers } from '../../src/access/signed-users.ts'
 import { applyResponse } from '../../src/coordinator-sync/apply-response.ts'
 import { EMPTY_STATE } from '../../src/lifecycle/agent-state.ts'
-import { drawClient, keyringOf, OWNER } from '../orders/owner-world.ts'
+import { drawClient, keyringOf, OWNER } from '../deployments/signed-deployment.ts'
 
 const BOB = 'acc_01jd0000000000000000000009'
 const CLOUD = `cld_${'1'.repeat(26)}`
@@ -92,12 +92,12 @@ test('a transfer discards clients that the coordinator forged for the recipient 
   const { phone, agent, list, pendingTransfer, accept, applyTransfer } = await start()
   const stranger = await drawClient()
   const madeUp = signKeyring(keyringOf(9, [stranger], BOB), stranger.signer)
-  agent.keyrings.importFrom({ owner: BOB, keyring: madeUp })
+  agent.keyrings.advance(keyringOf(9, [stranger], BOB))
   agent.keyrings.apply([madeUp])
   expect(applyTransfer(pendingTransfer(1), accept(1))).toBe(true)
   agent.signedUsers.apply(list(2, stranger, { accountId: BOB }))
   expect(agent.signedUsers.all()).toEqual([])
-  expect(agent.keyrings.latestVersionsOf([])).toEqual([{ account: BOB, version: 1 }])
+  expect(agent.keyrings.latestVersions()).toContainEqual({ account: BOB, version: 1 })
   agent.signedUsers.apply(list(3, phone, { accountId: BOB }))
   expect(agent.signedUsers.all()).toHaveLength(1)
 })
@@ -110,7 +110,13 @@ test('an agent that was offline accepts its new owner even if the client that si
       { isEnabled: true, deployments: [], ended: [], newOwner: { accessList: pendingTransfer(1), takeOver }, keyrings },
       {
         ...agent,
-        deployments: { accept: async () => undefined, all: () => new Map(), forget: () => undefined },
+        deployments: {
+          accept: async () => undefined,
+          all: () => new Map(),
+          amend: () => false,
+          failover: () => false,
+          forget: () => undefined,
+        },
         reconciler: { state: () => EMPTY_STATE },
         events: { add: () => undefined },
         deploymentRejections: new Map(),

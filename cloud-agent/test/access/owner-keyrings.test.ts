@@ -4,7 +4,7 @@ import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
 import { openOwnerKeyrings } from '../../src/access/owner-keyrings.ts'
-import { drawClient, keyringOf, OWNER } from '../orders/owner-world.ts'
+import { drawClient, keyringOf, OWNER } from '../deployments/signed-deployment.ts'
 
 const CLOUD_OWNER = 'acc_01jd0000000000000000000007'
 const BOB = 'acc_01jd0000000000000000000009'
@@ -27,16 +27,16 @@ async function start(entries = new Map<string, unknown>()) {
 test('each account has its own keyring, which only its own clients can change', async () => {
   const { laptop, phone, open, signed } = await start()
   const keyrings = open()
-  keyrings.importFrom({ owner: OWNER, keyring: signed(1, [phone], phone, BOB) })
+  keyrings.apply([signed(1, [phone], phone, BOB)])
   expect([keyrings.of(OWNER), keyrings.of(BOB)]).toEqual([undefined, undefined])
-  keyrings.importFrom({ owner: OWNER, keyring: signed(1, [laptop], laptop) })
-  keyrings.importFrom({ owner: BOB, keyring: signed(4, [phone], phone, BOB) })
+  keyrings.advance(keyringOf(1, [laptop]))
+  keyrings.advance(keyringOf(4, [phone], BOB))
   keyrings.apply([signed(2, [phone], phone), signed(5, [phone, laptop], phone, BOB), 'bm9ib2R5'])
   for (const known of [keyrings, open()]) {
     expect([known.of(OWNER)?.version, known.of(BOB)?.version]).toEqual([1, 5])
   }
   // A rejected version is not requested again.
-  expect(keyrings.latestVersionsOf([OWNER, BOB, 'acc_other'])).toEqual([
+  expect(keyrings.latestVersions()).toEqual([
     { account: CLOUD_OWNER, version: 0 },
     { account: OWNER, version: 2 },
     { account: BOB, version: 5 },
@@ -55,43 +55,26 @@ test("the cloud owner's first keyring is trusted on first use and kept without a
   expect(open().of(CLOUD_OWNER)?.version).toBe(4)
 })
 
-test('a newer keyring in a deployment does not stop the agent from fetching the versions in between', async () => {
-  const { laptop, phone, open, signed } = await start()
+test('a verified keyring never replaces a newer one', async () => {
+  const { laptop, phone, open } = await start()
   const keyrings = open()
-  keyrings.importFrom({ owner: OWNER, keyring: signed(1, [laptop], laptop) })
-  keyrings.importFrom({ owner: OWNER, keyring: signed(3, [phone], phone) })
-  expect(keyrings.latestVersionsOf([OWNER])[1]).toEqual({ account: OWNER, version: 1 })
-  keyrings.apply([signed(2, [laptop, phone], laptop), signed(3, [phone], phone)])
-  expect(keyrings.of(OWNER)?.version).toBe(3)
+  keyrings.advance(keyringOf(3, [phone]))
+  keyrings.advance(keyringOf(2, [laptop, phone]))
+  expect([open().of(OWNER)?.version, keyrings.knows(laptop.keys.signing)]).toEqual([3, false])
 })
 
-test("a keyring is pruned a month after the account's last cluster, across restarts", async () => {
-  const { laptop, phone, clock, open, signed, entries } = await start()
+test('a keyring outlives its clusters, until 200 others have been unused for a shorter time', async () => {
+  const { laptop, phone, clock, open } = await start()
   const first = open()
-  first.importFrom({ owner: OWNER, keyring: signed(1, [laptop], laptop) })
-  first.importFrom({ owner: BOB, keyring: signed(1, [phone], phone, BOB) })
+  first.advance(keyringOf(1, [laptop]))
+  first.advance(keyringOf(1, [phone], BOB))
   first.prune(new Set([OWNER]))
-  await clock.advance(29 * DAY_MS)
+  await clock.advance(400 * DAY_MS)
   const second = open()
-  second.prune(new Set([OWNER, BOB]))
-  second.prune(new Set([OWNER]))
-  await clock.advance(29 * DAY_MS)
   second.prune(new Set([OWNER]))
   expect(second.knows(phone.keys.signing)).toBe(true)
-  await clock.advance(2 * DAY_MS)
+  for (let index = 1000; index < 1200; index += 1)
+    second.advance(keyringOf(1, [laptop], `acc_${'0'.repeat(22)}${index}`))
   second.prune(new Set([OWNER]))
-  expect([second.of(BOB), second.knows(phone.keys.signing), second.knows(laptop.keys.signing)]).toEqual([
-    undefined,
-    false,
-    true,
-  ])
-  expect([...entries.keys()]).toEqual([`keyring ${OWNER}`])
-})
-
-test('migrates the single keyring of an earlier release to its account', async () => {
-  const client = await drawClient()
-  const { open, entries } = await start(new Map([['keyring', keyringOf(3, [client])]]))
-  expect(open().of(OWNER)?.version).toBe(3)
-  expect(open().of(OWNER)?.version).toBe(3)
-  expect([...entries.keys()]).toEqual([`keyring ${OWNER}`])
+  expect([open().of(BOB), open().of(OWNER)?.version]).toEqual([undefined, 1])
 })

@@ -7,7 +7,7 @@ import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
 import { openOwnerKeyrings } from '../../src/access/owner-keyrings.ts'
 import { openSignedUsers } from '../../src/access/signed-users.ts'
-import { drawClient, keyringOf, OWNER } from '../orders/owner-world.ts'
+import { drawClient, keyringOf, OWNER } from '../deployments/signed-deployment.ts'
 
 const CLOUD = `cld_${'1'.repeat(26)}`
 const FOREIGN = `cld_${'2'.repeat(26)}`

@@ -1,6 +1,5 @@
 import { createAssignments } from '@muster/cloud-agent/assignments/assignments.ts'
 import { openContextNotices } from '@muster/cloud-agent/assignments/context-notices.ts'
-import { openDeployment } from '@muster/cloud-agent/deployments/open-deployment.ts'
 import { clusterSecret } from '@muster/clusters/deploy/cluster-secrets.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { Secret } from '@muster/protocol/secret.ts'
@@ -14,11 +13,11 @@ import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { beforeEach, expect, test } from 'vitest'
 import { serviceAssignment } from '../../src/assignments/service-assignment.ts'
 import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
-import { BUNDLE, CLUSTER, drawParties, signOrder } from '../deployments/signed-deployment.ts'
+import { BUNDLE, CLUSTER, drawParties, openOrder, signOrder } from '../deployments/signed-deployment.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 
 const parties = await drawParties()
-const deployment = await openDeployment(await signOrder(parties), parties.recipient)
+const deployment = await openOrder(await signOrder(parties), parties)
 const recordOf = (service: string, peer: string) => sampleRecord({ slot: { service }, phase: 'joined', peer })
 
 let records: ReadonlyMap<string, InstanceRecord>

@@ -4,24 +4,12 @@ import { applyResponse } from '../../src/coordinator-sync/apply-response.ts'
 import { openDeployments } from '../../src/deployments/deployments.ts'
 import { EMPTY_STATE } from '../../src/lifecycle/agent-state.ts'
 import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
-import { CLUSTER, drawParties, signOrder } from '../deployments/signed-deployment.ts'
+import { CLUSTER, deploymentsDeps, drawParties, signOrder } from '../deployments/signed-deployment.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 
-test('an unsigned "ended" message deletes no machines, and a cluster without machines is forgotten', async () => {
+test('an unsigned "ended" message has no effect until the owner has ended the cluster and its machines are gone', async () => {
   const parties = await drawParties()
-  const entries = new Map<string, unknown>()
-  const deployments = await openDeployments({
-    journal: {
-      entryKeys: () => [...entries.keys()],
-      getEntry: (name) => entries.get(name),
-      setEntry: (name, value) => void entries.set(name, value),
-      deleteEntry: (name) => void entries.delete(name),
-    },
-    recipient: parties.recipient,
-    users: { whyAccessDenied: () => undefined },
-    log: silentLog,
-    onChange: () => undefined,
-  })
+  const deployments = await openDeployments(deploymentsDeps(parties))
   let records: readonly InstanceRecord[] = [sampleRecord({ phase: 'joined' })]
   const state = () => ({ ...EMPTY_STATE, records: new Map(records.map((record) => [record.name, record])) })
   const targets = {
@@ -42,6 +30,10 @@ test('an unsigned "ended" message deletes no machines, and a cluster without mac
   expect(await applyResponse(ended, targets)).toBe(false)
   expect(deployments.all().get(CLUSTER)).toMatchObject({ revision: 1, isTerminating: false })
   records = []
-  expect(await applyResponse(ended, targets)).toBe(true)
-  expect([deployments.all().size, entries.size]).toEqual([0, 0])
+  expect([await applyResponse(ended, targets), deployments.all().size]).toEqual([false, 1])
+  await deployments.accept(await signOrder(parties, { revision: 2, isEnding: true }))
+  records = [sampleRecord({ phase: 'deleting' })]
+  expect([await applyResponse(ended, targets), deployments.all().size]).toEqual([false, 1])
+  records = []
+  expect([await applyResponse(ended, targets), deployments.all().size]).toEqual([true, 0])
 })

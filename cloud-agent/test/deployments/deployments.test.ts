@@ -4,10 +4,17 @@ import { join } from 'node:path'
 import { openDeployments } from '@muster/cloud-agent/deployments/deployments.ts'
 import { drainSettingOf } from '@muster/cloud-agent/deployments/removed-services.ts'
 import { openJournal } from '@muster/cloud-agent/journal/journal.ts'
-import { silentLog } from '@muster/runtime/logging/log.ts'
+import { signKeyring } from '@muster/protocol/orders/keyring.ts'
 import { expect, onTestFinished, test } from 'vitest'
-import { createMemoryEntries } from '../scaling/memory-entries.ts'
-import { CLUSTER, drawParties, SERVICES, signOrder } from './signed-deployment.ts'
+import {
+  CLUSTER,
+  deploymentsDeps,
+  drawClient,
+  drawParties,
+  keyringOf,
+  SERVICES,
+  signOrder,
+} from './signed-deployment.ts'
 
 test('keeps the newest deployment across restarts, never rolls back, and counts refusals', async () => {
   const parties = await drawParties()
@@ -21,19 +28,17 @@ test('keeps the newest deployment across restarts, never rolls back, and counts 
   const changes: string[] = []
   const open = () =>
     openDeployments({
-      journal,
-      recipient: parties.recipient,
-      users: { whyAccessDenied: () => undefined },
-      log: silentLog,
+      ...deploymentsDeps(parties, journal),
       onChange: (cluster) => changes.push(cluster),
     })
   const [first, second] = [await signOrder(parties), await signOrder(parties, { revision: 2 })]
 
   const deployments = await open()
   expect(await deployments.accept(second)).toBeUndefined()
-  expect(await deployments.accept(first)).toBeUndefined()
+  expect(await deployments.accept(second)).toBeUndefined()
+  expect(await deployments.accept(first)).toMatchObject({ code: 'replayed' })
   expect(await deployments.accept({ ...first, revision: 9 })).toMatchObject({ code: 'forged' })
-  expect([deployments.all().get(CLUSTER)?.revision, deployments.rejectionCount(), changes]).toEqual([2, 1, [CLUSTER]])
+  expect([deployments.all().get(CLUSTER)?.revision, deployments.rejectionCount(), changes]).toEqual([2, 2, [CLUSTER]])
 
   journal.close()
   journal = openJournal(path)
@@ -46,18 +51,9 @@ test('keeps the newest deployment across restarts, never rolls back, and counts 
 test('ignores a stored deployment that was tampered with', async () => {
   const parties = await drawParties()
   const stored = { ...(await signOrder(parties)), document: '{}' }
-  const deployments = await openDeployments({
-    journal: {
-      entryKeys: () => ['deployment x'],
-      getEntry: () => stored,
-      setEntry: () => undefined,
-      deleteEntry: () => undefined,
-    },
-    recipient: parties.recipient,
-    users: { whyAccessDenied: () => undefined },
-    log: silentLog,
-    onChange: () => undefined,
-  })
+  const deps = deploymentsDeps(parties)
+  deps.journal.setEntry(`deployment ${CLUSTER}`, stored)
+  const deployments = await openDeployments(deps)
   expect(deployments.all().size).toBe(0)
 })
 
@@ -65,10 +61,7 @@ test('terminates a cluster at its end time without the coordinator, until it is 
   const parties = await drawParties()
   const changes: string[] = []
   const deployments = await openDeployments({
-    journal: createMemoryEntries(),
-    recipient: parties.recipient,
-    users: { whyAccessDenied: () => undefined },
-    log: silentLog,
+    ...deploymentsDeps(parties),
     onChange: (cluster) => changes.push(cluster),
   })
   await deployments.accept(await signOrder(parties, { endsAt: '2026-01-31T12:00:00Z' }))
@@ -86,10 +79,7 @@ test('terminates a cluster at its end time without the coordinator, until it is 
 
 test('machines of a removed service keep its drain timeout across later revisions and restarts', async () => {
   const parties = await drawParties()
-  const deps = {
-    ...{ journal: createMemoryEntries(), recipient: parties.recipient, users: { whyAccessDenied: () => undefined } },
-    ...{ log: silentLog, onChange: () => undefined },
-  }
+  const deps = deploymentsDeps(parties)
   let deployments = await openDeployments(deps)
   const secondsAfter = async (revision: number, old?: { drainSeconds?: number }) => {
     const services = old === undefined ? SERVICES : [...SERVICES, { name: 'old', kind: 'scalable', ...old } as const]
@@ -102,4 +92,75 @@ test('machines of a removed service keep its drain timeout across later revision
   deployments = await openDeployments(deps)
   expect(await secondsAfter(3)).toBe(600)
   expect([await secondsAfter(4, {}), await secondsAfter(5)]).toEqual([undefined, undefined])
+})
+
+test("accepts deployments only from the owner's current clients, and keeps running one whose signer was removed", async () => {
+  const parties = await drawParties()
+  const [laptop, phone, stranger] = [parties.client, await drawClient(), await drawClient()]
+  const deps = deploymentsDeps(parties)
+  const deployments = await openDeployments(deps)
+  const codeOf = async (options: Parameters<typeof signOrder>[1]) =>
+    (await deployments.accept(await signOrder(parties, options)))?.code
+  expect(await codeOf({})).toBeUndefined()
+  const forged = { revision: 2, by: stranger }
+  expect(await codeOf({ ...forged, keyring: keyringOf(9, [laptop, stranger]) })).toBe('unknown-client')
+  expect(await codeOf({ ...forged, owner: 'acc_01jd0000000000000000000009' })).toBe('unknown-client')
+  expect(await codeOf({ ...forged, isEnding: true })).toBe('unknown-client')
+  // The same goes for a new cluster in the owner's name.
+  expect(await codeOf({ by: stranger, cluster: 'clu_01jd0000000000000000000009' })).toBe('unknown-client')
+
+  const withoutLaptop = keyringOf(3, [phone])
+  deps.keyrings.apply([
+    signKeyring(keyringOf(2, [laptop, phone]), laptop.signer),
+    signKeyring(withoutLaptop, phone.signer),
+  ])
+  expect(await codeOf({ revision: 2 })).toBe('unknown-client')
+  expect((await openDeployments(deps)).all().get(CLUSTER)).toMatchObject({ revision: 1, isTerminating: false })
+  expect(await codeOf({ revision: 2, by: phone, keyring: withoutLaptop })).toBeUndefined()
+})
+
+test('a deleted cluster cannot be started again by replaying its deployment, also after a restart', async () => {
+  const parties = await drawParties()
+  const deps = deploymentsDeps(parties)
+  const running = await signOrder(parties, { revision: 4 })
+  const before = await openDeployments(deps)
+  await before.accept(running)
+  await before.accept(await signOrder(parties, { revision: 5, isEnding: true }))
+  before.forget(CLUSTER)
+
+  const deployments = await openDeployments(deps)
+  expect(await deployments.accept(running)).toMatchObject({ code: 'replayed' })
+  for (const known of [deployments, await openDeployments(deps)]) {
+    expect(known.all().get(CLUSTER)).toMatchObject({ isTerminating: true, bundle: undefined })
+  }
+  // After a restore from backup the owner may sign a low revision. The old ones above it stay invalid.
+  deployments.forget(CLUSTER)
+  expect(await deployments.accept(await signOrder(parties, { revision: 2, now: 60_000 }))).toBeUndefined()
+  expect(await deployments.accept(running)).toMatchObject({ code: 'replayed' })
+  expect(deployments.all().get(CLUSTER)).toMatchObject({ revision: 2, isTerminating: false })
+})
+
+test('a cloud that is removed from the cluster terminates its machines under the last definition that had it', async () => {
+  const parties = await drawParties()
+  const deps = deploymentsDeps(parties)
+  const deployments = await openDeployments(deps)
+  const first = await signOrder(parties)
+  await deployments.accept(first)
+  await deployments.accept(await signOrder(parties, { revision: 2, agent: (await drawParties()).recipient.self }))
+  for (const known of [deployments, await openDeployments(deps)]) {
+    const expected = { revision: 2, isTerminating: true, cloud: 'here', signedDefinition: first.definition }
+    expect(known.all().get(CLUSTER)).toMatchObject(expected)
+  }
+  await deployments.accept(await signOrder(parties, { revision: 3 }))
+  expect((await openDeployments(deps)).all().get(CLUSTER)).toMatchObject({ revision: 3, isTerminating: false })
+})
+
+test("a peer agent cannot change the owner's login or groups", async () => {
+  const parties = await drawParties()
+  const deployments = await openDeployments(deploymentsDeps(parties))
+  await deployments.accept(await signOrder(parties))
+  const forwarded = { ...(await signOrder(parties, { revision: 2 })), user: { login: 'root', groups: ['staff'] } }
+  await deployments.accept(forwarded, 'agent')
+  expect(deployments.all().get(CLUSTER)).toMatchObject({ revision: 2, login: 'alice', groups: [] })
+  expect(deployments.rawRequestOf(CLUSTER)).not.toHaveProperty('user')
 })

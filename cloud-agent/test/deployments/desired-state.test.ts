@@ -1,14 +1,13 @@
 import { expect, test } from 'vitest'
 import { instanceName } from '../../src/cloud/instance-name.ts'
 import { desiredStateOf } from '../../src/deployments/desired-state.ts'
-import { openDeployment } from '../../src/deployments/open-deployment.ts'
-import { CLUSTER, drawParties, machines, type SignOptions, signOrder } from './signed-deployment.ts'
+import { CLUSTER, drawParties, machines, openOrder, type SignOptions, signOrder } from './signed-deployment.ts'
 
 const parties = await drawParties()
 const SMALL = { flavor: 'small', cpus: 2, memoryMiB: 2048 }
 const desiredFor = async (options: SignOptions, readyIn: (service: string, cloud: string) => number = () => 0) =>
   desiredStateOf(
-    await openDeployment(await signOrder(parties, options), parties.recipient),
+    await openOrder(await signOrder(parties, options), parties),
     { flavors: [SMALL], hasSpot: false },
     readyIn,
   )

@@ -1,13 +1,13 @@
-import { openDeployment } from '@muster/cloud-agent/deployments/open-deployment.ts'
-import type { DeploymentRequest } from '@muster/protocol/wire/clusters/deployments.ts'
+import { keyringFingerprint } from '@muster/protocol/orders/keyring.ts'
+import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { expect, test } from 'vitest'
-import { BUNDLE, drawParties, machines, signOrder } from './signed-deployment.ts'
+import { BUNDLE, drawClient, drawParties, keyringOf, machines, openOrder, signOrder } from './signed-deployment.ts'
 
 const parties = await drawParties()
 const order = await signOrder(parties)
 
-test('opens a deployment that the coordinator signed and sealed for this agent', async () => {
-  const opened = await openDeployment(order, parties.recipient)
+test('opens a deployment that the owner signed and sealed for this agent', async () => {
+  const opened = await openOrder(order, parties)
   expect(opened).toMatchObject({ revision: 1, cloud: 'here', isTerminating: false, bundle: BUNDLE })
   expect(opened.machines).toEqual([machines('head', 1), machines('worker', 2)])
 })
@@ -20,23 +20,32 @@ test.each<[string, { readonly [K in keyof DeploymentRequest]?: string | number |
   ['an altered definition document', { document: order.document.replace('"max":9', '"max":99') }, 'forged'],
   ['the contexts of another revision', { bundle: other.bundle }, 'forged'],
   ['a deployment without contexts', { bundle: undefined }, 'incomplete'],
-  ['a deployment signed by someone else', { order: stranger.order }, 'bad-signature'],
-  ['a definition signed by someone else', { definition: stranger.definition }, 'bad-signature'],
+  ['a deployment signed by someone else', { deployment: stranger.deployment }, 'forged'],
+  ['a definition signed by someone else', { definition: stranger.definition }, 'forged'],
 ])('refuses %s', async (_, change, code) => {
   const changed = { ...order, ...change } as DeploymentRequest
-  await expect(openDeployment(changed, parties.recipient)).rejects.toMatchObject({ code })
+  await expect(openOrder(changed, parties)).rejects.toMatchObject({ code })
 })
 
-test('refuses a deployment that is for another agent or cluster, or that lacks a context', async () => {
-  const foreign = await signOrder(parties, { agent: (await drawParties()).recipient.self })
-  await expect(openDeployment(foreign, parties.recipient)).rejects.toMatchObject({ code: 'not-ours' })
+test('refuses contexts that are for another cluster or incomplete', async () => {
   const mixed = await signOrder(parties, { bundle: { ...BUNDLE, cluster: 'clu_01jd0000000000000000000009' } })
-  await expect(openDeployment(mixed, parties.recipient)).rejects.toMatchObject({ code: 'forged' })
+  await expect(openOrder(mixed, parties)).rejects.toMatchObject({ code: 'forged' })
   const partial = await signOrder(parties, { bundle: { ...BUNDLE, contexts: BUNDLE.contexts.slice(0, 1) } })
-  await expect(openDeployment(partial, parties.recipient)).rejects.toMatchObject({ code: 'incomplete' })
+  await expect(openOrder(partial, parties)).rejects.toMatchObject({ code: 'incomplete' })
 })
 
 test('terminating a cluster requires no contexts', async () => {
   const { bundle: _, ...ending } = await signOrder(parties, { isEnding: true })
-  expect(await openDeployment(ending, parties.recipient)).toMatchObject({ isTerminating: true, bundle: undefined })
+  expect(await openOrder(ending, parties)).toMatchObject({ isTerminating: true, bundle: undefined })
+})
+
+test('a deployment that does not list this agent terminates the cluster here', async () => {
+  const { bundle: _, ...farewell } = await signOrder(parties, { agent: (await drawParties()).recipient.self })
+  expect(await openOrder(farewell, parties)).toMatchObject({ isTerminating: true, signedDefinition: undefined })
+})
+
+test("refuses the owner's bundle in a deployment that someone else has signed for the same cluster", async () => {
+  const bundle = { ...BUNDLE, owner: keyringFingerprint(keyringOf(1, [parties.client])) }
+  const stolen = await signOrder(parties, { by: await drawClient(), bundle })
+  await expect(openOrder(stolen, parties)).rejects.toMatchObject({ code: 'unknown-client' })
 })

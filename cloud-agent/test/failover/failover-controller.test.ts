@@ -1,14 +1,14 @@
+import { sealBundle } from '@muster/clusters/deploy/context-bundle.ts'
 import { machinesAfterFailovers } from '@muster/clusters/failover/failovers.ts'
 import { recordVacatedClouds } from '@muster/clusters/failover/singletons.ts'
+import { signDeployment, signNextDefinition } from '@muster/clusters/revisions/sign-revision.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
-import { signDefinition } from '@muster/mesh/trust/definition.ts'
-import { signDeployment } from '@muster/mesh/trust/deployment.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
-import { Secret } from '@muster/protocol/secret.ts'
+import { keyringFingerprint, signKeyring } from '@muster/protocol/orders/keyring.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
-import type { DeployedMachines, DeploymentRequest } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
-import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -23,12 +23,12 @@ import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
 import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
 import type { SendToPeer } from '../../src/mesh/peer-agents.ts'
 import { whySuspended } from '../../src/provisioning/suspension.ts'
+import { BUNDLE, deploymentsDeps, drawParties, keyringOf } from '../deployments/signed-deployment.ts'
 import { SAMPLE_CLUSTER as CLUSTER, SAMPLE_SIZE, sampleRecord } from '../lifecycle/sample-record.ts'
 import { createMemoryEntries } from '../scaling/memory-entries.ts'
 
 const CLOUDS = ['a', 'b', 'c']
 const identityOf = (number: number) => createIdentity(new Uint8Array(32).fill(number))
-const coordinator = identityOf(9)
 const definition: ClusterDefinition = {
   services: [
     { name: 'head', kind: 'singleton' },
@@ -36,7 +36,23 @@ const definition: ClusterDefinition = {
   ],
   clouds: CLOUDS.map((name, index) => ({ name, agents: [{ peer: identityOf(index).peer, addresses: [] }] })),
 }
-const document = JSON.stringify({ apiVersion: 'muster/v1', kind: 'Cluster', metadata: { name: 'farm' }, ...definition })
+const parties = await drawParties()
+const { signer } = parties.client
+const keyring = keyringOf(1, [parties.client])
+const { signed, document } = signNextDefinition(
+  {
+    cluster: CLUSTER,
+    name: 'farm',
+    version: 1,
+    definition,
+    coordinator: parties.coordinator.peer,
+    keyring,
+    keyrings: [signKeyring(keyring, signer)],
+    now: 0,
+  },
+  signer,
+)
+const bundle = await sealBundle({ ...BUNDLE, cluster: CLUSTER, owner: keyringFingerprint(keyring) }, [parties.sealing])
 
 /** Three clouds that run the real failover logic. Each can be closed or filled by a worker. */
 async function createWorld() {
@@ -50,9 +66,9 @@ async function createWorld() {
   const createAgent = async (cloud: string, index: number) => {
     const identity = identityOf(index)
     const [journal, changeNotifier] = [createMemoryEntries(), createNotifier()]
-    const recipient = { coordinator: coordinator.peer, self: identity.peer, sealingSecret: new Secret('') }
-    const users = { whyAccessDenied: () => undefined }
-    const open = () => openDeployments({ journal, recipient, users, log: silentLog, onChange: changeNotifier.notify })
+    const recipient = { ...parties.recipient, self: identity.peer }
+    const open = () =>
+      openDeployments({ ...deploymentsDeps(parties, journal), recipient, onChange: changeNotifier.notify })
     let record: InstanceRecord | undefined
     let last = 0
     let running: Awaited<ReturnType<typeof run>>
@@ -155,14 +171,10 @@ async function createWorld() {
   newest = { revision: 0, machines: [] }
   const publish = async (machines: readonly DeployedMachines[]) => {
     const revision = newest.revision + 1
-    const shared = { cluster: CLUSTER, issuedAt: 0 }
-    const services = [{ name: 'head', kind: 'singleton', ownsDemand: false }] as const
-    const clouds = definition.clouds.map(({ name, agents: own = [] }) => ({ name, agents: own }))
-    const named = { ...shared, name: 'farm', version: 1, clouds, services, document: digestText(document) }
-    const { token } = await signDefinition(named, coordinator)
-    const content = { ...shared, owner: 'acc_1', login: 'alice', revision, definition: 1, isEnding: false }
-    const order = await signDeployment({ ...content, machines: [...machines] }, coordinator)
-    newest = { revision, machines, order: { cluster: CLUSTER, revision, order, definition: token, document } }
+    const state = { isEnding: false, machines: [...machines], drained: [], isPaused: false, leaving: [] }
+    const claims = { definition: signed, revision, state, agents: [], bundle, sealedTo: digestText(''), now: 0 }
+    const texts = { deployment: signDeployment(claims, signer), definition: signed.token, document, bundle }
+    newest = { revision, machines, order: { cluster: CLUSTER, revision, ...texts } }
   }
   const machinesFor = (cloud: string) =>
     CLOUDS.map((name) => ({ service: 'head', cloud: name, count: name === cloud ? 1 : 0, flavor: 'small', image: 'i' }))
@@ -171,7 +183,7 @@ async function createWorld() {
     heads: () => CLOUDS.filter((cloud) => agents.get(cloud)?.hasHead()),
     deploy: (cloud: string) => publish(recordVacatedClouds({ ...newest, definition }, machinesFor(cloud))),
     receive: (cloud: string) => newest.order && agents.get(cloud)?.accept(newest.order),
-    /** An agent reports its failovers to the coordinator. */
+    /** An agent reports its failovers, and the owner signs a revision that includes them. */
     async report(cloud: string) {
       const known = agents.get(cloud)?.deployment()?.failovers ?? []
       const machines = machinesAfterFailovers({ ...newest, definition }, known)

@@ -8,16 +8,16 @@ import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect, test } from 'vitest'
-import { type Deployment, openDeployment } from '../../src/deployments/open-deployment.ts'
+import type { Deployment } from '../../src/deployments/open-deployment.ts'
 import { createClusterNodes } from '../../src/mesh/cluster-nodes.ts'
-import { CLUSTER, drawParties, signOrder } from '../deployments/signed-deployment.ts'
+import { CLUSTER, drawParties, openOrder, signOrder } from '../deployments/signed-deployment.ts'
 
 /** An agent in one deployed cluster. `nextError` resolves with the next error that it logs. */
 async function startClusters(folder: string, stack: AsyncDisposableStack) {
   const parties = await drawParties()
-  const deployment = await openDeployment(await signOrder(parties), parties.recipient)
+  const deployment = await openOrder(await signOrder(parties), parties)
   const deployments = new Map<string, Deployment>([[CLUSTER, deployment]])
-  const { seed, coordinator } = parties
+  const { seed } = parties
   const identity = createIdentity(seed)
   const clock = createVirtualClock()
   const random = createSeededRandom(1)
@@ -37,7 +37,6 @@ async function startClusters(folder: string, stack: AsyncDisposableStack) {
     log,
     identity,
     seed,
-    coordinator: coordinator.peer,
     coordinatorAddresses: () => [],
     folder,
     mayJoin: () => true,

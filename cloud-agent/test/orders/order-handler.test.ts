@@ -5,8 +5,8 @@ import { signStatement } from '@muster/protocol/orders/statement.ts'
 import type { ClusterOrder } from '@muster/protocol/wire/clusters/cluster-orders.ts'
 import { ClusterOrderResponse } from '@muster/protocol/wire/clusters/cluster-orders.ts'
 import { describe, expect, test } from 'vitest'
-import { CLUSTER } from '../deployments/signed-deployment.ts'
-import { createOwnerWorld, desiredWorkers, drawClient, keyringOf, OWNER, type TestAgent } from './owner-world.ts'
+import { CLUSTER, drawClient, keyringOf, OWNER } from '../deployments/signed-deployment.ts'
+import { createOwnerWorld, desiredWorkers, type TestAgent } from './owner-world.ts'
 
 async function start() {
   const world = await createOwnerWorld()
@@ -214,7 +214,7 @@ describe('an amendment', () => {
     await running
   })
 
-  test('also delivers a deployment that the peer agent missed, unless it terminates the cluster', async () => {
+  test('also delivers a deployment that the peer agent missed, including the one that ends the cluster', async () => {
     const world = await start()
     const { here, there, countsAt, clock } = world
     await world.deploy(2, [here])
@@ -230,7 +230,7 @@ describe('an amendment', () => {
     const order = here.deployments.rawRequestOf(CLUSTER)
     const request = new TextEncoder().encode(JSON.stringify({ type: 'deployment', order }))
     await there.orderHandler.handlePeerRequest(CLUSTER, request, here.peer, new AbortController().signal)
-    expect(there.deployments.all().get(CLUSTER)).toMatchObject({ revision: 2, isTerminating: false })
+    expect(there.deployments.all().get(CLUSTER)).toMatchObject({ revision: 3, isTerminating: true })
     ending.abort()
     await running
   })

@@ -1,41 +1,21 @@
 import { type AgentClient, createAgentClient } from '@muster/clusters/operations/agent-client.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
-import { signKeyring } from '@muster/protocol/orders/keyring.ts'
-import { generateParty, openParty, type Party } from '@muster/protocol/orders/party.ts'
-import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import type { Party } from '@muster/protocol/orders/party.ts'
 import { PeerResponse } from '@muster/protocol/wire/clusters/peer-agents.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
-import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { type OwnerKeyrings, openOwnerKeyrings } from '../../src/access/owner-keyrings.ts'
 import { openDeployments } from '../../src/deployments/deployments.ts'
 import { openEventLog } from '../../src/events/event-log.ts'
 import type { SendToPeer } from '../../src/mesh/peer-agents.ts'
 import { createOrderHandler, type OrderHandler } from '../../src/orders/order-handler.ts'
 import { createOrderService } from '../../src/orders/order-service.ts'
-import { CLUSTER, drawParties, machines, signOrder } from '../deployments/signed-deployment.ts'
+import { CLUSTER, drawClient, drawParties, machines, OWNER, signOrder } from '../deployments/signed-deployment.ts'
 
-export const OWNER = 'acc_01jd0000000000000000000000'
-const random = createSeededRandom(21)
 const WORK = { service: 'worker', seconds: 3600, idleSeconds: 0, unpricedSeconds: 0 }
 /** Today's costs in each cloud. */
 const TODAY = { day: '2026-01-31', services: [{ ...WORK, money: [{ amount: 0.5, currency: 'EUR' }] }] }
-
-/** Generates the keys of a browser or CLI client. */
-export async function drawClient(): Promise<Party> {
-  return openParty(await generateParty(random))
-}
-
-/** A keyring version, which lists the clients that may sign orders. */
-export function keyringOf(version: number, clients: readonly Party[], accountId = OWNER): Keyring {
-  const addedAt = '2026-01-31T12:00:00Z'
-  return {
-    accountId,
-    version,
-    clients: clients.map(({ keys }, index) => ({ ...keys, name: `laptop ${index}`, addedAt })),
-  }
-}
 
 /** An agent with its own journal, which can be reopened. */
 export interface TestAgent {
@@ -81,10 +61,10 @@ export async function createOwnerWorld() {
       setEntry: (name: string, value: unknown) => void entries.set(name, structuredClone(value)),
       deleteEntry: (name: string) => void entries.delete(name),
     }
-    const recipient = { ...parties.recipient, coordinator: coordinator.recipient.coordinator }
+    const { recipient } = parties
     const keyrings = openOwnerKeyrings(journal, clock, () => OWNER)
     const deployments = await openDeployments({
-      ...{ journal, recipient, log: silentLog, onChange: changeNotifier.notify },
+      ...{ journal, recipient, keyrings, log: silentLog, onChange: changeNotifier.notify },
       users: { whyAccessDenied: () => undefined },
     })
     // These tests do not read events after a restart.
@@ -101,7 +81,6 @@ export async function createOwnerWorld() {
     const { self } = recipient
     const orderHandler = createOrderHandler({
       ...{ clock, journal, log: silentLog, self, keyrings, deployments, events, sendToPeer },
-      coordinator: recipient.coordinator,
       now: () => clock.now(),
       peerReports: new Map(),
       state: () => ({ records: new Map(), orphans: new Map() }),
@@ -134,16 +113,12 @@ export async function createOwnerWorld() {
     isEnding = false,
     { cluster, account, by }: TestOwner = { cluster: CLUSTER, account: OWNER, by: client },
   ) => {
-    const keyring = signKeyring(keyringOf(1, [by], account), by.signer)
     const [one, other] = [here.recipient.self, there.recipient.self]
     const order = await signOrder(coordinator, {
-      ...{ revision, isEnding, machines: desired, cluster, owner: account, keyring, agent: one, peerAgent: other },
+      ...{ revision, isEnding, machines: desired, cluster, owner: account, by, agent: one, peerAgent: other },
       recipients: [here.sealing, there.sealing],
     })
-    for (const { deployments, keyrings } of to) {
-      await deployments.accept(order)
-      keyrings.importFrom(deployments.all().get(cluster))
-    }
+    for (const { deployments } of to) await deployments.accept(order)
   }
   const speak = (agent: TestAgent, by = client, account = OWNER, skewMs = 0): AgentClient =>
     createAgentClient({

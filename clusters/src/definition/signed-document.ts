@@ -1,9 +1,12 @@
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { Type } from 'typebox'
 import { settingsOf } from './cluster-settings.ts'
 import { CLUSTER_API_VERSION } from './file-schema.ts'
 
 /**
- * Serializes the full definition as cloud agents and members receive it. The coordinator signs the SHA-256 of this
+ * Serializes the full definition as cloud agents and members receive it. The owner's client signs the SHA-256 of this
  * text, so the output for a given definition must never change.
  */
 export function signedDocumentOf(name: string, definition: ClusterDefinition): string {
@@ -16,4 +19,17 @@ export function signedDocumentOf(name: string, definition: ClusterDefinition): s
     clouds,
     ...settingsOf(definition),
   })
+}
+
+const SignedDocument = Type.Object({
+  ...ClusterDefinition.properties,
+  metadata: Type.Object({ description: ClusterDefinition.properties.description }),
+})
+
+/** The inverse of `signedDocumentOf`. Undefined if the text is not a definition. */
+export function parseSignedDocument(text: string): ClusterDefinition | undefined {
+  const document = decodeJson(SignedDocument, text)
+  if (document === undefined) return undefined
+  const { metadata, services, clouds } = document
+  return { ...withoutUndefined({ description: metadata.description }), services, clouds, ...settingsOf(document) }
 }

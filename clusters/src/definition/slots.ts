@@ -62,6 +62,11 @@ export function pendingSlots(entries: readonly SlotEntry[], now: number): readon
     .map(({ service, cloud, slot, generation, expiresAt }) => ({ service, cloud, slot, generation, expiresAt }))
 }
 
+/** Slots with a machine that has not been revoked, or with a token that can still be used. */
+export function takenSlots(input: SlotInput): readonly ClusterSlot[] {
+  return issuedSlots(input.entries).filter((entry) => isTaken(entry, input))
+}
+
 /** The peer that has most recently joined with each slot. */
 export function joinedSlots(entries: readonly SlotEntry[]): readonly (ClusterSlot & { readonly peer: string })[] {
   return issuedSlots(entries).flatMap(({ service, cloud, slot, generation, holder }) =>

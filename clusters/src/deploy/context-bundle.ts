@@ -1,3 +1,4 @@
+import { digestText } from '@muster/contexts/context/digest.ts'
 import { findContext, readContextName } from '@muster/contexts/context/find-context.ts'
 import { isSealed } from '@muster/contexts/context/seal.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
@@ -17,7 +18,7 @@ import { requireKnownReferences } from './context-references.ts'
 import { requireParameterValues } from './fill-contexts.ts'
 
 /** A cluster's contexts, and the seed for its secrets. */
-export type BundleContents = Omit<ContextBundle, 'cluster'>
+export type BundleContents = Omit<ContextBundle, 'cluster' | 'owner'>
 
 /** Decrypts a sealed context with its passphrase. */
 export type OpenContext = (version: ContextVersion) => Promise<string>
@@ -67,6 +68,10 @@ export interface PackOptions extends CallOptions {
   readonly definition: ClusterDefinition
   /** The previous bundle. Its seed and the context texts it contains are reused. */
   readonly previous: BundleContents | undefined
+  /** Whether to generate new cluster secrets, instead of keeping those of the previous bundle. */
+  readonly hasNewSecrets?: boolean | undefined
+  /** The client's pins; see `contextPins`. */
+  readonly pins: Readonly<Record<string, string>>
   /** Called for each sealed context that is not in the previous bundle. */
   readonly open: OpenContext
   readonly random: RandomBytes
@@ -75,10 +80,10 @@ export interface PackOptions extends CallOptions {
 /**
  * Collects a cluster's contexts as plain text.
  *
- * @throws {DeployError} unknown-context, unknown-service, parameters-missing; or whatever `open` throws
+ * @throws {DeployError} unknown-context, context-changed, unknown-service, parameters-missing; or whatever `open` throws
  */
 export async function packBundle(api: ApiClient, options: PackOptions): Promise<BundleContents> {
-  const { definition, previous, open, random, signal } = options
+  const { definition, previous, hasNewSecrets, pins, open, random, signal } = options
   const contexts: BundleContents['contexts'] = []
   for (const reference of new Set(definition.services.flatMap(({ context }) => context ?? []))) {
     const cached = previous?.contexts.find((context) => context.reference === reference)
@@ -87,11 +92,27 @@ export async function packBundle(api: ApiClient, options: PackOptions): Promise<
       continue
     }
     const { stored, ...found } = await loadContext(api, reference, { signal })
-    contexts.push({ reference, ...found, text: isPlain(stored) ? stored.body : await open(stored) })
+    const text = isPlain(stored) ? stored.body : await open(stored)
+    if ((pins[pinOf(reference)] ?? digestText(text)) !== digestText(text)) {
+      throw new DeployError('context-changed', `The text of ${reference} has changed since you last deployed it`, {
+        hint: `A version never changes, unless the context was deleted and created again. Read it with "muster context show ${reference}". If it is what you expect, deploy with --force.`,
+      })
+    }
+    contexts.push({ reference, ...found, text })
   }
   requireKnownReferences(definition, contexts)
   requireParameterValues(definition, contexts)
-  return { contexts, seed: previous?.seed ?? encodeBase64url(random.bytes(32)) }
+  const seed = hasNewSecrets === true ? undefined : previous?.seed
+  return { contexts, seed: seed ?? encodeBase64url(random.bytes(32)) }
+}
+
+/** The pins to store once these contexts have been deployed, so that the client notices if a version's text changes. */
+export function contextPins({ contexts }: BundleContents): Readonly<Record<string, string>> {
+  return Object.fromEntries(contexts.map(({ reference, text }) => [pinOf(reference), digestText(text)]))
+}
+
+function pinOf(reference: string): string {
+  return `text of ${reference}`
 }
 
 /**
@@ -132,7 +153,7 @@ export async function openBundle(identity: Secret, sealed: string): Promise<Cont
     if (!(error instanceof OrderError)) throw error
   }
   throw new DeployError('secrets-sealed', 'This client cannot decrypt the secrets of this cluster', {
-    hint: 'Approve this CLI on the client you last deployed from, then deploy once from there. Or generate new secrets: deploy with --new-secrets.',
+    hint: 'Run "muster client sync" on a computer that you have deployed from, or open Settings in that browser. Or replace the secrets: deploy with --new-secrets.',
   })
 }
 

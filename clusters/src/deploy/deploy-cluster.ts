@@ -3,21 +3,38 @@ import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
+import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { DeploymentWithStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
-import type { DeployedMachines, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { DeployedMachines, Deployment, DesiredState } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { DeployedAgent } from '@muster/protocol/wire/clusters/signed-clusters.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { Value } from 'typebox/value'
-import { replaceClouds, resolveCloud, withAgents, withRemovedClouds } from '../definition/definition-clouds.ts'
+import { replaceClouds, withAgents, withRemovedClouds } from '../definition/definition-clouds.ts'
+import { recordVacatedClouds } from '../failover/singletons.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { type DeploymentStep, deploymentSteps } from '../planning/deployment-steps.ts'
 import { fetchCatalogs } from '../planning/fetch-catalogs.ts'
 import { applyCountOverrides, type CountOverride } from '../planning/machine-targets.ts'
 import { type DeploymentPlan, planDeployment, type RunningCluster } from '../planning/plan-deployment.ts'
-import { type BundleContents, pinContexts, sealBundle } from './context-bundle.ts'
+import { recipientsOf } from '../revisions/sign-revision.ts'
+import { type AgentChange, agentPins, deployedAgents, findAgentChanges, formatAgentChange } from './agent-pins.ts'
+import {
+  type BundleContents,
+  contextPins,
+  openBundle,
+  type PackOptions,
+  packBundle,
+  pinContexts,
+  sealBundle,
+} from './context-bundle.ts'
 import { isPastEndTime } from './end-time.ts'
+import { type ReadOptions, readCluster, runningDefinition, type VerifiedCluster } from './read-cluster.ts'
+import { withoutGoneMachines, withVerifiedState } from './revise-deployment.ts'
+import { type SignOptions, signCluster } from './sign-cluster.ts'
 
 /** Maximum number of reasons in an error message. The plan lists all of them. */
 const MAX_REASONS = 5
@@ -39,17 +56,21 @@ export interface DeploymentDraft {
   readonly plan: DeploymentPlan
   readonly machines: readonly DeployedMachines[]
   readonly steps: readonly DeploymentStep[]
-  /** The currently deployed definition. Undefined if none is deployed, or if a newer version has been saved since. */
+  /** The currently deployed definition. Undefined if none is deployed. */
   readonly running: ClusterDefinition | undefined
   /** The existing cluster with this name, and its latest deployment, if any. */
   readonly existingCluster: Cluster | undefined
   readonly deployment: Deployment | undefined
-  /** The agents' public keys, to which the contexts are sealed. */
-  readonly sealingKeys: readonly string[]
+  /** What that cluster runs on. The plan is a diff against this. */
+  readonly current: VerifiedCluster | undefined
+  /** The agents that will receive the deployment and its secrets. */
+  readonly agents: readonly DeployedAgent[]
+  /** Those among them that differ from the agents used before. Each needs the user's explicit consent. */
+  readonly agentChanges: readonly AgentChange[]
 }
 
 /** Options for `draftDeployment`. */
-export interface DraftOptions extends CallOptions {
+export interface DraftOptions extends ReadOptions {
   /** Epoch milliseconds. */
   readonly now: number
 }
@@ -58,26 +79,32 @@ export interface DraftOptions extends CallOptions {
  * Plans a deployment: resolves the definition's clouds, fetches their catalogs, and diffs the result against what is
  * running.
  *
- * @throws {DeployError} unknown-cloud, unknown-service, count-refused, unknown-context, cluster-ending, time-over
+ * @throws {DeployError} unknown-cloud, unknown-service, count-refused, unknown-context, cluster-ending, time-over,
+ * unverified, rolled-back
  */
 export async function draftDeployment(
-  api: ApiClient,
+  client: OwnerClient,
   { name, definition: inputDefinition, on, counts = [] }: DeploymentInput,
-  { now, ...options }: DraftOptions,
+  { now, force, ...options }: DraftOptions,
 ): Promise<DeploymentDraft> {
+  const { api } = client
   requireFutureEnd(inputDefinition, now)
   const clouds = await allItems((page) => api.clouds.list(page), options)
   requireClouds(on ?? [], clouds)
   const [existingCluster] = (await api.clusters.list({ ...options, name })).items
-  const deployment = existingCluster === undefined ? undefined : await findDeployment(api, existingCluster.id, options)
+  const current =
+    existingCluster && (await readCluster(client, { id: existingCluster.id, name }, { ...options, force }))
+  const view = existingCluster && (await findDeployment(api, existingCluster.id, options))
+  const deployment =
+    view && current?.deployment ? withVerifiedState(view, withoutGoneMachines(current.deployment.state, view)) : view
   if (deployment?.state === 'ending') {
     throw new DeployError('cluster-ending', `The machines of ${name} are being deleted`, {
       hint: 'Wait until they are gone, or give the new cluster another name.',
     })
   }
-  const running = runningCluster(existingCluster, deployment)
+  const running = runningCluster(current, deployment)
   const withRequestedClouds = on === undefined ? inputDefinition : replaceClouds(inputDefinition, on)
-  const previousClouds = existingCluster?.definition.clouds ?? []
+  const previousClouds = current?.active?.definition.clouds ?? []
   const withOverrides = withRemovedClouds(
     applyCountOverrides(withRequestedClouds, counts),
     running?.machines ?? [],
@@ -92,20 +119,25 @@ export async function draftDeployment(
   const plan = planDeployment(definition, catalogs, { running, counts })
   const machines = deployedMachines(plan)
   const steps = deploymentSteps(running, { definition, machines })
-  const sealingKeys = definition.clouds.flatMap((cloud) => resolveCloud(cloud, clouds)?.sealing ?? [])
-  const state = { running: running?.definition, existingCluster, deployment }
-  return { name, definition, plan, machines, steps, ...state, sealingKeys }
+  const signed = current?.active && {
+    definition: current.active.definition,
+    agents: current.deployment?.signed.agents ?? [],
+  }
+  const agents = deployedAgents(definition, clouds, signed)
+  const agentChanges = findAgentChanges({ definition, agents }, signed, await client.pins())
+  const state = { running: running?.definition, existingCluster, deployment, current }
+  return { name, definition, plan, machines, steps, ...state, agents, agentChanges }
 }
 
 /** Checks that a draft can be deployed. @throws {DeployError} machines-missing, no-agent */
-export function requireDeployable({ plan, sealingKeys }: DeploymentDraft): void {
+export function requireDeployable({ plan, agents }: DeploymentDraft): void {
   if (plan.missing.length > 0) {
     const missing = plan.missing.map(({ service, count }) => `${count} of ${service}`).join(', ')
     throw new DeployError('machines-missing', `Not enough capacity; missing machines: ${missing}`, {
       hint: `${formatShortfallReasons(plan)}Choose other clouds with --on, or change the definition.`,
     })
   }
-  if (sealingKeys.length > 0) return
+  if (agents.length > 0) return
   throw new DeployError('no-agent', 'No cloud of this cluster has an agent yet', {
     hint: 'Add a cloud with "muster cloud add NAME", and run its agent.',
   })
@@ -118,56 +150,116 @@ function formatShortfallReasons({ machines, missing }: DeploymentPlan): string {
   return [...new Set(reasons)].slice(0, MAX_REASONS).join('')
 }
 
-/** The contexts and secrets that are sent to the agents with a deployment. */
-export interface SealedContents {
-  /** If undefined, the previously sealed contexts and secrets are kept. */
-  readonly contents: BundleContents | undefined
-  /** Sealing keys of the owner's clients, so that those clients can decrypt the bundle and update the cluster later. */
-  readonly clients: readonly string[]
+/** Options for `packDraft`. */
+export interface PackDraftOptions extends Pick<PackOptions, 'hasNewSecrets' | 'open' | 'random' | 'signal'> {
+  /** Accepts context versions whose text has changed since this client deployed them. */
+  readonly force?: boolean | undefined
 }
 
 /**
- * Applies a draft: saves the definition if it changed, then submits the desired machines. The cloud agents then create
- * and delete machines to match.
+ * Collects a draft's contexts and secrets. Those that are already deployed come from the signed bundle, not from the
+ * coordinator's store.
  *
- * @throws {ApiError} deployment-changed, precondition-failed - the cluster was changed concurrently
- * @throws {OrderError} too-large - thrown before anything is changed
+ * @throws {DeployError} secrets-sealed; as `packBundle`
  */
-export async function startDeployment(
-  api: ApiClient,
-  draft: DeploymentDraft,
-  { contents, clients }: SealedContents,
-  options: CallOptions,
-): Promise<{ readonly cluster: Cluster; readonly deployment: Deployment }> {
-  requireDeployable(draft)
-  const recipients = [...draft.sealingKeys, ...clients]
-  const seal = async (cluster: string) =>
-    contents === undefined ? {} : { bundle: await sealBundle({ cluster, ...contents }, recipients) }
-  // Seal once up front to check the size. A new cluster has no id yet, so use a dummy of the same length.
-  await seal(draft.existingCluster?.id ?? `clu_${'0'.repeat(26)}`)
-  const cluster = await saveDefinition(api, draft, options)
-  const deployment = await api.clusters.deploy(
-    cluster.id,
-    {
-      after: draft.deployment?.revision ?? 0,
-      definitionVersion: cluster.version,
-      machines: [...draft.machines],
-      ...(await seal(cluster.id)),
-    },
-    options,
-  )
-  return { cluster, deployment }
+export async function packDraft(
+  client: OwnerClient,
+  { definition, current }: DeploymentDraft,
+  { force, ...options }: PackDraftOptions,
+): Promise<BundleContents> {
+  const sealed = current?.deployment?.bundle
+  const ignoreIfReplaced = (error: unknown) => {
+    if (options.hasNewSecrets !== true) throw error
+    return undefined
+  }
+  const previous =
+    sealed === undefined ? undefined : await openBundle(client.party.identity, sealed).catch(ignoreIfReplaced)
+  const pins = force === true ? {} : await client.pins()
+  return await packBundle(client.api, { ...options, definition, previous, pins })
 }
 
-/** Whether the previously sealed bundle can be reused: contexts, parameters and agents are all unchanged. */
-export function canReuseBundle({ existingCluster, definition, deployment }: DeploymentDraft): boolean {
-  const contentsOf = ({ services, clouds }: ClusterDefinition) => [
-    services.map(({ context, parameters }) => [context ?? '', parameters ?? {}]),
-    clouds.map(({ agents = [] }) => agents.map(({ peer }) => peer)),
-  ]
-  const isSame =
-    existingCluster !== undefined && Value.Equal(contentsOf(existingCluster.definition), contentsOf(definition))
-  return isSame && deployment?.state === 'running' && deployment.definitionVersion === existingCluster.version
+/** What the user has approved along with a draft. */
+export interface Approval extends Pick<DesiredState, 'deleteData' | 'deleteDataAtEnd'> {
+  /** If undefined, the deployed contexts and secrets are kept. */
+  readonly contents: BundleContents | undefined
+  /** The clouds whose changed agents the user has accepted. */
+  readonly acceptedAgents?: readonly string[] | undefined
+}
+
+/** @throws {DeployError} agent-changed - the draft has a changed agent that is not among the accepted clouds */
+export function requireAcceptedAgents({ agentChanges }: DeploymentDraft, acceptedAgents: readonly string[] = []): void {
+  const change = agentChanges.find(({ cloud }) => !acceptedAgents.includes(cloud))
+  if (change === undefined) return
+  throw new DeployError('agent-changed', formatAgentChange(change), {
+    hint: `That is expected only if the agent was installed again. Compare the key with what "muster-cloud-agent doctor" prints on its host, then run "muster cluster deploy FILE --accept-agent ${change.cloud}".`,
+  })
+}
+
+/**
+ * Applies a draft: saves the definition if it changed, then signs and submits the deployment. The cloud agents then
+ * create and delete machines to match.
+ *
+ * @throws {ApiError} deployment-changed, precondition-failed - the cluster was changed concurrently
+ * @throws {OrderError} unknown-client, too-large; {DeployError} agent-changed - thrown before anything is changed
+ */
+export async function startDeployment(
+  client: OwnerClient,
+  draft: DeploymentDraft,
+  { contents, acceptedAgents, ...confirmations }: Approval,
+  options: SignOptions,
+): Promise<{ readonly cluster: Cluster; readonly deployment: Deployment }> {
+  const { api } = client
+  const { name, definition, agents } = draft
+  const call = { signal: options.signal }
+  requireDeployable(draft)
+  requireAcceptedAgents(draft, acceptedAgents)
+  const recipients = recipientsOf({ keyring: client.requireAdmitted(), access: undefined }, agents)
+  // Seal once up front to check the size. A new cluster has no id yet, so use a dummy of the same length.
+  if (contents !== undefined)
+    await sealBundle({ ...contents, owner: '0'.repeat(43), cluster: `clu_${'0'.repeat(26)}` }, recipients)
+  const cluster = await saveDefinition(api, draft, call)
+  const current = draft.current ?? (await readCluster(client, { id: cluster.id, name }, call))
+  // The plan assumed a new cluster, so it must not be signed over one that exists.
+  if (draft.current === undefined && current.active !== undefined) {
+    throw new DeployError('unverified', `The coordinator returned an existing cluster for the new cluster ${name}`)
+  }
+  const state = nextState(draft, current, confirmations)
+  const version = { version: cluster.version, definition }
+  await signCluster(client, current, { definition: version, state, agents, contents }, options)
+  await client.pin({ ...agentPins(draft), ...(contents && contextPins(contents)) })
+  return { cluster, deployment: await api.clusters.deployment(cluster.id, call) }
+}
+
+/** A deployment keeps what the owner has set for the running cluster, such as a pause or drained machines. */
+function nextState(
+  { definition, machines, deployment }: DeploymentDraft,
+  current: VerifiedCluster,
+  { deleteData = [], deleteDataAtEnd }: Omit<Approval, 'contents'>,
+): DesiredState {
+  const verified = deployment?.state === 'running' ? current.deployment?.state : undefined
+  const running = verified?.isEnding === false && deployment ? withoutGoneMachines(verified, deployment) : undefined
+  const deployed = { revision: current.lastRevision, definition, machines: running?.machines ?? [] }
+  const { deleteDataAtEnd: _deleteDataAtEnd, ...kept } = running ?? { drained: [], isPaused: false, leaving: [] }
+  return {
+    ...kept,
+    isEnding: false,
+    machines: [...recordVacatedClouds(deployed, machines)],
+    deleteData: [...(running?.deleteData ?? []), ...deleteData],
+    ...withoutUndefined({ deleteDataAtEnd }),
+  }
+}
+
+/**
+ * Whether the deployed bundle can be kept because contexts, parameters and agents are all unchanged. The client then does
+ * not have to decrypt it.
+ */
+export function canReuseBundle({ running, definition, current, agents }: DeploymentDraft): boolean {
+  const contentsOf = ({ services }: ClusterDefinition) =>
+    services.map(({ context, parameters }) => [context ?? '', parameters ?? {}])
+  return (
+    running !== undefined &&
+    Value.Equal([contentsOf(running), current?.deployment?.signed.agents], [contentsOf(definition), agents])
+  )
 }
 
 async function saveDefinition(api: ApiClient, draft: DeploymentDraft, options: CallOptions): Promise<Cluster> {
@@ -195,13 +287,14 @@ export async function findDeployment(
 }
 
 function runningCluster(
-  existingCluster: Cluster | undefined,
+  current: VerifiedCluster | undefined,
   deployment: Deployment | undefined,
 ): RunningCluster | undefined {
-  if (existingCluster === undefined || deployment?.state !== 'running') return undefined
-  const { machines, drained } = deployment
-  const isDeployed = deployment.definitionVersion === existingCluster.version
-  return { definition: isDeployed ? existingCluster.definition : undefined, machines, drained }
+  if (deployment?.state !== 'running') return undefined
+  const definition = runningDefinition(current)
+  // Only `force` gets here without a verified deployment. The stored machine counts are then the best guess.
+  if (definition === undefined && current?.problem === undefined) return undefined
+  return { definition, machines: deployment.machines, drained: deployment.drained }
 }
 
 function requireFutureEnd(definition: ClusterDefinition, now: number): void {
@@ -234,7 +327,7 @@ function deployedMachines({ machines }: DeploymentPlan): readonly DeployedMachin
 function joinSectionBytes({ clouds }: ClusterDefinition): number {
   const sections = clouds.flatMap(({ agents = [] }) =>
     agents.map(({ peer, addresses }) => {
-      const names = { cluster: `clu_${'0'.repeat(26)}`, coordinator: peer, issuer: peer }
+      const names = { cluster: `clu_${'0'.repeat(26)}`, owner: '0'.repeat(43), issuer: peer }
       return renderAdmission({ ...names, addresses, token: new Secret('0'.repeat(43)) }).length
     }),
   )

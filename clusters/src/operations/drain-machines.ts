@@ -1,10 +1,7 @@
 import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
-import type { ApiClient } from '@muster/protocol/api/client.ts'
-import type { CallOptions } from '@muster/protocol/api/requester.ts'
 import type { ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { machineName } from '../definition/slots.ts'
-import { reviseDeployment } from '../deploy/revise-deployment.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 
 /** A machine and its cloud. */
@@ -46,26 +43,6 @@ export function findMachine({ clouds }: Pick<Deployment, 'clouds'>, reference: s
   throw new DeployError('no-such-machine', `The cluster has no machine "${reference}"`, {
     hint: didYouMean(reference, names) ?? 'List the machines with "muster cluster show".',
   })
-}
-
-/**
- * Drains or resumes machines and leaves all others unchanged. Retries if the cluster is changed concurrently.
- *
- * @throws {DeployError} no-such-machine, ambiguous-machine, cluster-ending, machine-leaving - thrown before anything is
- * changed
- */
-export async function drainMachines(
-  api: ApiClient,
-  clusterId: string,
-  request: DrainRequest,
-  options: CallOptions,
-): Promise<Deployment> {
-  return await reviseDeployment(
-    api,
-    clusterId,
-    (current) => ({ drained: drainedMachinesAfter(current, request) }),
-    options,
-  )
 }
 
 /**

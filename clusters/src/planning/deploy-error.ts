@@ -10,6 +10,11 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
  * - `unknown-context`: a service refers to a context or version that the account cannot use
  * - `no-agent`: no cloud has an agent to seal the contexts to
  * - `secrets-sealed`: the cluster's secrets are sealed to other clients
+ * - `unverified`: the coordinator's copy of the cluster was altered, or its signer is not trusted
+ * - `rolled-back`: the coordinator's copy is older than one that this client has seen
+ * - `agent-changed`: a cloud has a different agent, and the user has not accepted it
+ * - `context-changed`: a context version has a different text than when it was first deployed
+ * - `not-deployed`: the cluster has no signed deployment
  * - `cluster-ending`: the cluster's machines are being deleted
  * - `time-over`: `endsAt` is in the past
  * - `parameters-missing`: a service does not set a value that its context requires
@@ -27,6 +32,11 @@ export type DeployErrorCode =
   | 'parameters-missing'
   | 'no-agent'
   | 'secrets-sealed'
+  | 'unverified'
+  | 'rolled-back'
+  | 'agent-changed'
+  | 'context-changed'
+  | 'not-deployed'
   | 'cluster-ending'
   | 'time-over'
   | 'no-such-machine'

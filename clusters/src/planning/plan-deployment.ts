@@ -67,7 +67,7 @@ export interface DeploymentPlan {
 
 /** The current state of a cluster that is already deployed. */
 export interface RunningCluster {
-  /** The deployed definition; undefined if a newer version has been saved since. */
+  /** The deployed definition; undefined if it did not verify. */
   readonly definition: ClusterDefinition | undefined
   readonly machines: readonly DeployedMachines[]
   /** Drained machines. They are the first to be removed on a scale-down. */

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { openBundle, sealBundle } from '../../src/deploy/context-bundle.ts'
 
 const BUNDLE: ContextBundle = {
+  owner: 'A'.repeat(43),
   cluster: 'clu_01jd0000000000000000000000',
   contexts: [{ reference: 'head@2', name: 'head', version: 2, text: '[amiconfig]\nplugins=cernvm\n' }],
   seed: 'A'.repeat(43),

@@ -1,6 +1,6 @@
 import type { PluginSchema } from '../sections/schema.ts'
 
-const EXAMPLE_COORDINATOR = '12D3KooWEMFWm9FDxaHbXGrFXXKtbN7WBvVszyqtdYRCDRKrhRQz'
+const EXAMPLE_OWNER = 'm3Jq0Zb7cT1xVn8RkYw2LhD5uGf9sPa4EoC6iNtXyBU'
 const EXAMPLE_ISSUER = '12D3KooWQJX2nF5vTf7gEu1kWMBPDQa7pVq9h9Cs7uLKXFZ8Mgsb'
 
 /** Schema of `[muster]`, both in a context and in `/etc/muster/join.conf`. */
@@ -17,11 +17,12 @@ export const JOIN_SCHEMA: PluginSchema = {
       example: 'clu_01jd0000000000000000000000',
     },
     {
-      key: 'coordinator',
+      key: 'owner',
       type: 'text',
       isRequired: true,
-      description: 'PeerId of the coordinator, whose key signs the cluster definition.',
-      example: EXAMPLE_COORDINATOR,
+      description:
+        "Fingerprint of the owner's keyring. The machine accepts only definitions that her clients have signed, and runs their probe and demand commands as root.",
+      example: EXAMPLE_OWNER,
     },
     {
       key: 'issuer',
@@ -45,6 +46,14 @@ export const JOIN_SCHEMA: PluginSchema = {
       isSecret: true,
       description: 'Single-use join token for this machine.',
       example: '0123456789abcdefghijABCDEFGHIJ0123456789abc',
+    },
+    {
+      key: 'key',
+      type: 'text',
+      isSecret: true,
+      description:
+        "Admission key of a machine that is joined by hand. The owner's client generates it, and the coordinator cannot admit the machine without it.",
+      example: 'ABCDEFGHIJ0123456789abcdefghij0123456789ABA',
     },
     {
       key: 'listen',

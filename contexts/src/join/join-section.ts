@@ -15,12 +15,13 @@ export const JOIN_SECTION = 'muster'
 export const JOIN_FILE = '/etc/muster/join.conf'
 /** Maximum number of addresses per list. */
 const MAX_ADDRESSES = 16
+const BASE64URL_32_BYTES = /^[\w-]{42}[AEIMQUYcgkosw048]$/
 
 /** Settings with which a machine becomes a member of a cluster. */
 export interface JoinSettings {
   readonly cluster: string
-  /** PeerId whose key signs the definition. */
-  readonly coordinator: string
+  /** Fingerprint of the keyring whose clients sign the definition. */
+  readonly owner: string
   /** PeerId of the issuer that admits this machine. */
   readonly issuer: string
   /** Multiaddrs of the issuer, without its PeerId. At least one. */
@@ -28,6 +29,8 @@ export interface JoinSettings {
   /** Other members to dial first. */
   readonly rendezvous: readonly { readonly peer: string; readonly addresses: readonly string[] }[]
   readonly token: Secret
+  /** The private half of the machine's admission. Only machines that are joined by hand have one. */
+  readonly key?: Secret
   /** Multiaddrs to listen at. */
   readonly listen: readonly string[]
   /** Multiaddrs to announce instead of the detected ones. Empty means the detected ones. */
@@ -50,22 +53,25 @@ export interface DecodedJoin {
 export function decodeJoinSection(section: Section): DecodedJoin {
   const problems = createProblemList()
   const find = optionFinder(section, JOIN_SCHEMA)
-  const peers = { coordinator: find('coordinator'), issuer: find('issuer') }
   checkPattern(find('cluster'), /^[a-zA-Z0-9_-]{1,64}$/, 'a valid cluster ID', problems)
-  for (const option of Object.values(peers)) checkPeer(option, problems)
+  checkPattern(find('owner'), BASE64URL_32_BYTES, 'the fingerprint of a keyring', problems)
+  checkPeer(find('issuer'), problems)
+  checkPattern(find('key'), BASE64URL_32_BYTES, 'a valid admission key', problems)
   checkPattern(find('token'), /^[\w.~-]{16,512}$/, 'a valid join token', problems)
   checkPattern(find('instance'), /^[!-~]{1,128}$/, 'a valid instance ID (no spaces allowed)', problems)
   const address = find('address')
   if (address !== undefined && address.value !== '' && !isIpAddress(address.value)) {
     problems.add('invalid-value', address.valueSpan, 'This is not an IP address', 'For example: address=10.0.0.7')
   }
-  const issuer = peers.issuer?.value ?? ''
+  const issuer = find('issuer')?.value ?? ''
+  const key = find('key')?.value
   const settings: JoinSettings = {
     cluster: find('cluster')?.value ?? '',
-    coordinator: peers.coordinator?.value ?? '',
+    owner: find('owner')?.value ?? '',
     issuer,
     ...readPeers(find('addresses'), issuer, problems),
     token: new Secret(find('token')?.value ?? ''),
+    ...(key ? { key: new Secret(key) } : {}),
     listen: readList(find('listen'), problems, ['/ip4/0.0.0.0/tcp/0']),
     announce: readList(find('announce'), problems, []),
     isMulticastEnabled: parseBoolean(find('mdns')?.value ?? '') ?? true,
@@ -97,12 +103,13 @@ export function decodeJoinText(text: string): DecodedJoin {
 }
 
 /** The required join settings. All others have defaults. */
-export type Admission = Pick<JoinSettings, 'cluster' | 'coordinator' | 'issuer' | 'addresses' | 'token'>
+export type Admission = Pick<JoinSettings, 'cluster' | 'owner' | 'issuer' | 'addresses' | 'token' | 'key'>
 
 /** Renders the `[muster]` section that admits one machine. It contains the join token. */
-export function renderAdmission({ cluster, coordinator, issuer, addresses, token }: Admission): Secret {
-  const lines = { cluster, coordinator, issuer, addresses: addresses.join(', '), token: token.reveal() }
-  const text = Object.entries(lines).map(([key, value]) => `${key} = ${value}\n`)
+export function renderAdmission({ cluster, owner, issuer, addresses, token, key }: Admission): Secret {
+  const secrets = { token: token.reveal(), ...(key === undefined ? {} : { key: key.reveal() }) }
+  const lines = { cluster, owner, issuer, addresses: addresses.join(', '), ...secrets }
+  const text = Object.entries(lines).map(([name, value]) => `${name} = ${value}\n`)
   return new Secret(`[${JOIN_SECTION}]\n${text.join('')}`)
 }
 
@@ -112,10 +119,11 @@ export function renderJoinText(settings: JoinSettings): Secret {
   const lines = [
     `[${JOIN_SECTION}]`,
     `cluster=${settings.cluster}`,
-    `coordinator=${settings.coordinator}`,
+    `owner=${settings.owner}`,
     `issuer=${settings.issuer}`,
     `addresses=${[...settings.addresses, ...others].join(',')}`,
     `token=${settings.token.reveal()}`,
+    ...(settings.key === undefined ? [] : [`key=${settings.key.reveal()}`]),
     `listen=${settings.listen.join(',')}`,
     ...(settings.announce.length === 0 ? [] : [`announce=${settings.announce.join(',')}`]),
     `mdns=${settings.isMulticastEnabled ? 'on' : 'off'}`,

@@ -5,13 +5,14 @@ import { describeResource } from '../../src/resources/describe.ts'
 import { annotate } from '../../src/userdata/diagnostics/annotate.ts'
 import { planText } from '../plugins/plan-text.ts'
 
+const OWNER = 'm3Jq0Zb7cT1xVn8RkYw2LhD5uGf9sPa4EoC6iNtXyBU'
 const COORDINATOR = '12D3KooWEMFWm9FDxaHbXGrFXXKtbN7WBvVszyqtdYRCDRKrhRQz'
 const ISSUER = '12D3KooWQJX2nF5vTf7gEu1kWMBPDQa7pVq9h9Cs7uLKXFZ8Mgsb'
 const TOKEN = '0123456789abcdefghijABCDEFGHIJ0123456789abc'
 
 const SECTION = `[muster]
 cluster = clu_1
-coordinator = ${COORDINATOR}
+owner = ${OWNER}
 issuer = ${ISSUER}
 addresses = /ip4/192.0.2.7/tcp/4001, /dns/a.example.org/tcp/1/p2p/${ISSUER}, /ip4/192.0.2.9/tcp/4001/p2p/${COORDINATOR}
 token = ${TOKEN}
@@ -45,7 +46,8 @@ describe('a [muster] section', () => {
     const addresses = ['/ip4/192.0.2.7/tcp/4001', '/dns/a.example.org/tcp/1']
     const admission = {
       cluster: 'clu_1',
-      coordinator: COORDINATOR,
+      owner: OWNER,
+      key: new Secret(`${'k'.repeat(42)}A`),
       issuer: ISSUER,
       addresses,
       token: new Secret(TOKEN),
@@ -69,7 +71,7 @@ describe('a [muster] section', () => {
   test('reports all problems at once, each with its location, and never the token', () => {
     const text = `[muster]
 cluster = no such!
-coordinator = 12D3KooWshort
+owner       = 12D3KooWshort
 issuer = ${ISSUER}
 addresses = /ip4/192.0.2.7/tcp/4001,/ip4/300.0.0.1/tcp/1,/ip4/192.0.2.7/udp/4001
 token = bad!

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { digestText } from '@muster/contexts/context/digest.ts'
 import { MAX_KEYRING_VERSIONS } from '@muster/protocol/wire/accounts/keyring.ts'
 import {
   AgentExchange,
@@ -7,24 +8,30 @@ import {
   type SeenKeyring,
   type VersionNotice,
 } from '@muster/protocol/wire/clusters/cloud-agents.ts'
-import type { DeploymentRequest } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { OwnershipTransfer } from '@muster/protocol/wire/machines/machine-access.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { Value } from 'typebox/value'
-import { isGone } from '../clusters/deployment/settle.ts'
+import { restoreCluster } from '../clusters/deployment/restore.ts'
 import { ApiError } from '../http/errors/api-error.ts'
-import { fitResponse } from '../http/fit-response.ts'
 import { createSingleLongPoll } from '../http/single-long-poll.ts'
 import { createLastSeenBatcher } from '../machines/last-seen.ts'
 import { readNotices } from '../market/notices.ts'
 import type { OpenRequest } from '../orders/exchange.ts'
 import type { Parts } from '../parts.ts'
 import type { EnrolledCloud } from '../store/clouds/clouds.ts'
-import type { CloudCluster } from '../store/clusters/deployed-clouds.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { cloudTopic, keyringTopic } from '../topics.ts'
+import {
+  type AgentClusters,
+  agentClustersOf,
+  type ClusterWork,
+  deliverClusterWork,
+  findClusterWork,
+  forgetObsolete,
+} from './cluster-work.ts'
 import { checkConsoleRequests, deliverConsoleRequests } from './console-requests.ts'
 import { isCloudOnline } from './present.ts'
+import { createRedeliveries } from './redeliveries.ts'
 import { storeAgentReport } from './store-report.ts'
 
 /**
@@ -43,6 +50,7 @@ export type ExchangeWithAgent = (
 export function createAgentExchange(parts: Parts): ExchangeWithAgent {
   const { store, clock, limits } = parts
   const openRequest = createSingleLongPoll(parts, limits.waitingCloudAgents)
+  const redeliveries = createRedeliveries()
   const lastSeen = createLastSeenBatcher(parts, (tx, seen, at) => tx.clouds.seen(seen, at))
 
   /** @returns whether the whole report fit on the disk */
@@ -53,38 +61,45 @@ export function createAgentExchange(parts: Parts): ExchangeWithAgent {
     return isKept || !hasUpdate
   }
 
+  const respond = async (cloud: EnrolledCloud, known: KnownToAgent, request: OpenRequest) => {
+    const work = await readPendingWork(parts, cloud, known)
+    return await deliverWork(parts, cloud, work, { ...request, attempt: redeliveries.count(cloud.id, keyOf(work)) })
+  }
+
   return (cloud, exchange, request) => {
     const { id, ownerId } = cloud
     return openRequest({ id, ownerId, closed: request.closed }, async (wait) => {
       // A newer agent may send fields that this version does not know.
       Value.Clean(AgentExchange, exchange)
+      // First, so that the report on the uploaded cluster can be stored.
+      await restoreCluster(parts, cloud, exchange)
       const isKept = await recordReport(cloud, exchange)
-      const holding = new Map(exchange.received.map(({ cluster, revision }) => [cluster, revision]))
       const known = {
-        received: holding,
+        clusters: agentClustersOf(exchange),
         keyrings: exchange.keyrings ?? [],
         access: exchange.access,
         owner: exchange.owner,
       }
-      await forgetEndedClusters(parts, cloud, holding)
+      await forgetObsolete(parts, cloud, known.clusters)
       if (exchange.owner === ownerId) await confirmTransfer(parts, cloud)
       const { waitMs, isEnabled = cloud.disabledAt === null } = exchange
       const former = aboutFormer(cloud, isKept)
       releaseReport(exchange)
       request.release()
 
+      let hasWork = false
       const check = async () => {
-        const work = await readPendingWork(store.read, cloud, known)
+        const work = await readPendingWork(parts, cloud, known)
         const requested = await checkConsoleRequests(parts, id)
-        const lists = [work.fresh, work.ended, work.keyrings, work.access ?? '', work.newOwner?.accessList ?? '']
-        const hasWork = lists.some(({ length }) => length > 0)
-        return { ...requested, hasUpdate: requested.hasUpdate || hasWork || work.isEnabled !== isEnabled }
+        const key = keyOf(work)
+        hasWork = key !== undefined
+        const isUrgent = redeliveries.isUrgent(id, key) || work.isEnabled !== isEnabled
+        return { ...requested, hasUpdate: requested.hasUpdate || isUrgent }
       }
       const topics = [cloudTopic(id), ...known.keyrings.map(({ account }) => keyringTopic(account))]
       const hasUpdate = await wait({ topics, waitMs, check })
-      const response = hasUpdate
-        ? await deliverWork(store.read, cloud, known, request)
-        : { isEnabled, deployments: [], ended: [] }
+      const isDue = hasUpdate || (hasWork && !request.closed.aborted && !parts.stopping.aborted)
+      const response = isDue ? await respond(cloud, known, request) : { isEnabled, deployments: [], ended: [] }
       const notices = await readAgentNotices(store.read, cloud)
       const consoleRequests = hasUpdate ? await deliverConsoleRequests(parts, id) : []
       return {
@@ -150,6 +165,7 @@ async function readKeyrings(
 /** Frees the stored parts of a report, which can be megabytes, before the minute-long poll. */
 function releaseReport(exchange: AgentExchange): void {
   Reflect.deleteProperty(exchange, 'catalog')
+  Reflect.deleteProperty(exchange, 'upload')
   exchange.clusters.length = 0
   exchange.events.length = 0
   Reflect.deleteProperty(exchange, 'costs')
@@ -159,8 +175,7 @@ function releaseReport(exchange: AgentExchange): void {
 
 /** The state that an agent already has. */
 interface KnownToAgent {
-  /** Revisions by cluster. */
-  readonly received: ReadonlyMap<string, number>
+  readonly clusters: AgentClusters
   readonly keyrings: readonly SeenKeyring[]
   /** Version of the cloud's access list; undefined if the agent does not use one. */
   readonly access: number | undefined
@@ -171,9 +186,7 @@ interface KnownToAgent {
 /** The updates that are waiting for an agent. */
 interface PendingWork {
   readonly isEnabled: boolean
-  /** Clusters with a newer revision than the agent has. */
-  readonly fresh: readonly CloudCluster[]
-  readonly ended: readonly string[]
+  readonly clusters: ClusterWork
   readonly keyrings: readonly string[]
   /** A newer access list. */
   readonly access: string | undefined
@@ -183,9 +196,9 @@ interface PendingWork {
 
 /** @throws {ApiError} not-signed-in - the agent was revoked or the cloud was deleted */
 async function readPendingWork(
-  read: Repositories,
+  { store: { read }, clock }: Parts,
   { id, agent }: EnrolledCloud,
-  { received: holding, keyrings, access, owner }: KnownToAgent,
+  { clusters: held, keyrings, access, owner }: KnownToAgent,
 ): Promise<PendingWork> {
   const cloud = await read.clouds.byToken(agent.tokenHash)
   if (cloud === undefined) throw new ApiError('not-signed-in')
@@ -196,14 +209,18 @@ async function readPendingWork(
   const owners = [cloud.ownerId, ...clusters.map(({ ownerId }) => ownerId), ...(transfer ? [transfer.from] : [])]
   return {
     isEnabled: cloud.disabledAt === null,
-    fresh: clusters.filter((one) => !isGone(one, one.revision) && one.revision > (holding.get(one.clusterId) ?? 0)),
-    ended: clusters
-      .filter((one) => isGone(one, one.revision) && holding.has(one.clusterId))
-      .map(({ clusterId }) => clusterId),
+    clusters: findClusterWork(held, clusters, await read.refusedUploads.ofCloud(id), clock.now()),
     keyrings: await readKeyrings(read, keyrings, new Set(owners)),
     newOwner: transfer ? { accessList: transfer.accessList, takeOver: transfer.takeOver } : undefined,
     access: access === undefined ? undefined : await read.cloudAccess.after(id, access),
   }
+}
+
+/** Identifies pending work; undefined if there is none. */
+function keyOf({ clusters: { fresh, ...clusters }, keyrings, access, newOwner }: PendingWork): string | undefined {
+  const revisions = fresh.map(({ clusterId, revision }) => [clusterId, revision])
+  const items = [revisions, ...Object.values(clusters), keyrings, access ?? '', newOwner?.accessList ?? '']
+  return items.some(({ length }) => length > 0) ? digestText(JSON.stringify(items)) : undefined
 }
 
 /** Records that the agent has accepted the cloud's new owner. */
@@ -218,43 +235,19 @@ async function confirmTransfer({ store }: Parts, { id, ownerId, agent }: Enrolle
   })
 }
 
-/** Removes a cloud from the ended clusters that its agent has dropped. */
-async function forgetEndedClusters(
-  { store }: Parts,
-  { id, agent }: EnrolledCloud,
-  holding: ReadonlyMap<string, number>,
-): Promise<void> {
-  const isOver = (one: CloudCluster) => isGone(one, one.revision) && !holding.has(one.clusterId)
-  if (!(await store.read.deployedClouds.clustersOf(id, agent.peer)).some(isOver)) return
-  await store.write(async (tx) => {
-    const over = (await tx.deployedClouds.clustersOf(id, agent.peer)).filter(isOver)
-    for (const { clusterId } of over) await tx.deployedClouds.remove({ clusterId, cloudId: id })
-  })
-}
-
 /**
  * Builds the response with an agent's pending work. After a lost response the same work is sent again, because the
  * agent still reports its old revisions.
  */
 async function deliverWork(
-  read: Repositories,
+  parts: Parts,
   cloud: EnrolledCloud,
-  known: KnownToAgent,
-  { reserve }: OpenRequest,
+  { isEnabled, clusters, keyrings, access, newOwner }: PendingWork,
+  request: OpenRequest & { readonly attempt: number },
 ): Promise<AgentExchangeResponse> {
-  const { isEnabled, fresh, ended, keyrings, access, newOwner } = await readPendingWork(read, cloud, known)
-  const { items, bytes } = fitResponse(fresh)
-  reserve(bytes)
-  const deployments: DeploymentRequest[] = []
-  for (const { clusterId } of items) {
-    const farewell = await read.deployedClouds.farewell({ clusterId, cloudId: cloud.id })
-    const order = farewell ?? (await read.deployments.order(clusterId))
-    if (order !== undefined) deployments.push(order)
-  }
   return {
     isEnabled,
-    deployments,
-    ended: [...ended],
+    ...(await deliverClusterWork(parts, cloud, clusters, request)),
     ...(keyrings.length === 0 ? {} : { keyrings: [...keyrings] }),
     ...withoutUndefined({ newOwner, access }),
   }

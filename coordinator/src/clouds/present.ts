@@ -1,8 +1,10 @@
-import type { Cloud, CloudReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { Cloud, CloudProblem, CloudReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
 import { MACHINE_SILENT_AFTER_MS } from '@muster/protocol/wire/machines/machines.ts'
 import type { Caller } from '../access.ts'
 import { presentSharing } from '../sharing/present.ts'
 import type { StoredCloud } from '../store/clouds/clouds.ts'
+import type { RefusedUpload } from '../store/clusters/refused-uploads.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { wireTime } from '../wire-time.ts'
 
@@ -11,6 +13,9 @@ import { wireTime } from '../wire-time.ts'
  * same.
  */
 export const AGENT_SILENT_AFTER_MS = MACHINE_SILENT_AFTER_MS
+
+/** Maximum number of problems in a `CloudReport`. */
+const MAX_PROBLEMS = 20
 
 /** Whether a cloud's agent is online. @param now - epoch ms */
 export function isCloudOnline({ agent }: StoredCloud, now: number): boolean {
@@ -47,12 +52,16 @@ export async function presentClouds(
     const access = sharing.get(id)?.right === 'own' ? await read.cloudAccess.of(id) : undefined
     if (access !== undefined) transfers.set(id, access.list.version)
   }
+  const unlisted = new Map<string, CloudProblem | undefined>()
+  for (const { id, ownerId } of clouds) {
+    if (ownerId === caller.accountId) unlisted.set(id, await findUnlistedClusters(read, id))
+  }
   return clouds.flatMap((cloud) => {
     const presented = presentCloud(cloud, caller.requestedAt)
     const shared = sharing.get(cloud.id)
     if (viewer === undefined || shared === undefined) return []
     const { owner, through, right } = shared
-    if (owner === undefined) return [presented]
+    if (owner === undefined) return [withProblem(presented, unlisted.get(cloud.id))]
     const { report, ...rest } = presented
     const names = through === undefined ? [viewer.id, viewer.login] : [through]
     const transferVersion = right === 'own' ? transfers.get(cloud.id) : undefined
@@ -62,6 +71,33 @@ export async function presentClouds(
       { ...rest, owner, ...group, ...transfer, ...(report === undefined ? {} : { report: reportFor(names, report) }) },
     ]
   })
+}
+
+/** Describes the clusters that a cloud's agent runs, but that no account can see on this coordinator. */
+async function findUnlistedClusters(read: Repositories, cloudId: string): Promise<CloudProblem | undefined> {
+  const unlisted: RefusedUpload[] = []
+  for (const refused of await read.refusedUploads.ofCloud(cloudId)) {
+    const isListed = (await read.deployedClouds.find(refused)) && (await read.clusters.byId(refused.clusterId))
+    if (!isListed) unlisted.push(refused)
+  }
+  if (unlisted.length === 0) return undefined
+  const lines = unlisted.map(({ clusterId, name, reason }) => `${name ?? 'unnamed'} (${clusterId}): ${reason}`)
+  const subject = unlisted.length === 1 ? 'a cluster' : `${unlisted.length} clusters`
+  return {
+    code: 'unknown-cluster',
+    message: `The agent has ${subject} that the coordinator cannot list. ${lines.join(' ')}`.slice(
+      0,
+      MAX_MESSAGE_LENGTH,
+    ),
+    hint: 'Its machines may still be running. "muster-cloud-agent instances" on the agent’s host lists them.',
+    since: wireTime(Math.min(...unlisted.map(({ refusedAt }) => refusedAt))),
+  }
+}
+
+function withProblem(cloud: Cloud, problem: CloudProblem | undefined): Cloud {
+  const { report } = cloud
+  if (problem === undefined || report === undefined) return cloud
+  return { ...cloud, report: { ...report, problems: [...report.problems.slice(0, MAX_PROBLEMS - 1), problem] } }
 }
 
 /** Redacts a report for a guest: provider messages can reveal the cloud account, and other users are private. */

@@ -1,9 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { AgentEvent, AgentExchange, ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ClusterDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
-import { applyAmendment } from '../clusters/deployment/amend.ts'
+import { storeAgentChanges } from '../clusters/deployment/agent-changes.ts'
 import { countContexts } from '../clusters/deployment/count-contexts.ts'
-import { recordFailovers, verifyFailovers } from '../clusters/deployment/failover.ts'
 import { recordUsage, silentSince } from '../clusters/deployment/history.ts'
 import { settleDeployment } from '../clusters/deployment/settle.ts'
 import { ApiError } from '../http/errors/api-error.ts'
@@ -54,21 +53,9 @@ export async function storeAgentReport(
   for (const [clusterId, days] of Map.groupBy(exchange.costs ?? [], ({ cluster }) => cluster)) {
     await storeCosts(tx, cloud, clusterId, days)
   }
-  await applyOfflineChanges(parts, tx, cloud, exchange)
+  for (const clusterId of await storeAgentChanges(parts, tx, cloud, exchange)) changed.add(clusterId)
   for (const clusterId of changed) await settleDeployment(parts, tx, clusterId, id)
   return exchange === update
-}
-
-/** Applies the amendments and failovers that happened without the coordinator. */
-async function applyOfflineChanges(
-  parts: Parts,
-  tx: Transaction,
-  cloud: EnrolledCloud,
-  { amendments = [], failovers: given = [] }: AgentExchange,
-): Promise<void> {
-  const failovers = verifyFailovers(given)
-  for (const amendment of amendments) await applyAmendment(parts, tx, cloud, amendment, failovers)
-  for (const [clusterId, ofCluster] of failovers) await recordFailovers(parts, tx, cloud, clusterId, ofCluster)
 }
 
 /**

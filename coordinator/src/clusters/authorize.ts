@@ -1,8 +1,7 @@
-import { chooseSlot, pendingSlots, SlotError, type SlotInput } from '@muster/clusters/definition/slots.ts'
-import { renderAdmission } from '@muster/contexts/join/join-section.ts'
+import { chooseSlot, pendingSlots, SlotError, type SlotInput, takenSlots } from '@muster/clusters/definition/slots.ts'
 import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { TOKEN_TTL_MS } from '@muster/mesh/trust/join-token.ts'
-import type { AuthorizedMachine, ClusterSlot, NewClusterMachine } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ClusterSlot, JoinToken, NewClusterMachine } from '@muster/protocol/wire/clusters/clusters.ts'
 import { createKeyedMutex } from '@muster/runtime/async/mutex.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
@@ -17,7 +16,7 @@ const MAX_ADDRESSES = 8
 /**
  * Issues a join token for one machine. Calls for the same cluster are serialized, so that no slot is assigned twice.
  */
-export type AuthorizeMachine = (cluster: StoredCluster, input: NewClusterMachine) => Promise<AuthorizedMachine>
+export type AuthorizeMachine = (cluster: StoredCluster, input: NewClusterMachine) => Promise<JoinToken>
 
 /** Creates the function that issues join tokens. */
 export function createAuthorizeMachine(parts: Parts): AuthorizeMachine {
@@ -25,24 +24,31 @@ export function createAuthorizeMachine(parts: Parts): AuthorizeMachine {
   return (cluster, input) => mutex(cluster.id, () => authorize(parts, cluster, input))
 }
 
-async function authorize(parts: Parts, cluster: StoredCluster, input: NewClusterMachine): Promise<AuthorizedMachine> {
+async function authorize(parts: Parts, cluster: StoredCluster, input: NewClusterMachine): Promise<JoinToken> {
   const meshes = requireMeshes(parts)
+  const { read } = parts.store
+  const stored = await read.clusters.activeDefinition(cluster.id)
+  if (stored === undefined) throw new ApiError('not-signed')
   requireSameKey(cluster, meshes)
   const node = meshes.node(cluster.id)
   const issuer = node?.issuer()
-  const definition = await parts.store.read.clusters.activeDefinition(cluster.id)
   const addresses = meshes.addresses().slice(0, MAX_ADDRESSES)
-  if (definition === undefined) throw new ApiError('not-found')
-  if (issuer === undefined || addresses.length === 0) throw new ApiError('mesh-off', meshes.problem())
+  if (node === undefined || issuer === undefined || addresses.length === 0)
+    throw new ApiError('mesh-off', meshes.problem())
   const now = parts.clock.now()
-  const revoked = await readOwnRevocations(parts.store.read, cluster)
-  if (pendingSlots(issuer.entries(), now).length >= parts.limits.awaitedPerCluster) throw new ApiError('too-many')
-  const slot = slotFor(input, {
-    definition: definition.content,
+  const revoked = await readOwnRevocations(read, cluster)
+  const facts = {
+    definition: stored.content,
     entries: issuer.entries(),
-    isRevoked: (peer) => revoked.peers.has(peer),
+    isRevoked: (peer: string) => revoked.peers.has(peer),
     now,
-  })
+  }
+  if (pendingSlots(facts.entries, now).length >= parts.limits.awaitedPerCluster) throw new ApiError('too-many')
+  const slot = slotFor(input, facts)
+  // After a restore from a backup, the journal may lack machines that are members.
+  const used = new Set([...takenSlots(facts), ...node.mesh.members().map((member) => member.slot)].map(keyOf))
+  const admissions = node.mesh.definition()?.admissions ?? []
+  const unusedAdmissions = admissions.filter((admission) => !used.has(keyOf(admission))).map(({ key }) => key)
   const token = await issuer.issueToken(slot).catch((cause: unknown) => {
     if (!(cause instanceof MeshError)) throw cause
     throw new ApiError('unavailable', cause.message, { cause })
@@ -55,14 +61,11 @@ async function authorize(parts: Parts, cluster: StoredCluster, input: NewCluster
       data: { name: cluster.name, ...slot },
     }),
   )
-  const { peer } = meshes.identity
-  return {
-    ...slot,
-    expiresAt: wireTime(expiresAt),
-    issuer: peer,
-    addresses,
-    section: renderAdmission({ cluster: cluster.id, coordinator: peer, issuer: peer, addresses, token }).reveal(),
-  }
+  return { ...slot, expiresAt: wireTime(expiresAt), addresses, token: token.reveal(), unusedAdmissions }
+}
+
+function keyOf({ service, cloud, slot, generation }: ClusterSlot): string {
+  return [service, cloud, slot, generation].join(' ')
 }
 
 /** @throws {ApiError} no-such-slot, no-free-slot */

@@ -9,7 +9,7 @@ import type { StoredCluster } from '../store/clusters/clusters.ts'
 import type { Transaction } from '../store/store.ts'
 import type { ClusterMeshes } from './mesh/meshes.ts'
 import { presentCluster, withAgentsOf } from './present.ts'
-import { signCluster } from './sign-definition.ts'
+import { requireValidDefinition } from './validate-definition.ts'
 
 /** Returns the meshes. @throws {ApiError} mesh-off */
 export function requireMeshes(parts: Parts): ClusterMeshes {
@@ -50,21 +50,20 @@ export async function createCluster(
     createdAt: now,
     updatedAt: now,
   }
-  const token = await signCluster({ cluster: cluster.id, name, version: 1, issuedAt: now, definition }, identity)
-  await requireStorage(parts, tx, ownerId, 2 * token.length)
+  requireValidDefinition(definition, identity.peer)
+  await requireStorage(parts, tx, ownerId, JSON.stringify(definition).length)
   if (!(await tx.clusters.insert(cluster))) throw new ApiError('cluster-name-taken')
-  await tx.clusters.define({ clusterId: cluster.id, version: 1, token, content: definition, createdAt: now })
+  await tx.clusters.define({ clusterId: cluster.id, version: 1, content: definition, createdAt: now })
   await tx.events.append({ ...eventOf(cluster, now), type: 'cluster-created', data: { name } })
   const headers = { etag: etagOf(cluster.id, 1), location: `/api/v2/clusters/${cluster.id}` }
   return { status: 201, headers, body: presentCluster(cluster, definition) }
 }
 
 /**
- * Saves a new version of a definition. The caller must have checked the ETag in this transaction. Only the owner can
- * change the agents that admit members, and only the owner's versions are approved: see
- * `ClusterStore.activeDefinition`.
+ * Saves a new version of a definition, which has no effect on the cluster until a client signs it. The caller must have
+ * checked the ETag in this transaction. Only the owner can change the agents that admit members.
  *
- * @throws {ApiError} mesh-off, key-changed, invalid-cluster, quota-exceeded, storage-full
+ * @throws {ApiError} mesh-off, invalid-cluster, quota-exceeded, storage-full
  */
 export async function saveDefinition(
   parts: Parts,
@@ -73,20 +72,17 @@ export async function saveDefinition(
   desired: ClusterDefinition,
   accountId: string,
 ): Promise<StoredCluster> {
-  const meshes = requireMeshes(parts)
-  requireSameKey(cluster, meshes)
+  const { identity } = requireMeshes(parts)
   const now = parts.clock.now()
   const { id, name } = cluster
   const next = { ...cluster, version: cluster.version + 1, updatedAt: now }
   const former = await tx.clusters.latestDefinition(id)
   const isOwn = accountId === cluster.ownerId
   const definition = isOwn ? desired : withAgentsOf(desired, former?.content.clouds ?? [])
-  const input = { cluster: id, name, version: next.version, issuedAt: now, definition }
-  const token = await signCluster(input, meshes.identity)
-  await requireStorage(parts, tx, cluster.ownerId, 2 * token.length, accountId)
+  requireValidDefinition(definition, identity.peer)
+  await requireStorage(parts, tx, cluster.ownerId, JSON.stringify(definition).length, accountId)
   if (!(await tx.clusters.update(next, cluster.version))) throw new ApiError('precondition-failed')
-  await tx.clusters.define({ clusterId: id, version: next.version, token, content: definition, createdAt: now })
-  if (isOwn) await tx.clusters.approve(id, next.version)
+  await tx.clusters.define({ clusterId: id, version: next.version, content: definition, createdAt: now })
   const data = { name, version: next.version }
   await emitResourceEvent(tx, next, { at: now, type: 'cluster-changed', actor: accountId, data })
   return next

@@ -10,6 +10,7 @@ import type {
 } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import type { StoredCluster } from '../store/clusters/clusters.ts'
 import { wireTime } from '../wire-time.ts'
 
 /** The input for one cluster's mesh view. */
@@ -39,6 +40,29 @@ export function presentMesh({ clusterId, definition, node, now }: MeshViewInput)
       expiresAt: wireTime(expiresAt),
     })),
     numbers: presentNumbers(mesh.counts()),
+  }
+}
+
+/** Returns the mesh of a cluster that has no signed definition, and therefore no members. */
+export function presentEmptyMesh(
+  { id, version, coordinator }: Pick<StoredCluster, 'id' | 'version' | 'coordinator'>,
+  { services }: ClusterDefinition,
+  now: number,
+): ClusterMesh {
+  const members = { alive: 0, suspect: 0, gone: 0, left: 0 }
+  const records = { recordsNow: 0, recordsReceived: 0, recordsRefused: {}, syncs: 0, syncFailures: 0 }
+  const connections = { connectionsNow: 0, dials: 0, dialFailures: 0, receivedBytes: 0, sentBytes: 0 }
+  return {
+    clusterId: id,
+    updatedAt: wireTime(now),
+    coordinator,
+    phase: 'member',
+    definitionVersion: version,
+    members: [],
+    services: services.map(({ name, kind }) => ({ name, kind, endpoints: [] })),
+    links: [],
+    awaited: [],
+    numbers: { members, ...records, ...connections, suspicions: 0, refutations: 0 },
   }
 }
 

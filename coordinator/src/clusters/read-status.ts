@@ -7,7 +7,7 @@ import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Parts } from '../parts.ts'
 import type { StoredCluster } from '../store/clusters/clusters.ts'
 import { wireTime } from '../wire-time.ts'
-import { readMachines } from './deployment/present.ts'
+import { readDeployment } from './deployment/present.ts'
 import { readOwnRevocations } from './revoke.ts'
 
 /**
@@ -23,8 +23,10 @@ export async function readStatus(
 ): Promise<ClusterStatus | undefined> {
   const { read } = parts.store
   const now = parts.clock.now()
-  const deployment = known ?? (await readMachines(read, cluster.id, now))
-  const definition = await read.clusters.activeDefinition(cluster.id)
+  const deployment = known ?? (await readDeployment(read, cluster.id, now))
+  // A cluster that has never been signed has only its saved definition.
+  const definition =
+    (await read.clusters.activeDefinition(cluster.id)) ?? (await read.clusters.latestDefinition(cluster.id))
   if (definition === undefined) return undefined
   return clusterStatus({
     name: cluster.name,

@@ -1,5 +1,4 @@
 import type { PeerId } from '@muster/mesh/mesh.ts'
-import { verifyDefinition } from '@muster/mesh/trust/definition.ts'
 import { MAX_REVOKED, signRevocations, verifyRevocations } from '@muster/mesh/trust/revocation.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
@@ -16,16 +15,18 @@ export interface OwnRevocations {
   readonly token: string | undefined
 }
 
-/** Reads and verifies the stored list. @throws {MeshError} if its signature is invalid */
-export async function readOwnRevocations(read: Repositories, cluster: StoredCluster): Promise<OwnRevocations> {
-  const [definition, lists] = await Promise.all([
-    read.clusters.activeDefinition(cluster.id),
-    read.meshState.revocations(cluster.id),
-  ])
-  const own = lists.find(({ issuer }) => issuer === cluster.coordinator)
-  if (own === undefined || definition === undefined) return { version: 0, peers: new Set(), token: undefined }
-  const trust = { cluster: cluster.id, coordinator: cluster.coordinator }
-  return verifyRevocations(own.token, await verifyDefinition(definition.token, trust))
+/**
+ * Reads and verifies the stored list.
+ *
+ * @throws {MeshError} if its signature is invalid
+ */
+export async function readOwnRevocations(
+  read: Repositories,
+  { id, coordinator }: StoredCluster,
+): Promise<OwnRevocations> {
+  const own = (await read.meshState.revocations(id)).find(({ issuer }) => issuer === coordinator)
+  if (own === undefined) return { version: 0, peers: new Set(), token: undefined }
+  return verifyRevocations(own.token, { cluster: id, coordinator, clouds: [] })
 }
 
 /**

@@ -8,7 +8,6 @@ import type { StoredCluster, StoredDefinition } from '../store/clusters/clusters
 import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
 import { requireMeshes } from './change.ts'
-import { signCluster } from './sign-definition.ts'
 
 /** Whether clouds may still have machines of a cluster. */
 export async function hasMachines(read: Pick<Repositories, 'deployments'>, clusterId: string): Promise<boolean> {
@@ -18,7 +17,7 @@ export async function hasMachines(read: Pick<Repositories, 'deployments'>, clust
 
 /**
  * Transfers a cluster's definition, with all versions, to another account. The cluster gets a new id, so that the old
- * members' certificates are not valid for it. Costs, history and log are not transferred.
+ * members' certificates are not valid for it. Signatures, costs, history and log are not transferred.
  *
  * @throws {ApiError} cluster-deployed, cluster-name-taken, too-many, quota-exceeded, storage-full, mesh-off
  */
@@ -41,19 +40,15 @@ export async function transferCluster(
   const updatedAt = parts.clock.now()
   const next = { ...cluster, id: parts.ids('clu'), ownerId, coordinator: identity.peer, updatedAt }
   if (!(await tx.clusters.insert(next))) throw new ApiError('cluster-name-taken')
-  for (let version = 1; version <= cluster.version; version += 1) {
+  for (const { version } of await tx.clusters.versions(cluster.id, { limit: cluster.version })) {
     const former = await tx.clusters.definition(cluster.id, version)
     if (former === undefined) continue
     const definition = transferDefinition(
       former.content,
       await adoptionOf(tx, former, { from, to, formerId: cluster.ownerId, ownerId }),
     )
-    const input = { cluster: next.id, name: next.name, version, issuedAt: updatedAt, definition }
-    const token = await signCluster(input, identity)
-    await tx.clusters.define({ clusterId: next.id, version, token, content: definition, createdAt: former.createdAt })
+    await tx.clusters.define({ clusterId: next.id, version, content: definition, createdAt: former.createdAt })
   }
-  // A transfer approves nothing: the latest version may come from a third person.
-  await tx.clusters.approve(next.id, (await tx.clusters.approvedDefinition(cluster.id))?.version ?? 1)
   for (const share of await tx.shares.of(cluster.id)) {
     if (share.audience !== ownerId) await tx.shares.set(next.id, share)
   }

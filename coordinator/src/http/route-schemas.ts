@@ -47,8 +47,9 @@ export function success<T extends TSchema>(schema: T, description: string): T {
 export const noContent = Type.Null({ description: 'Success; no content.' })
 
 /** Documents that a session or a token with this scope is needed. */
-export function needsAccount(scope?: Scope) {
-  return { security: [{ session: [] }, { token: scope === undefined ? [] : [scope] }] }
+export function needsAccount(scope?: Scope, ...alternatives: readonly Scope[]) {
+  const others = alternatives.map((other) => ({ token: [other] }))
+  return { security: [{ session: [] }, { token: scope === undefined ? [] : [scope] }, ...others] }
 }
 
 /** Documents that a browser session is required. */

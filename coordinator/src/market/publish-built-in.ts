@@ -17,8 +17,8 @@ const LICENSE = 'Apache-2.0'
 const GONE = 'No longer included with Muster.'
 /** A page size larger than the number of built-in entries. */
 const ALL = { limit: 1000 }
-/** Placeholder signer for built-in definitions, which never have members: the PeerId of an all-zero key. */
-const NO_SIGNER = '12D3KooW9pNAk8aiBuGVQtWRdbkLmo5qVL3e2h5UxbN2Nz9ttwiw'
+/** Placeholder key for built-in definitions, which never have members: the PeerId of an all-zero key. */
+const NO_COORDINATOR = '12D3KooW9pNAk8aiBuGVQtWRdbkLmo5qVL3e2h5UxbN2Nz9ttwiw'
 
 /** The dependencies of publishing. */
 type Deps = Pick<Parts, 'store' | 'clock' | 'ids'>
@@ -114,10 +114,18 @@ async function storeCluster(
   const now = clock.now()
   const id = known?.id ?? ids('clu')
   const version = (known?.version ?? 0) + 1
-  const cluster = { id, ownerId: PUBLISHER_ID, name, coordinator: NO_SIGNER, version, createdAt: now, updatedAt: now }
+  const cluster = {
+    id,
+    ownerId: PUBLISHER_ID,
+    name,
+    coordinator: NO_COORDINATOR,
+    version,
+    createdAt: now,
+    updatedAt: now,
+  }
   if (known === undefined) await tx.clusters.insert(cluster)
   else await tx.clusters.update(cluster, known.version)
-  await tx.clusters.define({ clusterId: id, version, token: '', content, createdAt: now })
+  await tx.clusters.define({ clusterId: id, version, content, createdAt: now })
   return { id, version }
 }
 

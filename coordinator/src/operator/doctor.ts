@@ -81,12 +81,12 @@ async function checkMesh({ mesh, store: location }: CoordinatorConfig, store: St
     const fix = 'Set "mesh-key-file" on one of the coordinators, or set "mesh = off".'
     return { check, severity: 'warning', detail: 'off, because "mesh-key-file" is not set', fix }
   }
-  const fix = `Restore the key: copy FILE.mesh-key from a backup to ${mesh.keyFile}.`
+  const fix = `Restore the key: copy FILE.mesh-key from a backup to ${mesh.keyFile}. If it is lost, the owners must deploy these clusters again.`
   try {
     const seed = await readKeyFile(mesh.keyFile)
     const peer = seed === undefined ? undefined : createIdentity(seed).peer
     const { pending } = await store.migrations()
-    const clusters = pending.length === 0 ? await store.read.clusters.all() : []
+    const clusters = pending.length === 0 ? await store.read.clusters.allSigned() : []
     const foreign = clusters.filter(({ coordinator }) => coordinator !== peer).length
     if (foreign > 0) return { check, severity: 'error', detail: `${foreign} clusters trust a different key`, fix }
     return { check, severity: 'ok', detail: peer ?? 'the key will be generated on first start' }

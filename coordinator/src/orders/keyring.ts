@@ -1,16 +1,17 @@
 import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { PairingError } from '@muster/protocol/errors/coded-error.ts'
-import { knowsClient } from '@muster/protocol/orders/keyring.ts'
+import { applyKeyrings, knowsClient } from '@muster/protocol/orders/keyring.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import { type Purpose, readCheckedStatement, readStatement, type Statement } from '@muster/protocol/orders/statement.ts'
 import { Keyring, type KeyringChange, MachineKeys, type StoredKeyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import type { Static, TSchema } from 'typebox'
 import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
+import type { StoredKeyring as KeyringVersion } from '../store/machines/keyrings.ts'
 import type { StoredMachine } from '../store/machines/machines.ts'
 import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
-import { keyringTopic } from '../topics.ts'
+import { cloudTopic, keyringTopic } from '../topics.ts'
 import { requireNext } from './next-version.ts'
 
 /** How long a new client has to fetch its welcome message. */
@@ -47,7 +48,6 @@ export async function latestKeyring(
  * Saves the next keyring version. Machines and clients accept only versions signed by a client that they know. Any
  * other version would block all later ones, so it is rejected here.
  *
- * @returns whether this is the account's first keyring
  * @throws {ApiError} keyring-changed, wrong-statement
  */
 export async function changeKeyring(
@@ -55,20 +55,48 @@ export async function changeKeyring(
   tx: Transaction,
   accountId: string,
   change: KeyringChange,
-): Promise<boolean> {
+): Promise<void> {
   const { version, statement, welcome } = change
   const latest = await tx.keyrings.latest(accountId)
   // A retry after a lost response.
-  if (latest?.version === version && latest.statement === statement) return false
+  if (latest?.version === version && latest.statement === statement) return
   requireNext(latest?.version ?? 0, change)
   const { by, value } = readSigned('keyring', Keyring, statement)
   const before = (await latestKeyring(tx, accountId)) ?? value
   if (value.accountId !== accountId || value.version !== version || !knowsClient(before, by)) {
     throw new ApiError('wrong-statement')
   }
-  const createdAt = parts.clock.now()
-  await tx.keyrings.insert({ accountId, version, createdAt, statement, welcome })
+  await storeKeyring(tx, { accountId, version, createdAt: parts.clock.now(), statement, welcome })
+}
+
+/**
+ * Stores those versions of a chain that follow from a keyring. After a restore from backup, a signed definition can be
+ * ahead of the store.
+ *
+ * @param chain - signed `Keyring`s, oldest first
+ */
+export async function advanceKeyring(
+  { clock }: Parts,
+  tx: Transaction,
+  from: Keyring,
+  chain: readonly string[],
+): Promise<void> {
+  let known = from
+  for (const statement of chain) {
+    const next = applyKeyrings(known, [decodeBase64url(statement)])
+    const { accountId, version } = next
+    if (next !== known)
+      await storeKeyring(tx, { accountId, version, createdAt: clock.now(), statement, welcome: undefined })
+    known = next
+  }
+}
+
+async function storeKeyring(tx: Transaction, keyring: KeyringVersion): Promise<void> {
+  const { accountId, version, createdAt } = keyring
+  await tx.keyrings.insert(keyring)
   tx.notify(keyringTopic(accountId))
+  // This version may list the client that signed a deployment which the store lacks.
+  for (const cloudId of await tx.refusedUploads.retryOf(accountId)) tx.notify(cloudTopic(cloudId))
   await tx.events.append({
     accountId,
     at: createdAt,
@@ -77,7 +105,6 @@ export async function changeKeyring(
     actor: accountId,
     data: { version },
   })
-  return latest === undefined
 }
 
 /** Stores a machine's signed keys for the owner's other clients. @throws {ApiError} wrong-statement */

@@ -42,6 +42,7 @@ import { declinedClouds } from './migrations/0039-declined-clouds.ts'
 import { destinationClouds } from './migrations/0040-destination-clouds.ts'
 import { approvedVersions } from './migrations/0041-approved-versions.ts'
 import { standardNames } from './migrations/0042-standard-names.ts'
+import { signedClusters } from './migrations/0043-signed-clusters.ts'
 import { nameBindings } from './migrations/0046-name-bindings.ts'
 import type { Tables } from './schema/tables.ts'
 import { StoreError } from './store-error.ts'
@@ -90,6 +91,7 @@ export const MIGRATIONS: Readonly<Record<string, Migration>> = {
   '0040-destination-clouds': destinationClouds,
   '0041-approved-versions': approvedVersions,
   '0042-standard-names': standardNames,
+  '0043-signed-clusters': signedClusters,
   '0046-name-bindings': nameBindings,
 }
 

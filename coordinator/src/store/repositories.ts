@@ -18,6 +18,7 @@ import { createDeployedCloudStore, type DeployedCloudStore } from './clusters/de
 import { createDeployedContextStore, type DeployedContextStore } from './clusters/deployed-contexts.ts'
 import { createDeploymentStore, type DeploymentStore } from './clusters/deployments.ts'
 import { createMeshStateStore, type MeshStateStore } from './clusters/mesh-state.ts'
+import { createRefusedUploadStore, type RefusedUploadStore } from './clusters/refused-uploads.ts'
 import { type ContextVersionStore, createContextVersionStore } from './contexts/context-versions.ts'
 import { type ContextStore, createContextStore } from './contexts/contexts.ts'
 import { type ClaimStore, createClaimStore } from './machines/claims.ts'
@@ -82,6 +83,7 @@ export interface Repositories {
   readonly nameBindings: NameBindingStore
   readonly cloudAccess: CloudAccessStore
   readonly deployments: DeploymentStore
+  readonly refusedUploads: RefusedUploadStore
   readonly deployedClouds: DeployedCloudStore
   readonly deployedContexts: DeployedContextStore
   readonly consoleRequests: ConsoleRequestStore
@@ -136,6 +138,7 @@ export function createRepositories(db: Db, touched: Touched): Repositories {
     nameBindings: createNameBindingStore(db),
     cloudAccess: createCloudAccessStore(db),
     deployments: createDeploymentStore(db),
+    refusedUploads: createRefusedUploadStore(db),
     deployedClouds: createDeployedCloudStore(db),
     deployedContexts: createDeployedContextStore(db),
     consoleRequests: createConsoleRequestStore(db),

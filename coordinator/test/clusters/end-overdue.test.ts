@@ -1,18 +1,19 @@
 import { expect, test } from 'vitest'
 import { runSql } from '../store/test-database.ts'
 import { createTestApp } from '../test-app.ts'
-import { createCloud, createCluster, deploy, workers } from '../test-cloud.ts'
+import { createCloud, createCluster, workers } from '../test-cloud.ts'
 import { silentMeshes } from '../test-meshes.ts'
+import { deploy } from '../test-signing.ts'
 
-test('an expired cluster is ended, however many others cannot be ended', async () => {
+test('an expired cluster is ended, however many others have expired', async () => {
   const testApp = await createTestApp({ createMeshes: silentMeshes })
   const alice = await testApp.signUp('alice')
   const north = await createCloud(testApp, alice, 'north')
   const cluster = await createCluster(alice, [north], 'short', { endsAt: '2026-11-22T13:00:00Z' })
   await deploy(alice, cluster, { machines: [workers(1)] })
   const same = [
-    ...['owner_id', 'revision', 'state', 'definition_version', 'changed_at', 'ends_at', 'machines'],
-    ...['drained', 'signed', 'definition', 'document', 'bundle', 'size_bytes'],
+    ...['owner_id', 'revision', 'state', 'definition_version', 'changed_at', 'ends_at', 'desired'],
+    ...['digest', 'failovers', 'signed', 'definition', 'document', 'bundle', 'size_bytes'],
   ].join(', ')
   await runSql(
     testApp.location,

@@ -63,7 +63,7 @@ test("built-in entries are in the market of a new coordinator and work like user
     right: 'use',
   })
   // No mesh has any members for it.
-  expect(await testApp.store.read.clusters.all()).toEqual([])
+  expect(await testApp.store.read.clusters.allSigned()).toEqual([])
 })
 
 test('nobody can sign in as the publisher or find it among users', async () => {

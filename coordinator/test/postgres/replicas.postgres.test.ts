@@ -10,9 +10,10 @@ import { createFollower } from '../../src/service.ts'
 import { EVERY_TOPIC, openStore, type Store, type StoreLocation } from '../../src/store/store.ts'
 import { createMigratedDatabase, runSql } from '../store/test-database.ts'
 import { createCall, createTestApp, PASSWORD, pick, type TestApp } from '../test-app.ts'
-import { createCloud, createCluster, deploy, sendReport, workers } from '../test-cloud.ts'
+import { createCloud, createCluster, sendReport, workers } from '../test-cloud.ts'
 import { silentMeshes } from '../test-meshes.ts'
 import { claimPairing, issuePairing, untilWaiting } from '../test-pairing.ts'
+import { deploy } from '../test-signing.ts'
 
 /** Resolves with the first matching topic that the store's listeners are notified of. */
 function reported(store: Store, requested: (topic: string) => boolean): Promise<string> {
@@ -70,7 +71,7 @@ describe('several coordinators on one database', () => {
     const waiting = sendReport(cloud, { waitMs: 50_000 })
     await untilWaiting(one)
     const aliceAtOther = createCall(other.app, { cookie: alice.cookie, 'sec-fetch-site': 'same-origin' })
-    expect((await deploy({ call: aliceAtOther }, cluster, { machines: [workers(1)] })).status).toBe(200)
+    expect((await deploy({ ...alice, call: aliceAtOther }, cluster, { machines: [workers(1)] })).status).toBe(200)
     expect(pick(await waiting, 'deployments.0.cluster')).toBe(cluster)
   })
 

@@ -29,8 +29,7 @@ const BODIES: Readonly<Record<string, object>> = {
   'POST /groups/{id}/invitations': {},
   'PUT /clusters/{id}/definition': CLUSTER,
   'POST /clusters/{id}/machines': { service: 'web', cloud: 'here' },
-  'PUT /clusters/{id}/deployment': { after: 0, machines: [] },
-  'PATCH /clusters/{id}/deployment': { after: 1, drained: [] },
+  'PUT /clusters/{id}/signed': { base: '', definition: 'bWluZQ', document: '' },
   'POST /clusters/{id}/console': { cloud: 'here', request: 'bWluZQ' },
   'PATCH /clouds/{id}': { isEnabled: false },
   'POST /clouds/{id}/orders': { request: 'bWluZQ' },
@@ -281,6 +280,7 @@ function send(call: Call, { way, route, id, claimId, machineId, guestId }: Probe
   const body = isPairing && method === 'POST' ? { claimId, body: 'eA' } : BODIES[route]
   const queries: readonly (readonly [boolean, string])[] = [
     [isPairing && method !== 'POST', `?claim=${claimId}`],
+    [route === 'DELETE /clusters/{id}/deployment', '?forget=here'],
     [route === 'GET /orders/{id}', `?machine=${machineId}`],
     [method === 'DELETE' && path.endsWith('/shares'), `?with=${EXTRA[way]}`],
     [method === 'DELETE' && path.endsWith('/publication'), '?version=1'],

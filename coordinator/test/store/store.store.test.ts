@@ -98,6 +98,8 @@ const NAMES = [
   '0040-destination-clouds',
   '0041-approved-versions',
   '0042-standard-names',
+  '0043-signed-clusters',
+  '0046-name-bindings',
 ]
 
 describe('the store', () => {

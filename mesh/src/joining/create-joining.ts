@@ -6,8 +6,15 @@ import type { Random } from '@muster/runtime/time/random.ts'
 import { MeshError } from '../mesh-error.ts'
 import type { MeshStorage } from '../storage/mesh-storage.ts'
 import { StorageError } from '../storage/storage-error.ts'
-import { newerDefinition, type SignedDefinition } from '../trust/definition.ts'
+import {
+  namedMembership,
+  newerDefinition,
+  type SignedDefinition,
+  verifyDefinition,
+  verifySuccessor,
+} from '../trust/definition.ts'
 import type { Joined } from '../trust/join-messages.ts'
+import type { PeerId } from '../trust/membership.ts'
 import type { Credentials, IssuerAddress, Joining } from './joining.ts'
 import {
   type JoiningEffect,
@@ -60,7 +67,7 @@ interface JoiningProgress {
  */
 export async function createJoining(deps: JoiningDeps): Promise<Joining> {
   const { clock, random, identity, trust, log, storage } = deps
-  const context = { trust, self: identity.peer, now: clock.now(), log }
+  const context = { cluster: trust.cluster, self: identity.peer, now: clock.now(), log }
   const restored = await restoreCredentials(storage.documents(), context)
   const credentials = restored.outcome === 'restored' ? restored.credentials : undefined
   const cause = restored.outcome === 'restored' ? {} : { cause: restored.cause }
@@ -135,9 +142,30 @@ async function request(
   const issuers = effect === 'join' ? [deps.issuer] : issuersFor(deps.issuer, progress.credentials, progress.definition)
   const issuer = issuers[progress.tries % issuers.length]
   if (right === undefined || issuer === undefined) return { type: 'refused', cause: 'no-certificate' }
-  const result = await requestCertificate(issuer, right, deps, signal)
+  const isNewSection = right.kind === 'join' && !deps.storage.isTokenUsed(right.token)
+  const verify = (text: string) => {
+    const held = progress.definition
+    // Whoever can give the machine a new `[muster]` section can also give it a new owner.
+    if (held === undefined || isNewSection) return verifyDefinition(text, deps.trust)
+    return verifySuccessor(held, text, isOwnAgent(issuer.peer, { issuer: deps.issuer.peer, key: deps.key }, held))
+  }
+  const result = await requestCertificate(issuer, right, { ...deps, verifyDefinition: verify }, signal)
   progress.tries = result.type === 'failed' ? progress.tries + 1 : 0
   return result.type === 'joined' ? saveCredentials(deps, token, progress, result.joined) : result
+}
+
+/**
+ * Whether a peer is the cloud agent that created this machine. That agent is root on it anyway, so it may replace the
+ * owner's keys. This is the way back for a machine that has missed too many versions of the keyring.
+ */
+export function isOwnAgent(
+  peer: PeerId,
+  configured: { readonly issuer: PeerId; readonly key?: Secret | undefined },
+  held: SignedDefinition,
+): boolean {
+  return (
+    configured.key === undefined && peer === configured.issuer && namedMembership(held, peer)?.role === 'cloud-agent'
+  )
 }
 
 function credentialFor(
@@ -177,7 +205,7 @@ async function saveCredentials(
 }
 
 function newerOf(known: SignedDefinition | undefined, incoming: SignedDefinition): SignedDefinition {
-  if (known === undefined || incoming.version > known.version) return incoming
-  // The same version with different content is an error that must be reported. An older version is merely stale.
-  return incoming.version === known.version ? newerDefinition(known, incoming) : known
+  if (known === undefined || incoming.serial > known.serial) return incoming
+  // The same serial with different content is an error that must be reported. An older one is merely stale.
+  return incoming.serial === known.serial ? newerDefinition(known, incoming) : known
 }

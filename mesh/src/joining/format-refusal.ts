@@ -12,13 +12,14 @@ const TEXTS: Partial<Readonly<Record<RefusalCause, string>>> = {
     'The certificate belongs to another cluster. Check the cluster id in the [muster] section.',
   'certificate-other-peer': `The certificate belongs to another machine: the key was replaced. ${NEW_TOKEN}`,
   'certificate-revoked': 'This machine was removed from the cluster. Create a new machine if it is still needed.',
-  'definition-forged': 'The definition is not signed by the coordinator in the [muster] section. Check its PeerId.',
+  'definition-forged': `The definition is not signed by the owner in the [muster] section. ${NEW_TOKEN}`,
   'definition-other-cluster':
     'The definition belongs to another cluster. Check the cluster id in the [muster] section.',
   'duplicate-slot': 'Another machine already has this slot, so this one is not needed.',
   'issuer-unknown':
     'The definition does not allow this issuer to admit members. The issuer may not have the latest definition yet.',
   'no-certificate': `This machine has no certificate and no join token. ${NEW_TOKEN}`,
+  'not-admitted': `The cluster's owner has not admitted this machine, or has removed it. ${NEW_TOKEN}`,
   'not-approved': 'The issuer does not know this machine yet.',
   'rate-limited': "The issuer is rate limiting this machine's requests.",
   'slot-superseded': 'This machine was considered lost and has been replaced. It is no longer needed.',

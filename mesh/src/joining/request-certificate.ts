@@ -4,11 +4,13 @@ import type { Random } from '@muster/runtime/time/random.ts'
 import { MeshError } from '../mesh-error.ts'
 import { resetOnAbort } from '../transport/reset-on-abort.ts'
 import type { Streams } from '../transport/streams.ts'
-import type { SignedDefinition, Trust } from '../trust/definition.ts'
+import { proveAdmission } from '../trust/admission.ts'
+import type { DefinitionTrust, SignedDefinition } from '../trust/definition.ts'
 import type { Identity } from '../trust/identity.ts'
 import {
   createJoinRequest,
   decodeJoinResponse,
+  type ExpectedResponse,
   encodeJoinRequest,
   JOIN_NONCE_BYTES,
   type Joined,
@@ -24,10 +26,12 @@ export interface CertificateRequestDeps {
   readonly clock: Pick<Clock, 'now'>
   readonly random: Pick<Random, 'bytes'>
   readonly identity: Identity
-  readonly trust: Trust
+  readonly trust: DefinitionTrust
   readonly streams: Pick<Streams, 'open'>
   /** The cloud's identifier of this machine. */
   readonly instance?: string
+  /** The private half of this machine's admission, if it is joined by hand. */
+  readonly key?: Secret | undefined
 }
 
 /** Proof that this machine may become, or stay, a member. */
@@ -45,10 +49,10 @@ export type CertificateResult =
 export async function requestCertificate(
   issuer: IssuerAddress,
   right: JoinCredential,
-  deps: CertificateRequestDeps,
+  deps: CertificateRequestDeps & Pick<ExpectedResponse, 'verifyDefinition'>,
   signal: AbortSignal,
 ): Promise<CertificateResult> {
-  const { identity, trust, clock } = deps
+  const { identity, trust, clock, key, verifyDefinition } = deps
   const nonce = deps.random.bytes(JOIN_NONCE_BYTES)
   try {
     const request = createJoinRequest(
@@ -59,6 +63,9 @@ export async function requestCertificate(
         right: right.kind === 'join' ? right.token.reveal() : right.certificate,
         nonce,
         ...(deps.instance === undefined ? {} : { instance: deps.instance }),
+        ...(key === undefined || right.kind === 'renew'
+          ? {}
+          : { admission: proveAdmission(key, trust.cluster, identity.peer) }),
       },
       identity,
     )
@@ -67,8 +74,8 @@ export async function requestCertificate(
       const { cause, retryAfterMs } = response
       return { type: 'refused', cause, ...(retryAfterMs === undefined ? {} : { retryAfterMs }) }
     }
-    const joined = await verifyJoinResponse(response, { trust, peer: identity.peer, nonce, now: clock.now() })
-    return { type: 'joined', joined }
+    const expected = { verifyDefinition, peer: identity.peer, issuer: issuer.peer, nonce, now: clock.now() }
+    return { type: 'joined', joined: await verifyJoinResponse(response, expected) }
   } catch (error) {
     signal.throwIfAborted()
     if (!(error instanceof MeshError)) throw error
@@ -100,14 +107,15 @@ function formatIssuerError(issuer: IssuerAddress, error: MeshError): string {
 
 /**
  * Issuers that may renew a certificate, best first: the one that issued it, then the other agents of the cloud.
- * Addresses come from the definition, and for the configured issuer from the configuration too.
+ * Addresses come from the definition, and for the configured issuer from the configuration too. A machine that was
+ * joined by hand never turns to an agent, which would then decide what it runs.
  */
 export function issuersFor(
   configured: IssuerAddress,
   credentials: Credentials | undefined,
   definition: SignedDefinition | undefined,
 ): readonly IssuerAddress[] {
-  if (credentials === undefined) return [configured]
+  if (credentials === undefined || credentials.membership.admission !== undefined) return [configured]
   const { issuer, slot } = credentials.membership
   const agents = definition?.clouds.find((cloud) => cloud.name === slot.cloud)?.agents ?? []
   const addressesOf = (peer: PeerId) => {

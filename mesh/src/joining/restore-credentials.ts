@@ -2,7 +2,7 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import { MeshError } from '../mesh-error.ts'
 import type { StoredDocuments } from '../storage/mesh-storage.ts'
 import { verifyCertificate } from '../trust/certificate.ts'
-import { type SignedDefinition, type Trust, verifyDefinition } from '../trust/definition.ts'
+import { openDefinition, type SignedDefinition } from '../trust/definition.ts'
 import type { PeerId } from '../trust/membership.ts'
 import { RENEWAL_GRACE_MS } from '../trust/membership.ts'
 import { causeOf, type RefusalCause } from '../trust/refusals.ts'
@@ -11,7 +11,7 @@ import type { Credentials } from './joining.ts'
 
 /** Everything stored documents are checked against. */
 export interface RestoreContext {
-  readonly trust: Trust
+  readonly cluster: string
   readonly self: PeerId
   readonly now: number
   readonly log: Log
@@ -22,12 +22,15 @@ export type Restored =
   | { readonly outcome: 'restored'; readonly credentials: Credentials }
   | { readonly outcome: 'none'; readonly cause: RefusalCause; readonly definition: SignedDefinition | undefined }
 
-/** Verifies stored documents like received ones. */
+/**
+ * Verifies stored documents. The definition was verified before it was stored, and is not checked against the owner's pin
+ * again: the pinned keyring may have left its chain since.
+ */
 export async function restoreCredentials(kept: StoredDocuments, context: RestoreContext): Promise<Restored> {
-  const { trust, self, now, log } = context
+  const { cluster, self, now, log } = context
   let definition: SignedDefinition | undefined
   try {
-    if (kept.definition !== undefined) definition = await verifyDefinition(kept.definition, trust)
+    if (kept.definition !== undefined) definition = openDefinition(kept.definition, cluster)
     const { certificate } = kept
     if (definition === undefined || certificate === undefined) {
       return { outcome: 'none', cause: 'no-certificate', definition }
@@ -39,7 +42,7 @@ export async function restoreCredentials(kept: StoredDocuments, context: Restore
     return { outcome: 'restored', credentials: { membership, certificate, definition, revocations } }
   } catch (error) {
     if (!(error instanceof MeshError)) throw error
-    log.warn({ error, cluster: trust.cluster }, 'stored certificate is no longer valid')
+    log.warn({ error, cluster }, 'stored certificate is no longer valid')
     return { outcome: 'none', cause: causeOf(error), definition }
   }
 }

@@ -29,15 +29,15 @@ export function createAdmissionGate(node: NodeState, requests: CertificateReques
 function helloOf(node: NodeState): Hello {
   const roster = rosterOf(node)
   const certificate = roster.certificateOf(node.deps.identity.peer)
-  const definitionVersion = roster.definition().version
-  return certificate === undefined ? { definitionVersion } : { certificate, definitionVersion }
+  const definitionSerial = roster.definition().serial
+  return certificate === undefined ? { definitionSerial } : { certificate, definitionSerial }
 }
 
 async function admit(node: NodeState, peer: PeerId, hello: Hello): Promise<void> {
   const roster = rosterOf(node)
   const now = node.deps.clock.now()
   if (hello.certificate !== undefined && hello.certificate !== roster.certificateOf(peer)) {
-    const member = await roster.admit(hello.certificate, now)
+    const member = await roster.admit(hello.certificate, now, node.deps.identity.peer)
     if (member.peer !== peer) throw refusal('certificate-other-peer', 'The certificate belongs to another peer')
   }
   const found = roster.membershipOf(peer, now)

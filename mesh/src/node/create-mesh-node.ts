@@ -76,7 +76,7 @@ function createControls(node: NodeState, statements: OwnStatements) {
       node.own.state = state
       statements.refresh()
     },
-    acceptDefinition: (token) => acceptDefinition(node, token),
+    acceptDefinition: (token) => acceptDefinition(node, token, true),
     acceptRevocations: (token) => acceptRevocations(node, token),
     confirmGone: (peer) => dispatch(node, { type: 'confirmed-gone', peer }),
     expel: createExpelling(node),

@@ -12,14 +12,15 @@ import { cloudsOf, rendezvousOf } from './rendezvous.ts'
 /**
  * Accepts a newer definition, stores it and passes it on.
  *
+ * @param isVouched - as for `verifySuccessor`
  * @throws {MeshError} as `Roster.acceptDefinition`
  * @throws {StorageError} it could not be stored; it is in force until the process ends
  */
-export async function acceptDefinition(node: NodeState, token: string): Promise<void> {
+export async function acceptDefinition(node: NodeState, token: string, isVouched: boolean): Promise<void> {
   const roster = rosterOf(node)
   const before = roster.definition()
-  const definition = await roster.acceptDefinition(token)
-  if (definition.version === before.version) return
+  const definition = roster.acceptDefinition(token, isVouched)
+  if (definition.serial === before.serial) return
   node.monitor.trace('definition', `version ${definition.version}`)
   node.joining?.acceptDefinition(definition)
   dispatch(node, { type: 'redefined', clouds: cloudsOf(definition), rendezvous: rendezvousOf(node, definition) })
@@ -66,7 +67,7 @@ export function announcementFor(node: NodeState, peer: PeerId, isWhole: boolean)
   const records = isWhole || isHidden ? (node.member?.store.ofOwner(node.deps.identity.peer) ?? []) : []
   const hasCertificate = certificate === undefined || received?.certificate === certificate
   return {
-    definitionVersion: roster.definition().version,
+    definitionSerial: roster.definition().serial,
     revocations,
     records: records.map(({ bytes }) => bytes).slice(0, MAX_OWN_RECORDS),
     ...(hasCertificate ? {} : { certificate }),
@@ -87,7 +88,7 @@ export function documentsFor(node: NodeState, announcement: Announcement): reado
   const known = new Map(announcement.revocations.map(({ issuer, version }) => [issuer, version]))
   const lists = [...roster.revocations().values()].filter(({ issuer, version }) => version > (known.get(issuer) ?? -1))
   return [
-    ...(definition.version > announcement.definitionVersion
+    ...(definition.serial > announcement.definitionSerial
       ? [{ kind: 'definition', token: definition.token } as const]
       : []),
     ...lists.map(({ token }) => ({ kind: 'revocations', token }) as const),

@@ -10,7 +10,7 @@ import type { DeparturePayload, PresencePayload } from '../records/payloads.ts'
 import type { ProgramRequests } from '../rpc/program-requests.ts'
 import type { MeshStorage } from '../storage/mesh-storage.ts'
 import type { NetworkHost } from '../transport/network-host.ts'
-import type { Trust } from '../trust/definition.ts'
+import type { DefinitionTrust } from '../trust/definition.ts'
 import type { Identity } from '../trust/identity.ts'
 import type { Issuer, IssuerDeps } from '../trust/issuer.ts'
 import type { PeerId } from '../trust/membership.ts'
@@ -24,11 +24,14 @@ export type NodeAdmission =
       /** Multiaddrs of the issuer. */
       readonly addresses: readonly string[]
       readonly token: Secret
+      /** The private half of the machine's admission, if it is joined by hand. */
+      readonly key?: Secret | undefined
       /** The cloud's identifier of this machine. */
       readonly instance?: string
     }
   /**
-   * The definition names this node's key: a coordinator or a cloud agent. `definition` is the newest known compact JWS.
+   * The definition names this node's key: a coordinator or a cloud agent. `definition` is the newest one that the
+   * program has verified.
    */
   | { readonly kind: 'named'; readonly definition: string }
 
@@ -44,7 +47,8 @@ export interface MeshNodeDeps {
   /** Must have the same key as the host. */
   readonly identity: Identity
   readonly storage: MeshStorage
-  readonly trust: Trust
+  /** What the first definition is verified against. Later ones are verified against the one before. */
+  readonly trust: DefinitionTrust
   readonly admission: NodeAdmission
   /** Peers to dial first and in every round, besides those in the definition. */
   readonly rendezvous: readonly Pick<RememberedPeer, 'peer' | 'addresses'>[]
@@ -69,11 +73,13 @@ export interface MeshNode {
   /** Sets the state in this member's presence record. @default ready */
   setState(state: PresencePayload['state']): void
   /**
-   * Accepts a definition or revocation list that this program has signed or received, and passes it on.
+   * Accepts a newer definition and passes it on. The program must have verified it: it may have other owner's keys than
+   * the one before.
    *
-   * @throws {MeshError} as `Roster.acceptDefinition`, `Roster.acceptRevocations`
+   * @throws {MeshError} as `Roster.acceptDefinition`
    */
   acceptDefinition(token: string): Promise<void>
+  /** Accepts a revocation list and passes it on. @throws {MeshError} as `Roster.acceptRevocations` */
   acceptRevocations(token: string): Promise<void>
   /** The cloud confirms that the machine of this member is deleted. */
   confirmGone(peer: PeerId): void

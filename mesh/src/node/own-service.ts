@@ -1,6 +1,7 @@
+import type { ProvidedPort } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DefinedService } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { createProber, type Prober } from '../directory/prober.ts'
 import type { ProbeSpec, ProbeTarget } from '../directory/probes.ts'
-import type { DefinedPort, DefinedService } from '../trust/definition.ts'
 import type { NodeState } from './node-state.ts'
 import { ownMembership } from './phase.ts'
 
@@ -62,7 +63,7 @@ export function ownTargets(node: NodeState): readonly ProbeTarget[] {
 }
 
 /** The probe of a port at an address; undefined for a port without one. */
-export function probeSpecOf({ probe }: DefinedPort, address: string, port: number): ProbeSpec | undefined {
+export function probeSpecOf({ probe }: ProvidedPort, address: string, port: number): ProbeSpec | undefined {
   switch (probe?.type) {
     case 'tcp':
       return { type: 'tcp', address, port }

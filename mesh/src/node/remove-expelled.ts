@@ -6,6 +6,7 @@ import type { NodeState } from './node-state.ts'
 const EXPELLED: ReadonlySet<RefusalCause> = new Set<RefusalCause>([
   'certificate-revoked',
   'issuer-unknown',
+  'not-admitted',
   'slot-superseded',
   'wrong-role',
 ])

@@ -117,9 +117,9 @@ export async function openIssuer(node: NodeState, link: ClusterLink): Promise<Is
 function joiningDeps(node: NodeState, { link }: NodeServices) {
   const { clock, random, log, identity, trust, storage, admission } = node.deps
   if (admission.kind !== 'join') throw new TypeError('this node does not join through an issuer')
-  const { issuer: peer, addresses, token, instance } = admission
+  const { issuer: peer, addresses, token, key, instance } = admission
   const issuer = { peer, addresses }
-  const shared = { clock, random, log, identity, trust, storage, streams: link.streams, issuer, token }
+  const shared = { clock, random, log, identity, trust, storage, streams: link.streams, issuer, token, key }
   return instance === undefined ? shared : { ...shared, instance }
 }
 

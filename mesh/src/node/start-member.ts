@@ -2,7 +2,7 @@ import type { Credentials } from '../joining/joining.ts'
 import { createMember } from '../membership/member.ts'
 import { MeshError } from '../mesh-error.ts'
 import { signRecord } from '../records/record-codec.ts'
-import { newerDefinition, type SignedDefinition, verifyDefinition } from '../trust/definition.ts'
+import { newerDefinition, type SignedDefinition, verifyDefinition, verifySuccessor } from '../trust/definition.ts'
 import type { Slot } from '../trust/membership.ts'
 import { createRoster, type Roster, slotKey } from '../trust/roster.ts'
 import { dispatch } from './dispatch.ts'
@@ -15,9 +15,9 @@ import { cloudsOf, rendezvousOf } from './rendezvous.ts'
 /** Creates the roster of a node that the definition names, from the newer of the given and the stored definition. */
 export async function openNamedRoster(node: NodeState, token: string): Promise<void> {
   const { trust, storage, identity } = node.deps
-  const given = await verifyDefinition(token, trust)
+  const given = verifyDefinition(token, trust)
   const kept = storage.documents()
-  node.roster = await rosterFrom(node, await newest(node, given, kept.definition), kept.revocations)
+  node.roster = await rosterFrom(node, newest(given, kept.definition), kept.revocations)
   await storage.saveDocuments({ definition: node.roster.definition().token })
   if (membershipOf(node, identity.peer) === undefined) {
     node.deps.log.error({ cluster: trust.cluster }, "the definition does not list this node's key")
@@ -84,17 +84,17 @@ async function rosterFrom(node: NodeState, start: SignedDefinition, lists: reado
 }
 
 async function acceptNewer(node: NodeState, definition: SignedDefinition, lists: readonly string[]): Promise<void> {
-  await countingRefusals(node, () => acceptDefinition(node, definition.token))
+  await countingRefusals(node, () => acceptDefinition(node, definition.token, true))
   for (const list of lists) {
     const known = [...(node.roster?.revocations().values() ?? [])].some(({ token }) => token === list)
     if (!known) await countingRefusals(node, () => acceptRevocations(node, list))
   }
 }
 
-async function newest(node: NodeState, given: SignedDefinition, kept: string | undefined): Promise<SignedDefinition> {
+function newest(given: SignedDefinition, kept: string | undefined): SignedDefinition {
   if (kept === undefined) return given
   try {
-    return newerDefinition(given, await verifyDefinition(kept, node.deps.trust))
+    return newerDefinition(given, verifySuccessor(given, kept))
   } catch (error) {
     if (error instanceof MeshError) return given
     throw error

@@ -1,3 +1,4 @@
+import { isOwnAgent } from '../joining/create-joining.ts'
 import { MeshError } from '../mesh-error.ts'
 import type { SignedRecord } from '../records/record.ts'
 import {
@@ -132,8 +133,10 @@ async function applyAnnouncement(node: NodeState, announcement: Announcement, pe
 }
 
 async function applyDocument(node: NodeState, { kind, token }: SyncDocument, peer: PeerId): Promise<void> {
+  const { admission } = node.deps
   try {
-    await (kind === 'definition' ? acceptDefinition(node, token) : acceptRevocations(node, token))
+    const isVouched = admission.kind === 'join' && isOwnAgent(peer, admission, rosterOf(node).definition())
+    await (kind === 'definition' ? acceptDefinition(node, token, isVouched) : acceptRevocations(node, token))
   } catch (error) {
     if (!(error instanceof StorageError)) return countRefusal(node.monitor, error, peer)
     node.deps.log.error({ error, kind }, 'cannot save a signed cluster document')

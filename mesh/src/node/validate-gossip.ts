@@ -55,10 +55,13 @@ export function acceptRecord(
   return verdict
 }
 
-/** Admits a certificate from a peer and counts refusals. */
+/**
+ * Admits a certificate from a peer and counts refusals. This node's own certificate comes only from joining: otherwise the
+ * agent of another cloud could move the machine to its cloud, and then assign it a context.
+ */
 export async function admitCertificate(node: NodeState, certificate: string, from: PeerId): Promise<void> {
   try {
-    await node.roster?.admit(certificate, node.deps.clock.now())
+    await node.roster?.admit(certificate, node.deps.clock.now(), node.deps.identity.peer)
   } catch (error) {
     countRefusal(node.monitor, error, from)
   }

@@ -33,7 +33,7 @@ export const MAX_OWN_RECORDS = 32
 
 /** Versions of the signed documents that a node has, and its own certificate and records. */
 export interface Announcement {
-  readonly definitionVersion: number
+  readonly definitionSerial: number
   /** Version of the newest list of each issuer. */
   readonly revocations: readonly { readonly issuer: PeerId; readonly version: number }[]
   /** The sender's own certificate, which it may have renewed; left out by nodes that the definition names. */
@@ -119,7 +119,7 @@ const records = struct({
 })
 
 const announcement = struct({
-  definitionVersion: field(0, uint()),
+  definitionSerial: field(0, uint()),
   revocations: field(1, listOf(struct({ issuer: field(0, peerIdCodec), version: field(1, uint()) }), MAX_ISSUERS)),
   certificate: optional(2, text(MAX_CERTIFICATE_BYTES)),
   records: field(3, listOf(recordBytes, MAX_OWN_RECORDS)),

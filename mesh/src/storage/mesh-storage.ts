@@ -2,7 +2,7 @@ import type { Secret } from '@muster/protocol/secret.ts'
 import type { RememberedPeer } from '../membership/dialing/dialing-state.ts'
 import type { IssuerJournal } from '../trust/token-registry.ts'
 
-/** The signed documents of a member, each a compact JWS. */
+/** The signed documents of a member. */
 export interface StoredDocuments {
   /** Own membership certificate; undefined before the first join, and for members that the definition names. */
   readonly certificate: string | undefined

@@ -21,6 +21,7 @@ import {
 import { damaged, StorageError } from './storage-error.ts'
 import {
   decodeBootId,
+  decodeDefinition,
   decodeDocument,
   decodeDocuments,
   decodeRemembered,
@@ -149,7 +150,7 @@ async function readContent(folder: string, log: Log): Promise<Content> {
   return {
     documents: {
       certificate: await required({ name: 'certificate', decode: decodeDocument }, NEW_CERTIFICATE),
-      definition: await required({ name: 'definition', decode: decodeDocument }, NEW_DEFINITION),
+      definition: await required({ name: 'definition', decode: decodeDefinition }, NEW_DEFINITION),
       revocations: (await optional({ name: 'revocations', decode: decodeDocuments })) ?? [],
     },
     remembered: (await optional({ name: 'remembered', decode: decodeRemembered })) ?? [],

@@ -36,6 +36,7 @@ const SEED_BYTES = 32
 const REMEMBERED_VERSION = 1
 
 const JWS = /^[\w-]+\.[\w-]+\.[\w-]+$/
+const STATEMENT = /^[\w-]+$/
 const TOKEN = /^[\w-]{43}$/
 const HASH = /^[0-9a-f]{64}$/
 const NUMBER = /^[0-9]{1,16}$/
@@ -55,6 +56,10 @@ export function encodeSeed(seed: Uint8Array): string {
 /** Decodes one signed document, without checking its signature. */
 export function decodeDocument(text: string): string | undefined {
   return matching(text, JWS)
+}
+
+export function decodeDefinition(text: string): string | undefined {
+  return matching(text, STATEMENT)
 }
 
 export function decodeDocuments(text: string): readonly string[] | undefined {

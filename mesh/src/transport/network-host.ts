@@ -8,8 +8,8 @@ import type { Transport, TransportEvent } from './transport.ts'
 export interface Hello {
   /** Compact JWS; members that the definition names need none. */
   readonly certificate?: string
-  /** Version of the newest known definition. A peer with an older one fetches it. */
-  readonly definitionVersion: number
+  /** Serial of the newest known definition. A peer with an older one fetches it. */
+  readonly definitionSerial: number
 }
 
 /** Admission rules of a cluster, implemented by the node above the network. */

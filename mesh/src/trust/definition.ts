@@ -1,133 +1,91 @@
-import { ServiceKind, ServiceProbe } from '@muster/protocol/wire/clusters/clusters.ts'
-import { Type } from 'typebox'
-import type { Identity } from './identity.ts'
-import { type DocumentKind, verifyClaims } from './jws.ts'
+import { keyringFingerprint } from '@muster/protocol/orders/keyring.ts'
+import { OrderError } from '@muster/protocol/orders/order-error.ts'
+import {
+  chainHeadOf,
+  type DefinitionTrust,
+  openTrustedDefinition,
+  type SignedDefinition,
+  trustAfter,
+  verifyDefinition as verifySigner,
+} from '@muster/protocol/orders/signed-definition.ts'
 import type { Membership, PeerId, Role } from './membership.ts'
+import { isPeerId } from './peer-id.ts'
 import { refusal } from './refusals.ts'
-import { ClusterId, Counter, Label, MAX_LABEL_CHARS, PeerIdText, Seconds } from './schemas.ts'
 
-/** Version of the document; others are refused. */
-const DOCUMENT_VERSION = 1
+export type { DefinitionTrust, SignedDefinition }
+
 /** Service names that are reserved for the slots of agents and the coordinator. */
 const RESERVED_NAMES: readonly string[] = ['cloud-agent', 'coordinator']
 
-const Address = Type.String({ minLength: 1, maxLength: 256, pattern: '^[^\\s\\u0000-\\u001f]+$' })
-const Cloud = Type.Object({
-  name: Label,
-  /** Empty for a cloud whose machines were authorized one by one; the coordinator admits them. */
-  agents: Type.Array(Type.Object({ peer: PeerIdText, addresses: Type.Array(Address, { maxItems: 8 }) }), {
-    maxItems: 8,
-  }),
-})
-const ProvidedPort = Type.Object({
-  name: Label,
-  port: Type.Integer({ minimum: 1, maximum: 65_535 }),
-  probe: Type.Optional(ServiceProbe),
-})
-const Service = Type.Object({
-  name: Label,
-  kind: ServiceKind,
-  /** Whether its members request workers. */
-  ownsDemand: Type.Boolean(),
-  /** Ports on which its members listen; left out for a service that others do not use. */
-  provides: Type.Optional(Type.Array(ProvidedPort, { maxItems: 8 })),
-})
-const Claims = Type.Object({
-  v: Type.Literal(DOCUMENT_VERSION),
-  cluster: ClusterId,
-  name: Type.String({ minLength: 1, maxLength: MAX_LABEL_CHARS }),
-  version: Counter,
-  iat: Seconds,
-  clouds: Type.Array(Cloud, { maxItems: 64 }),
-  services: Type.Array(Service, { maxItems: 64 }),
-  /** SHA-256 in hex of the whole definition as JSON, which few members need: see `DEFINITION_PROTOCOL`. */
-  document: Type.Optional(Type.String({ pattern: '^[0-9a-f]{64}$' })),
-})
-const KIND: DocumentKind<typeof Claims> = {
-  name: 'cluster definition',
-  typ: 'muster-definition+jwt',
-  schema: Claims,
-  maxBytes: 256 * 1024,
-  forged: 'definition-forged',
-}
-
-/** A cloud of a cluster, with the agents that admit members there. */
-export type DefinedCloud = Type.Static<typeof Cloud>
-/** A port that a service provides, with its health check. */
-export type DefinedPort = Type.Static<typeof ProvidedPort>
-/** The part of a service's definition that members need: for admission, records and health checks. */
-export type DefinedService = Type.Static<typeof Service>
-
-/** A cluster's definition, signed by the coordinator. All other rights in the mesh derive from it. */
-export interface SignedDefinition {
-  readonly cluster: string
-  readonly name: string
-  /** Increases with each new definition. */
-  readonly version: number
-  /** Epoch milliseconds. */
-  readonly issuedAt: number
-  readonly coordinator: PeerId
-  readonly clouds: readonly DefinedCloud[]
-  readonly services: readonly DefinedService[]
-  readonly document?: string
-  /** The compact JWS, to be passed on unchanged. */
-  readonly token: string
-}
-
-/** Content of a definition, without what the signature adds. */
-export type DefinitionContent = Omit<SignedDefinition, 'coordinator' | 'token'>
-
 /**
- * Signs a definition with the coordinator's key.
- *
- * @throws {MeshError} malformed - a duplicate name or peer, or a reserved name
+ * Number of verified definitions that the process remembers. Verification runs in JavaScript, and the VM agent has no
+ * JIT.
  */
-export async function signDefinition(content: DefinitionContent, coordinator: Identity): Promise<SignedDefinition> {
-  const { issuedAt, ...rest } = content
-  const token = await coordinator.signJws({ v: DOCUMENT_VERSION, ...rest, iat: Math.floor(issuedAt / 1000) }, KIND.typ)
-  return verifyDefinition(token, { cluster: content.cluster, coordinator: coordinator.peer })
-}
+const MAX_CACHED = 8
+const cache: { readonly token: string; readonly trust: string; readonly definition: SignedDefinition }[] = []
 
-/** The root of trust that a member gets with its user-data. */
-export interface Trust {
-  readonly cluster: string
-  readonly coordinator: PeerId
+/** The `owner` of a `[muster]` section: the pin from which a new member verifies this definition and later ones. */
+export function ownerPinOf(definition: Pick<SignedDefinition, 'proofs'>): string {
+  return keyringFingerprint(chainHeadOf(definition))
 }
 
 /**
  * Verifies a definition received from any peer.
  *
- * @throws {MeshError} bad-signature - not signed by the coordinator
+ * @throws {MeshError} bad-signature - not signed by a current client of the owner, or by a co-administrator
  * @throws {MeshError} refused - of another cluster
  * @throws {MeshError} too-large, malformed
  */
-export async function verifyDefinition(token: string, trust: Trust): Promise<SignedDefinition> {
-  const { v: _, iat, ...claims } = await verifyClaims(KIND, token, trust.coordinator)
-  if (claims.cluster !== trust.cluster) {
-    throw refusal('definition-other-cluster', 'The definition belongs to another cluster', {
-      hint: 'Compare the cluster id in the [muster] section with the one the coordinator shows.',
-    })
-  }
-  const agents = claims.clouds.flatMap((cloud) => cloud.agents.map((agent) => agent.peer))
-  assertUnique(claims.clouds.map((cloud) => cloud.name))
-  assertUnique([...claims.services.map((service) => service.name), ...RESERVED_NAMES])
-  assertUnique([...agents, trust.coordinator])
-  for (const service of claims.services) assertUnique((service.provides ?? []).map((port) => port.name))
-  return { ...claims, issuedAt: iat * 1000, coordinator: trust.coordinator, token }
+export function verifyDefinition(token: string, trust: DefinitionTrust): SignedDefinition {
+  const { cluster, owner, accessVersion } = trust
+  const key = [cluster, typeof owner === 'string' ? owner : keyringFingerprint(owner), accessVersion].join(' ')
+  return openCached(token, key, () => {
+    const definition = verifySigner(token, trust)
+    // A restarted member trusts the keyring that its definition ends in, so an older one would restore removed clients.
+    if (chainHeadOf(definition).version < definition.authority.keyring.version) {
+      throw refusal('definition-forged', "The definition carries an outdated version of the owner's keyring")
+    }
+    return definition
+  })
 }
 
 /**
- * Returns `incoming` unless it is older, so that all members converge on the highest version.
+ * Opens a definition whose origin is already established: this node verified it before storing it, or got it from the
+ * program that runs it, or from the cloud agent that created its machine.
+ *
+ * @throws as `verifyDefinition`
+ */
+export function openDefinition(token: string, cluster: string): SignedDefinition {
+  const definition = openCached(token, '', () => openTrustedDefinition(token))
+  if (definition.cluster === cluster) return definition
+  throw refusal('definition-other-cluster', 'The definition belongs to another cluster', {
+    hint: 'Compare the cluster id in the [muster] section with the one the coordinator shows.',
+  })
+}
+
+/**
+ * Verifies a definition against the one that this node holds. The caller compares them with `newerDefinition`.
+ *
+ * @param isVouched - its source may replace the owner's keys; see `openDefinition`
+ * @throws as `verifyDefinition`
+ */
+export function verifySuccessor(held: SignedDefinition, token: string, isVouched = false): SignedDefinition {
+  if (token === held.token) return held
+  return isVouched ? openDefinition(token, held.cluster) : verifyDefinition(token, trustAfter(held))
+}
+
+/**
+ * Returns `incoming` unless it is older, so that all members converge on the highest serial.
  *
  * @throws {MeshError} stale-record - `incoming` is older
- * @throws {MeshError} bad-certificate - the coordinator's key signed different content with the same version
+ * @throws {MeshError} bad-certificate - different content was signed with the same serial
  */
 export function newerDefinition(current: SignedDefinition, incoming: SignedDefinition): SignedDefinition {
-  if (incoming.version < current.version)
+  if (incoming.serial < current.serial)
     throw refusal('definition-stale', 'The definition is older than the current one')
-  if (incoming.version === current.version && incoming.token !== current.token) {
-    throw refusal('definition-conflict', `Two different definitions have version ${incoming.version}`, {
-      hint: 'Save the definition again, and check whether a second coordinator uses the same key.',
+  if (incoming.serial === current.serial && incoming.token !== current.token) {
+    throw refusal('definition-conflict', `Two different definitions have the serial ${incoming.serial}`, {
+      hint: 'Deploy the cluster again.',
     })
   }
   return incoming
@@ -141,7 +99,10 @@ export function roleOf(definition: SignedDefinition, service: string): Role | un
   return defined.ownsDemand ? 'demand-owner' : 'fixed'
 }
 
-/** Whether `issuer` may sign certificates for members in `cloud`: the coordinator and the cloud's agents may. */
+/**
+ * Whether `issuer` may sign certificates for members in `cloud`. The cloud's agents may. So may the coordinator, but its
+ * certificates are valid only with an admission; see `admission.ts`.
+ */
 export function mayAdmit(definition: SignedDefinition, issuer: PeerId, cloud: string): boolean {
   const defined = definition.clouds.find((each) => each.name === cloud)
   if (defined === undefined) return false
@@ -152,26 +113,52 @@ export function mayAdmit(definition: SignedDefinition, issuer: PeerId, cloud: st
  * Returns the membership of a peer that the definition itself names, without a certificate. It is valid until there is
  * a newer definition.
  */
-export function namedMembership(definition: SignedDefinition, peer: PeerId): Membership | undefined {
-  const { cluster, coordinator, issuedAt } = definition
-  const shared = { cluster, peer, issuer: coordinator, issuedAt, expiresAt: Number.MAX_SAFE_INTEGER }
-  if (peer === coordinator) {
-    return { ...shared, role: 'coordinator', slot: { service: 'coordinator', cloud: '', slot: 0, generation: 0 } }
-  }
+export function namedMembership(
+  definition: Pick<SignedDefinition, 'cluster' | 'coordinator' | 'clouds'>,
+  peer: PeerId,
+): Membership | undefined {
+  const named = (role: Role, cloud: string, slot: number): Membership => ({
+    cluster: definition.cluster,
+    peer,
+    role,
+    slot: { service: role, cloud, slot, generation: 0 },
+    issuer: peer,
+    issuedAt: 0,
+    expiresAt: Number.MAX_SAFE_INTEGER,
+  })
+  if (peer === definition.coordinator) return named('coordinator', '', 0)
   for (const cloud of definition.clouds) {
     const index = cloud.agents.findIndex((agent) => agent.peer === peer)
-    if (index < 0) continue
-    return {
-      ...shared,
-      role: 'cloud-agent',
-      slot: { service: 'cloud-agent', cloud: cloud.name, slot: index, generation: 0 },
-    }
+    if (index >= 0) return named('cloud-agent', cloud.name, index)
   }
   return undefined
 }
 
-function assertUnique(names: readonly string[]): void {
-  if (new Set(names).size !== names.length) {
-    throw refusal('malformed', 'The definition has a duplicate name or PeerId, or a reserved name')
+function openCached(token: string, trust: string, open: () => SignedDefinition): SignedDefinition {
+  const cached = cache.find((entry) => entry.trust === trust && entry.token === token)
+  if (cached !== undefined) return cached.definition
+  try {
+    const definition = open()
+    checkNames(definition)
+    if (cache.push({ token, trust, definition }) > MAX_CACHED) cache.shift()
+    return definition
+  } catch (cause) {
+    if (!(cause instanceof OrderError)) throw cause
+    if (cause.code === 'too-large') throw refusal('too-large', cause.message, { cause })
+    if (cause.code === 'protocol') throw refusal('malformed', 'Not a definition of a supported version', { cause })
+    throw refusal('definition-forged', `The definition was refused. ${cause.message}`, { cause })
+  }
+}
+
+function checkNames({ coordinator, clouds, services }: SignedDefinition): void {
+  const peers = [coordinator, ...clouds.flatMap((cloud) => cloud.agents.map((agent) => agent.peer))]
+  const lists = [
+    peers,
+    clouds.map((cloud) => cloud.name),
+    [...services.map((service) => service.name), ...RESERVED_NAMES],
+    ...services.map(({ provides = [] }) => provides.map((port) => port.name)),
+  ]
+  if (!peers.every(isPeerId) || lists.some((names) => new Set(names).size !== names.length)) {
+    throw refusal('malformed', 'The definition has a duplicate or reserved name, or a duplicate or invalid PeerId')
   }
 }

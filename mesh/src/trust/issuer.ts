@@ -2,6 +2,7 @@ import type { Secret } from '@muster/protocol/secret.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { MeshError } from '../mesh-error.ts'
+import { checkAdmission, verifyAdmission } from './admission.ts'
 import { issueCertificate, verifyCertificate } from './certificate.ts'
 import { mayAdmit, roleOf, type SignedDefinition } from './definition.ts'
 import type { Identity } from './identity.ts'
@@ -48,7 +49,7 @@ export interface Applicant {
 }
 
 /** Role and slot that a request is granted. */
-type Grant = Pick<Membership, 'role' | 'slot'>
+type Grant = Pick<Membership, 'role' | 'slot' | 'admission'>
 
 /** Dependencies of `createIssuer`. */
 export interface IssuerDeps {
@@ -69,7 +70,7 @@ export interface IssuerDeps {
   readonly approve?: (applicant: Applicant) => Promise<RefusalCause | undefined>
 }
 
-/** Admits members: a cloud agent in its cloud, the coordinator for machines that it has authorized. */
+/** Admits members: a cloud agent in its cloud, the coordinator for machines that the owner has authorized. */
 export interface Issuer {
   /**
    * Issues a token for a slot, valid for 60 minutes. Unused tokens for the same slot become void.
@@ -133,17 +134,20 @@ async function grantOf(join: JoinRequest, registry: TokenRegistry, deps: IssuerD
   }
   const presented = { token: join.right, cluster, peer }
   const { role, slot } = registry.check(presented, deps.clock.now())
+  const grant = { role, slot, ...(join.admission === undefined ? {} : { admission: join.admission }) }
+  // Checked first, so that a request without the admission's key cannot use up the token.
+  const admitted = { ...grant, cluster, peer, issuer: deps.identity.peer }
+  verifyAdmission(admitted)
+  checkAdmission(admitted, deps.definition())
   await approve(deps, { peer, role, slot, instance })
   await registry.use(presented, deps.clock.now())
-  return { role, slot }
+  return grant
 }
 
 async function admit(join: JoinRequest, grant: Grant, deps: IssuerDeps): Promise<JoinResponse> {
   const { peer, cluster, nonce } = join
   const [definition, revocations, now] = [deps.definition(), deps.revocations(), deps.clock.now()]
-  const certificate = await issueCertificate({ cluster, peer, role: grant.role, slot: grant.slot }, deps.identity, {
-    now,
-  })
+  const certificate = await issueCertificate({ ...grant, cluster, peer }, deps.identity, { now })
   // A revoked peer must not join again with an old token or certificate, so the new certificate is checked as its
   // receivers will.
   await verifyCertificate(certificate, { definition, revocations, now })

@@ -1,11 +1,12 @@
+import { MAX_DEFINITION_CHARS } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { utf8ToBytes } from '@noble/hashes/utils.js'
 import { decodeCanonical, encodeCanonical, equalBytes } from '../encoding/cbor.ts'
 import { bytes, type Decoded, field, listOf, oneOf, optional, struct, text, uint } from '../encoding/codec.ts'
 import { MAX_CERTIFICATE_BYTES, verifyCertificate } from './certificate.ts'
-import { type SignedDefinition, type Trust, verifyDefinition } from './definition.ts'
+import type { SignedDefinition } from './definition.ts'
 import { type Identity, signedBytes } from './identity.ts'
 import { TOKEN_CHARS } from './join-token.ts'
-import type { Membership, PeerId } from './membership.ts'
+import type { AdmissionProof, Membership, PeerId } from './membership.ts'
 import { peerIdCodec } from './peer-id.ts'
 import { REFUSAL_CAUSES, type RefusalCause, refusal } from './refusals.ts'
 import { addRevocations, NO_REVOCATIONS, type RevocationLists, verifyRevocations } from './revocation.ts'
@@ -34,12 +35,14 @@ const request = struct({
   proof: field(6, bytes(64)),
   /** The cloud's id of the machine, as the machine knows it; the cloud agent compares it with its list of instances. */
   instance: optional(7, text(128)),
+  /** Only when a machine that is joined by hand presents its token. A renewal keeps the proof in the certificate. */
+  admission: optional(8, struct({ key: field(0, text(43)), signature: field(1, text(86)) })),
 })
 const admitted = struct({
   version: field(0, uint(1000)),
   nonce: field(1, bytes(JOIN_NONCE_BYTES)),
   certificate: field(2, text(MAX_CERTIFICATE_BYTES)),
-  definition: field(3, text(256 * 1024)),
+  definition: field(3, text(MAX_DEFINITION_CHARS)),
   revocations: field(4, listOf(text(512 * 1024), 64)),
 })
 const refused = struct({
@@ -66,6 +69,7 @@ export interface JoinRequestInput {
   /** 16 random bytes. */
   readonly nonce: Uint8Array
   readonly instance?: string
+  readonly admission?: AdmissionProof
 }
 
 /** Creates a signed request. @throws {MeshError} malformed - out of bounds */
@@ -143,22 +147,30 @@ export interface Joined {
   readonly revocations: RevocationLists
 }
 
+/** The request that a response must belong to. */
+export interface ExpectedResponse {
+  /** Verifies the definition in the response. @throws {MeshError} as `verifyDefinition` */
+  readonly verifyDefinition: (token: string) => SignedDefinition
+  readonly peer: PeerId
+  /** The issuer that the request was sent to. */
+  readonly issuer: PeerId
+  readonly nonce: Uint8Array
+  readonly now: number
+}
+
 /**
- * Verifies a response with the whole chain, from the coordinator's key down to this peer's certificate.
+ * Verifies a response with the whole chain, from the owner's keys down to this peer's certificate.
  *
  * @throws {MeshError} refused, bad-token, … - the issuer refused; `details.cause` has the reason
  * @throws {MeshError} bad-signature, bad-certificate - the chain is invalid, or the response belongs to another request
  */
-export async function verifyJoinResponse(
-  response: JoinResponse,
-  expected: { readonly trust: Trust; readonly peer: PeerId; readonly nonce: Uint8Array; readonly now: number },
-): Promise<Joined> {
+export async function verifyJoinResponse(response: JoinResponse, expected: ExpectedResponse): Promise<Joined> {
   if (response.outcome === 'refused') {
     throw refusal(response.cause, `The issuer refused to admit this machine: ${response.cause}`)
   }
   if (!equalBytes(response.nonce, expected.nonce))
     throw refusal('bad-proof', 'The response belongs to another join request')
-  const definition = await verifyDefinition(response.definition, expected.trust)
+  const definition = expected.verifyDefinition(response.definition)
   let revocations = NO_REVOCATIONS
   for (const token of response.revocations) {
     revocations = addRevocations(revocations, await verifyRevocations(token, definition))
@@ -166,6 +178,8 @@ export async function verifyJoinResponse(
   const membership = await verifyCertificate(response.certificate, { definition, revocations, now: expected.now })
   if (membership.peer !== expected.peer)
     throw refusal('certificate-other-peer', 'The certificate belongs to another peer')
+  // A machine takes its context from the agent in its certificate, so an issuer must not hand it over to another.
+  if (membership.issuer !== expected.issuer) throw refusal('issuer-unknown', 'Another issuer signed the certificate')
   return { membership, certificate: response.certificate, definition, revocations }
 }
 

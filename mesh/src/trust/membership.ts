@@ -5,8 +5,8 @@ export type PeerId = string
  * Role of a member, stated in its certificate and checked by every receiver.
  *
  * `cloud-agent` creates machines and admits members in its cloud · `fixed` runs a fixed service · `demand-owner` runs a
- * fixed service that also requests workers · `worker` runs jobs · `coordinator` publishes definitions, and serves as
- * rendezvous and relay
+ * fixed service that also requests workers · `worker` runs jobs · `coordinator` observes, relays and
+ * revokes
  */
 export type Role = 'cloud-agent' | 'fixed' | 'demand-owner' | 'worker' | 'coordinator'
 
@@ -20,6 +20,13 @@ export interface Slot {
   readonly generation: number
 }
 
+/** Shows that a machine has the private half of a key in the definition's `admissions`. Both fields are base64url. */
+export interface AdmissionProof {
+  readonly key: string
+  /** The key's signature of the cluster and the machine's PeerId. */
+  readonly signature: string
+}
+
 /** Content of a valid membership certificate. */
 export interface Membership {
   readonly cluster: string
@@ -28,6 +35,8 @@ export interface Membership {
   readonly slot: Slot
   /** PeerId of the cloud agent or coordinator that signed it. */
   readonly issuer: PeerId
+  /** Required if the coordinator signed it. */
+  readonly admission?: AdmissionProof
   /** Epoch milliseconds. */
   readonly issuedAt: number
   readonly expiresAt: number

@@ -1,5 +1,5 @@
 import { Type } from 'typebox'
-import { namedMembership, type SignedDefinition, type Trust } from './definition.ts'
+import { namedMembership, type SignedDefinition } from './definition.ts'
 import type { Identity } from './identity.ts'
 import { type DocumentKind, readClaims, verifyClaims } from './jws.ts'
 import type { Membership, PeerId } from './membership.ts'
@@ -65,7 +65,10 @@ export async function signRevocations(
  * @throws {MeshError} bad-signature, bad-certificate - not signed by the coordinator or an agent of this cluster
  * @throws {MeshError} too-large, malformed
  */
-export async function verifyRevocations(token: string, definition: SignedDefinition): Promise<RevocationList> {
+export async function verifyRevocations(
+  token: string,
+  definition: Pick<SignedDefinition, 'cluster' | 'coordinator' | 'clouds'>,
+): Promise<RevocationList> {
   const { iss } = readClaims(KIND, token)
   if (namedMembership(definition, iss) === undefined) {
     throw refusal('issuer-unknown', 'The signer of the revocation list is not an issuer of this cluster')
@@ -90,7 +93,16 @@ export function addRevocations(lists: RevocationLists, list: RevocationList): Re
   return new Map(lists).set(list.issuer, list)
 }
 
+/** Drops the lists of issuers that a definition no longer names, which other members would refuse. */
+export function currentRevocations(lists: RevocationLists, definition: SignedDefinition): RevocationLists {
+  return new Map([...lists].filter(([issuer]) => namedMembership(definition, issuer) !== undefined))
+}
+
 /** Whether the issuer of a membership or the coordinator has revoked it. */
-export function isRevoked(lists: RevocationLists, member: Membership, trust: Pick<Trust, 'coordinator'>): boolean {
-  return [member.issuer, trust.coordinator].some((issuer) => lists.get(issuer)?.peers.has(member.peer) === true)
+export function isRevoked(
+  lists: RevocationLists,
+  member: Membership,
+  definition: Pick<SignedDefinition, 'coordinator'>,
+): boolean {
+  return [member.issuer, definition.coordinator].some((issuer) => lists.get(issuer)?.peers.has(member.peer) === true)
 }

@@ -1,9 +1,15 @@
 import { MeshError } from '../mesh-error.ts'
 import { checkMembership, verifyCertificate } from './certificate.ts'
-import { namedMembership, newerDefinition, type SignedDefinition, type Trust, verifyDefinition } from './definition.ts'
+import { namedMembership, newerDefinition, type SignedDefinition, verifySuccessor } from './definition.ts'
 import type { Membership, PeerId, Slot } from './membership.ts'
 import { causeOf, type RefusalCause, refusal } from './refusals.ts'
-import { addRevocations, NO_REVOCATIONS, type RevocationLists, verifyRevocations } from './revocation.ts'
+import {
+  addRevocations,
+  currentRevocations,
+  NO_REVOCATIONS,
+  type RevocationLists,
+  verifyRevocations,
+} from './revocation.ts'
 
 /** Maximum number of stored certificates: several times a 1000-member cluster. */
 const MAX_MEMBERS = 10_000
@@ -13,15 +19,16 @@ export interface Roster {
   /**
    * Verifies and stores a certificate.
    *
+   * @param except - a peer whose certificate is verified, but not stored
    * @throws {MeshError} as `verifyCertificate`; refused - a newer generation holds its slot, or the roster is full
    */
-  readonly admit: (certificate: string, now: number) => Promise<Membership>
+  readonly admit: (certificate: string, now: number, except?: PeerId) => Promise<Membership>
   /** Returns the membership of a peer, checked again, or the reason why it has none. */
   readonly membershipOf: (peer: PeerId, now: number) => Membership | RefusalCause
   /** Returns the certificate of a peer; undefined for members that the definition names, as they need none. */
   readonly certificateOf: (peer: PeerId) => string | undefined
-  /** Accepts a newer definition. @throws {MeshError} as `verifyDefinition`, `newerDefinition` */
-  readonly acceptDefinition: (token: string) => Promise<SignedDefinition>
+  /** Accepts a newer definition. @throws {MeshError} as `verifySuccessor`, `newerDefinition` */
+  readonly acceptDefinition: (token: string, isVouched?: boolean) => SignedDefinition
   /** Accepts a newer revocation list. @throws {MeshError} as `verifyRevocations`, `addRevocations` */
   readonly acceptRevocations: (token: string) => Promise<void>
   readonly definition: () => SignedDefinition
@@ -39,7 +46,6 @@ interface Entry {
 
 /** Creates a roster from a verified definition. */
 export function createRoster(start: SignedDefinition, maxMembers: number = MAX_MEMBERS): Roster {
-  const trust: Trust = { cluster: start.cluster, coordinator: start.coordinator }
   let definition = start
   let revocations = NO_REVOCATIONS
   const entries = new Map<PeerId, Entry>()
@@ -64,9 +70,10 @@ export function createRoster(start: SignedDefinition, maxMembers: number = MAX_M
   }
 
   return {
-    async admit(certificate, now) {
+    async admit(certificate, now, except) {
       const member = await verifyCertificate(certificate, { definition, revocations, now })
       check(member, now)
+      if (member.peer === except) return member
       const known = entries.get(member.peer)
       if (known !== undefined && known.member.expiresAt >= member.expiresAt) return member
       if (known === undefined && entries.size >= maxMembers && sweep(now).length === 0) {
@@ -78,9 +85,9 @@ export function createRoster(start: SignedDefinition, maxMembers: number = MAX_M
     },
     membershipOf: lookup,
     certificateOf: (peer) => entries.get(peer)?.certificate,
-    async acceptDefinition(token) {
-      const incoming = await verifyDefinition(token, trust)
-      definition = newerDefinition(definition, incoming)
+    acceptDefinition(token, isVouched) {
+      definition = newerDefinition(definition, verifySuccessor(definition, token, isVouched))
+      revocations = currentRevocations(revocations, definition)
       return definition
     },
     async acceptRevocations(token) {

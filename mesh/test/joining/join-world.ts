@@ -8,14 +8,13 @@ import { createJoining } from '../../src/joining/create-joining.ts'
 import type { Joining, JoiningPhase } from '../../src/joining/joining.ts'
 import type { MeshStorage } from '../../src/storage/mesh-storage.ts'
 import { openMeshStorage } from '../../src/storage/open-mesh-storage.ts'
-import type { Trust } from '../../src/trust/definition.ts'
+import type { DefinitionTrust } from '../../src/trust/definition.ts'
 import type { Identity } from '../../src/trust/identity.ts'
 import { newFolder } from '../storage/folder.ts'
-import { agentA, CLUSTER, coordinator, identityOf, START } from '../trust/cluster.ts'
+import { agentA, identityOf, START, TRUST } from '../trust/cluster.ts'
 import { createTestIssuer, type TestIssuer, type TestIssuerParts } from './test-issuer.ts'
 
 export const HOUR = 60 * 60_000
-export const TRUST: Trust = { cluster: CLUSTER, coordinator: coordinator.peer }
 export const NO_TOKEN = new Secret('x'.repeat(43))
 
 /** Lines of a log: level, cause and message. */
@@ -71,7 +70,7 @@ export interface MachineOptions {
   readonly identity?: Identity
   readonly folder?: string
   readonly token?: Secret
-  readonly trust?: Trust
+  readonly trust?: DefinitionTrust
   readonly issuer?: Identity
   readonly instance?: string
   readonly storage?: (storage: MeshStorage) => MeshStorage

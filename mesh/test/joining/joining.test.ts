@@ -1,11 +1,12 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { OWNER_PIN } from '../../simulator/owner.ts'
 import { MeshError } from '../../src/mesh-error.ts'
 import { StorageError } from '../../src/storage/storage-error.ts'
 import { FILES } from '../../src/storage/stored-files.ts'
 import { newFolder } from '../storage/folder.ts'
-import { agentA, agentB, CLUSTER, coordinator, defineCluster, identityOf, START } from '../trust/cluster.ts'
+import { agentA, agentB, CLUSTER, defineCluster, identityOf } from '../trust/cluster.ts'
 import { createJoinWorld, HOUR, hasProblem, isMember, isRefused, pass, reached, startMachine } from './join-world.ts'
 import { createTestIssuer, WORKER } from './test-issuer.ts'
 
@@ -163,7 +164,7 @@ describe('an invalid token', () => {
     }
     const elsewhere = await startMachine(world, {
       token: await world.agent.newToken({ slot: 3 }),
-      trust: { cluster: 'clu_other', coordinator: coordinator.peer },
+      trust: { cluster: 'clu_other', owner: OWNER_PIN },
       identity: identityOf(50),
     })
     await reached(elsewhere, isRefused)
@@ -180,10 +181,10 @@ describe('an invalid token', () => {
   test('is kept by a machine that does not trust its issuer', async () => {
     const world = await createJoinWorld()
     const token = await world.agent.newToken()
-    const machine = await startMachine(world, { token, trust: { cluster: CLUSTER, coordinator: agentB.peer } })
+    const machine = await startMachine(world, { token, trust: { cluster: CLUSTER, owner: 'A'.repeat(43) } })
     await reached(machine, hasProblem)
     expect(machine.joining.phase().phase).toBe('joining')
-    expect(machine.joining.phase().problem).toMatch(/signature of the cluster definition is invalid/)
+    expect(machine.joining.phase().problem).toMatch(/not signed by a current client of the owner/)
     expect(machine.storage.token()?.reveal()).toBe(token.reveal())
   })
 })
@@ -193,7 +194,7 @@ describe('a definition that has changed in the meantime', () => {
     const world = await createJoinWorld()
     const machine = await startMachine(world, { token: await world.agent.newToken() })
     await reached(machine, isMember)
-    const newer = await defineCluster({ version: 2, issuedAt: START + 1000 })
+    const newer = defineCluster({ version: 2 })
     machine.joining.acceptDefinition(newer)
     const before = machine.joining.credentials()?.certificate
     await pass(world, 18 * HOUR)

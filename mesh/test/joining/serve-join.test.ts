@@ -128,7 +128,7 @@ describe('an issuer with untrusted clients', () => {
       ownsDemand: false,
       provides: Array.from({ length: 8 }, (_, port) => ({ name: `port-${port}-${'x'.repeat(30)}`, port: port + 1 })),
     }))
-    const definition = await defineCluster({
+    const definition = defineCluster({
       services: [...services, { name: 'worker', kind: 'scalable', ownsDemand: false }],
     })
     expect(definition.token.length).toBeGreaterThan(2 * JOIN_PROTOCOL.maxFrameBytes)

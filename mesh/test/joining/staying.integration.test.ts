@@ -40,7 +40,7 @@ async function restart(world: JoinWorld, machine: Machine, passMs = 0): Promise<
 /** Cloud a gets a second agent, in a newer definition. */
 async function withSecondAgent(world: JoinWorld, identity: Identity) {
   const agents = [agentA, identity].map(({ peer }) => ({ peer, addresses: [] }))
-  const definition = await defineCluster({ version: 2, clouds: [{ name: 'a', agents }] })
+  const definition = defineCluster({ version: 2, clouds: [{ name: 'a', agents }] })
   const streams = world.network.start(identity.peer)
   return { definition, agent: await createTestIssuer({ clock: world.clock, streams, identity, definition }) }
 }

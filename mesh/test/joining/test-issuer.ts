@@ -47,7 +47,7 @@ export interface TestIssuer {
 /** Admits members of cloud a, or wherever `parts.identity` may. */
 export async function createTestIssuer(parts: TestIssuerParts): Promise<TestIssuer> {
   const { clock, streams, identity = agentA, log = silentLog } = parts
-  let definition = parts.definition ?? (await defineCluster())
+  let definition = parts.definition ?? defineCluster()
   let revocations: RevocationLists = NO_REVOCATIONS
   const refusals = createRefusalCounter(log)
   const issuer = await createIssuer({

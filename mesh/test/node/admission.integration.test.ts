@@ -1,9 +1,9 @@
 import { type Log, silentLog } from '@muster/runtime/logging/log.ts'
 import { describe, expect, test } from 'vitest'
-import { type DefinitionContent, signDefinition } from '../../src/trust/definition.ts'
+import { type DefinitionContent, signAsOwner } from '../../simulator/owner.ts'
 import { CERTIFICATE_TTL_MS, MAX_CLOCK_SKEW_MS, type PeerId } from '../../src/trust/membership.ts'
 import { signRevocations } from '../../src/trust/revocation.ts'
-import { agentA, CLUSTER, CONTENT, coordinator, START, stranger } from '../trust/cluster.ts'
+import { agentA, CLUSTER, CONTENT, coordinator, START } from '../trust/cluster.ts'
 import { createNodeWorld, FORGED, type Machine, type NodeWorld, SERVED, slotOf } from './node-world.ts'
 
 const peersOf = (machine: Machine) => machine.node.mesh.members().map(({ peer }) => peer)
@@ -95,10 +95,10 @@ test('a server whose machine was deleted is forgotten by all, and never advertis
 test('a new definition spreads to all members and is stored, and its new service is filled', async () => {
   const { world, one, two } = await withTwoWorkers()
   const content: DefinitionContent = { ...CONTENT, ...SERVED, version: 2 }
-  const { token } = await signDefinition(
-    { ...content, services: [...content.services, { name: 'extra', kind: 'scalable', ownsDemand: false }] },
-    coordinator,
-  )
+  const { token } = signAsOwner({
+    ...content,
+    services: [...content.services, { name: 'extra', kind: 'scalable', ownsDemand: false }],
+  })
   await world.coordinator.node.acceptDefinition(token)
   await world.pass(5_000)
   for (const machine of [world.agent, one, two]) {
@@ -108,13 +108,6 @@ test('a new definition spreads to all members and is stored, and its new service
   const extra = await world.machine(50, slotOf('extra'))
   await world.pass(5_000)
   expect(extra.node.mesh.phase()).toEqual({ phase: 'member' })
-})
-
-test('a definition signed by someone else is refused', async () => {
-  const { world } = await withTwoWorkers()
-  const forged = await signDefinition({ ...CONTENT, ...SERVED, version: 9 }, stranger)
-  await expect(world.agent.node.acceptDefinition(forged.token)).rejects.toMatchObject({ code: 'bad-signature' })
-  expect(world.agent.node.mesh.definition()?.version).toBe(1)
 })
 
 test('every refusal is counted, and each cause is logged once', async () => {

@@ -17,7 +17,7 @@ async function pretend(world: NodeWorld, victim: Machine, key: PeerId) {
   if (certificate === undefined) throw new Error('the victim is no member')
   const host = world.hosts.start(key)
   const gate = {
-    hello: () => ({ certificate, definitionVersion: 1 }),
+    hello: () => ({ certificate, definitionSerial: 1 }),
     admit: async () => undefined,
     isAdmitted: () => true,
     receive: async () => ({ verdict: 'ignore' }) as const,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { signDefinition } from '../../src/trust/definition.ts'
-import { agentA, agentB, CONTENT, coordinator } from '../trust/cluster.ts'
+import { signAsOwner } from '../../simulator/owner.ts'
+import { agentA, agentB, CONTENT } from '../trust/cluster.ts'
 import { createNodeWorld, SERVED, slotOf } from './node-world.ts'
 
 const CLOUDS = [
@@ -13,7 +13,7 @@ test('an agent named in a newer definition becomes a member as soon as it receiv
   const agent = await world.named(agentB)
   await world.pass(2_000)
   expect(agent.node.mesh.phase().phase).toBe('refused')
-  const { token } = await signDefinition({ ...CONTENT, ...SERVED, version: 2, clouds: CLOUDS }, coordinator)
+  const { token } = signAsOwner({ ...CONTENT, ...SERVED, version: 2, clouds: CLOUDS })
   await world.coordinator.node.acceptDefinition(token)
   await agent.node.acceptDefinition(token)
   await world.pass(5_000)

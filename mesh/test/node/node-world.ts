@@ -3,14 +3,15 @@ import { type Log, silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock, type VirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { createSimulatedHosts, type SimulatedHost, type SimulatedHosts } from '../../simulator/hosts.ts'
+import type { DefinitionContent } from '../../simulator/owner.ts'
 import type { ProbeSpec } from '../../src/directory/probes.ts'
 import { createMeshNode } from '../../src/node/create-mesh-node.ts'
 import type { MeshNode, MeshNodeDeps } from '../../src/node/mesh-node.ts'
 import type { MeshStorage } from '../../src/storage/mesh-storage.ts'
-import type { DefinitionContent, SignedDefinition } from '../../src/trust/definition.ts'
+import type { SignedDefinition } from '../../src/trust/definition.ts'
 import type { Identity } from '../../src/trust/identity.ts'
 import type { Slot } from '../../src/trust/membership.ts'
-import { agentA, CLUSTER, CONTENT, coordinator, defineCluster, identityOf, START } from '../trust/cluster.ts'
+import { agentA, CONTENT, coordinator, defineCluster, identityOf, START, TRUST } from '../trust/cluster.ts'
 import { createMemoryStorage } from './memory-storage.ts'
 
 /** A machine of the test's cluster. */
@@ -29,6 +30,8 @@ export interface Machine {
 export interface MachineOptions {
   readonly storage?: MeshStorage
   readonly token?: Secret
+  /** Makes the machine join at the coordinator, with this admission key. */
+  readonly key?: Secret
   /** IP address for users. */
   readonly address?: string
 }
@@ -95,7 +98,7 @@ async function passTime(clock: VirtualClock, ms: number): Promise<void> {
 export async function createNodeWorld(ofAll: { readonly log?: Log } = {}): Promise<NodeWorld> {
   const clock = createVirtualClock(START)
   const hosts = createSimulatedHosts(clock)
-  const definition = await defineCluster(SERVED)
+  const definition = defineCluster(SERVED)
   const broken = new Set<string>()
   const probed: ProbeSpec[] = []
   let seed = 0
@@ -116,7 +119,7 @@ export async function createNodeWorld(ofAll: { readonly log?: Log } = {}): Promi
       host,
       identity,
       storage,
-      trust: { cluster: CLUSTER, coordinator: coordinator.peer },
+      trust: TRUST,
       admission,
       rendezvous: [{ peer: coordinator.peer, addresses: [`/memory/${coordinator.peer}`] }],
       program: 'test 1.0',
@@ -146,7 +149,7 @@ export async function createNodeWorld(ofAll: { readonly log?: Log } = {}): Promi
     if (issuer === undefined) throw new Error('the agent has not begun')
     return issuer.issueToken(slot)
   }
-  const ofCoordinator = await named(coordinator)
+  const ofCoordinator = await named(coordinator, { isIssuer: true })
   const ofAgent = await named(agentA, { isIssuer: true })
   const world: NodeWorld = {
     clock,
@@ -161,11 +164,12 @@ export async function createNodeWorld(ofAll: { readonly log?: Log } = {}): Promi
     token,
     async machine(number, slot, options = {}) {
       const shown = options.token ?? (await token(slot))
-      const addresses = [`/memory/${agentA.peer}`]
+      const issuer = (options.key === undefined ? agentA : coordinator).peer
+      const addresses = [`/memory/${issuer}`]
       const address = `10.0.0.${number}`
       return start(
         identityOf(number),
-        { kind: 'join', issuer: agentA.peer, addresses, token: shown },
+        { kind: 'join', issuer, addresses, token: shown, key: options.key },
         { address, ...options },
       )
     },

@@ -6,21 +6,20 @@ import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { expect, onTestFinished, test } from 'vitest'
+import { signAsOwner, simulatedAdmission } from '../../simulator/owner.ts'
 import { createMeshNode } from '../../src/node/create-mesh-node.ts'
 import type { MeshNode, MeshNodeDeps } from '../../src/node/mesh-node.ts'
 import { CONTEXT_PROTOCOL } from '../../src/rpc/program-requests.ts'
 import type { MeshStorage } from '../../src/storage/mesh-storage.ts'
 import { openMeshStorage } from '../../src/storage/open-mesh-storage.ts'
-import { type SignedDefinition, signDefinition } from '../../src/trust/definition.ts'
 import { startHost, type TestHost } from '../transport/libp2p/hosts.ts'
 import { until } from '../transport/libp2p/until.ts'
-import { CLUSTER, CONTENT } from '../trust/cluster.ts'
+import { CONTENT, TRUST } from '../trust/cluster.ts'
 import { SERVED, slotOf } from './node-world.ts'
 
 /** Starts a node on loopback TCP with its own folder. Both are cleaned up when the test ends. */
 async function startNode(
   host: TestHost,
-  definition: SignedDefinition,
   admission: MeshNodeDeps['admission'],
   more: Partial<MeshNodeDeps> = {},
 ): Promise<MeshNode> {
@@ -37,7 +36,7 @@ async function startNode(
     host,
     identity: host.identity,
     storage,
-    trust: definition,
+    trust: TRUST,
     admission,
     rendezvous: [],
     program: 'test 1.0',
@@ -59,22 +58,31 @@ async function startNode(
   return node
 }
 
+/** A cluster whose machines are joined by hand at this coordinator. */
+function defineFor(center: TestHost) {
+  const admissions = [slotOf('worker'), slotOf('proxy'), slotOf('proxy', 0, 1)].map(
+    (slot) => simulatedAdmission(slot).admission,
+  )
+  return signAsOwner({
+    ...CONTENT,
+    ...SERVED,
+    coordinator: center.self,
+    clouds: [{ name: 'a', agents: [] }],
+    admissions,
+  })
+}
+
 test('nodes over real connections join, find a service, and follow it to another machine', async () => {
   const center = await startHost()
-  const content = { ...CONTENT, ...SERVED, issuedAt: systemClock.now(), clouds: [{ name: 'a', agents: [] }] }
-  const definition = await signDefinition({ ...content, cluster: CLUSTER }, center.identity)
-  const coordinator = await startNode(
-    center,
-    definition,
-    { kind: 'named', definition: definition.token },
-    { issuer: {} },
-  )
+  const definition = defineFor(center)
+  const coordinator = await startNode(center, { kind: 'named', definition: definition.token }, { issuer: {} })
   const admit = async (service: string, generation: number, address: string) => {
     const host = await startHost()
     const token = await coordinator.issuer()?.issueToken(slotOf(service, 0, generation))
     if (token === undefined) throw new Error('the coordinator admits nobody')
-    const admission = { kind: 'join', issuer: center.self, addresses: center.addresses(), token } as const
-    return { host, node: await startNode(host, definition, admission, { userAddress: () => address }) }
+    const { key } = simulatedAdmission(slotOf(service, 0, generation))
+    const admission = { kind: 'join', issuer: center.self, addresses: center.addresses(), token, key } as const
+    return { host, node: await startNode(host, admission, { userAddress: () => address }) }
   }
   const worker = await admit('worker', 0, '127.0.0.1')
   const proxy = await admit('proxy', 0, '127.0.0.2')
@@ -91,15 +99,15 @@ test('nodes over real connections join, find a service, and follow it to another
 
 test('programs exchange requests; an unknown peer and a silent member cause errors instead of hanging', async () => {
   const center = await startHost()
-  const content = { ...CONTENT, ...SERVED, issuedAt: systemClock.now(), clouds: [{ name: 'a', agents: [] }] }
-  const definition = await signDefinition({ ...content, cluster: CLUSTER }, center.identity)
+  const definition = defineFor(center)
   const named = { kind: 'named', definition: definition.token } as const
-  const coordinator = await startNode(center, definition, named, { issuer: {} })
+  const coordinator = await startNode(center, named, { issuer: {} })
   const host = await startHost()
   const token = await coordinator.issuer()?.issueToken(slotOf('worker', 0, 0))
   if (token === undefined) throw new Error('the coordinator admits nobody')
-  const admission = { kind: 'join', issuer: center.self, addresses: center.addresses(), token } as const
-  const worker = await startNode(host, definition, admission)
+  const { key } = simulatedAdmission(slotOf('worker'))
+  const admission = { kind: 'join', issuer: center.self, addresses: center.addresses(), token, key } as const
+  const worker = await startNode(host, admission)
   await until('a connection', () => worker.mesh.members().find(({ connection }) => connection !== undefined))
   const [hasCome, isAlone] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
   coordinator.programs.serve(CONTEXT_PROTOCOL, async (request, peer, signal) => {

@@ -37,7 +37,7 @@ const EVERY_KIND: readonly Pick<MeshRecord, 'kind' | 'subject' | 'payload'>[] = 
 
 describe('The encoding of a record', () => {
   it('matches the test vector byte for byte, so that all versions interoperate', () => {
-    expect(bytesToHex(sign(recordOf()).bytes)).toMatchInlineSnapshot(
+    expect(bytesToHex(sign(recordOf(), fixed, 'clu_test').bytes)).toMatchInlineSnapshot(
       `"83015867a800582081f78f3673e4b04e9e016ac445c89345c08262f8deb77fb29ac3c8f9d47fdb30011b000001a3185c4c1802010301046570726f7879051b000001a3185c5000061a00015f9007a4006161016831302e302e302e370281a200646874747001190c380301584038e682ef33817a24a3c4ae767f9bc62b87e3f7b4df5307487810455f39d4bc66423a60cf8760a263bc08e668e71784db07588c34bcd4ece702a14db4d2a7f60e"`,
     )
   })
@@ -46,7 +46,7 @@ describe('The encoding of a record', () => {
     const former =
       '83015871a800582081f78f3673e4b04e9e016ac445c89345c08262f8deb77fb29ac3c8f9d47fdb30011b000001a3185c4c1802010301046570726f7879051b000001a3185c5000061a00015f9007a5006161016831302e302e302e370281a200646874747001190c380301041b000001a3185c3c7858401281081ee97e1de9d7b4bc495e5ddf1de69a35a53ab4ac13567e49a503f85b76888275b29e89b0d5240fe83a1d25d8144f323e530867041761efc136c5e7fd0d'
     const read = readRecord(hexToBytes(former))
-    expect([read.record, read.isSigned(CLUSTER, verifySignature)]).toEqual([recordOf(), true])
+    expect([read.record, read.isSigned('clu_test', verifySignature)]).toEqual([recordOf(), true])
   })
 
   it('round-trips a record of every kind, signed by its owner', () => {

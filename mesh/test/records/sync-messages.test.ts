@@ -30,8 +30,8 @@ const MESSAGES: readonly SyncMessage[] = [
   { type: 'snapshot-request', topic: DIRECTORY },
   { type: 'certificate-request', peers: [fixed.peer, worker.peer] },
   { type: 'records', records: [Uint8Array.of(1)], certificates: [], isLast: true },
-  { type: 'announcement', definitionVersion: 3, revocations: [{ issuer: fixed.peer, version: 4 }], records: [] },
-  { type: 'announcement', definitionVersion: 0, revocations: [], certificate: 'a.b.c', records: [Uint8Array.of(1)] },
+  { type: 'announcement', definitionSerial: 3, revocations: [{ issuer: fixed.peer, version: 4 }], records: [] },
+  { type: 'announcement', definitionSerial: 0, revocations: [], certificate: 'a.b.c', records: [Uint8Array.of(1)] },
   { type: 'document', kind: 'definition', token: 'a.b.c' },
   { type: 'document', kind: 'revocations', token: 'a'.repeat(512 * 1024) },
 ]

@@ -13,7 +13,7 @@ function join(host: SimulatedHost, shutOut = new Set<string>()) {
   const events: MemberTransportEvent[] = []
   const seen = new Set<string>()
   const gate: AdmissionGate = {
-    hello: () => ({ definitionVersion: 1 }),
+    hello: () => ({ definitionSerial: 1 }),
     async admit(peer) {
       if (shutOut.has(peer)) throw new Error('shut out')
     },

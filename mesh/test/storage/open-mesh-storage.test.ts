@@ -26,7 +26,7 @@ async function filledFolder(): Promise<string> {
   const storage = await openMeshStorage(folder, storageDeps())
   await storage.seed()
   await storage.saveToken(TOKEN)
-  await storage.saveDocuments({ certificate: 'a.b.c', definition: 'd.e.f', revocations: ['g.h.i', 'j.k.l'] })
+  await storage.saveDocuments({ certificate: 'a.b.c', definition: 'def', revocations: ['g.h.i', 'j.k.l'] })
   await storage.saveRemembered([{ peer, addresses: ['/ip4/127.0.0.1/tcp/1'], lastSeenAt: START }])
   await storage.nextBootId(START)
   await (await storage.journal()).load()
@@ -39,7 +39,7 @@ describe('the folder of a mesh node', () => {
     const storage = await openMeshStorage(folder, storageDeps(2))
     expect(storage.documents()).toEqual({
       certificate: 'a.b.c',
-      definition: 'd.e.f',
+      definition: 'def',
       revocations: ['g.h.i', 'j.k.l'],
     })
     expect(storage.remembered()).toEqual([{ peer, addresses: ['/ip4/127.0.0.1/tcp/1'], lastSeenAt: START }])
@@ -81,7 +81,7 @@ describe('the folder of a mesh node', () => {
     await storage.saveDocuments({ certificate: undefined })
     expect((await openMeshStorage(folder, storageDeps())).documents()).toMatchObject({
       certificate: undefined,
-      definition: 'd.e.f',
+      definition: 'def',
     })
   })
 
@@ -187,7 +187,7 @@ describe('a folder that was changed from outside', () => {
     await fc.assert(
       fc.asyncProperty(fc.constantFrom(...names), content, async (name, bytes) => {
         const storage = await openMeshStorage(folder, storageDeps())
-        await storage.saveDocuments({ certificate: 'a.b.c', definition: 'd.e.f' })
+        await storage.saveDocuments({ certificate: 'a.b.c', definition: 'def' })
         writeFileSync(join(folder, name), bytes)
         const opened = await openMeshStorage(folder, storageDeps())
           .then(
@@ -196,7 +196,10 @@ describe('a folder that was changed from outside', () => {
           )
           .catch((error: unknown) => error)
         if (opened !== 'fine') expect(opened).toMatchObject({ name: 'StorageError', code: 'damaged' })
-        writeFileSync(join(folder, name), name === FILES.seed ? `${'A'.repeat(43)}\n` : 'a.b.c\n')
+        writeFileSync(
+          join(folder, name),
+          name === FILES.seed ? `${'A'.repeat(43)}\n` : name === FILES.definition ? 'def\n' : 'a.b.c\n',
+        )
       }),
       { numRuns: 60 },
     )

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { signDefinitionText, simulatedClient } from '../../simulator/owner.ts'
 import { issueCertificate, verifyCertificate } from '../../src/trust/certificate.ts'
-import { namedMembership, newerDefinition, verifyDefinition } from '../../src/trust/definition.ts'
+import { namedMembership, newerDefinition, openDefinition, verifyDefinition } from '../../src/trust/definition.ts'
 import type { Role } from '../../src/trust/membership.ts'
 import { addRevocations, NO_REVOCATIONS, signRevocations, verifyRevocations } from '../../src/trust/revocation.ts'
 import { createRoster } from '../../src/trust/roster.ts'
@@ -15,12 +16,13 @@ import {
   identityOf,
   START,
   stranger,
+  TRUST,
 } from './cluster.ts'
 
 const HOUR = 60 * 60_000
 const SKEW = 150_000
 const member = identityOf(10)
-const definition = await defineCluster()
+const definition = defineCluster()
 const seat = (
   changes: Partial<{ cloud: string; service: string; generation: number; role: Role; cluster: string }> = {},
 ) => ({
@@ -45,26 +47,18 @@ const forge = (token: string, change: (claims: Record<string, unknown>) => void)
 }
 
 describe('The signed definition', () => {
-  it('is verified as it was signed', async () => {
-    const {
-      token,
-      coordinator: by,
-      ...content
-    } = await verifyDefinition(definition.token, { cluster: CLUSTER, coordinator: coordinator.peer })
-    expect(content).toEqual(CONTENT)
-    expect([token, by]).toEqual([definition.token, coordinator.peer])
+  it('is verified as it was signed', () => {
+    expect(verifyDefinition(definition.token, TRUST)).toMatchObject({ ...CONTENT, token: definition.token })
   })
 
   it('is refused when it was signed with another key, altered, or belongs to another cluster', async () => {
-    const trust = { cluster: CLUSTER, coordinator: coordinator.peer }
-    const altered = forge(definition.token, (claims) => Object.assign(claims, { version: 9 }))
-    expect(await causeOfRejection(verifyDefinition(definition.token, { ...trust, coordinator: stranger.peer }))).toBe(
-      'definition-forged',
-    )
-    expect(await causeOfRejection(verifyDefinition(altered, trust))).toBe('definition-forged')
-    expect(await causeOfRejection(verifyDefinition(definition.token, { ...trust, cluster: 'clu_other' }))).toBe(
-      'definition-other-cluster',
-    )
+    const text = Buffer.from(definition.token, 'base64url').toString('latin1')
+    const altered = Buffer.from(text.replace('"version":1', '"version":9'), 'latin1').toString('base64url')
+    const foreign = signDefinitionText({ ...CONTENT, cluster: `clu_${'8'.repeat(26)}` })
+    for (const token of [signDefinitionText(CONTENT, simulatedClient('stranger')), altered, foreign]) {
+      expect(await causeOfRejection(() => verifyDefinition(token, TRUST))).toBe('definition-forged')
+    }
+    expect(await causeOfRejection(() => openDefinition(foreign, CLUSTER))).toBe('definition-other-cluster')
   })
 
   it('has no duplicate peer, cloud or service, and no service with a reserved name', async () => {
@@ -76,15 +70,15 @@ describe('The signed definition', () => {
       { services: [{ name: 'cloud-agent', kind: 'scalable' as const, ownsDemand: false }] },
     ]
     for (const change of twice)
-      expect(await causeOfRejection(defineCluster(change)), JSON.stringify(change)).toBe('malformed')
+      expect(await causeOfRejection(() => defineCluster(change)), JSON.stringify(change)).toBe('malformed')
   })
 
-  it('is only replaced by a higher version, and never by other content of the same version', async () => {
-    const next = await defineCluster({ version: 2 })
+  it('is only replaced by a higher serial, and never by other content with the same serial', async () => {
+    const next = defineCluster({ version: 2 })
     expect(newerDefinition(definition, next)).toBe(next)
     expect(newerDefinition(next, next)).toBe(next)
     expect(() => newerDefinition(next, definition)).toThrow(/older/)
-    const other = await defineCluster({ name: 'other' })
+    const other = defineCluster({ name: 'other' })
     expect(() => newerDefinition(definition, other)).toThrow(/Two different definitions/)
   })
 
@@ -96,17 +90,15 @@ describe('The signed definition', () => {
 })
 
 describe('A membership certificate', () => {
-  it('states what its issuer signed, whether that is the cloud agent or the coordinator', async () => {
-    for (const issuer of [agentA, coordinator]) {
-      const token = await issueCertificate(seat(), issuer, { now: START + 999 })
-      expect(await check(token)).toEqual({
-        ...seat(),
-        issuer: issuer.peer,
-        issuedAt: START,
-        expiresAt: START + 24 * HOUR,
-      })
-      expect(token.length).toBeLessThan(800)
-    }
+  it('states what its issuer signed', async () => {
+    const token = await issueCertificate(seat(), agentA, { now: START + 999 })
+    expect(await check(token)).toEqual({
+      ...seat(),
+      issuer: agentA.peer,
+      issuedAt: START,
+      expiresAt: START + 24 * HOUR,
+    })
+    expect(token.length).toBeLessThan(800)
   })
 
   it('is refused when its signer may not admit members in that cloud', async () => {
@@ -256,7 +248,7 @@ describe('The roster', () => {
     expect(revoking.membershipOf(member.peer, START)).toBe('certificate-revoked')
     const redefined = createRoster(definition)
     await redefined.admit(certificate, START)
-    await redefined.acceptDefinition((await defineCluster({ version: 2, clouds: CONTENT.clouds.slice(1) })).token)
+    await redefined.acceptDefinition(defineCluster({ version: 2, clouds: CONTENT.clouds.slice(1) }).token)
     expect(redefined.membershipOf(member.peer, START)).toBe('issuer-unknown')
     expect(redefined.membershipOf(agentA.peer, START)).toBe('no-certificate')
   })

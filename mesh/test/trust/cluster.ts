@@ -1,9 +1,11 @@
-import { type DefinitionContent, type SignedDefinition, signDefinition } from '../../src/trust/definition.ts'
+import { type DefinitionContent, OWNER_PIN, signAsOwner } from '../../simulator/owner.ts'
+import type { DefinitionTrust, SignedDefinition } from '../../src/trust/definition.ts'
 import { createIdentity, type Identity } from '../../src/trust/identity.ts'
 
 /** Epoch milliseconds at which the tests' clusters begin. */
 export const START = 1_800_000_000_000
-export const CLUSTER = 'clu_test'
+export const CLUSTER = `clu_${'7'.repeat(26)}`
+export const TRUST: DefinitionTrust = { cluster: CLUSTER, owner: OWNER_PIN }
 
 /** The same identity for the same number. */
 export function identityOf(number: number): Identity {
@@ -22,7 +24,7 @@ export const CONTENT: DefinitionContent = {
   cluster: CLUSTER,
   name: 'analysis',
   version: 1,
-  issuedAt: START,
+  coordinator: coordinator.peer,
   clouds: [
     { name: 'a', agents: [{ peer: agentA.peer, addresses: ['/ip4/127.0.0.1/tcp/4001'] }] },
     { name: 'b', agents: [{ peer: agentB.peer, addresses: [] }] },
@@ -34,14 +36,14 @@ export const CONTENT: DefinitionContent = {
   ],
 }
 
-export function defineCluster(changes: Partial<DefinitionContent> = {}): Promise<SignedDefinition> {
-  return signDefinition({ ...CONTENT, ...changes }, coordinator)
+export function defineCluster(changes: Partial<DefinitionContent> = {}): SignedDefinition {
+  return signAsOwner({ ...CONTENT, ...changes })
 }
 
-/** The cause inside the error of a promise, `none` when it resolves. */
-export async function causeOfRejection(promise: Promise<unknown>): Promise<unknown> {
+/** The cause inside the error of a promise or function, `none` if there is no error. */
+export async function causeOfRejection(attempt: Promise<unknown> | (() => unknown)): Promise<unknown> {
   try {
-    await promise
+    await (typeof attempt === 'function' ? attempt() : attempt)
     return 'none'
   } catch (error) {
     return error instanceof Error && 'details' in error

@@ -4,27 +4,14 @@ import { MeshError } from '../../src/mesh-error.ts'
 import { decodeTokenEntry } from '../../src/storage/issuer-journal.ts'
 import { issueCertificate, verifyCertificate } from '../../src/trust/certificate.ts'
 import { type SignedDefinition, verifyDefinition } from '../../src/trust/definition.ts'
-import { type SignedDeployment, signDeployment, verifyDeployment } from '../../src/trust/deployment.ts'
 import type { Identity } from '../../src/trust/identity.ts'
 import { type JoinResponse, verifyJoinResponse } from '../../src/trust/join-messages.ts'
 import { isPeerId, publicKeyOf } from '../../src/trust/peer-id.ts'
 import { NO_REVOCATIONS, signRevocations, verifyRevocations } from '../../src/trust/revocation.ts'
-import { agentA, CLUSTER, coordinator, defineCluster, identityOf, START } from './cluster.ts'
+import { agentA, CLUSTER, defineCluster, identityOf, START, TRUST } from './cluster.ts'
 
-const TRUST = { cluster: CLUSTER, coordinator: coordinator.peer }
 const SLOT = { service: 'worker', cloud: 'a', slot: 0, generation: 0 }
 const member = identityOf(70)
-const DEPLOYMENT: SignedDeployment = {
-  login: 'alice',
-  cluster: CLUSTER,
-  owner: 'acc_1',
-  revision: 3,
-  issuedAt: START,
-  definition: 1,
-  isEnding: false,
-  machines: [{ service: 'worker', cloud: 'a', count: 4, flavor: 'm1.small', image: 'debian-12' }],
-  drained: [{ service: 'worker', cloud: 'a', slot: 3, generation: 1 }],
-}
 const nonce = new Uint8Array(16)
 
 interface Kind {
@@ -39,18 +26,11 @@ let definition: SignedDefinition
 let kinds: readonly Kind[]
 
 beforeAll(async () => {
-  definition = await defineCluster()
+  definition = defineCluster()
   const seat = { cluster: CLUSTER, peer: member.peer, role: 'worker', slot: SLOT } as const
   const context = { definition, revocations: NO_REVOCATIONS, now: START }
   const peers = [identityOf(71).peer]
   kinds = [
-    {
-      name: 'definition',
-      typ: 'muster-definition+jwt',
-      signer: coordinator,
-      token: definition.token,
-      read: (token) => verifyDefinition(token, TRUST),
-    },
     {
       name: 'certificate',
       typ: 'muster-member+jwt',
@@ -64,13 +44,6 @@ beforeAll(async () => {
       signer: agentA,
       token: await signRevocations({ cluster: CLUSTER, version: 1, now: START, peers }, agentA),
       read: (token) => verifyRevocations(token, definition),
-    },
-    {
-      name: 'deployment',
-      typ: 'muster-deployment+jwt',
-      signer: coordinator,
-      token: await signDeployment(DEPLOYMENT, coordinator),
-      read: (token) => verifyDeployment(token, TRUST),
     },
   ]
 })
@@ -195,7 +168,7 @@ describe('Signed documents', () => {
 
 describe('All other untrusted input', () => {
   it('in a join response is accepted or refused with a typed error', async () => {
-    const [, certificate, revocations] = kinds
+    const [certificate, revocations] = kinds
     const valid: Extract<JoinResponse, { readonly outcome: 'admitted' }> = {
       outcome: 'admitted',
       version: 1,
@@ -204,7 +177,13 @@ describe('All other untrusted input', () => {
       definition: definition.token,
       revocations: [revocations?.token ?? ''],
     }
-    const requested = { trust: TRUST, peer: member.peer, nonce, now: START }
+    const requested = {
+      verifyDefinition: (token: string) => verifyDefinition(token, TRUST),
+      issuer: agentA.peer,
+      peer: member.peer,
+      nonce,
+      now: START,
+    }
     expect(await outcomeOf(verifyJoinResponse(valid, requested))).toBe('taken')
     const parts = fc.record({
       certificate: fc.oneof(anyText, change),

@@ -1,5 +1,5 @@
+import { isFailoverSigned, signFailover } from '@muster/protocol/orders/signed-failover.ts'
 import { expect, test } from 'vitest'
-import { isFailoverSigned, signFailover } from '../../src/trust/failover.ts'
 import { agentA, agentB, CLUSTER } from './cluster.ts'
 
 test('a failover is valid only as signed, and only for its cluster', () => {

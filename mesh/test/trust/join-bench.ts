@@ -1,6 +1,7 @@
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { createMemoryJournal } from '../../simulator/issuer-journal.ts'
+import { verifyDefinition } from '../../src/trust/definition.ts'
 import { type Identity, verifySignature } from '../../src/trust/identity.ts'
 import { createIssuer, type Issuer, type IssuerDeps } from '../../src/trust/issuer.ts'
 import {
@@ -12,14 +13,15 @@ import {
 import { createRefusalCounter, type RefusalCounter } from '../../src/trust/refusals.ts'
 import { NO_REVOCATIONS, type RevocationLists } from '../../src/trust/revocation.ts'
 import type { IssuerJournal } from '../../src/trust/token-registry.ts'
-import { agentA, CLUSTER, coordinator, defineCluster, identityOf, START } from './cluster.ts'
+import { agentA, CLUSTER, defineCluster, identityOf, START, TRUST } from './cluster.ts'
 
 export const MINUTE = 60_000
 export const first = identityOf(10)
 export const second = identityOf(11)
 export const nonce = Uint8Array.from({ length: 16 }, (_, index) => index)
-export const definition = await defineCluster()
-export const trust = { cluster: CLUSTER, coordinator: coordinator.peer }
+export const definition = defineCluster()
+/** What a new member expects of a response from the bench's issuer. */
+export const expected = { verifyDefinition: (token: string) => verifyDefinition(token, TRUST), issuer: agentA.peer }
 export const SLOT = { service: 'worker', cloud: 'a', slot: 0, generation: 1 }
 
 /** An issuer for cloud a with a controllable clock and revocations, and the peer's side of a join. */

@@ -12,7 +12,7 @@ import {
 } from '../../src/trust/join-messages.ts'
 import { agentA, agentB, CLUSTER, causeOfRejection, START } from './cluster.ts'
 
-import { first, newToken, nonce, openBench, second, trust } from './join-bench.ts'
+import { expected, first, newToken, nonce, openBench, second } from './join-bench.ts'
 
 describe('Join messages', () => {
   it('begin with their version, so that an unsupported one is reported as such', () => {
@@ -70,18 +70,16 @@ describe('Join messages', () => {
   it('are accepted only as the response to the matching request', async () => {
     const bench = await openBench()
     const response = await bench.request(await newToken(bench))
-    const requested = { trust, peer: first.peer, nonce, now: START }
+    const requested = { ...expected, peer: first.peer, nonce, now: START }
     expect(await causeOfRejection(verifyJoinResponse(response, { ...requested, nonce: new Uint8Array(16) }))).toBe(
       'bad-proof',
     )
     expect(await causeOfRejection(verifyJoinResponse(response, { ...requested, peer: second.peer }))).toBe(
       'certificate-other-peer',
     )
-    expect(
-      await causeOfRejection(
-        verifyJoinResponse(response, { ...requested, trust: { ...trust, coordinator: agentB.peer } }),
-      ),
-    ).toBe('definition-forged')
+    expect(await causeOfRejection(verifyJoinResponse(response, { ...requested, issuer: agentB.peer }))).toBe(
+      'issuer-unknown',
+    )
     expect(await causeOfRejection(verifyJoinResponse({ outcome: 'refused', cause: 'token-used' }, requested))).toBe(
       'token-used',
     )

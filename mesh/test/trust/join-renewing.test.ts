@@ -1,9 +1,20 @@
 import { describe, expect, it } from 'vitest'
 import { issueCertificate } from '../../src/trust/certificate.ts'
 import { verifyJoinResponse } from '../../src/trust/join-messages.ts'
-import { CLUSTER, coordinator, START } from './cluster.ts'
+import { agentA, agentB, CLUSTER, defineCluster, START } from './cluster.ts'
 
-import { type Bench, first, MINUTE, newToken, nonce, openBench, outcomeOf, SLOT, second, trust } from './join-bench.ts'
+import {
+  type Bench,
+  expected,
+  first,
+  MINUTE,
+  newToken,
+  nonce,
+  openBench,
+  outcomeOf,
+  SLOT,
+  second,
+} from './join-bench.ts'
 
 describe('A renewal', () => {
   const renew = (bench: Bench, certificate: string, by = first) => bench.request(certificate, by, { kind: 'renew' })
@@ -18,7 +29,7 @@ describe('A renewal', () => {
     for (const hours of [16, 26, 100]) {
       bench.now = START + hours * 60 * MINUTE
       const response = await renew(bench, certificate)
-      const joined = await verifyJoinResponse(response, { trust, peer: first.peer, nonce, now: bench.now })
+      const joined = await verifyJoinResponse(response, { ...expected, peer: first.peer, nonce, now: bench.now })
       expect(joined.membership.expiresAt).toBe(bench.now + 24 * 60 * MINUTE)
     }
     bench.now = START + 9 * 24 * 60 * MINUTE
@@ -35,9 +46,11 @@ describe('A renewal', () => {
   })
 
   it('is granted for a slot that another issuer filled, while that certificate is valid', async () => {
-    const bench = await openBench()
+    const agents = [agentA, agentB].map(({ peer }) => ({ peer, addresses: [] }))
+    const definition = defineCluster({ clouds: [{ name: 'a', agents }] })
+    const bench = await openBench(undefined, { definition: () => definition })
     const seat = { cluster: CLUSTER, peer: first.peer, role: 'worker', slot: { ...SLOT, slot: 5 } } as const
-    const certificate = await issueCertificate(seat, coordinator, { now: START })
+    const certificate = await issueCertificate(seat, agentB, { now: START })
     expect(outcomeOf(await renew(bench, certificate))).toBe('admitted')
     bench.now += 25 * 60 * MINUTE
     expect(outcomeOf(await renew(bench, certificate))).toBe('certificate-expired')

@@ -10,13 +10,24 @@ import { hashToken, type TokenEntry } from '../../src/trust/join-token.ts'
 import { addRevocations, NO_REVOCATIONS, signRevocations, verifyRevocations } from '../../src/trust/revocation.ts'
 import { agentA, agentB, CLUSTER, causeOfRejection, identityOf, START } from './cluster.ts'
 
-import { definition, first, MINUTE, newToken, nonce, openBench, outcomeOf, SLOT, second, trust } from './join-bench.ts'
+import {
+  definition,
+  expected,
+  first,
+  MINUTE,
+  newToken,
+  nonce,
+  openBench,
+  outcomeOf,
+  SLOT,
+  second,
+} from './join-bench.ts'
 
 describe('Joining with a token', () => {
   it('makes the machine a member in the slot of the token', async () => {
     const bench = await openBench()
     const response = await bench.request(await newToken(bench))
-    const joined = await verifyJoinResponse(response, { trust, peer: first.peer, nonce, now: START })
+    const joined = await verifyJoinResponse(response, { ...expected, peer: first.peer, nonce, now: START })
     expect(joined.membership).toMatchObject({ peer: first.peer, role: 'worker', slot: SLOT, issuer: agentA.peer })
     expect(joined.definition).toEqual(definition)
     expect(bench.refusals.totals().size).toBe(0)

@@ -1,17 +1,18 @@
 import { ClusterMesh } from '../wire/clusters/cluster-mesh.ts'
 import { ClusterMachines, ClusterStatus, DeploymentWithStatus } from '../wire/clusters/cluster-status.ts'
 import {
-  AuthorizedMachine,
   Cluster,
   type ClusterDefinition,
   ClusterVersion,
   ClusterVersionInfo,
+  JoinToken,
   type NewCluster,
   type NewClusterMachine,
 } from '../wire/clusters/clusters.ts'
 import { type ConsoleRequest, SealedConsole } from '../wire/clusters/consoles.ts'
 import { CloudDayCosts } from '../wire/clusters/costs.ts'
-import { ClusterLogEntry, Deployment, type DeploymentChange, type NewDeployment } from '../wire/clusters/deployments.ts'
+import { ClusterLogEntry, Deployment } from '../wire/clusters/deployments.ts'
+import { SignedCluster, type SignedClusterChange } from '../wire/clusters/signed-clusters.ts'
 import { CloudHistory } from '../wire/clusters/usage.ts'
 import { API_BASE, type Page, pageOf } from '../wire/common.ts'
 import { type Origin, OriginResponse, type SeenOrigin } from '../wire/contexts/contexts.ts'
@@ -32,7 +33,7 @@ export interface ClustersApi {
   /** Lists the machines of all clusters, one item per cluster. */
   machines(options?: PageOptions): Promise<Page<ClusterMachines>>
   get(clusterId: string, options?: CallOptions): Promise<Tagged<Cluster>>
-  /** @throws {ApiError} cluster-name-taken; mesh-off - this coordinator cannot sign definitions */
+  /** @throws {ApiError} cluster-name-taken; mesh-off - this coordinator does not serve clusters */
   create(cluster: NewCluster, options?: CallOptions): Promise<Tagged<Cluster>>
   /** Saves a new version of the definition. @throws {ApiError} precondition-failed - it was changed concurrently */
   define(
@@ -52,11 +53,11 @@ export interface ClustersApi {
    */
   remove(clusterId: string, etag: string, options?: CallOptions): Promise<void>
   /**
-   * Authorizes one machine to join. Each call issues a new token.
+   * Reserves a slot for one machine. Each call issues a new token. Use `authorizeMachine`, which also signs its admission.
    *
-   * @throws {ApiError} no-such-slot, no-free-slot, mesh-off
+   * @throws {ApiError} not-signed, no-such-slot, no-free-slot, mesh-off
    */
-  authorize(clusterId: string, machine: NewClusterMachine, options?: CallOptions): Promise<AuthorizedMachine>
+  authorize(clusterId: string, machine: NewClusterMachine, options?: CallOptions): Promise<JoinToken>
   /** Revokes a member, which frees its slot. */
   revoke(clusterId: string, peer: string, options?: CallOptions): Promise<void>
   /** @throws {ApiError} mesh-off */
@@ -65,20 +66,20 @@ export interface ClustersApi {
   status(clusterId: string, options?: CallOptions): Promise<ClusterStatus>
   /** @throws {ApiError} not-deployed */
   deployment(clusterId: string, options?: CallOptions): Promise<DeploymentWithStatus>
-  /** @throws {ApiError} deployment-changed - a concurrent change won; cloud-not-yours, invalid-deployment */
-  deploy(clusterId: string, deployment: NewDeployment, options?: CallOptions): Promise<Deployment>
+  /** The signed statements that a cluster runs on. They are unverified: use `readCluster`. @throws {ApiError} mesh-off */
+  signed(clusterId: string, options?: CallOptions): Promise<SignedCluster>
   /**
-   * Changes part of a deployment, for example to drain machines or pause the cluster.
+   * Submits a signed definition and deployment. Repeating a request that has succeeded changes nothing.
    *
-   * @throws {ApiError} deployment-changed - a concurrent change won; not-deployed
+   * @throws {ApiError} deployment-changed - a concurrent change won; wrong-statement, cloud-not-yours,
+   * invalid-deployment
    */
-  revise(clusterId: string, change: DeploymentChange, options?: CallOptions): Promise<Deployment>
+  submit(clusterId: string, change: SignedClusterChange, options?: CallOptions): Promise<void>
   /**
-   * Deletes all machines of a cluster.
-   *
-   * @param forgotten - clouds whose agents are permanently gone; any machines left there are written off
+   * Stops waiting for agents that are permanently gone to delete their machines. While the deployment is running, this
+   * works only for all of its clouds at once.
    */
-  undeploy(clusterId: string, forgotten: readonly string[], options?: CallOptions): Promise<Deployment>
+  writeOff(clusterId: string, clouds: readonly string[], options?: CallOptions): Promise<Deployment>
   /**
    * Relays a console request to a cloud's agent and waits for the response.
    *
@@ -141,7 +142,7 @@ export function createClustersApi(requester: Requester): ClustersApi {
     },
     async authorize(clusterId, body, options) {
       const path = pathOf(clusterId, '/machines')
-      return (await send({ ...options, method: 'POST', path, body, response: AuthorizedMachine })).value
+      return (await send({ ...options, method: 'POST', path, body, response: JoinToken })).value
     },
     async revoke(clusterId, peer, options) {
       await run({ ...options, method: 'DELETE', path: pathOf(clusterId, `/members/${encodeURIComponent(peer)}`) })
@@ -157,16 +158,13 @@ export function createClustersApi(requester: Requester): ClustersApi {
       const path = pathOf(clusterId, '/deployment')
       return (await send({ ...options, method: 'GET', path, response: DeploymentWithStatus })).value
     },
-    async deploy(clusterId, body, options) {
-      const path = pathOf(clusterId, '/deployment')
-      return (await send({ ...options, method: 'PUT', path, body, response: Deployment })).value
+    async signed(clusterId, options) {
+      const path = pathOf(clusterId, '/signed')
+      return (await send({ ...options, method: 'GET', path, response: SignedCluster })).value
     },
-    async revise(clusterId, body, options) {
-      const path = pathOf(clusterId, '/deployment')
-      return (await send({ ...options, method: 'PATCH', path, body, response: Deployment })).value
-    },
-    async undeploy(clusterId, forgotten, options) {
-      const query = forgotten.length === 0 ? {} : { forget: forgotten.join(',') }
+    submit: (clusterId, body, options) => run({ ...options, method: 'PUT', path: pathOf(clusterId, '/signed'), body }),
+    async writeOff(clusterId, clouds, options) {
+      const query = { forget: clouds.join(',') }
       const path = pathOf(clusterId, '/deployment')
       return (await send({ ...options, method: 'DELETE', path, query, response: Deployment })).value
     },

@@ -24,8 +24,10 @@ export const ClientRecord = Type.Object({
   keyring: Keyring,
   /** The secret in this client's admission link. It is stored so that it survives a page reload. */
   linkSecret: Type.String(),
-  /** The newest access lists seen for the account's machines and clouds. */
+  /** The newest access lists and deployments seen for the account's machines, clouds and clusters. */
   lists: Type.Optional(SeenLists),
+  /** Fingerprints of what must never change unnoticed, such as a cloud's agent or the text of a context version. */
+  pins: Type.Optional(Type.Record(Type.String(), Type.String())),
 })
 export type ClientRecord = Static<typeof ClientRecord>
 
@@ -33,6 +35,8 @@ export type ClientRecord = Static<typeof ClientRecord>
 export interface ClientStore {
   load(): Promise<ClientRecord | undefined>
   save(record: ClientRecord): Promise<void>
+  /** Runs a load and a save while no other tab or command does. It is needed if they share the store. */
+  withLock?<T>(work: () => Promise<T>): Promise<T>
 }
 
 /** Dependencies of `openClient`. */
@@ -56,6 +60,8 @@ export interface OwnerClient {
   readonly random: RandomBytes
   /** The authorized clients, as far as this client knows. */
   keyring(): Keyring
+  /** Whether this client is among them. */
+  isLinked(): boolean
   /**
    * Fetches keyring changes made by other clients.
    *
@@ -84,6 +90,12 @@ export interface OwnerClient {
   seenList(id: string): Promise<SeenList | undefined>
   /** Stores a list signed by one of the account's clients, unless a newer one is already stored. */
   rememberList(id: string, list: SeenList): Promise<void>
+  /** The fingerprints that this client has pinned, by name. */
+  pins(): Promise<Readonly<Record<string, string>>>
+  /** Adds or replaces pins. */
+  pin(pins: Readonly<Record<string, string>>): Promise<void>
+  /** The current keyring. @throws {OrderError} unknown-client - this client is not in it, so nobody accepts its signature */
+  requireAdmitted(): Keyring
   /** Signs the access list of one of the account's machines or clouds. @throws {OrderError} unknown-client */
   signAccess(access: MachineAccess | CloudAccess): string
   /** Signs the acceptance of a cloud's ownership transfer. @throws {OrderError} unknown-client */
@@ -96,6 +108,8 @@ export interface OwnerClient {
   takeOver(machineId: string, signal?: AbortSignal): Promise<void>
 }
 
+const MAX_SYNC_ATTEMPTS = 3
+
 /** Loads the client, generating its keys on first use. */
 export async function openClient(options: ClientOptions): Promise<OwnerClient> {
   const { api, accountId, store, random } = options
@@ -105,9 +119,11 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
   let record = opened.record
 
   async function keep(update: RecordUpdate): Promise<void> {
-    await reloadRecord()
-    record = withUpdate(record, update)
-    await store.save(record)
+    await withLock(store, async () => {
+      await reloadRecord()
+      record = withUpdate(record, update)
+      await store.save(record)
+    })
   }
 
   /** Merges in whatever another browser tab or command has stored in the meantime. */
@@ -138,7 +154,20 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
     await keep({ keyring })
   }
 
+  /** Starts again if another client, or another command with the same keys, published a version first. */
   async function synchronize(signal?: AbortSignal): Promise<boolean> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        await reloadRecord()
+        return await synchronizeOnce(signal)
+      } catch (error) {
+        const isRace = error instanceof OrderError && error.code === 'keyring-changed'
+        if (!isRace || attempt >= MAX_SYNC_ATTEMPTS) throw error
+      }
+    }
+  }
+
+  async function synchronizeOnce(signal?: AbortSignal): Promise<boolean> {
     const query = { after: record.keyring.version, for: party.keys.signing }
     const stored = await api.orders.keyring(query, { signal })
     if (query.after > stored.version) return await restore(stored.version, signal)
@@ -199,6 +228,7 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
     party,
     random,
     keyring: () => record.keyring,
+    isLinked: () => record.keyring.version > 0 && isListed(record, party),
     synchronize,
     link: () => encodeLink({ ...self, secret: record.linkSecret }),
     async admit({ secret, ...newcomer }, signal) {
@@ -228,6 +258,12 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
       return record.lists?.[id]
     },
     rememberList: (id, list) => keep({ lists: { [id]: list } }),
+    async pins() {
+      await reloadRecord()
+      return record.pins ?? {}
+    },
+    pin: (pins) => keep({ pins }),
+    requireAdmitted: requireKnown,
     signAccess(access) {
       requireKnown()
       const purpose = 'cloudId' in access ? 'cloud-access' : 'machine-access'
@@ -257,12 +293,25 @@ function isListed({ keyring }: ClientRecord, party: Party): boolean {
   return knowsClient(keyring, party.keys.signing)
 }
 
-type RecordUpdate = Partial<Pick<ClientRecord, 'keyring' | 'lists'>>
+type RecordUpdate = Partial<Pick<ClientRecord, 'keyring' | 'lists' | 'pins'>>
 
 /** Merges an update into the record, keeping the newer version of each list. */
-function withUpdate(record: ClientRecord, { keyring, lists }: RecordUpdate): ClientRecord {
+function withUpdate(record: ClientRecord, { keyring, lists, pins }: RecordUpdate): ClientRecord {
   const isNewer = keyring !== undefined && keyring.version > record.keyring.version
-  return { ...record, keyring: isNewer ? keyring : record.keyring, lists: mergeSeen(record.lists, lists) }
+  return {
+    ...record,
+    keyring: isNewer ? keyring : record.keyring,
+    lists: mergeSeen(record.lists, lists),
+    pins: mergePins(record.pins, pins),
+  }
+}
+
+/** Maximum number of pins, to fit in browser storage. The most recently confirmed ones are kept. */
+const MAX_PINS = 4000
+
+function mergePins(known: ClientRecord['pins'] = {}, update: ClientRecord['pins'] = {}): Record<string, string> {
+  const others = Object.entries(known).filter(([name]) => !Object.hasOwn(update, name))
+  return Object.fromEntries([...others, ...Object.entries(update)].slice(-MAX_PINS))
 }
 
 async function openRecord(options: ClientOptions): Promise<{ record: ClientRecord; party: Party }> {
@@ -274,8 +323,18 @@ async function openRecord(options: ClientOptions): Promise<{ record: ClientRecor
   const self = { ...party.keys, name, addedAt: options.now() }
   const keyring = { accountId, version: 0, clients: [self] }
   const record = { version: 1, party: secrets, keyring, linkSecret: encodeBase64url(random.bytes(16)) } as const
-  await store.save(record)
-  return { record, party }
+  const saved = await withLock(store, async () => {
+    // Another tab or command may have generated keys in the meantime, and published them.
+    const other = await store.load()
+    if (other?.keyring.accountId === accountId) return other
+    await store.save(record)
+    return record
+  })
+  return { record: saved, party: saved === record ? party : await openParty(saved.party) }
+}
+
+function withLock<T>(store: ClientStore, work: () => Promise<T>): Promise<T> {
+  return store.withLock === undefined ? work() : store.withLock(work)
 }
 
 /** Reads the keyring from a welcome; undefined unless the welcome proves knowledge of this client's link secret. */

@@ -1,11 +1,19 @@
+import { sha256 } from '@noble/hashes/sha2.js'
 import { encodeBase64url } from '../encoding/bytes.ts'
+import { encodeJson } from '../encoding/json.ts'
 import { type Client, Keyring, MAX_CLIENTS } from '../wire/accounts/keyring.ts'
 import { OrderError } from './order-error.ts'
-import { readStatement, type Signer, signStatement } from './statement.ts'
+import { readCheckedStatement, readStatement, type Signer, signStatement } from './statement.ts'
 
 /** Whether a keyring contains the client with this signing key. */
 export function knowsClient(keyring: Keyring | undefined, signingKey: string): boolean {
   return keyring?.clients.some((client) => client.signing === signingKey) === true
+}
+
+/** Identifies one version of a keyring by its account and keys: SHA-256 as 43 characters of base64url. */
+export function keyringFingerprint({ accountId, version, clients }: Keyring): string {
+  const keys = clients.map(({ signing, sealing }) => [signing, sealing])
+  return encodeBase64url(sha256(encodeJson([accountId, version, keys])))
 }
 
 /**
@@ -22,9 +30,11 @@ export function applyKeyrings(present: Keyring, statements: readonly Uint8Array[
 
 function nextKeyring(known: Keyring, bytes: Uint8Array): Keyring {
   try {
+    // Parsing is much cheaper than verifying, and most statements of a chain are old.
+    const { accountId, version } = readCheckedStatement('keyring', Keyring, bytes)
+    if (accountId !== known.accountId || version <= known.version) return known
     const { by, value } = readStatement('keyring', Keyring, bytes)
-    const isNewer = value.accountId === known.accountId && value.version > known.version
-    return isNewer && knowsClient(known, by) ? value : known
+    return knowsClient(known, by) ? value : known
   } catch (error) {
     if (!(error instanceof OrderError)) throw error
     return known

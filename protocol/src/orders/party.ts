@@ -26,13 +26,17 @@ export async function generateParty(random: RandomBytes): Promise<StoredParty> {
   return { signing: encodeBase64url(random.bytes(32)), sealing: await generateX25519Identity() }
 }
 
+/** The signer of a 32-byte Ed25519 seed. */
+export function signerOf(seed: Uint8Array): Signer {
+  return { publicKey: encodeBase64url(ed25519.getPublicKey(seed)), sign: (message) => ed25519.sign(message, seed) }
+}
+
 /** Loads a party from stored keys. @throws {Error} if they are damaged */
 export async function openParty(stored: StoredParty): Promise<Party> {
-  const seed = decodeBase64url(stored.signing)
-  const publicKey = encodeBase64url(ed25519.getPublicKey(seed))
+  const signer = signerOf(decodeBase64url(stored.signing))
   return {
-    keys: { signing: publicKey, sealing: await identityToRecipient(stored.sealing) },
-    signer: { publicKey, sign: (message) => ed25519.sign(message, seed) },
+    keys: { signing: signer.publicKey, sealing: await identityToRecipient(stored.sealing) },
+    signer,
     identity: new Secret(stored.sealing),
   }
 }

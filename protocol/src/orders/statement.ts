@@ -19,6 +19,9 @@ export type Purpose =
   | 'cloud-order'
   | 'cluster-order'
   | 'amendment'
+  | 'definition'
+  | 'deployment'
+  | 'cluster-access'
 
 /** Signs with an Ed25519 key without exposing it. */
 export interface Signer {
@@ -79,7 +82,8 @@ function signedBytes(purpose: Purpose, text: Uint8Array): Uint8Array {
   return concatBytes(utf8ToBytes(`muster/${purpose}/${VERSION}\0`), text)
 }
 
-function isSigned(signature: Uint8Array, message: Uint8Array, key: Uint8Array): boolean {
+/** Verifies an Ed25519 signature. */
+export function isSigned(signature: Uint8Array, message: Uint8Array, key: Uint8Array): boolean {
   try {
     return ed25519.verify(signature, message, key, { zip215: false })
   } catch {

@@ -1,3 +1,4 @@
+import { endDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import { openStore, type Store } from '@muster/coordinator/store/store.ts'
 import { renewGuests } from '@muster/protocol/orders/guests.ts'
 import type { Browser, Page } from 'playwright-core'
@@ -6,6 +7,7 @@ import { hasChromium } from '../../capabilities.ts'
 import { startFakeAgent } from '../../cli/harness/fake-cloud-agent.ts'
 import { addUnpairedMachine } from '../../cli/harness/unpaired-machine.ts'
 import { createMemoryStore } from '../../orders/memory-store.ts'
+import { deployAs, openTestClient } from '../../owner.ts'
 import { type Person, signUp } from '../../running/account.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
 import { openClientOf } from '../../running/own.ts'
@@ -144,15 +146,13 @@ describe.runIf(hasChromium())('sharing', () => {
     const sharing = here.getByRole('dialog')
     await sharing.getByRole('combobox', { name: 'Username or group' }).fill('bob')
     await sharing.getByRole('button', { name: 'Share', exact: true }).click()
-    const { peer } = await until('bob to have the cloud', async () => (await bob.api.clouds.list()).items[0])
-    const agents = [{ peer: peer ?? '', addresses: ['/ip4/192.0.2.1/tcp/4001'] }]
-    const cluster = await bob.api.clusters.create({
-      name: 'farm',
-      services: [{ name: 'worker', kind: 'scalable' }],
-      clouds: [{ name: 'south', cloud: 'erin/south', agents }],
-    })
-    const workers = { service: 'worker', cloud: 'south', count: 1, flavor: 'f-small', image: 'i-debian' }
-    await bob.api.clusters.deploy(cluster.value.id, { after: 0, machines: [workers] })
+    await until('bob to have the cloud', async () => (await bob.api.clouds.list()).items[0])
+    const client = await openTestClient(bob.api)
+    const definition = {
+      services: [{ name: 'worker', kind: 'scalable', min: 1 } as const],
+      clouds: [{ name: 'south', cloud: 'erin/south' }],
+    }
+    const { cluster } = await deployAs(client, { name: 'farm', definition })
 
     const there = await open(bob, '/clouds')
     await there.getByRole('link', { name: 'erin/south' }).click()
@@ -162,9 +162,9 @@ describe.runIf(hasChromium())('sharing', () => {
     await dialog.getByRole('link', { name: 'farm' }).waitFor()
     expect(await findViolations(there)).toEqual([])
     await there.keyboard.press('Escape')
-    await bob.api.clusters.undeploy(cluster.value.id, [])
+    await endDeployment(client, cluster, { now: Date.now() })
     await until('the machines to be gone', async () => {
-      const { state } = await bob.api.clusters.deployment(cluster.value.id)
+      const { state } = await bob.api.clusters.deployment(cluster.id)
       return state === 'ended' || undefined
     })
     await giveBack.click()

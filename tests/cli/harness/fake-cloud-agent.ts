@@ -1,26 +1,32 @@
 import { openBundle } from '@muster/clusters/deploy/context-bundle.ts'
-import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
+import { verifyDeployment, verifyDocument } from '@muster/clusters/revisions/verify-revision.ts'
+import { digestText } from '@muster/contexts/context/digest.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { createApiClient } from '@muster/protocol/api/client.ts'
 import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { generateParty, openParty } from '@muster/protocol/orders/party.ts'
 import { sealFor } from '@muster/protocol/orders/sealed.ts'
+import { openTrustedDefinition } from '@muster/protocol/orders/signed-definition.ts'
 import { readStatement } from '@muster/protocol/orders/statement.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { CloudAccess } from '@muster/protocol/wire/clusters/cloud-access.ts'
-import type { AgentExchange, CloudReport, ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type {
+  AgentExchange,
+  CloudReport,
+  ClusterReport,
+  ReceivedDeployment,
+} from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { CloudOrder } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
-import { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import {
   ConsoleQuery,
   type ConsoleResponse,
   type PendingConsoleRequest,
 } from '@muster/protocol/wire/clusters/consoles.ts'
 import type { DayCosts } from '@muster/protocol/wire/clusters/costs.ts'
-import type { ContextBundle, DeploymentRequest, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { ContextBundle, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import type { ClusterUse } from '@muster/protocol/wire/clusters/usage.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 
@@ -77,24 +83,27 @@ export async function startFakeAgent(
   const bundles: ContextBundle[] = []
   const stop = new AbortController()
   const agent = { bundles, outcome: 'configured' as PlayedAgent['outcome'], use: {}, costs: [] as PlayedAgent['costs'] }
-  const holding = new Map<string, number>()
+  const holding = new Map<string, ReceivedDeployment>()
 
-  async function follow({ cluster, revision, order, document, bundle }: DeploymentRequest): Promise<ClusterReport> {
-    const deployment = await verifyDeployment(order, { cluster, coordinator: enrolled.coordinator })
-    const definition = decodeJson(ClusterDefinition, document)
+  async function follow(request: DeploymentRequest): Promise<ClusterReport> {
+    const { cluster, revision, bundle } = request
+    const signed = openTrustedDefinition(request.definition)
+    const definition = verifyDocument(signed, request.document)
+    const { state: deployment } = verifyDeployment(signed, request.deployment)
+    const isEnding = deployment.isEnding || !signed.clouds.some(({ agents }) => agents.some((one) => one.peer === peer))
     if (bundle !== undefined) bundles.push(await openBundle(party.identity, bundle))
-    holding.set(cluster, revision)
+    holding.set(cluster, { cluster, revision, digest: digestText(request.deployment), amendment: 0, failovers: [] })
     const machines = deployment.machines.flatMap(({ service, cloud, count }) => {
-      if (cloud !== enrolled.name || deployment.isEnding) return []
-      const reference = definition?.services.find(({ name }) => name === service)?.context
-      const drained = deployment.drained?.filter((one) => one.service === service && one.cloud === cloud) ?? []
+      if (cloud !== enrolled.name || isEnding) return []
+      const reference = definition.services.find(({ name }) => name === service)?.context
+      const drained = deployment.drained.filter((one) => one.service === service && one.cloud === cloud)
       return Array.from({ length: count }, (_, slot) => ({
         ...machineOf(service, slot, reference),
         ...(drained.some((one) => one.slot === slot) ? { maintenance: 'drained' as const } : {}),
       }))
     })
     const use = { desired: machines.length, running: machines.length, draining: 0, hourly: [], ...agent.use }
-    return { cluster, revision, machines, use }
+    return { cluster, revision, isEnding, machines, use }
   }
 
   function machineOf(service: string, slot: number, reference: string | undefined): MachineReport {
@@ -133,7 +142,7 @@ export async function startFakeAgent(
     let number = 0
     let access: CloudAccess | undefined
     while (!stop.signal.aborted) {
-      const received = Array.from(holding, ([cluster, revision]) => ({ cluster, revision }))
+      const received = [...holding.values()]
       const waitMs = updates.clusters.length > 0 ? 0 : 20_000
       const exchange = { report: reportOf(access), access: access?.version ?? 0, catalog, ...updates, received, waitMs }
       const duty = await clouds.exchange(exchange, { signal: stop.signal })

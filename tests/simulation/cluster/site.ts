@@ -32,6 +32,7 @@ import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
+import { sampleDeployment } from '../../../cloud-agent/test/deployments/sample-deployment.ts'
 import { createSameItems } from './same-list.ts'
 
 const SIZE = { flavor: 'small', cpus: 4, memoryMiB: 4096 }
@@ -294,21 +295,7 @@ function deploymentOf({ definition, name, home }: SiteOptions): Deployment {
       return { service, cloud: cloud.name, count: isThere ? count : 0, flavor: SIZE.flavor, image: 'debian' }
     }),
   )
-  return {
-    ...{ cluster: CLUSTER, name: 'farm', owner: 'acc_1', login: 'alice', keyring: undefined, signedAt: 0, revision: 1 },
-    groups: [],
-    ...{
-      isTerminating: false,
-      definition,
-      definitionVersion: 1,
-      signedDefinition: '',
-      document: '',
-      cloud: name,
-      machines,
-    },
-    ...{ deleteData: [], deleteDataAtEnd: false, stopped: [], restarts: [] },
-    ...{ drained: [], isPaused: false, evacuatingClouds: [], bundle: undefined, amendment: undefined, failovers: [] },
-  }
+  return sampleDeployment({ cluster: CLUSTER, definition, cloud: name, machines })
 }
 
 /** In-memory journal entries, which survive an agent restart. */

@@ -158,7 +158,7 @@ function openLease(
     membership,
     async isFromCloudAgent() {
       const file = await readJoinFile(root)
-      return file.kind === 'join' && file.settings.issuer !== file.settings.coordinator
+      return file.kind === 'join' && file.settings.key === undefined
     },
     hasWorked: async () => (await hasWorked()) || gate.isApplying(),
     powerOff: () => powerOff(root, clock),

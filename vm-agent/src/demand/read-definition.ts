@@ -22,8 +22,8 @@ export function createDefinitionReader(clock: Clock): ReadDefinition {
 
   return async (session, signal) => {
     const signed = session.mesh.definition()
-    const digest = signed?.document
-    if (signed === undefined || digest === undefined) return undefined
+    if (signed === undefined) return undefined
+    const digest = signed.document
     if (known?.digest === digest) return known.definition
     const own = session.mesh.membership()?.slot.cloud
     const clouds = signed.clouds.toSorted((left, right) => Number(right.name === own) - Number(left.name === own))

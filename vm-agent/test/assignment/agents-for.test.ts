@@ -1,18 +1,19 @@
 import type { Mesh } from '@muster/mesh/mesh.ts'
+import { signAsOwner } from '@muster/mesh/simulator/owner.ts'
+import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { expect, test } from 'vitest'
 import { agentsFor } from '../../src/assignment/poll-assignment.ts'
 
 const agents = (...peers: readonly string[]) => peers.map((peer) => ({ peer, addresses: [] }))
 const DEFINITION = {
-  ...{
-    cluster: 'clu_a',
+  ...signAsOwner({
+    cluster: `clu_${'1'.repeat(26)}`,
     name: 'analysis',
     version: 1,
-    issuedAt: 0,
-    coordinator: 'coordinator',
+    coordinator: createIdentity(new Uint8Array(32)).peer,
+    clouds: [],
     services: [],
-    token: '',
-  },
+  }),
   clouds: [
     { name: 'north', agents: agents('ann', 'bob') },
     { name: 'south', agents: agents('eve') },

@@ -2,12 +2,12 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { digestText } from '@muster/contexts/context/digest.ts'
-import type { MeshNode, NetworkHost, PeerId } from '@muster/mesh/mesh.ts'
+import type { MeshNode, NetworkHost } from '@muster/mesh/mesh.ts'
 import { createMeshNode } from '@muster/mesh/node/create-mesh-node.ts'
 import { CONTEXT_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
+import { OWNER_PIN, signAsOwner } from '@muster/mesh/simulator/owner.ts'
 import { openMeshStorage } from '@muster/mesh/storage/open-mesh-storage.ts'
 import { createLibp2pHost } from '@muster/mesh/transport/libp2p/create-host.ts'
-import { signDefinition } from '@muster/mesh/trust/definition.ts'
 import { createIdentity, type Identity } from '@muster/mesh/trust/identity.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { type Assignment, AssignmentRequest } from '@muster/protocol/wire/clusters/assignments.ts'
@@ -62,22 +62,19 @@ export async function createCloud(count: number): Promise<Cloud> {
     Array.from({ length: count }, (_, index) => prepare(join(folder, `agent${index}`))),
   )
   const coordinator = createIdentity(BASE.random.bytes(32))
-  const definition = await signDefinition(
-    {
-      cluster: CLUSTER,
-      name: 'analysis',
-      version: 1,
-      issuedAt: BASE.clock.now(),
-      clouds: [
-        {
-          name: 'a',
-          agents: prepared.map(({ identity, host }) => ({ peer: identity.peer, addresses: [...host.addresses()] })),
-        },
-      ],
-      services: [{ name: 'worker', kind: 'scalable', ownsDemand: false }],
-    },
-    coordinator,
-  )
+  const definition = signAsOwner({
+    cluster: CLUSTER,
+    name: 'analysis',
+    version: 1,
+    coordinator: coordinator.peer,
+    clouds: [
+      {
+        name: 'a',
+        agents: prepared.map(({ identity, host }) => ({ peer: identity.peer, addresses: [...host.addresses()] })),
+      },
+    ],
+    services: [{ name: 'worker', kind: 'scalable', ownsDemand: false }],
+  })
   const assigned = createAssigned()
   const started = await Promise.all(prepared.map((one) => startAgent(one, definition, assigned)))
   const machines: RigMachine[] = []
@@ -88,7 +85,7 @@ export async function createCloud(count: number): Promise<Cloud> {
     async machine(name, options) {
       const root = join(folder, name)
       const isNew = machines.every((one) => one.root !== root)
-      if (isNew) await admit(root, { agent: started[0], coordinator: coordinator.peer, slot: instances++ })
+      if (isNew) await admit(root, { agent: started[0], slot: instances++ })
       const machine = await startMachine(root, { waits: WAITS, ...options })
       machines.push(machine)
       return machine
@@ -103,16 +100,15 @@ export async function createCloud(count: number): Promise<Cloud> {
 
 interface Instance {
   readonly agent: Awaited<ReturnType<typeof startAgent>> | undefined
-  readonly coordinator: PeerId
   readonly slot: number
 }
 
 /** Gives the machine below `root` the files that a cloud agent delivers through user-data. */
-async function admit(root: string, { agent, coordinator, slot }: Instance): Promise<void> {
+async function admit(root: string, { agent, slot }: Instance): Promise<void> {
   const token = await agent?.node.issuer()?.issueToken({ service: 'worker', cloud: 'a', slot, generation: 0 })
   if (agent === undefined || token === undefined) throw new Error('nobody admits machines to this cloud')
   const lines = {
-    ...{ cluster: CLUSTER, coordinator, issuer: agent.node.mesh.self, addresses: agent.address },
+    ...{ cluster: CLUSTER, owner: OWNER_PIN, issuer: agent.node.mesh.self, addresses: agent.address },
     ...{ token: token.reveal(), listen: '/ip4/127.0.0.1/tcp/0', mdns: 'off', address: '127.0.0.9' },
   }
   const text = Object.entries(lines).map(([key, value]) => `${key}=${value}\n`)
@@ -144,12 +140,12 @@ async function prepare(folder: string): Promise<Prepared> {
 
 async function startAgent(
   { folder, identity, host }: Prepared,
-  definition: { readonly cluster: string; readonly coordinator: PeerId; readonly token: string },
+  definition: { readonly token: string },
   assigned: ReturnType<typeof createAssigned>,
 ) {
   const node = createMeshNode({
     ...BASE,
-    ...{ host, identity, storage: await openMeshStorage(folder, BASE), trust: definition },
+    ...{ host, identity, storage: await openMeshStorage(folder, BASE), trust: { cluster: CLUSTER, owner: OWNER_PIN } },
     admission: { kind: 'named', definition: definition.token },
     rendezvous: [],
     program: 'cloud agent',

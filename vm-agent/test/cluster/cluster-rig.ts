@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import type { MeshNode } from '@muster/mesh/internal/node/mesh-node.ts'
 import type { Slot } from '@muster/mesh/internal/trust/membership.ts'
 import { createMeshNode } from '@muster/mesh/node/create-mesh-node.ts'
+import { type DefinitionContent, OWNER_PIN, signAsOwner, simulatedAdmission } from '@muster/mesh/simulator/owner.ts'
 import { openMeshStorage } from '@muster/mesh/storage/open-mesh-storage.ts'
 import { createLibp2pHost } from '@muster/mesh/transport/libp2p/create-host.ts'
-import { type DefinitionContent, signDefinition } from '@muster/mesh/trust/definition.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { runServices, type Service } from '@muster/runtime/lifecycle/service.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
@@ -16,7 +16,7 @@ import { systemRandom } from '@muster/runtime/time/random.ts'
 import { type AgentCluster, type AgentClusterDeps, createAgentCluster } from '@muster/vm-agent/agent/agent-cluster.ts'
 import { readFacts } from '@muster/vm-agent/machine/read-facts.ts'
 
-export const CLUSTER = 'clu_rig'
+export const CLUSTER = `clu_${'7'.repeat(26)}`
 
 /** A machine with the cluster side of an agent, in this process. */
 export interface RigMachine {
@@ -42,17 +42,9 @@ export async function createRig(services: DefinitionContent['services']): Promis
   const storage = await openMeshStorage(join(folder, 'coordinator'), BASE)
   const seed = await storage.seed()
   const identity = createIdentity(seed)
-  const definition = await signDefinition(
-    {
-      cluster: CLUSTER,
-      name: 'analysis',
-      version: 1,
-      issuedAt: systemClock.now(),
-      clouds: [{ name: 'a', agents: [] }],
-      services,
-    },
-    identity,
-  )
+  const clouds = [{ name: 'a', agents: [] }]
+  const content = { cluster: CLUSTER, name: 'analysis', version: 1, coordinator: identity.peer, clouds, services }
+  let definition = signAsOwner(content)
   const options = {
     listen: ['/ip4/127.0.0.1/tcp/0'],
     announce: [],
@@ -66,7 +58,7 @@ export async function createRig(services: DefinitionContent['services']): Promis
     host,
     identity,
     storage,
-    trust: { cluster: CLUSTER, coordinator: identity.peer },
+    trust: { cluster: CLUSTER, owner: OWNER_PIN },
     admission: { kind: 'named', definition: definition.token },
     rendezvous: [],
     program: 'rig',
@@ -81,13 +73,18 @@ export async function createRig(services: DefinitionContent['services']): Promis
   return {
     node,
     async section(slot, address) {
+      const { admission, key } = simulatedAdmission(slot)
+      const admissions = [...definition.admissions, admission]
+      definition = signAsOwner({ ...content, serial: definition.serial + 1, admissions })
+      await node.acceptDefinition(definition.token)
       const token = await node.issuer()?.issueToken(slot)
       const keys = {
         cluster: CLUSTER,
-        coordinator: identity.peer,
+        owner: OWNER_PIN,
         issuer: identity.peer,
         addresses: host.addresses().join(','),
         token: token?.reveal(),
+        key: key.reveal(),
         listen: '/ip4/127.0.0.1/tcp/0',
         mdns: 'off',
         address,

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { readSavedContext } from '../../src/apply/state/saved-context.ts'
 import { clusterStatusOf } from '../../src/cluster/cluster-status.ts'
-import { createRig, type Rig, type RigMachine } from './cluster-rig.ts'
+import { CLUSTER, createRig, type Rig, type RigMachine } from './cluster-rig.ts'
 
 const patient = { timeout: 60_000, interval: 50 }
 const slotOf = (service: string, generation: number) => ({ service, cloud: 'a', slot: 0, generation })
@@ -85,7 +85,7 @@ ${section}`
     expect(kept.kind === 'cluster' && kept.values.get('service.head.http')).toBe(`127.0.0.3:${port}`)
     const view = worker.cluster.membership.view() ?? expect.fail('the machine has left')
     const shown = clusterStatusOf(view, worker.cluster.replanning.standing())
-    expect(shown).toMatchObject({ phase: 'member', cluster: 'clu_rig', context: { context: 'test', waitingFor: [] } })
+    expect(shown).toMatchObject({ phase: 'member', cluster: CLUSTER, context: { context: 'test', waitingFor: [] } })
   }, 180_000)
 })
 

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { BARE_ENVIRONMENT, ENDS_WITH_TEST, LAUNCHER } from '../agent-program.ts'
 import { runAgent } from '../commands/agent-process.ts'
-import { createRig, type Rig } from './cluster-rig.ts'
+import { CLUSTER, createRig, type Rig } from './cluster-rig.ts'
 
 const patient = { timeout: 60_000, interval: 100 }
 
@@ -65,7 +65,7 @@ describe('an agent that has a join file and no coordinator', () => {
   test('is an unpaired member, and the console and status show its state', async () => {
     await writeJoinFile(await rig.section({ service: 'worker', cloud: 'a', slot: 0, generation: 0 }, '127.0.0.5'))
     const agent = await startAgent()
-    await expect.poll(status, patient).toMatchObject({ phase: 'member', cluster: 'clu_rig', members: 2 })
+    await expect.poll(status, patient).toMatchObject({ phase: 'member', cluster: CLUSTER, members: 2 })
     await expect.poll(() => printed, patient).toContain('Cluster: analysis (worker-0 in a, ')
     expect(printed).toContain('This machine is a member of a cluster.')
     const { stdout } = await runAgent(['status', '--root', root])

@@ -10,7 +10,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 
 const JOIN = `[muster]
 cluster=clu_1
-coordinator=12D3KooWEMFWm9FDxaHbXGrFXXKtbN7WBvVszyqtdYRCDRKrhRQz
+owner=m3Jq0Zb7cT1xVn8RkYw2LhD5uGf9sPa4EoC6iNtXyBU
 issuer=12D3KooWQJX2nF5vTf7gEu1kWMBPDQa7pVq9h9Cs7uLKXFZ8Mgsb
 addresses=/ip4/192.0.2.7/tcp/4001
 token=0123456789abcdefghijABCDEFGHIJ0123456789abc

@@ -1,22 +1,21 @@
 import type { Endpoint } from '@muster/mesh/internal/directory/resolve.ts'
-import type { SignedDefinition } from '@muster/mesh/trust/definition.ts'
+import { signAsOwner } from '@muster/mesh/simulator/owner.ts'
+import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { type PlaceholderMesh, placeholderValues } from '@muster/vm-agent/cluster/placeholder-values.ts'
 import { describe, expect, test } from 'vitest'
 
-const definition: SignedDefinition = {
-  cluster: 'clu_1',
+const definition = signAsOwner({
+  cluster: `clu_${'1'.repeat(26)}`,
   name: 'analysis',
   version: 1,
-  issuedAt: 0,
-  coordinator: 'x',
-  token: '',
+  coordinator: createIdentity(new Uint8Array(32)).peer,
   clouds: [],
   services: [
     { name: 'worker', kind: 'scalable', ownsDemand: false },
     { name: 'proxy', kind: 'per-cloud', ownsDemand: false, provides: [{ name: 'http', port: 3128 }] },
     { name: 'head', kind: 'singleton', ownsDemand: true },
   ],
-}
+})
 
 function endpoint(service: string, address: string, change: Partial<Endpoint> = {}): Endpoint {
   const ports = [{ name: 'http', port: 3128 }]

@@ -34,7 +34,7 @@ test(
     machine.boot('i-2')
     const copy = machine.start('--config', config)
     await copy.shows('is a clone of another one')
-    await copy.shows(/Cluster: clu_rig \(REFUSED: /)
+    await copy.shows(/Cluster: clu_7{26} \(REFUSED: /)
     const tries = () => copy.log().split('started the cluster mesh').length - 1
     expect(tries()).toBe(1)
     await copy.stop()

@@ -1,7 +1,8 @@
+import type { DeploymentPatch } from '@muster/clusters/deploy/revise-deployment.ts'
 import type { AgentClient } from '@muster/clusters/operations/agent-client.ts'
-import { amendMachines, recomputeMachineCounts } from '@muster/clusters/operations/amend-machines.ts'
 import { requestConsole } from '@muster/clusters/operations/read-console.ts'
 import { deploymentSteps, isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
+import { amendMachines, recomputeMachineCounts } from '@muster/clusters/revisions/amend-machines.ts'
 import type { Amendment } from '@muster/protocol/wire/clusters/cluster-orders.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
@@ -9,7 +10,7 @@ import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import type { CliDeps } from '../../deps.ts'
 import { stepLines } from '../format-deployment.ts'
 import { type DeploymentSource, waitUntilReady } from '../watch-deployment.ts'
-import type { ClusterControl, DeploymentPatch } from './cluster-control.ts'
+import type { ClusterControl } from './cluster-control.ts'
 import type { OpenAgent } from './connect-agent.ts'
 
 type MachinesChange = Extract<Amendment['change'], { readonly type: 'machines' }>
@@ -89,6 +90,12 @@ function toAmendment(deployment: Deployment, patch: DeploymentPatch): MachinesCh
     drained: patch.drained ?? deployment.drained ?? [],
     isPaused: patch.isPaused ?? deployment.isPaused ?? false,
     leaving,
-    ...withoutUndefined({ destination, replaced: patch.replaced }),
+    ...withoutUndefined({
+      destination,
+      replaced: patch.replaced,
+      stopped: patch.stopped ?? deployment.stopped,
+      restarts: patch.restarts ?? deployment.restarts,
+      deleteData: patch.deleteData ?? deployment.deleteData,
+    }),
   }
 }

@@ -1,9 +1,10 @@
 import type { DeploymentInput } from '@muster/clusters/deploy/deploy-cluster.ts'
+import type { DeploymentPatch } from '@muster/clusters/deploy/revise-deployment.ts'
 import type { DeploymentStep } from '@muster/clusters/planning/deployment-steps.ts'
 import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { CloudDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
-import type { Deployment, DeploymentChange } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Origin } from '@muster/protocol/wire/contexts/contexts.ts'
 import type { ContextNotice } from '@muster/protocol/wire/contexts/market.ts'
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -55,9 +56,6 @@ export interface ClusterDetails {
   readonly origin?: Origin | undefined
   readonly notices?: readonly ContextNotice[]
 }
-
-/** Fields to change in a deployment. Setting `leaving` also replaces `destination`. */
-export type DeploymentPatch = Omit<DeploymentChange, 'after'>
 
 /** The new machine counts. `definition` and `on` take effect only if `canRedeploy` is true. */
 export type ResizeRequest = Omit<DeploymentInput, 'name'>

@@ -4,15 +4,21 @@ import {
   findDeployment,
   requireDeployable,
 } from '@muster/clusters/deploy/deploy-cluster.ts'
-import { definitionToRevise, deployedDefinition } from '@muster/clusters/deploy/deployed-definition.ts'
-import { reviseDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
+import { readCluster, runningDefinition } from '@muster/clusters/deploy/read-cluster.ts'
+import {
+  endDeployment,
+  requireDeployed,
+  reviseDeployment,
+  withVerifiedState,
+} from '@muster/clusters/deploy/revise-deployment.ts'
 import { readConsole } from '@muster/clusters/operations/read-console.ts'
 import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
 import { contextNotices } from '@muster/contexts/market/notices.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
-import { openOwnerClient } from '../../auth/owner-client.ts'
+import { openOwnerClient, openReadingClient } from '../../auth/owner-client.ts'
 import type { CliDeps } from '../../deps.ts'
 import { readOrigin } from '../../sharing/origin.ts'
 import { deploy } from '../deploy.ts'
@@ -25,6 +31,9 @@ export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster:
   const { terminal, clock, signal } = deps
   const { id, name } = cluster
   const call = { signal }
+  const signing = () => ({ signal, now: clock.now() })
+  const verify = async (force = false) =>
+    await readCluster(await openReadingClient(deps, api), cluster, { signal, force })
   return {
     ...coordinatorSource(deps, api, id, 0),
     cluster,
@@ -33,7 +42,8 @@ export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster:
 
     async deployed() {
       const deployment = await api.clusters.deployment(id, call)
-      return { definition: await definitionToRevise(api, cluster, deployment, call), deployment }
+      const { definition, state } = requireDeployed(await verify())
+      return { definition, deployment: withVerifiedState(deployment, state) }
     },
 
     async describe() {
@@ -41,13 +51,15 @@ export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster:
       const notices = await contextNotices(api, copyDefinition(cluster), call)
       // Sharing a cluster shares only its definition, not its deployment.
       const deployment = cluster.owner === undefined ? await findDeployment(api, id, call) : undefined
+      const problem = deployment && (await verify(true)).problem
+      if (problem !== undefined) terminal.warn(`${printable(problem.message)}. ${problem.hint}`)
       const status =
         cluster.owner === undefined ? (deployment?.status ?? (await api.clusters.status(id, call))) : undefined
       return { deployment, status, origin, notices }
     },
 
     async costs(since) {
-      const definition = await deployedDefinition(api, cluster, await findDeployment(api, id, call), call)
+      const definition = runningDefinition(await verify(true))
       return { budget: definition?.budget, days: await api.clusters.costs(id, since, call) }
     },
 
@@ -55,11 +67,12 @@ export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster:
       return await readConsole(await openOwnerClient(deps, api), { clusterId: id, machine, now: clock.now(), signal })
     },
 
-    revise: (patch) => reviseDeployment(api, id, patch, call),
+    revise: async (patch) => await reviseDeployment(await openOwnerClient(deps, api), cluster, patch, signing()),
 
     async resize(request, { isWaiting, notes, promptFor }) {
       const client = await openOwnerClient(deps, api)
-      const draft = await draftDeployment(api, { name, ...request }, { signal, now: clock.now() })
+      client.requireAdmitted()
+      const draft = await draftDeployment(client, { name, ...request }, signing())
       terminal.note([...stepLines(terminal, draft.steps), ...notes].join('\n'))
       requireDeployable(draft)
       const prompt = promptFor(draft.steps)
@@ -67,7 +80,8 @@ export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster:
     },
 
     async terminate(forgottenClouds) {
-      const { clouds } = await api.clusters.undeploy(id, forgottenClouds, call)
+      const client = await openOwnerClient(deps, api)
+      const { clouds } = await endDeployment(client, cluster, { ...signing(), forgotten: forgottenClouds })
       for (const cloud of clouds) {
         if (cloud.isOnline || forgottenClouds.includes(cloud.name)) continue
         const remaining = formatCount(cloud.machines.length, 'machine')

@@ -1,8 +1,10 @@
+import { findUnsignedVersion, type SavedCluster, signVersion } from '@muster/clusters/deploy/hand-joined.ts'
 import { recordFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { Cluster, NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
+import { APPROVE_CLIENT_HINT, openOwnerClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
 import { CliError } from '../../cli-error.ts'
 import { requireClusterWithOrigin } from '../../clusters/definition-file.ts'
@@ -16,7 +18,10 @@ interface CreateOptions {
 const EXAMPLES = `
 Examples:
   muster cluster create analysis.yaml
-  muster cluster create analysis.yaml --update   # Save a new version if the cluster exists`
+  muster cluster create analysis.yaml --update   # Save a new version if the cluster exists
+
+Machines that are joined by hand follow the new version at once. A deployed cluster changes only with "muster cluster
+deploy".`
 
 /** `muster cluster create` */
 export function addClusterCreate(parent: Command, host: CommandHost): void {
@@ -41,9 +46,21 @@ async function create(deps: CliDeps, file: string, options: CreateOptions): Prom
   const cluster = await publish(deps, api, present, spec)
   await recordFileOrigin(api, cluster.id, origin, { signal: deps.signal })
   const { name, id, version } = cluster
+  const { name: _name, ...definition } = spec
+  // Sign the file's content, and not the coordinator's copy of it.
+  await sign(deps, api, { id, name: spec.name, version, definition })
   deps.terminal.print(`${present === undefined ? 'Created' : 'Updated'} ${name} (${id}), version ${version}.`)
   deps.terminal.printJson({ cluster, isNew: present === undefined })
   return EXIT.done
+}
+
+async function sign(deps: CliDeps, api: ApiClient, saved: SavedCluster): Promise<void> {
+  const client = await openOwnerClient(deps, api)
+  const unsigned = await findUnsignedVersion(client, saved, { signal: deps.signal })
+  if (unsigned === undefined) return
+  if (client.isLinked()) await signVersion(client, unsigned, { now: deps.clock.now(), signal: deps.signal })
+  else
+    deps.terminal.warn(`Machines will not follow this version, because this CLI is not linked. ${APPROVE_CLIENT_HINT}`)
 }
 
 async function publish(

@@ -1,5 +1,5 @@
+import { definitionChanges } from '@muster/clusters/deploy/definition-changes.ts'
 import { type DeploymentDraft, draftDeployment, requireDeployable } from '@muster/clusters/deploy/deploy-cluster.ts'
-import { definitionChanges } from '@muster/clusters/deploy/deployed-definition.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import { contextNotices, formatContextNotices } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -10,15 +10,17 @@ import { openOwnerClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
 import { requireClusterWithOrigin } from '../../clusters/definition-file.ts'
 import { deploy } from '../../clusters/deploy.ts'
-import { changeText, planText } from '../../clusters/format-deployment.ts'
+import { changeText, planText, warnAboutDraft } from '../../clusters/format-deployment.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
-import { cloudNames } from '../../option-parsers.ts'
+import { cloudNames, collect } from '../../option-parsers.ts'
 
 interface DeployFlags {
   readonly on?: readonly string[]
   readonly passphraseFile?: string
   readonly newSecrets?: boolean
+  readonly acceptAgent: readonly string[]
+  readonly force?: boolean
   readonly wait: boolean
   readonly yes?: boolean
 }
@@ -43,7 +45,9 @@ export function addClusterDeploy(parent: Command, host: CommandHost): void {
     .argument('<file>', 'Cluster definition in YAML or JSON ("-" for standard input)')
     .option('--on <clouds>', 'Comma-separated list of clouds that overrides those in the file', cloudNames)
     .option('--passphrase-file <file>', 'Read the passphrase for sealed contexts from the first line of a file')
-    .option('--new-secrets', 'Generate new cluster secrets if the existing ones cannot be decrypted')
+    .option('--new-secrets', 'Rotate the cluster secrets; the machines apply their contexts again')
+    .option('--accept-agent <cloud>', "Trust this cloud's agent although its key has changed (repeatable)", collect, [])
+    .option('--force', "Deploy even if the coordinator's copy of the cluster or of a context is not what you signed")
     .option('--no-wait', 'Do not wait for the machines to become ready')
     .option('-y, --yes', 'Skip the confirmation prompt')
     .addHelpText('after', EXAMPLES)
@@ -55,22 +59,34 @@ async function run(deps: CliDeps, file: string, flags: DeployFlags): Promise<Exi
   const { name, ...definition } = cluster
   const api = await openServer(deps)
   const client = await openOwnerClient(deps, api)
+  client.requireAdmitted()
   const draft = await draftDeployment(
-    api,
+    client,
     { name, definition, on: flags.on },
-    { signal: deps.signal, now: deps.clock.now() },
+    { signal: deps.signal, now: deps.clock.now(), force: flags.force },
   )
-  const changes = await definitionChanges(api, draft, { signal: deps.signal })
+  const changes = definitionChanges(draft)
   const { terminal } = deps
   terminal.note(planText(terminal, draft.plan))
   if (draft.deployment?.state === 'running') terminal.note(changeText(terminal, draft.steps, changes))
   const notices = await contextNotices(api, draft.definition, { signal: deps.signal })
   for (const notice of formatContextNotices(notices)) terminal.note(printable(notice))
+  warnAboutDraft(terminal, draft)
   requireDeployable(draft)
-  const { passphraseFile, newSecrets, wait: isWaiting } = flags
-  const isSame = isNoOp(draft.steps) && changes.length === 0
+  const { passphraseFile, newSecrets, force, acceptAgent: acceptedAgents, wait: isWaiting } = flags
+  if (newSecrets === true && draft.running !== undefined) terminal.note('All cluster secrets are replaced.')
+  const isSame = isNoOp(draft.steps) && changes.length === 0 && newSecrets !== true && force !== true
   const prompt = flags.yes === true || isSame ? undefined : formatPrompt(draft)
-  return await deploy(deps, client, draft, { passphraseFile, newSecrets, origin, notices, prompt, isWaiting })
+  return await deploy(deps, client, draft, {
+    passphraseFile,
+    newSecrets,
+    force,
+    acceptedAgents,
+    origin,
+    notices,
+    prompt,
+    isWaiting,
+  })
 }
 
 function formatPrompt({ name, deployment, steps }: DeploymentDraft): string {

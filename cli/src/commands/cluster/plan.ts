@@ -1,14 +1,15 @@
 import { checkContexts } from '@muster/clusters/deploy/context-bundle.ts'
+import { definitionChanges } from '@muster/clusters/deploy/definition-changes.ts'
 import { draftDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
-import { definitionChanges } from '@muster/clusters/deploy/deployed-definition.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import { contextNotices, formatContextNotices } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
+import { openReadingClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
 import { requireCluster } from '../../clusters/definition-file.ts'
-import { changeText, draftJson, planText } from '../../clusters/format-deployment.ts'
+import { changeText, draftJson, planText, warnAboutDraft } from '../../clusters/format-deployment.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { cloudNames } from '../../option-parsers.ts'
@@ -34,18 +35,20 @@ export function addClusterPlan(parent: Command, host: CommandHost): void {
 async function plan(deps: CliDeps, file: string, { on }: PlanOptions): Promise<ExitCode> {
   const { name, ...definition } = await requireCluster(deps, file)
   const api = await openServer(deps)
-  const draft = await draftDeployment(api, { name, definition, on }, { signal: deps.signal, now: deps.clock.now() })
+  const client = await openReadingClient(deps, api)
+  const draft = await draftDeployment(client, { name, definition, on }, { signal: deps.signal, now: deps.clock.now() })
   await checkContexts(api, draft.definition, { signal: deps.signal, running: draft.running })
-  const changes = await definitionChanges(api, draft, { signal: deps.signal })
+  const changes = definitionChanges(draft)
   const { terminal } = deps
   terminal.print(planText(terminal, draft.plan))
   if (draft.deployment?.state === 'running') terminal.print(changeText(terminal, draft.steps, changes))
   const notices = await contextNotices(api, draft.definition, { signal: deps.signal })
   for (const notice of formatContextNotices(notices)) terminal.print(printable(notice))
+  warnAboutDraft(terminal, draft)
   for (const { service, count } of draft.plan.missing)
     terminal.print(`Cannot launch ${count} of the ${service} machines.`)
   if (draft.plan.missing.length > 0) terminal.note('Choose other clouds with --on, or change the definition.')
   terminal.printJson({ ...draftJson(draft), changes, notices })
   if (draft.plan.missing.length > 0) return EXIT.failed
-  return isNoOp(draft.steps) && changes.length === 0 ? EXIT.done : EXIT.differences
+  return isNoOp(draft.steps) && changes.length + draft.agentChanges.length === 0 ? EXIT.done : EXIT.differences
 }

@@ -1,7 +1,9 @@
 import { machineName } from '@muster/clusters/definition/slots.ts'
+import { revokeMember } from '@muster/clusters/deploy/hand-joined.ts'
 import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
+import { openOwnerClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
 import { CliError } from '../../cli-error.ts'
 import { findCluster } from '../../clusters/find-cluster.ts'
@@ -29,7 +31,8 @@ export function addClusterRevoke(parent: Command, host: CommandHost): void {
 
 async function revoke(deps: CliDeps, reference: string, member: string, options: RevokeOptions): Promise<ExitCode> {
   const api = await openServer(deps)
-  const { id, name } = await findCluster(deps, api, reference)
+  const cluster = await findCluster(deps, api, reference)
+  const { id, name } = cluster
   const call = { signal: deps.signal }
   const peer = PEER_ID.test(member) ? member : findMember(await api.clusters.mesh(id, call), member).peer
   if (
@@ -38,7 +41,7 @@ async function revoke(deps: CliDeps, reference: string, member: string, options:
   ) {
     throw new CliError('declined', 'Nothing was changed')
   }
-  await api.clusters.revoke(id, peer, call)
+  await revokeMember(await openOwnerClient(deps, api), cluster, peer, { ...call, now: deps.clock.now() })
   deps.terminal.print(`${peer} was removed.`)
   deps.terminal.printJson({ clusterId: id, peer, isRevoked: true })
   return EXIT.done

@@ -45,7 +45,7 @@ async function show(deps: CliDeps, reference: string, via: Via | undefined): Pro
     ...(status ? statusParts(deps, cluster, status, deployment) : []),
   ]
   deps.terminal.print(parts.join('\n\n'))
-  const { bundle: _bundle, status: _status, ...shownDeployment } = { status, ...deployment }
+  const { status: _status, ...shownDeployment } = { status, ...deployment }
   deps.terminal.printJson({
     cluster,
     ...marketStatus,

@@ -4,7 +4,7 @@ import { type Enrollment, readEnrollment, requireEnrollment } from '../../enroll
 import { openApi } from '../open-api.ts'
 import { type CheckResult, tryCheck } from './check.ts'
 
-/** Checks the state folder, the enrollment, and that the coordinator still has the trusted key. */
+/** Checks the state folder, the enrollment, and that the coordinator is reachable. */
 export async function checkEnrollment(
   { stateFolder }: AgentSettings,
   signal: AbortSignal,
@@ -24,20 +24,10 @@ export async function checkEnrollment(
   return [stateFolderCheck, enrollmentCheck, await checkCoordinator(enrollment, signal)]
 }
 
-async function checkCoordinator({ coordinatorUrl, agent }: Enrollment, signal: AbortSignal): Promise<CheckResult> {
+async function checkCoordinator({ coordinatorUrl }: Enrollment, signal: AbortSignal): Promise<CheckResult> {
   const result = await tryCheck('coordinator', async () => {
-    const { version, mesh } = await openApi(coordinatorUrl).meta({ signal })
-    if (mesh !== undefined && mesh.peer !== agent.coordinator) throw new KeyMismatchError()
+    const { version } = await openApi(coordinatorUrl).meta({ signal })
     return `${coordinatorUrl} is reachable (${version})`
   })
   return result
-}
-
-class KeyMismatchError extends Error {
-  readonly hint =
-    "The coordinator's operator must restore the original key. Otherwise, enroll again and recreate the clusters."
-
-  constructor() {
-    super('its signing key differs from the one that this agent trusts')
-  }
 }

@@ -1,8 +1,11 @@
+import { signNextDefinition } from '@muster/clusters/revisions/sign-revision.ts'
 import type { NetworkHost, Slot } from '@muster/mesh/mesh.ts'
-import { signDefinition } from '@muster/mesh/trust/definition.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
+import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import { generateParty, openParty } from '@muster/protocol/orders/party.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import type { AgentKeys } from '../../enrollment/agent-keys.ts'
 import { type InstanceRecord, newRecord } from '../../lifecycle/instance-record.ts'
@@ -10,7 +13,7 @@ import { type MeshDocuments, openClusterNode } from '../../mesh/cluster-node.ts'
 import { buildLaunchSpec, type LaunchDeployment } from '../../provisioning/launch-spec.ts'
 import type { LaunchSpec } from '../../reconciler/driver-calls.ts'
 
-/** A temporary one-machine cluster with its own throwaway coordinator key. */
+/** A temporary one-machine cluster with its own throwaway owner. */
 export interface TemporaryCluster extends AsyncDisposable {
   readonly record: InstanceRecord
   buildLaunchSpec(maxUserDataBytes: number): Promise<LaunchSpec>
@@ -25,8 +28,9 @@ export interface TemporaryClusterOptions {
   readonly folder: string
 }
 
-/** Cluster ID shared by all temporary clusters. Each temporary cluster has its own coordinator key and generation. */
+/** Cluster ID shared by all temporary clusters. Each temporary cluster has its own owner and generation. */
 const CLUSTER = 'clu_00000000000000000000000000'
+const ACCOUNT = 'acc_00000000000000000000000000'
 const SERVICE = 'trial'
 const CLOUD = 'here'
 const SEED_BYTES = 32
@@ -37,12 +41,11 @@ export async function openTemporaryCluster(
   { identity, seed }: Pick<AgentKeys, 'identity' | 'seed'>,
   { flavor, image, folder }: TemporaryClusterOptions,
 ): Promise<TemporaryCluster> {
-  const coordinator = createIdentity(systemRandom.bytes(SEED_BYTES))
   const now = systemClock.now()
   // Derive the generation from the time, because clouds remember the names of deleted instances for a while.
   const slot: Slot = { service: SERVICE, cloud: CLOUD, slot: 0, generation: Math.floor(now / 60_000) % 1_000_000 }
   const record = newRecord({ cluster: CLUSTER, slot, specHash: '', size: { flavor, cpus: 0, memoryMiB: 0 } }, now)
-  const deployment = await temporaryDeployment(host, coordinator, { flavor, image })
+  const deployment = await temporaryDeployment(host, { flavor, image })
   // Traffic proves nothing, because it can come from anyone. Only the test machine has a valid token.
   let hasPresentedToken = false
   const { node, close } = await openClusterNode(deployment, {
@@ -52,7 +55,6 @@ export async function openTemporaryCluster(
     host,
     identity,
     seed,
-    coordinator: coordinator.peer,
     coordinatorAddresses: () => [],
     folder,
     mayJoin() {
@@ -63,7 +65,7 @@ export async function openTemporaryCluster(
   return {
     record,
     buildLaunchSpec(maxUserDataBytes) {
-      const endpoint = { node, coordinator: coordinator.peer, addresses: host.addresses(), maxUserDataBytes }
+      const endpoint = { node, addresses: host.addresses(), maxUserDataBytes }
       return buildLaunchSpec(record, deployment, endpoint)
     },
     progress() {
@@ -78,17 +80,20 @@ export async function openTemporaryCluster(
 
 async function temporaryDeployment(
   host: NetworkHost,
-  coordinator: ReturnType<typeof createIdentity>,
   machine: { readonly flavor: string; readonly image: string },
 ): Promise<MeshDocuments & LaunchDeployment> {
   const clouds = [{ name: CLOUD, agents: [{ peer: host.self, addresses: [...host.addresses()] }] }]
-  const services = [{ name: SERVICE, kind: 'scalable', ownsDemand: false } as const]
-  const content = { cluster: CLUSTER, name: SERVICE, version: 1, issuedAt: systemClock.now(), clouds, services }
-  const { token } = await signDefinition(content, coordinator)
+  const definition = { services: [{ name: SERVICE, kind: 'scalable', min: 0, max: 1 } as const], clouds }
+  const now = systemClock.now()
+  const { keys, signer } = await openParty(await generateParty(systemRandom))
+  const keyring = { accountId: ACCOUNT, version: 1, clients: [{ ...keys, name: 'doctor', addedAt: isoTime(now) }] }
+  const owner = { keyring, keyrings: [signKeyring(keyring, signer)] }
+  const { peer: coordinator } = createIdentity(systemRandom.bytes(SEED_BYTES))
+  const content = { cluster: CLUSTER, name: SERVICE, version: 1, definition, coordinator, now }
   return {
     cluster: CLUSTER,
-    definition: { services: [{ name: SERVICE, kind: 'scalable', min: 0, max: 1 }], clouds },
-    signedDefinition: token,
+    definition,
+    signedDefinition: signNextDefinition({ ...content, ...owner }, signer).signed.token,
     cloud: CLOUD,
     machines: [{ service: SERVICE, cloud: CLOUD, count: 1, ...machine }],
   }

@@ -1,14 +1,12 @@
-import { ApiError } from '../../http/errors/api-error.ts'
 import type { Parts } from '../../parts.ts'
-import { undeployCluster } from './undeploy.ts'
+import { settleDeployment, stateWhen, updateDeployment } from './settle.ts'
 
 /** Clusters read per query. */
 const BATCH = 100
 
 /**
- * Undeploys the clusters whose `endsAt` has passed, so that they can be deleted. Their agents delete the machines
- * independently, by the same rule. A cluster that cannot be signed is retried in the next round and does not block the
- * others.
+ * Marks the clusters whose `endsAt` has passed as ending. This needs no signature: their agents delete the machines on
+ * their own, by the same rule.
  */
 export async function endOverdueClusters(parts: Parts): Promise<void> {
   const { store, clock } = parts
@@ -16,19 +14,17 @@ export async function endOverdueClusters(parts: Parts): Promise<void> {
   let last: string | undefined = ''
   while (last !== undefined) {
     const overdue = await store.read.deployments.overdue(now, last, BATCH)
-    for (const clusterId of overdue) await endOverdue(parts, clusterId)
+    for (const clusterId of overdue) await endOverdue(parts, clusterId, now)
     last = overdue.at(-1)
   }
 }
 
-async function endOverdue(parts: Parts, clusterId: string): Promise<void> {
-  try {
-    await parts.store.write(async (tx) => {
-      const cluster = await tx.clusters.byId(clusterId)
-      if (cluster !== undefined) await undeployCluster(parts, tx, cluster, [])
-    })
-  } catch (error) {
-    if (!(error instanceof ApiError)) throw error
-    parts.log.warn({ clusterId, code: error.code }, 'failed to undeploy an expired cluster')
-  }
+function endOverdue(parts: Parts, clusterId: string, now: number): Promise<void> {
+  return parts.store.write(async (tx) => {
+    const deployment = await tx.deployments.find(clusterId)
+    // The owner may have deployed a later end in the meantime.
+    if (deployment?.state !== 'running' || deployment.endsAt === null || deployment.endsAt > now) return
+    await updateDeployment(tx, { ...deployment, ...stateWhen(true, deployment), changedAt: now })
+    await settleDeployment(parts, tx, clusterId, deployment.ownerId)
+  })
 }

@@ -1,11 +1,18 @@
-import type { CloudEnding, DeployedCloud, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
+import type {
+  CloudEnding,
+  DeployedCloud,
+  Deployment,
+  DesiredState,
+} from '@muster/protocol/wire/clusters/deployments.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { isCloudOnline } from '../../clouds/present.ts'
 import type { StoredCloud } from '../../store/clouds/clouds.ts'
 import type { StoredDeployedCloud } from '../../store/clusters/deployed-clouds.ts'
+import type { RefusedUpload } from '../../store/clusters/refused-uploads.ts'
 import type { Repositories } from '../../store/repositories.ts'
 import { wireTime } from '../../wire-time.ts'
-import { withoutGone } from './change.ts'
+import { formatRefusal } from './restore.ts'
 import { isGone } from './settle.ts'
 
 /**
@@ -18,41 +25,56 @@ export async function readDeployment(
   clusterId: string,
   now: number,
 ): Promise<Deployment | undefined> {
-  const deployment = await readMachines(read, clusterId, now)
-  if (deployment === undefined) return undefined
-  const bundle = await read.deployments.bundle(clusterId)
-  return { ...deployment, ...(bundle === null ? {} : { bundle }) }
-}
-
-/** Like `readDeployment`, but without the large context bundle. */
-export async function readMachines(
-  read: Repositories,
-  clusterId: string,
-  now: number,
-): Promise<Omit<Deployment, 'bundle'> | undefined> {
   const deployment = await read.deployments.find(clusterId)
   if (deployment === undefined) return undefined
-  const { revision, state, definitionVersion, changedAt, machines, drained, pausedAt, leaving, destination } =
-    deployment
+  const { revision, state, definitionVersion, changedAt, desired } = deployment
   const clouds = new Map((await read.clouds.ofCluster(clusterId)).map((cloud) => [cloud.id, cloud]))
   const served = await read.deployedClouds.ofCluster(clusterId)
+  const presented: DeployedCloud[] = []
+  for (const part of served) {
+    const refused = await read.refusedUploads.find(part.cloudId, clusterId)
+    presented.push(presentPart(part, refused, clouds.get(part.cloudId), now))
+  }
   return {
     revision,
     state,
     definitionVersion,
     changedAt: wireTime(changedAt),
-    machines: [...machines],
-    drained: withoutGone(drained, served),
-    ...(pausedAt === null || state !== 'running' ? {} : { isPaused: true }),
-    ...(leaving.length === 0 || state !== 'running' ? {} : { leaving: [...leaving] }),
-    ...(destination === null || state !== 'running' ? {} : { destination }),
-    clouds: served.map((part) => presentPart(part, revision, clouds.get(part.cloudId), now)),
+    ...presentDesired(desired, state === 'running', served),
+    clouds: presented,
+  }
+}
+
+/** Leaves out the requests for machines that no agent reports any longer. */
+function presentDesired(desired: DesiredState, isRunning: boolean, served: readonly StoredDeployedCloud[]) {
+  const keyOf = ({ cloud, service, slot, generation }: ClusterSlot) => `${cloud}/${service}/${slot}/${generation}`
+  const reported = new Set(
+    served.flatMap(({ name, report }) => report.machines.map((one) => keyOf({ ...one, cloud: name }))),
+  )
+  const existing = <T extends ClusterSlot>(slots: readonly T[] = []) =>
+    slots.filter((slot) => reported.has(keyOf(slot)))
+  const unlessEmpty = <T>(items: T[]) => (items.length === 0 ? undefined : items)
+  const { machines, drained, isPaused, leaving, destination, stopped, restarts } = desired
+  const deleteData = unlessEmpty(existing(desired.deleteData))
+  if (!isRunning) {
+    return {
+      machines: machines.map((entry) => ({ ...entry, count: 0 })),
+      drained: [],
+      ...withoutUndefined({ deleteData }),
+    }
+  }
+  return {
+    machines,
+    drained: existing(drained),
+    ...(isPaused ? { isPaused } : {}),
+    ...withoutUndefined({ leaving: unlessEmpty(leaving), destination, deleteData }),
+    ...withoutUndefined({ stopped: unlessEmpty(existing(stopped)), restarts: unlessEmpty(existing(restarts)) }),
   }
 }
 
 function presentPart(
   part: StoredDeployedCloud,
-  revision: number,
+  refused: RefusedUpload | undefined,
   cloud: StoredCloud | undefined,
   now: number,
 ): DeployedCloud {
@@ -61,7 +83,7 @@ function presentPart(
   const isReplaced = agent?.peer !== peer
   const problem = isReplaced
     ? 'The agent that the cluster trusts no longer serves this cloud. Deploy again, or delete the cluster with --forget CLOUD.'
-    : report.problem
+    : ((refused && formatRefusal(refused)) ?? report.problem)
   return {
     name,
     cloudId,
@@ -71,11 +93,11 @@ function presentPart(
     machines: [...report.machines],
     ...(report.needed === undefined ? {} : { needed: [...report.needed] }),
     ...withoutUndefined({ phase: report.phase, problem, conditions: report.conditions }),
-    ...(part.state === 'serving' ? {} : { ending: endingOf(part, revision) }),
+    ...(part.state === 'serving' ? {} : { ending: endingOf(part) }),
   }
 }
 
-function endingOf(part: StoredDeployedCloud, revision: number): CloudEnding {
+function endingOf(part: StoredDeployedCloud): CloudEnding {
   if (part.state === 'forgotten') return 'written-off'
-  return isGone(part, part.farewellRevision ?? revision) ? 'gone' : 'waiting'
+  return isGone(part) ? 'gone' : 'waiting'
 }

@@ -1,7 +1,9 @@
-import { signedDocumentOf } from '@muster/clusters/definition/signed-document.ts'
 import type { MeshNode, MeshNodeDeps, NetworkHost } from '@muster/mesh/mesh.ts'
+import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { DEFINITION_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
+import { openDefinition } from '@muster/mesh/trust/definition.ts'
 import type { Identity } from '@muster/mesh/trust/identity.ts'
+import { trustAfter } from '@muster/protocol/orders/signed-definition.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
@@ -33,7 +35,7 @@ export interface AttachedCluster {
   /** False if the node has crashed. */
   isRunning(): boolean
   /** Passes a newer active definition and new revocations to the node. @throws {MeshError} if the node rejects them */
-  sync(cluster: StoredCluster): Promise<void>
+  sync(serial: number): Promise<void>
   /** Records an event if members, services or connections have changed since the last call. Ages are ignored. */
   emitChange(): Promise<void>
   /** Stops the node. If the cluster was deleted, it first announces that it is leaving. */
@@ -58,7 +60,7 @@ export async function attachCluster(cluster: StoredCluster, parts: AttachParts):
     host: hostFor(cluster.ownerId, parts.host),
     identity,
     storage,
-    trust: { cluster: cluster.id, coordinator: identity.peer },
+    trust: trustAfter(openDefinition(stored.token, cluster.id)),
     admission: { kind: 'named', definition: stored.token },
     rendezvous: [],
     program: PROGRAM,
@@ -68,12 +70,11 @@ export async function attachCluster(cluster: StoredCluster, parts: AttachParts):
     issuer: {},
   })
   node.programs.serve(DEFINITION_PROTOCOL, async () => {
-    const { content } = await readActive(store, cluster)
-    return new TextEncoder().encode(signedDocumentOf(cluster.name, content))
+    return new TextEncoder().encode((await readActive(store, cluster)).document)
   })
   const running = runNode(node, log)
   await running.begun
-  let { version } = stored
+  let { serial } = stored
   let revocations = (await readOwnRevocations(store.read, cluster)).version
   let [isDirty, lastFingerprint] = [false, await fingerprint(cluster, node, parts)]
   const stopListening = node.mesh.onChange(() => {
@@ -84,10 +85,13 @@ export async function attachCluster(cluster: StoredCluster, parts: AttachParts):
     node,
     isRunning: running.isRunning,
     async sync(latest) {
-      const next = latest.version > version ? await readActive(store, latest) : undefined
-      if (next !== undefined && next.version > version) {
-        await node.acceptDefinition(next.token)
-        version = next.version
+      const next = latest > serial ? await readActive(store, cluster) : undefined
+      if (next !== undefined && next.serial > serial) {
+        await node.acceptDefinition(next.token).catch((error: unknown) => {
+          // The node has a newer definition from a member.
+          if (!(error instanceof MeshError && error.code === 'stale-record')) throw error
+        })
+        serial = next.serial
       }
       const own = await readOwnRevocations(store.read, cluster)
       if (own.version > revocations && own.token !== undefined) {

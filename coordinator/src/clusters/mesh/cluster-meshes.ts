@@ -27,7 +27,7 @@ export interface ClusterMeshesParts {
   readonly identity: Identity
   /** The identity's secret seed. */
   readonly seed: Uint8Array
-  /** Opens the sockets. Called when the first cluster exists, and again after a failure. */
+  /** Opens the sockets. Called when the first definition is signed, and again after a failure. */
   readonly openHost: () => Promise<NetworkHost>
   readonly createNode: (parts: MeshNodeDeps) => MeshNode
   /** Multiaddrs to advertise while no socket is open. */
@@ -50,7 +50,7 @@ interface State {
   readonly foreign: Set<string>
 }
 
-/** Joins the mesh of every cluster in the store while the service runs. */
+/** Joins the mesh of every cluster that has a signed definition, while the service runs. */
 export function createClusterMeshes(parts: ClusterMeshesParts): RunningMeshes {
   const { clock, random, log } = parts
   const state: State = {
@@ -104,7 +104,7 @@ export function createClusterMeshes(parts: ClusterMeshesParts): RunningMeshes {
 
 /** Reconciles the nodes with the store. A failing cluster does not affect the others. */
 async function compare(state: State, parts: ClusterMeshesParts): Promise<void> {
-  const clusters = await parts.store.read.clusters.all()
+  const clusters = await parts.store.read.clusters.allSigned()
   const own = clusters.filter(({ coordinator }) => coordinator === parts.identity.peer)
   logForeignClusters(state, clusters, parts)
   const desired = new Set(own.map(({ id }) => id))
@@ -131,9 +131,14 @@ async function compare(state: State, parts: ClusterMeshesParts): Promise<void> {
   state.problem = failed
 }
 
-async function follow(state: State, cluster: StoredCluster, host: NetworkHost, parts: ClusterMeshesParts) {
+async function follow(
+  state: State,
+  cluster: StoredCluster & { readonly serial: number },
+  host: NetworkHost,
+  parts: ClusterMeshesParts,
+) {
   const attached = state.attached.get(cluster.id)
-  if (attached !== undefined) return attached.sync(cluster)
+  if (attached !== undefined) return attached.sync(cluster.serial)
   state.attached.set(cluster.id, await attachCluster(cluster, { ...parts, host }))
 }
 
@@ -160,7 +165,7 @@ function logForeignClusters(
     state.foreign.add(id)
     log.error(
       { cluster: id, trusted: coordinator, own: identity.peer },
-      'a cluster trusts a different mesh key; restore that key',
+      'a cluster trusts a different mesh key; restore that key, or have its owner deploy it again',
     )
   }
 }

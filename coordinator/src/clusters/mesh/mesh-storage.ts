@@ -2,7 +2,7 @@ import type { IssuerJournal, MeshStorage, StoredDocuments } from '@muster/mesh/m
 import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { StorageError } from '@muster/mesh/storage/storage-error.ts'
 import { decodeRemembered, encodeRemembered, trimRemembered } from '@muster/mesh/storage/stored-files.ts'
-import { type SignedDefinition, verifyDefinition } from '@muster/mesh/trust/definition.ts'
+import { openDefinition, type SignedDefinition } from '@muster/mesh/trust/definition.ts'
 import { compactEntries, tokenTableOf } from '@muster/mesh/trust/join-token.ts'
 import { type RevocationList, verifyRevocations } from '@muster/mesh/trust/revocation.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -26,7 +26,7 @@ export interface MeshStorageDeps {
  * Opens the coordinator's `MeshStorage` for a cluster, backed by the store instead of a folder. The coordinator needs
  * no join token or certificate, because the definition lists its key. Nothing is stored for a deleted cluster.
  *
- * @throws {MeshError} if the stored definition is not signed by the cluster's coordinator
+ * @throws {MeshError} if the stored definition is damaged
  */
 export async function openStoreMeshStorage(cluster: StoredCluster, parts: MeshStorageDeps): Promise<MeshStorage> {
   const { store, clock } = parts
@@ -98,7 +98,7 @@ async function readDefinition(store: Store, cluster: StoredCluster): Promise<Sig
   if (stored === undefined) {
     throw new StorageError('unusable', `The cluster ${cluster.id} no longer exists`, { hint: 'It has been deleted.' })
   }
-  return verifyDefinition(stored.token, { cluster: cluster.id, coordinator: cluster.coordinator })
+  return openDefinition(stored.token, cluster.id)
 }
 
 /** Stores the revocation lists of currently authorized issuers and ignores the others. */

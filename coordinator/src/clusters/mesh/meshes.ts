@@ -3,7 +3,7 @@ import type { Identity } from '@muster/mesh/trust/identity.ts'
 
 /** The interface to the coordinator's mesh nodes, one per cluster. */
 export interface ClusterMeshes {
-  /** The coordinator's key, which signs definitions and revocations and admits machines. */
+  /** The coordinator's key, which signs revocations and admits the machines that an owner has authorized. */
   readonly identity: Identity
   /**
    * The coordinator's multiaddrs (without peer ID), best first. While no socket is open, only the configured announce

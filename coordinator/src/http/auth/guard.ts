@@ -20,7 +20,7 @@ export type Guard = (request: FastifyRequest) => Promise<void>
 /** The authentication guards. Each sets `request.principal`. */
 export interface Guards {
   /** A user with a session, or with a token that has this scope. */
-  account(scope: Scope): Guard
+  account(scope: Scope, ...alternatives: readonly Scope[]): Guard
   /** An operator with a session, or with a token that has this scope. */
   operator(scope: Scope): Guard
   /** A user with a session or any token. */
@@ -72,11 +72,16 @@ export function createGuards(deps: GuardDeps): Guards {
     request.principal = { kind: 'machine', machine: found }
   }
 
-  const account = (scope: Scope) => async (request: FastifyRequest) => {
-    const principal = await signedIn(request)
-    if (!principal.scopes.includes(scope)) throw new ApiError('scope-missing', `This requires the scope ${scope}.`)
-    request.principal = principal
-  }
+  const account =
+    (scope: Scope, ...alternatives: readonly Scope[]) =>
+    async (request: FastifyRequest) => {
+      const principal = await signedIn(request)
+      const scopes = [scope, ...alternatives]
+      if (!scopes.some((one) => principal.scopes.includes(one))) {
+        throw new ApiError('scope-missing', `This requires the scope ${scopes.join(' or ')}.`)
+      }
+      request.principal = principal
+    }
 
   async function session(request: FastifyRequest): Promise<void> {
     const principal = await signedIn(request)

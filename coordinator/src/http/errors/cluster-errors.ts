@@ -8,6 +8,12 @@ export const CLUSTER_ERRORS = {
     hint: 'Deploy it with "muster cluster deploy".',
     explanation: 'A cluster has cloud machines only after it has been deployed.',
   },
+  'not-signed': {
+    status: 409,
+    title: 'The cluster has no signed definition',
+    hint: 'Add the machine with "muster cluster authorize" or on the cluster’s page. Both sign the definition first.',
+    explanation: 'A machine joins a cluster only if one of the owner’s clients has signed its definition.',
+  },
   'no-catalog': {
     status: 404,
     title: 'The cloud has no catalog yet',
@@ -30,7 +36,7 @@ export const CLUSTER_ERRORS = {
   'deployment-changed': {
     status: 409,
     title: 'The deployment has changed',
-    hint: 'Fetch it again, review the changes, and retry with its current revision.',
+    hint: 'Fetch it again, review the changes, and sign your change again.',
     explanation: 'Another client has deployed or changed this cluster since you read it.',
   },
   'cloud-name-taken': {
@@ -55,9 +61,9 @@ export const CLUSTER_ERRORS = {
   'key-changed': {
     status: 409,
     title: 'This cluster trusts a different key',
-    hint: 'Restore the mesh key from the backup, or create the cluster again.',
+    hint: 'Deploy the cluster again: its next signed change names the current key. Or ask the operator to restore the mesh key.',
     explanation:
-      'Members trust the key that the coordinator had when the cluster was created. The key has changed, so they would reject anything it signs.',
+      'Members accept only the coordinator’s key that the signed definition names, and the coordinator now has another one.',
   },
   'no-free-slot': {
     status: 409,

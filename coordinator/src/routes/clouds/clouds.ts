@@ -48,7 +48,7 @@ const ORDER_BODY = 50_000
 /** Body limit for sealed console output. */
 const CONSOLE_RESPONSE_BODY = 310_000
 /** Body limit for a large public cloud's catalog, or for reports on 10,000 machines. */
-const EXCHANGE_BODY = 5_000_000
+const EXCHANGE_BODY = 10_000_000
 const tags = ['clouds']
 const ById = Type.Object({ id: CloudId })
 const ListQuery = Type.Object({

@@ -2,10 +2,10 @@ import { summarizeStatus } from '@muster/clusters/status/cluster-status.ts'
 import { isPeerId } from '@muster/mesh/trust/peer-id.ts'
 import { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import {
-  AuthorizedMachine,
   Cluster,
   ClusterDefinition,
   ClusterId,
+  JoinToken,
   NewCluster,
   NewClusterMachine,
   PeerId,
@@ -15,8 +15,8 @@ import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { accessOf, type Caller, decideAccess, type Permission } from '../../access.ts'
 import { createAuthorizeMachine } from '../../clusters/authorize.ts'
-import { createCluster, deleteCluster, requireMeshes, saveDefinition } from '../../clusters/change.ts'
-import { presentMesh } from '../../clusters/mesh-view.ts'
+import { createCluster, deleteCluster, requireMeshes, requireSameKey, saveDefinition } from '../../clusters/change.ts'
+import { presentEmptyMesh, presentMesh } from '../../clusters/mesh-view.ts'
 import { presentClusters } from '../../clusters/present.ts'
 import { readStatus } from '../../clusters/read-status.ts'
 import { labelRemovedMembers } from '../../clusters/removed-members.ts'
@@ -52,7 +52,7 @@ const IdempotencyKey = Type.Object({ 'idempotency-key': Type.Optional(Type.Strin
 const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
 const keyed = ['idempotency-key-missing', 'idempotency-key-reused', 'request-in-flight'] as const
 const matched = ['precondition-required', 'precondition-failed'] as const
-const signed = ['mesh-off', 'invalid-cluster', 'too-large', 'quota-exceeded'] as const
+const saved = ['mesh-off', 'invalid-cluster', 'too-large', 'quota-exceeded'] as const
 
 /** Registers the routes for clusters: their definitions, which can be shared, and their members, which cannot. */
 export function registerClusterRoutes(app: App, parts: Parts): void {
@@ -119,7 +119,7 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
       params: ById,
       response: {
         200: success(ClusterMesh, 'The current state; ages are in milliseconds.'),
-        ...problems(...account, 'mesh-off'),
+        ...problems(...account, 'mesh-off', 'key-changed'),
       },
     },
     handler: async (request) => {
@@ -127,7 +127,12 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
       const meshes = requireMeshes(parts)
       const node = meshes.node(cluster.id)
       const definition = await read.clusters.activeDefinition(cluster.id)
-      if (definition === undefined) throw notFound()
+      if (definition === undefined) {
+        const latest = await read.clusters.latestDefinition(cluster.id)
+        if (latest === undefined) throw notFound()
+        return presentEmptyMesh(cluster, latest.content, parts.clock.now())
+      }
+      requireSameKey(cluster, meshes)
       if (node === undefined) throw new ApiError('mesh-off', meshes.problem())
       const mesh = presentMesh({ clusterId: cluster.id, definition: definition.content, node, now: parts.clock.now() })
       return labelRemovedMembers(mesh, await read.deployedClouds.ofCluster(cluster.id))
@@ -145,7 +150,7 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
       body: NewCluster,
       response: {
         201: success(Cluster, 'With its ETag.'),
-        ...problems(...account, ...signed, ...keyed, 'cluster-name-taken', 'too-many'),
+        ...problems(...account, ...saved, ...keyed, 'cluster-name-taken', 'too-many'),
       },
     },
     handler: async (request, reply) => {
@@ -153,7 +158,6 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
       const made = await runIdempotent(request, reply, accountId, (tx) =>
         createCluster(parts, tx, accountId, request.body),
       )
-      await parts.meshes?.refresh()
       return reply.send(made)
     },
   })
@@ -163,14 +167,14 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
-      summary: 'Save a new version of the definition',
+      summary: 'Save a new version of the definition; it takes effect once a client signs it',
       ...needsAccount('clusters:write'),
       params: ById,
       headers: IfMatch,
       body: ClusterDefinition,
       response: {
         200: success(Cluster, 'With the new ETag.'),
-        ...problems(...account, 'right-missing', ...matched, ...signed, 'key-changed'),
+        ...problems(...account, 'right-missing', ...matched, ...saved),
       },
     },
     handler: async (request, reply) => {
@@ -182,7 +186,6 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
         return (await presentClusters(tx, by, [next]))[0]
       })
       if (presented === undefined) throw notFound()
-      await parts.meshes?.refresh()
       reply.header('etag', etagOf(presented.id, presented.version))
       return presented
     },
@@ -215,8 +218,8 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
       params: ById,
       body: NewClusterMachine,
       response: {
-        201: success(AuthorizedMachine, 'The token is shown only once, admits one machine and expires after an hour.'),
-        ...problems(...account, 'mesh-off', 'key-changed', 'no-such-slot', 'no-free-slot', 'too-many'),
+        201: success(JoinToken, 'The token is shown only once, admits one machine and expires after an hour.'),
+        ...problems(...account, 'mesh-off', 'not-signed', 'key-changed', 'no-such-slot', 'no-free-slot', 'too-many'),
       },
     },
     handler: async (request, reply) => {

@@ -1,32 +1,31 @@
 import { DeploymentWithStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import { ClusterId } from '@muster/protocol/wire/clusters/clusters.ts'
 import { ConsoleRequest, SealedConsole } from '@muster/protocol/wire/clusters/consoles.ts'
+import { ClusterLogEntry, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import {
-  ClusterLogEntry,
-  Deployment,
-  DeploymentChange,
+  MAX_DEFINITION_CHARS,
   MAX_DEPLOYMENT_CHARS,
-  NewDeployment,
-} from '@muster/protocol/wire/clusters/deployments.ts'
+  SignedCluster,
+  SignedClusterChange,
+} from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { pageOf } from '@muster/protocol/wire/common.ts'
 import { MAX_SEALED_CHARS } from '@muster/protocol/wire/machines/orders.ts'
 import { Type } from 'typebox'
 import { relayConsoleRequest } from '../../clouds/console-requests.ts'
-import { changeDeployment } from '../../clusters/deployment/change.ts'
-import { deployCluster } from '../../clusters/deployment/deploy.ts'
 import { readDeployment } from '../../clusters/deployment/present.ts'
-import { undeployCluster } from '../../clusters/deployment/undeploy.ts'
+import { readSignedCluster, submitSignedChange } from '../../clusters/deployment/submit.ts'
+import { writeOffClouds } from '../../clusters/deployment/write-off.ts'
 import { readStatus } from '../../clusters/read-status.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { closedSignal } from '../../http/closed-signal.ts'
 import { ApiError } from '../../http/errors/api-error.ts'
-import { needsAccount, problems, success } from '../../http/route-schemas.ts'
+import { needsAccount, noContent, problems, success } from '../../http/route-schemas.ts'
 import { NO_NUL } from '../../http/validation/json-body.ts'
 import type { App, Parts } from '../../parts.ts'
 import { findCluster } from './clusters.ts'
 
-/** Body limit for the largest context bundle plus the largest deployment that agents accept. */
-const BODY_LIMIT = MAX_SEALED_CHARS + MAX_DEPLOYMENT_CHARS
+/** Body limit for the largest statements and context bundle that agents accept, and a document with its JSON escapes. */
+const BODY_LIMIT = MAX_SEALED_CHARS + MAX_DEPLOYMENT_CHARS + MAX_DEFINITION_CHARS + 1_500_000
 /** Body limit for a signed console request. */
 const CONSOLE_REQUEST_BODY = 50_000
 /** Log entries per response; at most 2 MB with the longest details. */
@@ -34,21 +33,19 @@ const LOG_ENTRIES = 200
 const tags = ['clusters']
 const ById = Type.Object({ id: ClusterId })
 const Forgotten = Type.Object({
-  forget: Type.Optional(
-    Type.String({
-      maxLength: 4200,
-      pattern: NO_NUL,
-      description: 'Comma-separated names of clouds whose agents are permanently gone',
-    }),
-  ),
+  forget: Type.String({
+    minLength: 1,
+    maxLength: 4200,
+    pattern: NO_NUL,
+    description: 'Comma-separated names of clouds whose agents are permanently gone',
+  }),
 })
 const LogQuery = Type.Object({
   after: Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, default: 0 }),
 })
 const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
-const signed = ['mesh-off', 'key-changed'] as const
 
-/** Registers the routes for deploying, changing and undeploying clusters, and for their logs and consoles. */
+/** Registers the routes for clusters' signed statements, their deployments, logs and consoles. */
 export function registerDeploymentRoutes(app: App, parts: Parts): void {
   const { store } = parts
   const { read } = parts.store
@@ -112,53 +109,44 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.put('/clusters/:id/deployment', {
+  app.get('/clusters/:id/signed', {
+    onRequest: parts.guards.account('clusters:read'),
+    schema: {
+      tags,
+      summary: 'Get the signed definition and deployment that a cluster runs on',
+      ...needsAccount('clusters:read'),
+      params: ById,
+      response: { 200: success(SignedCluster, 'The client must verify the statements.'), ...problems(...account) },
+    },
+    handler: async (request) => readSignedCluster(parts, await findCluster(read, request, request.params.id)),
+  })
+
+  app.put('/clusters/:id/signed', {
     bodyLimit: BODY_LIMIT,
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
-      summary: 'Deploy a cluster with a machine count for each service and cloud',
+      summary: 'Submit a definition and a deployment that a client has signed',
       ...needsAccount('clusters:write'),
       params: ById,
-      body: NewDeployment,
+      body: SignedClusterChange,
       response: {
-        200: success(Deployment, 'The agents are notified immediately.'),
+        204: noContent,
         ...problems(
           ...account,
-          ...signed,
-          ...(['deployment-changed', 'invalid-deployment', 'cloud-not-yours'] as const),
+          ...(['mesh-off', 'wrong-statement', 'deployment-changed'] as const),
+          ...(['invalid-cluster', 'invalid-deployment', 'cloud-not-yours'] as const),
           ...(['too-many', 'quota-exceeded', 'too-large'] as const),
         ),
       },
     },
-    handler: async (request) => {
-      const { id } = request.params
-      await store.write(async (tx) => deployCluster(parts, tx, await findCluster(tx, request, id), request.body))
-      await parts.meshes?.refresh()
-      return shown(parts, id)
-    },
-  })
-
-  app.patch('/clusters/:id/deployment', {
-    bodyLimit: MAX_DEPLOYMENT_CHARS,
-    onRequest: parts.guards.account('clusters:write'),
-    schema: {
-      tags,
-      summary: 'Drain, move or replace machines, or pause the cluster',
-      ...needsAccount('clusters:write'),
-      params: ById,
-      body: DeploymentChange,
-      response: {
-        200: success(Deployment, 'The agents are notified immediately. Machines that no longer exist are omitted.'),
-        ...problems(...account, ...signed, 'not-deployed', 'deployment-changed', 'invalid-deployment', 'too-large'),
-      },
-    },
-    handler: async (request) => {
-      const { id } = request.params
-      await parts.store.write(async (tx) =>
-        changeDeployment(parts, tx, await findCluster(tx, request, id), request.body),
+    handler: async (request, reply) => {
+      const { accountId } = accountOf(request)
+      await store.write(async (tx) =>
+        submitSignedChange(parts, tx, await findCluster(tx, request, request.params.id), request.body, accountId),
       )
-      return shown(parts, id)
+      await parts.meshes?.refresh()
+      return reply.code(204).send(null)
     },
   })
 
@@ -166,19 +154,19 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
-      summary: 'Delete all machines of a cluster',
+      summary: 'Stop waiting for cloud agents that are permanently gone; this deletes no machines',
       ...needsAccount('clusters:write'),
       params: ById,
       querystring: Forgotten,
       response: {
-        200: success(Deployment, 'Deletion is complete when the state is `ended`.'),
-        ...problems(...account, ...signed, 'not-deployed'),
+        200: success(Deployment, 'The state is `ended` once no other cloud has machines.'),
+        ...problems(...account, 'not-deployed', 'cluster-deployed'),
       },
     },
     handler: async (request) => {
       const { id } = request.params
-      const forgotten = (request.query.forget ?? '').split(',').filter((name) => name !== '')
-      await store.write(async (tx) => undeployCluster(parts, tx, await findCluster(tx, request, id), forgotten))
+      const names = request.query.forget.split(',')
+      await store.write(async (tx) => writeOffClouds(parts, tx, await findCluster(tx, request, id), names))
       return shown(parts, id)
     },
   })

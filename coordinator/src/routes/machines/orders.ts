@@ -8,7 +8,6 @@ import {
   OrderView,
 } from '@muster/protocol/wire/machines/orders.ts'
 import { Type } from 'typebox'
-import { distributeFirstKeyring } from '../../clusters/deployment/first-keyring.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { closedSignal } from '../../http/closed-signal.ts'
 import { createIdempotencyGuard } from '../../http/idempotency.ts'
@@ -96,11 +95,11 @@ export function registerOrderRoutes(app: App, parts: Parts): void {
   })
 
   app.get('/keyring', {
-    onRequest: guards.account('machines:read'),
+    onRequest: guards.account('machines:read', 'clusters:read'),
     schema: {
       tags,
       summary: 'Get the keyring: the clients that can sign orders',
-      ...needsAccount('machines:read'),
+      ...needsAccount('machines:read', 'clusters:read'),
       querystring: KeyringQuery,
       response: { 200: success(StoredKeyring, 'Signed versions newer than `after`.'), ...problems(...account) },
     },
@@ -112,19 +111,17 @@ export function registerOrderRoutes(app: App, parts: Parts): void {
 
   app.put('/keyring', {
     bodyLimit: KEYRING_BODY,
-    onRequest: guards.account('machines:write'),
+    onRequest: guards.account('machines:write', 'clusters:write'),
     schema: {
       tags,
       summary: 'Save the next version of the keyring',
-      ...needsAccount('machines:write'),
+      ...needsAccount('machines:write', 'clusters:write'),
       body: KeyringChange,
       response: { 204: noContent, ...problems(...account, 'keyring-changed', 'wrong-statement', 'too-large') },
     },
     handler: async (request, reply) => {
       const { accountId } = accountOf(request)
-      await store.write(async (tx) => {
-        if (await changeKeyring(parts, tx, accountId, request.body)) await distributeFirstKeyring(parts, tx, accountId)
-      })
+      await store.write((tx) => changeKeyring(parts, tx, accountId, request.body))
       return reply.code(204).send(null)
     },
   })

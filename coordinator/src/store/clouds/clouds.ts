@@ -54,6 +54,8 @@ export interface CloudStore {
   find(access: Access, id: string): Promise<StoredCloud | undefined>
   list(access: Access, name: string | undefined, page: PageRequest): Promise<readonly StoredCloud[]>
   count(ownerId: string): Promise<number>
+  /** Finds a cloud without an access check, for a deployment whose owner has signed its id. */
+  byId(id: string): Promise<StoredCloud | undefined>
   byToken(tokenHash: string): Promise<EnrolledCloud | undefined>
   byEnrollment(tokenHash: string, now: number): Promise<StoredCloud | undefined>
   /** Returns the accessible clouds that these agents serve. */
@@ -90,6 +92,10 @@ export function createCloudStore(db: Db): CloudStore {
     },
     async find(access, id) {
       const row = await within(access).where('id', '=', id).executeTakeFirst()
+      return row === undefined ? undefined : fromRow(row)
+    },
+    async byId(id) {
+      const row = await from().where('id', '=', id).executeTakeFirst()
       return row === undefined ? undefined : fromRow(row)
     },
     async list(access, name, page) {

@@ -1,7 +1,7 @@
+import { parseSignedDocument } from '@muster/clusters/definition/signed-document.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ExpressionBuilder, Insertable, Selectable } from 'kysely'
 import type { Access } from '../../access.ts'
-import { PUBLISHER_ID } from '../accounts/accounts.ts'
 import type { Db, PageRequest } from '../query.ts'
 import type { ClustersTable } from '../schema/cluster-tables.ts'
 import type { Tables } from '../schema/tables.ts'
@@ -12,7 +12,7 @@ export interface StoredCluster {
   readonly id: string
   readonly ownerId: string
   readonly name: string
-  /** PeerId of the key that signed its definitions, the only one that its members trust. */
+  /** The coordinator's key as named in its signed definition. Until there is one, the key at its creation. */
   readonly coordinator: string
   /** Version of the latest saved definition; used in the ETag. */
   readonly version: number
@@ -24,10 +24,24 @@ export interface StoredCluster {
 export interface StoredDefinition {
   readonly clusterId: string
   readonly version: number
-  /** Compact JWS. */
-  readonly token: string
   readonly content: ClusterDefinition
   readonly createdAt: number
+}
+
+/** A cluster's newest signed definition, exactly as a client submitted it. */
+export interface StoredSignedDefinition {
+  readonly serial: number
+  /** The stored version that has the same content. */
+  readonly version: number
+  /** Version of the newest list of co-administrators; 0 if there has never been one. */
+  readonly accessVersion: number
+  readonly token: string
+  readonly document: string
+}
+
+/** A signed definition with its document parsed. */
+export interface ActiveDefinition extends StoredSignedDefinition {
+  readonly content: ClusterDefinition
 }
 
 /** A version of a definition, without its content. */
@@ -48,25 +62,23 @@ export interface ClusterStore {
   count(ownerId: string): Promise<number>
   /** @returns false if the version is no longer `fromVersion` */
   update(cluster: StoredCluster, fromVersion: number): Promise<boolean>
+  /** Whether a cluster with this id has been deleted or transferred. */
+  wasRemoved(id: string): Promise<boolean>
   /** Deletes the cluster and its dependent rows. */
   remove(id: string): Promise<void>
   /** @returns the number of deleted clusters */
   removeOfOwner(ownerId: string): Promise<number>
-  /** Returns all users' clusters, sorted by id, for attaching their meshes. */
-  all(): Promise<readonly StoredCluster[]>
+  /** Returns all users' clusters that have a signed definition, sorted by id, for attaching their meshes. */
+  allSigned(): Promise<readonly (StoredCluster & Pick<StoredSignedDefinition, 'serial'>)[]>
   define(definition: StoredDefinition): Promise<void>
   /** Returns the latest definition of each cluster. */
   definitionsOf(clusters: readonly StoredCluster[]): Promise<readonly StoredDefinition[]>
   latestDefinition(clusterId: string): Promise<StoredDefinition | undefined>
-  /** Records that the owner has saved or deployed this version. */
-  approve(clusterId: string, version: number): Promise<void>
-  /** The newest version that the owner has saved or deployed. Anything newer was saved by an editor. */
-  approvedDefinition(clusterId: string): Promise<StoredDefinition | undefined>
-  /**
-   * The only version that members may see: the deployed one until the deployment has ended, otherwise the approved one.
-   * A definition contains commands that run as root, so the latest version must never be sent to a mesh.
-   */
-  activeDefinition(clusterId: string): Promise<StoredDefinition | undefined>
+  /** Replaces the signed definition. @param coordinator - the key that it names */
+  activate(clusterId: string, signed: StoredSignedDefinition, coordinator: string): Promise<void>
+  signedDefinition(clusterId: string): Promise<StoredSignedDefinition | undefined>
+  /** The only definition that members may see; undefined until a client has signed one. */
+  activeDefinition(clusterId: string): Promise<ActiveDefinition | undefined>
   definition(clusterId: string, version: number): Promise<StoredDefinition | undefined>
   /** Lists versions without their content, newest first. @param among - only these versions */
   versions(clusterId: string, page: PageRequest, among?: readonly number[]): Promise<readonly StoredVersion[]>
@@ -96,16 +108,24 @@ export function createClusterStore(db: Db): ClusterStore {
   const read = (row: Selectable<Tables['cluster_definitions']>): StoredDefinition => ({
     clusterId: row.cluster_id,
     version: row.version,
-    token: row.token,
     content: JSON.parse(row.content),
     createdAt: row.created_at,
   })
-  const withCluster = (clusterId: string) =>
+  const signedDefinition = (clusterId: string) =>
     db
-      .selectFrom('cluster_definitions')
-      .innerJoin('clusters', 'clusters.id', 'cluster_definitions.cluster_id')
-      .selectAll('cluster_definitions')
-      .where('clusters.id', '=', clusterId)
+      .selectFrom('signed_definitions')
+      .select(['serial', 'version', 'access_version as accessVersion', 'token', 'document'])
+      .where('cluster_id', '=', clusterId)
+      .executeTakeFirst()
+  const removeWhere = async (column: 'id' | 'owner_id', value: string) => {
+    await db
+      .insertInto('deleted_clusters')
+      .columns(['id'])
+      .expression(db.selectFrom('clusters').select('id').where(column, '=', value))
+      .onConflict((conflict) => conflict.column('id').doNothing())
+      .execute()
+    return Number((await db.deleteFrom('clusters').where(column, '=', value).executeTakeFirst()).numDeletedRows)
+  }
   return {
     async insert(cluster) {
       const result = await db
@@ -156,41 +176,50 @@ export function createClusterStore(db: Db): ClusterStore {
         .executeTakeFirst()
       return result.numUpdatedRows > 0n
     },
+    async wasRemoved(id) {
+      return (
+        (await db.selectFrom('deleted_clusters').select('id').where('id', '=', id).executeTakeFirst()) !== undefined
+      )
+    },
     async remove(id) {
-      await db.deleteFrom('clusters').where('id', '=', id).execute()
+      await removeWhere('id', id)
     },
-    async removeOfOwner(ownerId) {
-      const removed = await db.deleteFrom('clusters').where('owner_id', '=', ownerId).executeTakeFirst()
-      return Number(removed.numDeletedRows)
+    removeOfOwner: (ownerId) => removeWhere('owner_id', ownerId),
+    async allSigned() {
+      const rows = await db
+        .selectFrom('clusters')
+        .innerJoin('signed_definitions', 'signed_definitions.cluster_id', 'clusters.id')
+        .selectAll('clusters')
+        .select('serial')
+        .orderBy('id')
+        .execute()
+      return rows.map((row) => ({ ...fromRow(row), serial: row.serial }))
     },
-    async all() {
-      const query = db.selectFrom('clusters').selectAll().where('owner_id', '!=', PUBLISHER_ID)
-      return (await query.orderBy('id').execute()).map(fromRow)
+    async activate(clusterId, { accessVersion, ...signed }, coordinator) {
+      const size = Buffer.byteLength(signed.token) + Buffer.byteLength(signed.document)
+      const values = { ...signed, access_version: accessVersion, size_bytes: size }
+      await db
+        .insertInto('signed_definitions')
+        .values({ cluster_id: clusterId, ...values })
+        .onConflict((conflict) => conflict.column('cluster_id').doUpdateSet(values))
+        .execute()
+      await db.updateTable('clusters').set({ coordinator }).where('id', '=', clusterId).execute()
     },
-
-    async approve(clusterId, version) {
-      await db.updateTable('clusters').set({ approved_version: version }).where('id', '=', clusterId).execute()
-    },
-    async approvedDefinition(clusterId) {
-      const query = withCluster(clusterId).whereRef('cluster_definitions.version', '=', 'clusters.approved_version')
-      const row = await query.executeTakeFirst()
-      return row === undefined ? undefined : read(row)
-    },
+    signedDefinition,
     async activeDefinition(clusterId) {
-      const row = await withCluster(clusterId)
-        .leftJoin('deployments', (join) =>
-          join.onRef('deployments.cluster_id', '=', 'clusters.id').on('deployments.state', '!=', 'ended'),
-        )
-        .where('cluster_definitions.version', '=', (eb) =>
-          eb.fn.coalesce('deployments.definition_version', 'clusters.approved_version'),
-        )
-        .executeTakeFirst()
-      return row === undefined ? undefined : read(row)
+      const signed = await signedDefinition(clusterId)
+      const content = signed && parseSignedDocument(signed.document)
+      return signed && content && { ...signed, content }
     },
-    async define({ clusterId, version, token, content, createdAt }) {
+    async define({ clusterId, version, content, createdAt }) {
       const text = JSON.stringify(content)
-      const size = Buffer.byteLength(token) + Buffer.byteLength(text)
-      const row = { cluster_id: clusterId, version, token, content: text, size_bytes: size, created_at: createdAt }
+      const row = {
+        cluster_id: clusterId,
+        version,
+        content: text,
+        size_bytes: Buffer.byteLength(text),
+        created_at: createdAt,
+      }
       await db.insertInto('cluster_definitions').values(row).execute()
     },
     async definitionsOf(clusters) {

@@ -1,5 +1,6 @@
-import type { DeploymentRequest, MachineReport, NeededMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Failover, MachineReport, NeededMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { CloudPhase } from '@muster/protocol/wire/clusters/scaling.ts'
+import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import type { CloudCondition } from '@muster/protocol/wire/clusters/status.ts'
 import type { ClusterUse } from '@muster/protocol/wire/clusters/usage.ts'
 import type { Selectable } from 'kysely'
@@ -15,6 +16,7 @@ export interface ClusterCloudReport {
   readonly phase?: CloudPhase
   readonly use?: ClusterUse
   readonly problem?: string
+  readonly isEnding?: boolean
 }
 
 /** Identifies one cloud of one cluster. */
@@ -36,18 +38,25 @@ export interface StoredDeployedCloud extends DeployedCloudKey {
   readonly state: DeployedCloudsTable['state']
   /** The revision that the agent last reported; null before its first report. */
   readonly reportedRevision: number | null
-  readonly machineCount: number
+  /** The first revision that deletes the cluster's machines in this cloud; null while it is serving. */
+  readonly finalRevision: number | null
+  /** The reported revision, if the agent has deleted all machines and will launch no more; otherwise null. */
+  readonly emptyRevision: number | null
   readonly report: ClusterCloudReport
-  /** The final revision for a cloud that was removed from the cluster; otherwise null. */
+  /** The revision that is sent to a cloud that was removed from the cluster; otherwise null. */
   readonly farewellRevision: number | null
 }
 
 /** A summary of a cluster that an agent serves, without the signed documents. */
 export interface CloudCluster
-  extends Pick<StoredDeployedCloud, 'clusterId' | 'state' | 'reportedRevision' | 'machineCount'> {
+  extends Pick<StoredDeployedCloud, 'clusterId' | 'state' | 'finalRevision' | 'emptyRevision' | 'farewellRevision'> {
   readonly ownerId: string
-  /** The latest revision for this agent. */
+  /** This and the next four fields are those of the `StoredDeployment`. */
   readonly revision: number
+  readonly digest: string
+  readonly isFinal: boolean
+  readonly amendmentNumber: number
+  readonly failovers: readonly Failover[]
   /** Size of the signed documents and the bundle. */
   readonly bytes: number
 }
@@ -80,7 +89,7 @@ export interface DeployedCloudStore {
   /** Stores the final revision for a cloud that was removed from the cluster. */
   dismiss(key: DeployedCloudKey, farewell: DeploymentRequest): Promise<void>
   farewell(key: DeployedCloudKey): Promise<DeploymentRequest | undefined>
-  setState(key: DeployedCloudKey, state: StoredDeployedCloud['state']): Promise<void>
+  setState(key: DeployedCloudKey, change: Pick<StoredDeployedCloud, 'state' | 'finalRevision'>): Promise<void>
   saveReport(key: DeployedCloudKey, revision: number, report: ClusterCloudReport): Promise<void>
   remove(key: DeployedCloudKey): Promise<void>
 }
@@ -96,10 +105,11 @@ export function createDeployedCloudStore(db: Db): DeployedCloudStore {
         'deployed_clouds.state as state',
         'deployments.owner_id as ownerId',
         'size_bytes as bytes',
-        'deployed_clouds.revision as reportedRevision',
-        'machine_count as machineCount',
+        'deployments.revision as revision',
       ])
-      .select((eb) => eb.fn.coalesce('farewell_revision', 'deployments.revision').as('revision'))
+      .select(['final_revision as finalRevision', 'empty_revision as emptyRevision'])
+      .select(['farewell_revision as farewellRevision', 'amendment_number as amendmentNumber'])
+      .select(['digest', 'is_final as isFinal', 'failovers'])
       .where('cloud_id', '=', cloudId)
       .where('peer', '=', peer)
       .orderBy('deployed_clouds.cluster_id'),
@@ -116,7 +126,10 @@ export function createDeployedCloudStore(db: Db): DeployedCloudStore {
       const row = await query.where('cloud_id', '=', cloudId).executeTakeFirst()
       return row === undefined ? undefined : fromRow(row)
     },
-    clustersOf,
+    async clustersOf(cloudId, peer) {
+      const rows = await clustersOf(cloudId, peer)
+      return rows.map((row) => ({ ...row, isFinal: row.isFinal === 1, failovers: JSON.parse(row.failovers) }))
+    },
     async usersOf(cloudId, ownerId) {
       const query = db
         .selectFrom('deployed_clouds')
@@ -146,8 +159,20 @@ export function createDeployedCloudStore(db: Db): DeployedCloudStore {
       }))
     },
     async assign({ clusterId, cloudId, name, peer }) {
-      const values = { name, peer, state: 'serving', farewell: null, farewell_revision: null } as const
-      const nothing = { revision: null, machine_count: 0, report: JSON.stringify({ machines: [] }) }
+      const values = {
+        name,
+        peer,
+        state: 'serving',
+        farewell: null,
+        farewell_revision: null,
+        final_revision: null,
+      } as const
+      const nothing = {
+        revision: null,
+        empty_revision: null,
+        machine_count: 0,
+        report: JSON.stringify({ machines: [] }),
+      }
       await db
         .insertInto('deployed_clouds')
         .values({ cluster_id: clusterId, cloud_id: cloudId, ...values, ...nothing })
@@ -163,13 +188,14 @@ export function createDeployedCloudStore(db: Db): DeployedCloudStore {
       const text = (await query.where('cloud_id', '=', cloudId).executeTakeFirst())?.farewell ?? null
       return text === null ? undefined : JSON.parse(text)
     },
-    async setState(key, state) {
-      await update(key).set({ state }).execute()
+    async setState(key, { state, finalRevision }) {
+      await update(key).set({ state, final_revision: finalRevision }).execute()
     },
     async saveReport(key, revision, report) {
       const machine_count = report.machines.length
+      const empty_revision = report.isEnding === true && machine_count === 0 ? revision : null
       await update(key)
-        .set({ revision, machine_count, report: JSON.stringify(report) })
+        .set({ revision, machine_count, empty_revision, report: JSON.stringify(report) })
         .execute()
     },
     async remove({ clusterId, cloudId }) {
@@ -187,7 +213,8 @@ function fromRow(row: Selectable<DeployedCloudsTable>): StoredDeployedCloud {
     peer: row.peer,
     state: row.state,
     reportedRevision: row.revision,
-    machineCount: row.machine_count,
+    finalRevision: row.final_revision,
+    emptyRevision: row.empty_revision,
     report: JSON.parse(row.report),
     farewellRevision: row.farewell_revision,
   }

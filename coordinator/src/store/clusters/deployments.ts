@@ -1,61 +1,56 @@
-import type {
-  DeployedMachines,
-  Deployment,
-  DeploymentRequest,
-  DrainedMachines,
-} from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Deployment, DesiredState, Failover } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Db } from '../query.ts'
 
-/** A cluster's desired machine counts and deployment state. The signed documents are read separately. */
+/** Identifies an amendment; see `protocol/src/wire/clusters/cluster-orders.ts`. */
+export interface AmendmentPosition {
+  readonly revision: number
+  readonly number: number
+}
+
+/** A cluster's latest revision, and what has happened to it since it was signed. The large texts are read separately. */
 export interface StoredDeployment {
   readonly clusterId: string
   readonly ownerId: string
   readonly revision: number
+  /** Hash of the signed deployment. */
+  readonly digest: string
   readonly state: Deployment['state']
+  /** Whether agents delete the machines. It is false in an `ended` deployment whose clouds were only written off. */
+  readonly isFinal: boolean
   readonly definitionVersion: number
   readonly changedAt: number
   /** When the machines are deleted automatically, in epoch ms; null for never. */
   readonly endsAt: number | null
-  /** When the owner paused the cluster; null if it is not paused. */
-  readonly pausedAt: number | null
-  /** Names of the clouds that the owner is moving workers out of. */
-  readonly leaving: readonly string[]
-  /** Name of the cloud where their replacements start first; null if none. */
-  readonly destination: string | null
-  readonly machines: readonly DeployedMachines[]
-  readonly drained: Readonly<DrainedMachines>
+  /** The signed state, with the amendment and failovers applied. It is for display only. */
+  readonly desired: DesiredState
+  /** The latest change that was made to this revision with `--via`. */
+  readonly amendment: { readonly number: number; readonly signed: string } | null
+  /** The agents' failovers that the revision does not include. */
+  readonly failovers: readonly Failover[]
+  /** The latest amendment that a revision has included, or that was logged as discarded. */
+  readonly settled: AmendmentPosition | null
 }
 
-/** The latest amendment that agents have submitted; see `protocol/src/wire/clusters/cluster-orders.ts`. */
-export interface SettledAmendment {
-  /** The revision that it amends. */
-  readonly base: number
-  readonly number: number
-  /** The revision that it became; null if it was discarded. */
-  readonly revision: number | null
-}
-
-/** The documents that are sent to agents. */
+/** The texts that a client has submitted, and that are sent to agents. */
 export interface DeploymentTexts {
-  /** Compact JWS of the deployment. */
-  readonly signed: string
-  /** Compact JWS of the definition. */
+  /** Signed `DeploymentClaims`. */
+  readonly deployment: string
+  /** Signed `DefinitionClaims`. */
   readonly definition: string
   /** The whole definition as JSON. */
   readonly document: string
-  /** Sealed contexts and secrets, if there are any. */
+  /** Encrypted contexts and secrets. Only an ending or abandoned deployment can lack them. */
   readonly bundle: string | null
 }
 
 /** Queries for deployments. Each cluster has one, which each new revision overwrites. */
 export interface DeploymentStore {
   find(clusterId: string): Promise<StoredDeployment | undefined>
-  /** Returns the deployment as it is sent to agents. An ending deployment has no bundle. */
-  order(clusterId: string): Promise<DeploymentRequest | undefined>
-  bundle(clusterId: string): Promise<string | null>
+  texts(clusterId: string): Promise<DeploymentTexts | undefined>
+  /** Stores a new revision. */
   save(deployment: StoredDeployment, texts: DeploymentTexts): Promise<void>
-  amended(clusterId: string): Promise<SettledAmendment | undefined>
-  setAmended(clusterId: string, amended: SettledAmendment): Promise<void>
+  /** Updates everything but the texts. */
+  update(deployment: StoredDeployment): Promise<void>
   setState(clusterId: string, state: StoredDeployment['state']): Promise<void>
   /**
    * Returns the ids of up to `limit` running clusters whose end time has passed, sorted.
@@ -63,8 +58,6 @@ export interface DeploymentStore {
    * @param after - the last id of the previous page
    */
   overdue(now: number, after: string, limit: number): Promise<readonly string[]>
-  /** Returns the ids of an account's running clusters. */
-  runningOf(ownerId: string): Promise<readonly string[]>
   /** Names of an account's clusters that may have machines. */
   liveOf(ownerId: string): Promise<readonly string[]>
   /** Trims a deleted cluster's deployment to what a written-off agent needs if it comes back. */
@@ -97,8 +90,8 @@ export function createDeploymentStore(db: Db): DeploymentStore {
     async find(clusterId) {
       const row = await db
         .selectFrom('deployments')
-        .select(['owner_id', 'revision', 'state', 'definition_version', 'changed_at', 'ends_at', 'paused_at'])
-        .select(['machines', 'drained', 'leaving', 'destination'])
+        .select(['owner_id', 'revision', 'digest', 'state', 'is_final', 'definition_version', 'changed_at', 'ends_at'])
+        .select(['desired', 'amendment', 'amendment_number', 'failovers', 'settled'])
         .where('cluster_id', '=', clusterId)
         .executeTakeFirst()
       if (row === undefined) return undefined
@@ -106,63 +99,41 @@ export function createDeploymentStore(db: Db): DeploymentStore {
         clusterId,
         ownerId: row.owner_id,
         revision: row.revision,
+        digest: row.digest,
         state: row.state,
+        isFinal: row.is_final === 1,
         definitionVersion: row.definition_version,
         changedAt: row.changed_at,
         endsAt: row.ends_at,
-        pausedAt: row.paused_at,
-        leaving: row.leaving === null ? [] : JSON.parse(row.leaving),
-        destination: row.destination,
-        machines: JSON.parse(row.machines),
-        drained: JSON.parse(row.drained),
+        desired: JSON.parse(row.desired),
+        amendment: row.amendment === null ? null : { number: row.amendment_number, signed: row.amendment },
+        failovers: JSON.parse(row.failovers),
+        settled: row.settled === null ? null : JSON.parse(row.settled),
       }
     },
-    async order(clusterId) {
-      const row = await db
+    texts: (clusterId) =>
+      db
         .selectFrom('deployments')
-        .select(['revision', 'state', 'signed as order', 'definition', 'document', 'bundle'])
+        .select(['signed as deployment', 'definition', 'document', 'bundle'])
         .where('cluster_id', '=', clusterId)
-        .executeTakeFirst()
-      if (row === undefined) return undefined
-      const { state, bundle, ...order } = row
-      return { cluster: clusterId, ...order, ...(bundle === null || state !== 'running' ? {} : { bundle }) }
-    },
-    async bundle(clusterId) {
-      const query = db.selectFrom('deployments').select('bundle').where('cluster_id', '=', clusterId)
-      return (await query.executeTakeFirst())?.bundle ?? null
-    },
-    async save({ clusterId, ...deployment }, texts) {
-      const machines = JSON.stringify(deployment.machines)
-      const drained = JSON.stringify(deployment.drained)
+        .executeTakeFirst(),
+    async save(stored, { deployment: signed, ...texts }) {
+      const row = toRow(stored)
+      const all = [row.desired, signed, texts.definition, texts.document, texts.bundle ?? '']
       const values = {
-        owner_id: deployment.ownerId,
-        revision: deployment.revision,
-        state: deployment.state,
-        definition_version: deployment.definitionVersion,
-        changed_at: deployment.changedAt,
-        ends_at: deployment.endsAt,
-        paused_at: deployment.pausedAt,
-        leaving: JSON.stringify(deployment.leaving),
-        destination: deployment.destination,
-        machines,
-        drained,
+        ...row,
+        signed,
         ...texts,
-        size_bytes: deploymentBytes(machines + drained, texts),
+        size_bytes: all.reduce((sum, text) => sum + Buffer.byteLength(text), 0),
       }
       await db
         .insertInto('deployments')
-        .values({ cluster_id: clusterId, ...values })
+        .values({ cluster_id: stored.clusterId, ...values })
         .onConflict((conflict) => conflict.column('cluster_id').doUpdateSet(values))
         .execute()
     },
-    async amended(clusterId) {
-      const query = db.selectFrom('deployments').select('amended').where('cluster_id', '=', clusterId)
-      const text = (await query.executeTakeFirst())?.amended ?? null
-      return text === null ? undefined : JSON.parse(text)
-    },
-    async setAmended(clusterId, amended) {
-      const text = JSON.stringify(amended)
-      await db.updateTable('deployments').set({ amended: text }).where('cluster_id', '=', clusterId).execute()
+    async update(stored) {
+      await db.updateTable('deployments').set(toRow(stored)).where('cluster_id', '=', stored.clusterId).execute()
     },
     async setState(clusterId, state) {
       await db.updateTable('deployments').set({ state }).where('cluster_id', '=', clusterId).execute()
@@ -176,16 +147,6 @@ export function createDeploymentStore(db: Db): DeploymentStore {
         .where('cluster_id', '>', after)
         .orderBy('cluster_id')
         .limit(limit)
-        .execute()
-      return rows.map((row) => row.cluster_id)
-    },
-    async runningOf(ownerId) {
-      const rows = await db
-        .selectFrom('deployments')
-        .select('cluster_id')
-        .where('owner_id', '=', ownerId)
-        .where('state', '=', 'running')
-        .orderBy('cluster_id')
         .execute()
       return rows.map((row) => row.cluster_id)
     },
@@ -213,7 +174,20 @@ export function createDeploymentStore(db: Db): DeploymentStore {
   }
 }
 
-/** Returns a deployment's stored size in bytes. */
-function deploymentBytes(lists: string, { signed, definition, document, bundle }: DeploymentTexts): number {
-  return [lists, signed, definition, document, bundle ?? ''].reduce((sum, text) => sum + Buffer.byteLength(text), 0)
+function toRow(deployment: StoredDeployment) {
+  return {
+    owner_id: deployment.ownerId,
+    revision: deployment.revision,
+    digest: deployment.digest,
+    state: deployment.state,
+    is_final: deployment.isFinal ? 1 : 0,
+    definition_version: deployment.definitionVersion,
+    changed_at: deployment.changedAt,
+    ends_at: deployment.endsAt,
+    desired: JSON.stringify(deployment.desired),
+    amendment: deployment.amendment?.signed ?? null,
+    amendment_number: deployment.amendment?.number ?? 0,
+    failovers: JSON.stringify(deployment.failovers),
+    settled: deployment.settled === null ? null : JSON.stringify(deployment.settled),
+  }
 }

@@ -1,9 +1,11 @@
-import type { Generated } from 'kysely'
-
 /** Tables of clusters, and of the clouds that they run in. */
 export interface ClusterTables {
   clusters: ClustersTable
   cluster_definitions: ClusterDefinitionsTable
+  signed_definitions: SignedDefinitionsTable
+  /** The ids of deleted clusters, so that an agent's old copy never brings one back. */
+  deleted_clusters: { id: string }
+  refused_uploads: RefusedUploadsTable
   join_token_entries: JoinTokenEntriesTable
   cluster_revocations: ClusterRevocationsTable
   cluster_notes: ClusterNotesTable
@@ -26,7 +28,6 @@ export interface ClustersTable {
   name: string
   coordinator: string
   version: number
-  approved_version: Generated<number>
   created_at: number
   updated_at: number
 }
@@ -34,11 +35,33 @@ export interface ClustersTable {
 interface ClusterDefinitionsTable {
   cluster_id: string
   version: number
-  token: string
   content: string
-  /** Size of the token and content. */
+  /** Size of the content. */
   size_bytes: number
   created_at: number
+}
+
+/** Each cluster's newest signed definition. */
+interface SignedDefinitionsTable {
+  cluster_id: string
+  serial: number
+  version: number
+  access_version: number
+  token: string
+  document: string
+  /** Size of the token and document. */
+  size_bytes: number
+}
+
+interface RefusedUploadsTable {
+  cloud_id: string
+  cluster_id: string
+  digest: string
+  name: string | null
+  owner_id: string | null
+  reason: string
+  refused_at: number
+  retry_at: number | null
 }
 
 /** The issuer's journal of join tokens. Tokens are stored as hashes. */
@@ -142,19 +165,20 @@ export interface DeploymentsTable {
   definition_version: number
   changed_at: number
   ends_at: number | null
-  /** When the owner paused the cluster; null if it is not paused. */
-  paused_at: number | null
-  /** JSON list of the clouds that workers are moving out of; null if none. */
-  leaving: string | null
-  /** Name of the cloud that workers are moving to. */
-  destination: string | null
-  /** JSON of `DeployedMachines`. */
-  machines: string
-  /** JSON of `DrainedMachines`. */
-  drained: string
-  /** JSON of `SettledAmendment`. */
-  amended: string | null
-  /** This and the next two columns are sent to agents: two compact JWS and a JSON document. */
+  /** 1 if agents that have this revision and its amendment delete the machines; otherwise 0. */
+  is_final: number
+  /** JSON of the `DesiredState`, with the amendment and failovers applied. */
+  desired: string
+  /** Hash of `signed`. */
+  digest: string
+  /** The signed `Amendment` in effect. */
+  amendment: string | null
+  amendment_number: number
+  /** JSON list of `Failover`s. */
+  failovers: string
+  /** JSON of `AmendmentPosition`. */
+  settled: string | null
+  /** This and the next three columns are sent to agents, exactly as a client submitted them. */
   signed: string
   definition: string
   document: string
@@ -183,6 +207,10 @@ export interface DeployedCloudsTable {
   /** JSON of the final `DeploymentRequest` for a cloud that was removed from the cluster. */
   farewell: string | null
   farewell_revision: number | null
+  /** The first revision that deletes the cluster's machines in this cloud; null while it is serving. */
+  final_revision: number | null
+  /** The revision of the last report, if that report said that the agent has deleted all machines for good. */
+  empty_revision: number | null
 }
 
 /** Machine counts by context version. */

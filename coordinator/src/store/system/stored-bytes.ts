@@ -37,6 +37,13 @@ export function createStoredBytesStore(db: Db): StoredBytesStore {
       )
       .unionAll(
         db
+          .selectFrom('signed_definitions')
+          .innerJoin('clusters', 'clusters.id', 'signed_definitions.cluster_id')
+          .select((eb) => [eb.fn.sum<number | null>('size_bytes').as('bytes'), eb.fn.countAll<number>().as('rows')])
+          .where('owner_id', '=', accountId),
+      )
+      .unionAll(
+        db
           .selectFrom('deployments')
           .select((eb) => [eb.fn.sum<number | null>('size_bytes').as('bytes'), eb.fn.countAll<number>().as('rows')])
           .where('owner_id', '=', accountId),

@@ -1,8 +1,8 @@
-import { DEFINITION_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
 import { expect, test } from 'vitest'
-import { type TestPerson, textAt } from '../../test-app.ts'
-import { createCloud, createCluster, deploy, sendReport, workers } from '../../test-cloud.ts'
-import { eventually, joinBySection, startMeshedApp } from './mesh-rig.ts'
+import type { TestPerson } from '../../test-app.ts'
+import { createCloud, createCluster, sendReport, workers } from '../../test-cloud.ts'
+import { activate, deploy, signChange, submit } from '../../test-signing.ts'
+import { startMeshedApp } from './mesh-rig.ts'
 
 const PATIENT = { timeout: 180_000 }
 const PROBE = { name: 'http', port: 80, probe: { type: 'command', command: ['/bin/steal'] } }
@@ -30,47 +30,37 @@ async function start() {
   return { app, alice, bob, cloud, id, path, save, meshVersion, authorize }
 }
 
-test("hand-joined machines get an editor's version only after the owner has saved one", PATIENT, async () => {
-  const { alice, bob, save, meshVersion, authorize } = await start()
+test('the mesh of hand-joined machines gets a version only once the owner has signed it', PATIENT, async () => {
+  const { app, alice, bob, id, save, meshVersion, authorize } = await start()
+  expect((await authorize('head')).json['code']).toBe('not-signed')
+  expect((await app.call('GET', '/.well-known/muster.json')).json['mesh']).toMatchObject({ addresses: [] })
+  await activate(alice, id)
   await save(bob)
-  expect(await meshVersion()).toBe(1)
-  expect((await authorize('extra')).status).not.toBe(201)
-
-  const member = await joinBySection(textAt(await authorize('head'), 'section'))
-  await eventually(() => (member.mesh.phase().phase === 'member' ? true : undefined))
-  const { version, coordinator = '' } = member.mesh.definition() ?? {}
-  expect(version).toBe(1)
-  const { signal } = new AbortController()
-  const document = await eventually(() =>
-    member.programs.send(coordinator, DEFINITION_PROTOCOL, new Uint8Array(), signal).catch(() => undefined),
-  )
-  expect(new TextDecoder().decode(document)).not.toContain('steal')
-
   await save(alice)
-  await eventually(() => (member.mesh.definition()?.version === 3 ? true : undefined))
+  expect(await meshVersion()).toBe(1)
+  expect([(await authorize('extra')).status, (await authorize('head')).status]).toEqual([422, 201])
+  await activate(alice, id)
+  expect([await meshVersion(), (await authorize('extra')).status]).toEqual([3, 201])
 })
 
 test('a running cluster follows the deployed version, whoever saves another', PATIENT, async () => {
-  const { alice, bob, cloud, id, path, save, meshVersion } = await start()
+  const { alice, bob, cloud, id, save, meshVersion } = await start()
   await deploy(alice, id, { machines: [workers(1)] })
   await save(bob)
   expect(await meshVersion()).toBe(1)
 
-  const scaled = await deploy(alice, id, { after: 1, machines: [workers(2)] })
-  const paused = await alice.call('PATCH', `${path}/deployment`, { body: { after: 2, isPaused: true } })
-  expect([scaled.json['definitionVersion'], paused.json['definitionVersion']]).toEqual([1, 1])
+  const scaled = await deploy(alice, id, { keepsDefinition: true, machines: [workers(2)] })
+  expect(scaled.json['definitionVersion']).toBe(1)
   expect((await sendReport(cloud)).text).not.toContain('steal')
 
   // Bob saves again between Alice's plan and her deployment.
+  const planned = await signChange(alice, id)
   await save(bob)
-  expect((await deploy(alice, id, { after: 3, definitionVersion: 2 })).json['definitionVersion']).toBe(2)
+  expect((await submit(alice, id, planned)).status).toBe(204)
   expect(await meshVersion()).toBe(2)
 
   await save(alice)
   expect(await meshVersion()).toBe(2)
-  for (const definitionVersion of [3, 5]) {
-    expect((await deploy(alice, id, { after: 4, definitionVersion })).json['code']).toBe('deployment-changed')
-  }
 })
 
 test("a restarted coordinator does not pick up an editor's version", PATIENT, async () => {

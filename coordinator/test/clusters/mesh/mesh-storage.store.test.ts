@@ -11,12 +11,14 @@ import { openKeyFile, readKeyFile } from '../../../src/clusters/mesh/key-file.ts
 import { createStoreJournal, openStoreMeshStorage } from '../../../src/clusters/mesh/mesh-storage.ts'
 import { createTestApp, textAt } from '../../test-app.ts'
 import { DEFINITION, SEED, silentMeshes } from '../../test-meshes.ts'
+import { activate } from '../../test-signing.ts'
 
 async function start() {
   const testApp = await createTestApp({ createMeshes: silentMeshes })
   const alice = await testApp.signUp('alice')
   const body = { name: 'farm', ...DEFINITION }
   const made = await alice.call('POST', '/api/v2/clusters', { body, headers: { 'idempotency-key': 'k' } })
+  await activate(alice, textAt(made, 'id'))
   const { store, clock } = testApp
   const cluster = await store.read.clusters.find(accessOf(alice.id), textAt(made, 'id'))
   if (cluster === undefined) throw new Error('the cluster was not made')

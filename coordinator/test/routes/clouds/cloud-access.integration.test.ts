@@ -6,8 +6,9 @@ import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect, test } from 'vitest'
 import { passRounds } from '../../pass-rounds.ts'
 import { createTestApp, listAt, pick, type TestPerson } from '../../test-app.ts'
-import { createCloud, createCluster, deploy, REPORT, sendReport, workers } from '../../test-cloud.ts'
+import { createCloud, createCluster, REPORT, sendReport, workers } from '../../test-cloud.ts'
 import { silentMeshes } from '../../test-meshes.ts'
+import { deploy, endDeployment } from '../../test-signing.ts'
 
 const CLOUDS = '/api/v2/clouds'
 const newParty = async (seed: number) => openParty(await generateParty(createSeededRandom(seed)))
@@ -136,8 +137,11 @@ test('a cloud changes owner at once, and its agent gets the proof whenever it re
   const cluster = await createCluster(alice, [cloud])
   await deploy(alice, cluster, { machines: [workers(1)] })
   expect((await take(2)).json).toMatchObject({ code: 'cloud-in-use', detail: expect.stringContaining('of alice') })
-  await alice.call('DELETE', `/api/v2/clusters/${cluster}/deployment`)
-  await sendReport(cloud, { report: { ...REPORT, access: 2 }, clusters: [{ cluster, revision: 2, machines: [] }] })
+  await endDeployment(alice, cluster)
+  await sendReport(cloud, {
+    report: { ...REPORT, access: 2 },
+    clusters: [{ cluster, revision: 2, isEnding: true, machines: [] }],
+  })
   expect([(await take(2)).status, (await take(2)).status]).toEqual([204, 204])
 
   expect([await namesFor(alice), await namesFor(bob), await namesFor(carol)]).toEqual([[], ['north'], []])
@@ -186,8 +190,11 @@ test('a user can give up a cloud once no cluster has machines there, until its o
   await deploy(bob, cluster, { machines: [workers(1)] })
   expect((await bob.call('GET', path)).json['clusters']).toEqual(['farm'])
   expect((await giveBack()).json).toMatchObject({ code: 'cloud-in-use', detail: expect.stringContaining('farm') })
-  await bob.call('DELETE', `/api/v2/clusters/${cluster}/deployment`)
-  await sendReport(cloud, { report: { ...REPORT, access: 1 }, clusters: [{ cluster, revision: 2, machines: [] }] })
+  await endDeployment(bob, cluster)
+  await sendReport(cloud, {
+    report: { ...REPORT, access: 1 },
+    clusters: [{ cluster, revision: 2, isEnding: true, machines: [] }],
+  })
   await follow(1, 'bob')
   expect([(await giveBack()).status, (await giveBack()).status]).toEqual([204, 404])
 

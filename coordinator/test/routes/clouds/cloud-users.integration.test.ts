@@ -1,5 +1,3 @@
-import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
-import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { expect, test } from 'vitest'
 import { bearer, createTestApp, listAt, PASSWORD, pick, type TestPerson, textAt } from '../../test-app.ts'
 import {
@@ -7,7 +5,6 @@ import {
   CATALOG,
   createCloud,
   createCluster,
-  deploy,
   drawAgent,
   enroll,
   machinesOf,
@@ -17,7 +14,8 @@ import {
   sendReport,
   workers,
 } from '../../test-cloud.ts'
-import { SEED, silentMeshes } from '../../test-meshes.ts'
+import { silentMeshes } from '../../test-meshes.ts'
+import { deploy, endDeployment } from '../../test-signing.ts'
 
 const PATH = '/api/v2/clouds'
 const PROBLEM = { code: 'auth', message: 'no such project: secret-project', since: '2026-11-22T12:00:00.000Z' }
@@ -89,11 +87,11 @@ test("a cluster runs in another user's cloud when the definition names the owner
   const cluster = await createCluster(alice, [named], 'second')
   expect((await deploy(alice, cluster, { machines: [workers(1)] })).status).toBe(200)
   const order = ordersOf(await sendReport(cloud)).get(cluster)
-  const trust = { cluster, coordinator: createIdentity(SEED).peer }
-  expect(await verifyDeployment(String(order?.['order']), trust)).toMatchObject({ owner: alice.id, login: 'alice' })
+  expect(order).toMatchObject({ user: { login: 'alice', groups: [] } })
   await openTo()
-  expect((await deploy(alice, cluster, { after: 1, machines: [workers(2)] })).json['code']).toBe('cloud-not-yours')
-  expect((await alice.call('DELETE', `/api/v2/clusters/${cluster}/deployment`)).status).toBeLessThan(300)
+  expect((await deploy(alice, cluster, { machines: [workers(2)] })).json['code']).toBe('cloud-not-yours')
+  expect((await deploy(alice, cluster, { isPaused: true })).json).toMatchObject({ isPaused: true })
+  expect((await endDeployment(alice, cluster)).json).toMatchObject({ state: 'ending', clouds: [{ ending: 'waiting' }] })
 })
 
 test("a guest leaves capacity in a cloud for other users' clusters", async () => {
@@ -148,13 +146,10 @@ test('a cloud is open to the members of a group, and its agent learns through wh
   const cluster = await createCluster(alice, [named])
   expect((await deploy(alice, cluster, { machines: [workers(1, 'desy')] })).status).toBe(200)
   const order = ordersOf(await sendReport(cloud, { report: { ...REPORT, users: [userOf('bob/pool')] } })).get(cluster)
-  const trust = { cluster, coordinator: createIdentity(SEED).peer }
-  expect(await verifyDeployment(String(order?.['order']), trust)).toMatchObject({ groups: ['bob/pool'] })
+  expect(order).toMatchObject({ user: { groups: ['bob/pool'] } })
   await alice.call('DELETE', `${group}/members/alice`)
   expect(await namesFor(alice)).toEqual([])
-  expect((await deploy(alice, cluster, { after: 1, machines: [workers(2, 'desy')] })).json['code']).toBe(
-    'cloud-not-yours',
-  )
+  expect((await deploy(alice, cluster, { machines: [workers(2, 'desy')] })).json['code']).toBe('cloud-not-yours')
 })
 
 test('a new group with the name of a deleted one gets no access until the agent lists that name anew', async () => {

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { createTestApp, listAt } from '../../test-app.ts'
-import { createCloud, createCluster, deploy, machinesOf, sendReport, workers } from '../../test-cloud.ts'
+import { createCloud, createCluster, machinesOf, sendReport, workers } from '../../test-cloud.ts'
 import { silentMeshes } from '../../test-meshes.ts'
+import { deploy } from '../../test-signing.ts'
 
 const PATH = '/api/v2/cluster-machines'
 

@@ -1,8 +1,17 @@
-import { verifyDefinition } from '@muster/mesh/trust/definition.ts'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { describe, expect, test } from 'vitest'
-import { bearer, type CallOptions, createTestApp, listAt, pick, type TestPerson, textAt } from '../../test-app.ts'
+import {
+  bearer,
+  type CallOptions,
+  createCall,
+  createTestApp,
+  listAt,
+  pick,
+  type TestPerson,
+  textAt,
+} from '../../test-app.ts'
 import { createSilentMeshes, DEFINITION, SEED, silentMeshes } from '../../test-meshes.ts'
+import { activate } from '../../test-signing.ts'
 
 const PATH = '/api/v2/clusters'
 const STRANGER = '12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5'
@@ -20,8 +29,8 @@ function create(person: TestPerson, change: Readonly<Record<string, unknown>> = 
 }
 
 describe('a cluster', () => {
-  test('is created with a definition signed by the coordinator, can be read, and is listed newest first', async () => {
-    const { testApp, alice } = await start()
+  test('is created with a definition that nobody has signed, can be read, and is listed newest first', async () => {
+    const { alice } = await start()
     const made = await create(alice, { description: 'for the thesis' })
     expect(made.status).toBe(201)
     const id = textAt(made, 'id')
@@ -40,24 +49,9 @@ describe('a cluster', () => {
     expect(await ids('')).toEqual([other, id])
     expect(await ids('?name=farm')).toEqual([id])
 
-    const stored = await testApp.store.read.clusters.latestDefinition(id)
-    const signed = await verifyDefinition(stored?.token ?? '', {
-      cluster: id,
-      coordinator: textAt(made, 'coordinator'),
-    })
-    expect(signed).toMatchObject({
-      name: 'farm',
-      version: 1,
-      clouds: [
-        { name: 'north', agents: [] },
-        { name: 'south', agents: [] },
-      ],
-      services: [
-        { name: 'proxy', kind: 'per-cloud', ownsDemand: false, provides: DEFINITION.services[0].provides },
-        { name: 'worker', kind: 'scalable', ownsDemand: false },
-      ],
-    })
-    expect(signed.document).toMatch(/^[0-9a-f]{64}$/)
+    const unsigned = { base: expect.any(String), latestRevision: 0, coordinator: made.json['coordinator'] }
+    expect((await alice.call('GET', `${PATH}/${id}/signed`)).json).toEqual(unsigned)
+    expect((await alice.call('GET', `${PATH}/${id}/mesh`)).json).toMatchObject({ members: [], awaited: [] })
   })
 
   test('is created once per idempotency key, and its name is unique per owner', async () => {
@@ -136,7 +130,7 @@ describe('a cluster', () => {
 })
 
 describe('without a mesh', () => {
-  test('signing and admission fail with a reason, but clusters can be read and deleted', async () => {
+  test('saving and admission fail with a reason, but clusters can be read and deleted', async () => {
     const { testApp, alice } = await start()
     const made = await create(alice)
     const id = textAt(made, 'id')
@@ -163,6 +157,7 @@ describe('without a mesh', () => {
   test('or with one that cannot listen: clusters are signed, and a join request gets the reason for the failure', async () => {
     const { testApp, alice } = await start()
     const id = textAt(await create(alice), 'id')
+    expect((await activate(alice, id)).status).toBe(204)
     const machine = await alice.call('POST', `${PATH}/${id}/machines`, { body: { service: 'proxy', cloud: 'north' } })
     expect([machine.status, machine.json['code']]).toEqual([503, 'mesh-off'])
     const known = await testApp.call('GET', '/.well-known/muster.json')
@@ -170,10 +165,11 @@ describe('without a mesh', () => {
     expect(pick(known, 'mesh.peer')).toBe(createIdentity(SEED).peer)
   })
 
-  test('a cluster whose key was lost reports that, and is not signed with another key', async () => {
+  test('a cluster whose key was lost reports that, until its definition is signed again', async () => {
     const { testApp, alice } = await start()
     const made = await create(alice)
     const id = textAt(made, 'id')
+    await activate(alice, id)
     await testApp.close()
     const seed = SEED.map((byte) => byte + 1)
     const other = await createTestApp({
@@ -181,11 +177,15 @@ describe('without a mesh', () => {
       clock: testApp.clock,
       createMeshes: (deps) => createSilentMeshes(deps, seed).meshes,
     })
-    const headers = { cookie: alice.cookie, 'sec-fetch-site': 'same-origin', 'if-match': '*' }
-    const { services, clouds } = DEFINITION
-    const changed = await other.call('PUT', `${PATH}/${id}/definition`, { headers, body: { services, clouds } })
-    expect([changed.status, changed.json['code']]).toEqual([409, 'key-changed'])
-    const revoked = await other.call('DELETE', `${PATH}/${id}/members/${STRANGER}`, { headers })
-    expect(revoked.json['code']).toBe('key-changed')
+    const again = { ...alice, call: createCall(other.app, { cookie: alice.cookie, 'sec-fetch-site': 'same-origin' }) }
+    const authorize = () => again.call('POST', `${PATH}/${id}/machines`, { body: { service: 'proxy', cloud: 'north' } })
+    expect((await authorize()).json).toMatchObject({
+      code: 'key-changed',
+      hint: expect.stringContaining('Deploy the cluster again'),
+    })
+    expect((await activate(again, id)).status).toBe(204)
+    expect((await again.call('GET', `${PATH}/${id}`)).json['coordinator']).toBe(createIdentity(seed).peer)
+    // These meshes cannot listen.
+    expect((await authorize()).json['code']).toBe('mesh-off')
   })
 })

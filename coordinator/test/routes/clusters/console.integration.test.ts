@@ -1,7 +1,8 @@
 import { beforeEach, expect, test, vi } from 'vitest'
 import { createTestApp, listAt, type TestApp, type TestPerson, textAt } from '../../test-app.ts'
-import { createCloud, createCluster, deploy, sendReport, type TestCloud, workers } from '../../test-cloud.ts'
+import { createCloud, createCluster, sendReport, type TestCloud, workers } from '../../test-cloud.ts'
 import { silentMeshes } from '../../test-meshes.ts'
+import { deploy } from '../../test-signing.ts'
 
 const LIMIT = { count: 3, windowMs: 60_000 }
 

@@ -1,7 +1,5 @@
 import { createHash } from 'node:crypto'
-import { verifyDefinition } from '@muster/mesh/trust/definition.ts'
-import { verifyDeployment } from '@muster/mesh/trust/deployment.ts'
-import { createIdentity } from '@muster/mesh/trust/identity.ts'
+import { openTrustedDefinition } from '@muster/protocol/orders/signed-definition.ts'
 import { describe, expect, test, vi } from 'vitest'
 import {
   bearer,
@@ -16,7 +14,6 @@ import {
 import {
   createCloud,
   createCluster,
-  deploy,
   drawAgent,
   enroll,
   machinesOf,
@@ -25,9 +22,9 @@ import {
   type TestCloud,
   workers,
 } from '../../test-cloud.ts'
-import { SEED, silentMeshes } from '../../test-meshes.ts'
+import { silentMeshes } from '../../test-meshes.ts'
+import { BUNDLE, deploy, endDeployment, LAPTOP, latestReceipt, openRequest, receiptOf } from '../../test-signing.ts'
 
-const BUNDLE = 'c2VhbGVk'
 const pathOf = (clusterId: string, rest = '/deployment') => `/api/v2/clusters/${clusterId}${rest}`
 
 /** A user with a cloud and a cluster in it. */
@@ -53,13 +50,27 @@ async function typesOf({ store }: TestApp, person: TestPerson): Promise<readonly
 const deleteCluster = (person: Pick<TestPerson, 'call'>, cluster: string) =>
   person.call('DELETE', pathOf(cluster, ''), { headers: { 'if-match': '*' } })
 
-/** Reports, as the agent, that it is on a revision with this many workers. */
-const follow = (cloud: TestCloud, cluster: string, revision: number, count: number, change = {}) =>
-  sendReport(cloud, {
-    clusters: [{ cluster, revision, machines: machinesOf('worker', count) }],
-    received: [{ cluster, revision }],
-    ...change,
-  })
+/** What an agent reports of a revision that is no longer the latest. */
+const older = (cluster: string, revision: number) => ({
+  cluster,
+  revision,
+  digest: '0'.repeat(64),
+  amendment: 0,
+  failovers: [],
+})
+
+/** Has the agent accept the revision that is waiting for it, if any, and report this many workers. */
+function follower(cloud: TestCloud, cluster: string) {
+  let request: Readonly<Record<string, unknown>> | undefined
+  return async (count: number) => {
+    request =
+      ordersOf(await sendReport(cloud, { received: request ? [receiptOf(request)] : [] })).get(cluster) ?? request
+    const { revision, state, agents } = openRequest(request)
+    const isEnding = state.isEnding || !agents.some(({ cloudId }) => cloudId === cloud.id)
+    const clusters = [{ cluster, revision, isEnding, machines: machinesOf('worker', count) }]
+    return await sendReport(cloud, { clusters, received: [receiptOf(request)] })
+  }
+}
 
 describe('a deployment', () => {
   test('reaches the polling agent, signed, with its definition and the sealed contexts', async () => {
@@ -73,17 +84,14 @@ describe('a deployment', () => {
     const order = ordersOf(await waiting).get(cluster)
     expect(order).toMatchObject({ revision: 1, bundle: BUNDLE })
 
-    const trust = { cluster, coordinator: createIdentity(SEED).peer }
-    const signed = await verifyDeployment(String(order?.['order']), trust)
+    const signed = openRequest(order)
     expect(signed).toMatchObject({
-      owner: alice.id,
       revision: 1,
-      definition: 1,
-      isEnding: false,
-      machines: [workers(2)],
+      by: LAPTOP.keys.signing,
+      state: { isEnding: false, machines: [workers(2)] },
     })
     expect(signed.bundle).toBe(createHash('sha256').update(BUNDLE).digest('hex'))
-    const definition = await verifyDefinition(String(order?.['definition']), trust)
+    const definition = openTrustedDefinition(String(order?.['definition']))
     expect(definition.document).toBe(createHash('sha256').update(String(order?.['document'])).digest('hex'))
   })
 
@@ -92,10 +100,9 @@ describe('a deployment', () => {
     await deploy(alice, cluster, { machines: [workers(2)], bundle: BUNDLE })
     expect(ordersOf(await sendReport(north)).size).toBe(1)
     expect(ordersOf(await sendReport(north)).size).toBe(1)
-    const holding = [{ cluster, revision: 1 }]
+    const holding = [await latestReceipt(alice, cluster)]
     expect(ordersOf(await sendReport(north, { received: holding })).size).toBe(0)
-    expect((await deploy(alice, cluster, { machines: [workers(3)] })).json['code']).toBe('deployment-changed')
-    await deploy(alice, cluster, { after: 1, machines: [workers(3)] })
+    await deploy(alice, cluster, { machines: [workers(3)] })
     expect(ordersOf(await sendReport(north, { received: holding })).get(cluster)).toMatchObject({
       revision: 2,
       bundle: BUNDLE,
@@ -108,14 +115,15 @@ describe('a deployment', () => {
     await sendReport(north)
     const bob = await testApp.signUp('bob')
     const foreign = await createCloud(testApp, bob, 'north')
-    await follow(foreign, cluster, 1, 2)
+    await sendReport(foreign, { clusters: [{ cluster, revision: 1, machines: machinesOf('worker', 2) }] })
     expect(pick(await alice.call('GET', pathOf(cluster)), 'clouds.0.machines')).toEqual([])
-    await follow(north, cluster, 1, 2)
+    const follow = follower(north, cluster)
+    await follow(2)
     const shown = pick(await alice.call('GET', pathOf(cluster)), 'clouds.0')
     expect(shown).toMatchObject({ revision: 1, machines: machinesOf('worker', 2) })
     const reported = await typesOf(testApp, alice)
     expect(reported).toEqual(['deployment-changed', 'deployment-changed'])
-    await follow(north, cluster, 1, 2)
+    await follow(2)
     expect(await typesOf(testApp, alice)).toEqual(reported)
   })
 
@@ -174,24 +182,26 @@ describe('a deployment', () => {
     const south = await createCloud(testApp, alice, 'south')
     const cluster = await createCluster(alice, [north, south], 'both')
     await deploy(alice, cluster, { machines: [workers(1), workers(1, 'south')] })
-    await follow(south, cluster, 1, 1)
+    const follow = follower(south, cluster)
+    await follow(1)
     const body = { services: [{ name: 'worker', kind: 'scalable' }], clouds: [north.inDefinition] }
     await alice.call('PUT', pathOf(cluster, '/definition'), { body, headers: { 'if-match': '*' } })
-    const changed = await deploy(alice, cluster, { after: 1, machines: [workers(1)] })
+    const changed = await deploy(alice, cluster, { machines: [workers(1)] })
     expect(listAt(changed, 'clouds').map(({ name, ending }) => [name, ending])).toEqual([
       ['north', undefined],
       ['south', 'waiting'],
     ])
-    const order = ordersOf(await sendReport(south, { received: [{ cluster, revision: 1 }] })).get(cluster)
-    const trust = { cluster, coordinator: createIdentity(SEED).peer }
-    const end = await verifyDeployment(String(order?.['order']), trust)
-    expect(end).toMatchObject({ revision: 2, isEnding: true, definition: 1 })
-    // Its agent only accepts a definition that names it.
-    const definition = await verifyDefinition(String(order?.['definition']), trust)
-    expect(definition.clouds.map(({ name }) => name)).toEqual(['north', 'south'])
-    await deploy(alice, cluster, { after: 2, machines: [workers(2)] })
-    expect(ordersOf(await sendReport(south, { received: [{ cluster, revision: 2 }] })).size).toBe(0)
-    expect((await follow(south, cluster, 2, 0)).json['ended']).toEqual([cluster])
+    const order = ordersOf(await sendReport(south, { received: [older(cluster, 1)] })).get(cluster)
+    expect(openRequest(order)).toMatchObject({ revision: 2, agents: [{ cloud: 'north' }] })
+    expect(order?.['bundle']).toBeUndefined()
+    await follow(1)
+    // While the cloud has machines, a later revision may confirm that their disks can be destroyed.
+    await deploy(alice, cluster, { machines: [workers(2)] })
+    const later = ordersOf(await sendReport(south, { received: [receiptOf(order)] })).get(cluster)
+    expect([later?.['revision'], later?.['bundle']]).toEqual([3, undefined])
+    expect((await follow(0)).json['ended']).toEqual([cluster])
+    await deploy(alice, cluster, { machines: [workers(3)] })
+    expect(ordersOf(await sendReport(south, { received: [receiptOf(later)] })).size).toBe(0)
     await sendReport(south)
     const left = await alice.call('GET', pathOf(cluster))
     expect(left.json['state']).toBe('running')
@@ -201,16 +211,16 @@ describe('a deployment', () => {
   test('may start before the previous one has ended, and in other clouds', async () => {
     const { testApp, alice, north, cluster } = await start()
     await deploy(alice, cluster, { machines: [workers(1)] })
-    await follow(north, cluster, 1, 1)
-    await alice.call('DELETE', pathOf(cluster))
+    const follow = follower(north, cluster)
+    await follow(1)
+    await endDeployment(alice, cluster)
     const south = await createCloud(testApp, alice, 'south')
     const body = { services: [{ name: 'worker', kind: 'scalable' }], clouds: [south.inDefinition] }
     await alice.call('PUT', pathOf(cluster, '/definition'), { body, headers: { 'if-match': '*' } })
-    expect((await deploy(alice, cluster, { after: 2, machines: [workers(1, 'south')] })).json['state']).toBe('running')
-    const order = ordersOf(await sendReport(north, { received: [{ cluster, revision: 1 }] })).get(cluster)
-    const trust = { cluster, coordinator: createIdentity(SEED).peer }
-    expect(await verifyDeployment(String(order?.['order']), trust)).toMatchObject({ isEnding: true, definition: 1 })
-    expect((await follow(north, cluster, 3, 0)).json['ended']).toEqual([cluster])
+    expect((await deploy(alice, cluster, { machines: [workers(1, 'south')] })).json['state']).toBe('running')
+    const order = ordersOf(await sendReport(north, { received: [older(cluster, 1)] })).get(cluster)
+    expect(openRequest(order)).toMatchObject({ revision: 3, agents: [{ cloud: 'south' }] })
+    expect((await follow(0)).json['ended']).toEqual([cluster])
     expect(ordersOf(await sendReport(south)).get(cluster)).toMatchObject({ revision: 3 })
   })
 
@@ -229,7 +239,7 @@ describe('a deployment', () => {
     const clouds = [{ name: 'north', agents: [{ peer: keys.peer, addresses: [] }] }]
     const body = { services: [{ name: 'worker', kind: 'scalable' }], clouds }
     await alice.call('PUT', pathOf(cluster, '/definition'), { body, headers: { 'if-match': '*' } })
-    await deploy(alice, cluster, { after: 1, machines: [workers(1)] })
+    await deploy(alice, cluster, { machines: [workers(1)] })
     expect(ordersOf(await sendReport(agent)).get(cluster)).toMatchObject({ revision: 2 })
   })
 })
@@ -238,22 +248,24 @@ describe('the end of a deployment', () => {
   test('completes when every agent reports that nothing is left; then the cluster can be deleted', async () => {
     const { testApp, alice, north, cluster } = await start()
     await deploy(alice, cluster, { machines: [workers(2)], bundle: BUNDLE })
-    await follow(north, cluster, 1, 2)
+    const follow = follower(north, cluster)
+    await follow(2)
     const refused = await deleteCluster(alice, cluster)
     expect([refused.status, refused.json['code']]).toEqual([409, 'cluster-deployed'])
     expect((await alice.call('DELETE', `/api/v2/clouds/${north.id}`)).json['code']).toBe('cloud-in-use')
     const account = await alice.call('DELETE', '/api/v2/account', { body: { password: 'correct horse battery' } })
     expect(account.json['code']).toBe('cluster-deployed')
 
-    const ending = await alice.call('DELETE', pathOf(cluster))
+    const ending = await endDeployment(alice, cluster)
     expect(ending.json).toMatchObject({ revision: 2, state: 'ending', machines: [workers(0)] })
-    const order = ordersOf(await sendReport(north, { received: [{ cluster, revision: 1 }] })).get(cluster)
-    const trust = { cluster, coordinator: createIdentity(SEED).peer }
-    expect(await verifyDeployment(String(order?.['order']), trust)).toMatchObject({ revision: 2, isEnding: true })
+    const order = ordersOf(await sendReport(north, { received: [older(cluster, 1)] })).get(cluster)
+    expect(openRequest(order)).toMatchObject({ revision: 2, state: { isEnding: true } })
     expect(order?.['bundle']).toBeUndefined()
-    expect((await follow(north, cluster, 2, 1)).json['ended']).toEqual([])
+    expect((await follow(1)).json['ended']).toEqual([])
+    // Having no machines is not enough: an agent that is not ending the cluster may launch more.
+    await sendReport(north, { clusters: [{ cluster, revision: 2, machines: [] }], received: [receiptOf(order)] })
     expect((await alice.call('GET', pathOf(cluster))).json['state']).toBe('ending')
-    expect((await follow(north, cluster, 2, 0)).json['ended']).toEqual([cluster])
+    expect((await follow(0)).json['ended']).toEqual([cluster])
     expect((await alice.call('GET', pathOf(cluster))).json).toMatchObject({
       state: 'ended',
       clouds: [{ ending: 'gone' }],
@@ -261,7 +273,7 @@ describe('the end of a deployment', () => {
     expect((await typesOf(testApp, alice)).at(-1)).toBe('deployment-ended')
     expect((await deleteCluster(alice, cluster)).status).toBe(204)
     // The agent still has the cluster, so the instruction to drop it is repeated.
-    expect((await sendReport(north, { received: [{ cluster, revision: 2 }] })).json['ended']).toEqual([cluster])
+    expect((await sendReport(north, { received: [receiptOf(order)] })).json['ended']).toEqual([cluster])
     expect((await sendReport(north)).json).toEqual({ isEnabled: true, deployments: [], ended: [] })
     await testApp.app.sweep()
     expect(await testApp.store.read.deployments.find(cluster)).toBeUndefined()
@@ -270,9 +282,10 @@ describe('the end of a deployment', () => {
   test('does not wait for a cloud that was written off, whose agent still deletes its machines if it comes back', async () => {
     const { testApp, alice, north, cluster } = await start()
     await deploy(alice, cluster, { machines: [workers(2)], bundle: BUNDLE })
-    await follow(north, cluster, 1, 2)
+    const follow = follower(north, cluster)
+    await follow(2)
     expect((await alice.call('DELETE', `${pathOf(cluster)}?forget=south`)).json['code']).toBe('invalid-request')
-    expect((await alice.call('DELETE', pathOf(cluster))).json['state']).toBe('ending')
+    expect((await endDeployment(alice, cluster)).json['state']).toBe('ending')
     expect((await alice.call('DELETE', `${pathOf(cluster)}?forget=north`)).json).toMatchObject({
       revision: 2,
       state: 'ended',
@@ -281,55 +294,88 @@ describe('the end of a deployment', () => {
     expect((await alice.call('DELETE', `${pathOf(cluster)}?forget=north`)).json['state']).toBe('ended')
     expect((await deleteCluster(alice, cluster)).status).toBe(204)
     await testApp.app.sweep()
-    const order = ordersOf(await sendReport(north, { received: [{ cluster, revision: 1 }] })).get(cluster)
+    const order = ordersOf(await sendReport(north, { received: [older(cluster, 1)] })).get(cluster)
     expect(order).toMatchObject({ revision: 2 })
-    expect((await follow(north, cluster, 2, 0)).json['ended']).toEqual([cluster])
+    expect((await follow(0)).json['ended']).toEqual([cluster])
     await sendReport(north)
     await testApp.app.sweep()
     expect(await testApp.store.read.deployments.find(cluster)).toBeUndefined()
   })
 
-  test('is possible without the key that its agents trust, if all clouds are written off', async () => {
+  test('is possible without the mesh', async () => {
     const { testApp, alice, cluster } = await start()
     await deploy(alice, cluster, { machines: [workers(2)] })
     await testApp.close()
     const { folder, clock } = testApp
     const { app } = await createTestApp({ folder, clock })
-    const call = createCall(app, { cookie: alice.cookie, 'sec-fetch-site': 'same-origin' })
-    expect((await call('DELETE', pathOf(cluster))).json['code']).toBe('mesh-off')
-    expect((await call('DELETE', `${pathOf(cluster)}?forget=north`)).json).toMatchObject({
-      revision: 1,
-      state: 'ended',
-    })
-    expect((await deleteCluster({ call }, cluster)).status).toBe(204)
+    const again = { ...alice, call: createCall(app, { cookie: alice.cookie, 'sec-fetch-site': 'same-origin' }) }
+    expect((await deploy(again, cluster, { machines: [workers(3)] })).json['code']).toBe('mesh-off')
+    expect((await endDeployment(again, cluster)).json).toMatchObject({ revision: 2, state: 'ending' })
   })
 
-  test('happens automatically if the definition says so, and waits while the key is unavailable', async () => {
+  test('is possible when the storage quota is used up', async () => {
+    const { testApp, alice, cluster } = await start()
+    await deploy(alice, cluster, { machines: [workers(2)] })
+    await testApp.close()
+    const { folder, clock } = testApp
+    const { app } = await createTestApp({
+      folder,
+      clock,
+      createMeshes: silentMeshes,
+      limits: { storedBytesPerAccount: 1 },
+    })
+    const again = { ...alice, call: createCall(app, { cookie: alice.cookie, 'sec-fetch-site': 'same-origin' }) }
+    const bundle = 'x'.repeat(1000)
+    expect((await deploy(again, cluster, { bundle })).json['code']).toBe('quota-exceeded')
+    expect((await deploy(again, cluster, { machines: [workers(1)] })).json['revision']).toBe(2)
+    expect((await deploy(again, cluster, { bundle, isEnding: true })).json['state']).toBe('ending')
+  })
+
+  test('needs no key if all clouds are written off, and then sends the agents nothing', async () => {
+    const { testApp, alice, north } = await start()
+    const cluster = await createCluster(alice, [north, await createCloud(testApp, alice, 'south')], 'both')
+    await deploy(alice, cluster, { machines: [workers(2)] })
+    expect((await alice.call('DELETE', pathOf(cluster))).json['code']).toBe('invalid-request')
+    expect((await alice.call('DELETE', `${pathOf(cluster)}?forget=north`)).json['code']).toBe('cluster-deployed')
+    const writtenOff = await alice.call('DELETE', `${pathOf(cluster)}?forget=north,south`)
+    expect(writtenOff.json).toMatchObject({ revision: 1, state: 'ended' })
+    expect(ordersOf(await sendReport(north)).size).toBe(0)
+    expect((await deleteCluster(alice, cluster)).status).toBe(204)
+  })
+
+  test('happens without a signature if the definition says so, until a later end is deployed', async () => {
     const { testApp, alice, north } = await start()
     const cluster = await createCluster(alice, [north], 'short', { endsAt: '2026-11-22T13:00:00Z' })
     await deploy(alice, cluster, { machines: [workers(1)] })
+    const present = async () => (await alice.call('GET', pathOf(cluster))).json
     await testApp.app.sweep()
-    expect((await alice.call('GET', pathOf(cluster))).json['state']).toBe('running')
-    await testApp.close()
-    const { folder, clock } = testApp
-    await clock.advance(60 * 60_000)
-    const withoutKey = await createTestApp({ folder, clock })
-    await withoutKey.app.sweep()
-    expect(withoutKey.log()).toContain('failed to undeploy an expired cluster')
-    await withoutKey.close()
-    const again = await createTestApp({ folder, clock, createMeshes: silentMeshes })
-    await again.app.sweep()
-    const call = createCall(again.app, { cookie: alice.cookie, 'sec-fetch-site': 'same-origin' })
-    expect((await call('GET', pathOf(cluster))).json).toMatchObject({ state: 'ending', machines: [workers(0)] })
+    expect((await present())['state']).toBe('running')
+    await testApp.clock.advance(60 * 60_000)
+    await testApp.app.sweep()
+    expect(await present()).toMatchObject({ revision: 1, state: 'ending', machines: [workers(0)] })
+    // A revision that only signs the same definition again does not extend it.
+    expect((await deploy(alice, cluster)).json).toMatchObject({ revision: 2, state: 'ending' })
+    const body = {
+      services: [{ name: 'worker', kind: 'scalable' }],
+      clouds: [north.inDefinition],
+      endsAt: '2026-11-22T14:00:00Z',
+    }
+    await alice.call('PUT', pathOf(cluster, '/definition'), { body, headers: { 'if-match': '*' } })
+    const extended = await deploy(alice, cluster)
+    expect(extended.json).toMatchObject({ revision: 3, state: 'running', machines: [workers(1)] })
+    expect(pick(extended, 'clouds.0.ending')).toBeUndefined()
+    await testApp.clock.advance(60 * 60_000)
+    await sendReport(north, { clusters: [{ cluster, revision: 3, isEnding: true, machines: [] }] })
+    expect((await present())['state']).toBe('ended')
   })
 
   test('does not prevent deploying again', async () => {
     const { alice, north, cluster } = await start()
     await deploy(alice, cluster, { machines: [workers(1)] })
-    await alice.call('DELETE', pathOf(cluster))
-    await follow(north, cluster, 2, 0)
+    await endDeployment(alice, cluster)
+    await follower(north, cluster)(0)
     await sendReport(north)
-    const again = await deploy(alice, cluster, { after: 2, machines: [workers(1)] })
+    const again = await deploy(alice, cluster, { machines: [workers(1)] })
     expect(again.json).toMatchObject({ revision: 3, state: 'running' })
     expect(ordersOf(await sendReport(north)).get(cluster)).toMatchObject({ revision: 3 })
   })

@@ -1,8 +1,9 @@
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
 import { createTestApp, listAt } from '../../test-app.ts'
-import { createCloud, createCluster, deploy, sendReport, workers } from '../../test-cloud.ts'
+import { createCloud, createCluster, sendReport, workers } from '../../test-cloud.ts'
 import { silentMeshes } from '../../test-meshes.ts'
+import { deploy } from '../../test-signing.ts'
 
 const pathOf = (clusterId: string, rest: string) => `/api/v2/clusters/${clusterId}${rest}`
 

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
 import { createTestApp, listAt, type TestApp, type TestPerson, textAt } from '../../test-app.ts'
-import { createCloud, createCluster, deploy, machinesOf, onceKey, sendReport, workers } from '../../test-cloud.ts'
+import { createCloud, createCluster, machinesOf, onceKey, sendReport, workers } from '../../test-cloud.ts'
 import { silentMeshes } from '../../test-meshes.ts'
 import { exchange, pairMachine, statusBody } from '../../test-pairing.ts'
+import { deploy, latestReceipt } from '../../test-signing.ts'
 
 const API = '/api/v2'
 const TEXTS = { summary: 'As many workers as jobs need', description: '', tags: [], license: 'MIT' }
@@ -142,7 +143,10 @@ async function runCluster(testApp: TestApp, person: TestPerson, context: object,
     ...machine,
     context: { ...context, state: index === 0 ? 'failed' : 'configured' },
   }))
-  await sendReport(north, { clusters: [{ cluster, revision: 1, machines }], received: [{ cluster, revision: 1 }] })
+  await sendReport(north, {
+    clusters: [{ cluster, revision: 1, machines }],
+    received: [await latestReceipt(person, cluster)],
+  })
   return cluster
 }
 
@@ -177,7 +181,7 @@ test("a cloud agent receives notices about its machines' contexts, for their con
   const [machine] = machinesOf('worker', 1)
   const context = { id, name: 'node', version: 1, state: 'configured' }
   const clusters = [{ cluster, revision: 1, machines: [{ ...machine, context }] }]
-  const holding = [{ cluster, revision: 1 }]
+  const holding = [await latestReceipt(bob, cluster)]
   expect((await sendReport(north, { clusters, received: holding })).json).not.toHaveProperty('notices')
   await deprecate(alice, `/contexts/${id}`, 'Old.')
   const notices = [{ id, version: 1, deprecation: { reason: 'Old.' } }]

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { createTestApp, listAt, pick, type TestPerson } from '../../test-app.ts'
-import { createCloud, createCluster, deploy, sendReport, workers } from '../../test-cloud.ts'
+import { createCloud, createCluster, sendReport, workers } from '../../test-cloud.ts'
 import { silentMeshes } from '../../test-meshes.ts'
+import { deploy, endDeployment } from '../../test-signing.ts'
 
 /** Alice has a cluster with an agent in its definition. */
 async function start() {
@@ -87,8 +88,8 @@ test('a cluster with machines cannot be transferred, and the error gives the nex
   const refused = await bob.call('POST', `${path}/owner`)
   expect(refused.json).toMatchObject({ code: 'cluster-deployed', hint: expect.stringContaining('make your own copy') })
   expect(await share('own')).toBe(400)
-  await alice.call('DELETE', `${path}/deployment`)
-  const reports = [{ cluster: clusterId, revision: 2, machines: [] }]
+  await endDeployment(alice, clusterId)
+  const reports = [{ cluster: clusterId, revision: 2, isEnding: true, machines: [] }]
   await sendReport(cloud, { clusters: reports })
   expect((await bob.call('POST', `${path}/owner`)).status).toBe(204)
 })

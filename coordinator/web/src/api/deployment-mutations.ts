@@ -1,38 +1,75 @@
-import type { BundleContents } from '@muster/clusters/deploy/context-bundle.ts'
-import { type DeploymentDraft, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
-import { reviseDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
-import { drainMachines } from '@muster/clusters/operations/drain-machines.ts'
+import { type Approval, type DeploymentDraft, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { type DeploymentPatch, endDeployment, reviseDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
+import { drainedMachinesAfter } from '@muster/clusters/operations/drain-machines.ts'
 import { planMigration } from '@muster/clusters/operations/move-workers.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
-import { useMutation, useQueryClient } from '@tanstack/react-query'
-import type { Owner } from '../orders/owner-query.ts'
-import { api } from './api.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import { type QueryClient, useMutation, useQueryClient } from '@tanstack/react-query'
+import { ensureOwner } from '../orders/owner-query.ts'
 import { cacheDeployment } from './deployment-queries.ts'
+import { clusterQuery } from './queries.ts'
 
 /** A plan that the user has approved. */
-interface ApprovedDeployment {
+interface ApprovedDeployment extends Approval {
   readonly draft: DeploymentDraft
-  /** Undefined keeps the previously sealed contexts and secrets. */
-  readonly contents: BundleContents | undefined
-  readonly owner: Owner
 }
 
-/** Sends a deployment to the agents. Fails with `deployment-changed` if someone else changed it first. */
+/** Signs a deployment and sends it to the agents. Fails with `deployment-changed` if someone else changed it first. */
 export function useStartDeployment() {
-  const client = useQueryClient()
+  const queries = useQueryClient()
   return useMutation({
-    mutationFn: ({ draft, contents, owner }: ApprovedDeployment) => {
-      const clients = owner.client.keyring().clients.map(({ sealing }) => sealing)
-      return startDeployment(api, draft, { contents, clients }, {})
-    },
+    mutationFn: async ({ draft, ...approval }: ApprovedDeployment) =>
+      await startDeployment((await ensureOwner(queries)).client, draft, approval, { now: Date.now() }),
     // The mutation's variables contain plain-text contexts.
     gcTime: 0,
     onSuccess: ({ cluster, deployment }) => {
-      cacheDeployment(client, cluster.id, deployment)
+      cacheDeployment(queries, cluster.id, deployment)
       // Not awaited, because the approved plan would be recomputed in the meantime.
-      void client.invalidateQueries({ queryKey: ['clusters'] })
+      void queries.invalidateQueries({ queryKey: ['clusters'] })
     },
   })
+}
+
+/**
+ * Terminates all of a cluster's machines. The argument names the clouds to abandon because their agents are permanently
+ * gone.
+ */
+export function useEndDeployment(clusterId: string) {
+  const queries = useQueryClient()
+  return useMutation({
+    mutationFn: async (forgotten: readonly string[]) => {
+      const { client, cluster } = await signerFor(queries, clusterId)
+      return await endDeployment(client, cluster, { forgotten, now: Date.now() })
+    },
+    onSuccess: (deployment) => {
+      cacheDeployment(queries, clusterId, deployment)
+      return queries.invalidateQueries({ queryKey: ['clusters'] })
+    },
+  })
+}
+
+/** Signs a change to a running deployment. @param patch - see `reviseDeployment` */
+export function useReviseDeployment<Input>(
+  clusterId: string,
+  patch: (input: Input, current: Deployment, definition: ClusterDefinition) => DeploymentPatch,
+) {
+  const queries = useQueryClient()
+  return useMutation({
+    mutationFn: async (input: Input) => {
+      const { client, cluster } = await signerFor(queries, clusterId)
+      return await reviseDeployment(client, cluster, (...current) => patch(input, ...current), { now: Date.now() })
+    },
+    onSuccess: (deployment) => cacheDeployment(queries, clusterId, deployment),
+  })
+}
+
+/** This browser's client, and the cluster under the name that the page shows. The signed name must match it. */
+async function signerFor(queries: QueryClient, clusterId: string) {
+  const [{ client }, { value: cluster }] = await Promise.all([
+    ensureOwner(queries),
+    queries.ensureQueryData(clusterQuery(clusterId)),
+  ])
+  return { client, cluster }
 }
 
 /**
@@ -41,29 +78,19 @@ export function useStartDeployment() {
  * @param machine - `SERVICE-SLOT@CLOUD`
  */
 export function useDrainMachine(clusterId: string, machine: string) {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: (isDrained: boolean) => drainMachines(api, clusterId, { machines: [machine], isDrained }, {}),
-    onSuccess: (deployment) => cacheDeployment(client, clusterId, deployment),
-  })
+  return useReviseDeployment(clusterId, (isDrained: boolean, current) => ({
+    drained: drainedMachinesAfter(current, { machines: [machine], isDrained }),
+  }))
 }
 
 /** Pauses or resumes machine launches for a cluster. */
 export function usePauseCluster(clusterId: string) {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: (isPaused: boolean) => reviseDeployment(api, clusterId, () => ({ isPaused }), {}),
-    onSuccess: (deployment) => cacheDeployment(client, clusterId, deployment),
-  })
+  return useReviseDeployment(clusterId, (isPaused: boolean) => ({ isPaused }))
 }
 
 /** Forces the replacement of a singleton machine that the owner knows is permanently gone. */
 export function useReplaceMachine(clusterId: string) {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: (service: string) => reviseDeployment(api, clusterId, () => ({ replaced: { service } }), {}),
-    onSuccess: (deployment) => cacheDeployment(client, clusterId, deployment),
-  })
+  return useReviseDeployment(clusterId, (service: string) => ({ replaced: { service } }))
 }
 
 /**
@@ -71,19 +98,10 @@ export function useReplaceMachine(clusterId: string) {
  *
  * @param cloud - the cloud's name in the definition
  */
-export function useLeaveCloud(clusterId: string, definition: ClusterDefinition, cloud: string) {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: (isLeaving: boolean) =>
-      reviseDeployment(
-        api,
-        clusterId,
-        ({ leaving = [] }) =>
-          isLeaving
-            ? planMigration(definition, leaving, { from: cloud, to: undefined })
-            : { leaving: leaving.filter((name) => name !== cloud) },
-        {},
-      ),
-    onSuccess: (deployment) => cacheDeployment(client, clusterId, deployment),
-  })
+export function useLeaveCloud(clusterId: string, cloud: string) {
+  return useReviseDeployment(clusterId, (isLeaving: boolean, { leaving = [] }, definition) =>
+    isLeaving
+      ? planMigration(definition, leaving, { from: cloud, to: undefined })
+      : { leaving: leaving.filter((name) => name !== cloud) },
+  )
 }

@@ -68,6 +68,9 @@ const TITLES: Readonly<Record<string, string>> = {
   'agent-silent': 'The cloud agent is not responding',
   'no-agent': 'None of this cluster’s clouds has an agent yet',
   'secrets-sealed': 'This browser cannot decrypt the cluster’s secrets',
+  unverified: 'The stored cluster is not what was signed',
+  'rolled-back': 'The stored cluster is outdated',
+  'context-changed': 'A context version has changed',
   'context-in-use': 'This context is in use',
   'too-many': 'Limit reached',
   'too-large': 'Too large',
@@ -99,7 +102,8 @@ const PAGE_HINTS: Readonly<Record<string, string>> = {
   'no-agent': 'Add a cloud, or start the agent for an existing one.',
   'cluster-deployed': 'Terminate its machines first.',
   'unknown-cloud': 'Add it under Clouds, or choose another one.',
-  'secrets-sealed': 'Open Settings in the browser that deployed the cluster, and authorize this browser there.',
+  'secrets-sealed':
+    'Open Settings in a browser that you have deployed from, or run "muster client sync" on such a computer.',
   'agent-silent': 'Check the Clouds page for when the agent was last seen.',
   'not-signed-in': 'Sign in again. Your input is kept until you leave this page.',
 }

@@ -13,7 +13,7 @@ interface LeaveCloudProps {
 
 /** Button that moves queue-driven workers out of a cloud, or shows a move in progress and lets the user cancel it. */
 export function LeaveCloud({ cluster: { id, definition }, deployment, cloud }: LeaveCloudProps) {
-  const leave = useLeaveCloud(id, definition, cloud)
+  const leave = useLeaveCloud(id, cloud)
   const isLeaving = deployment.leaving?.includes(cloud) === true
   const canLeave = hasRemainingCloud(definition.clouds, [...(deployment.leaving ?? []), cloud])
   const staying = pinnedServices({ definition, machines: deployment.machines }, cloud)

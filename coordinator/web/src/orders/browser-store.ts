@@ -9,6 +9,8 @@ import { Value } from 'typebox/value'
 export function createBrowserStore(accountId: string): ClientStore {
   const key = `muster-client ${accountId}`
   return {
+    // Web Locks exist only on https and localhost.
+    withLock: async (work) => await ('locks' in navigator ? navigator.locks.request(key, work) : work()),
     async load() {
       const text = localStorage.getItem(key)
       const value: unknown = text === null ? undefined : parseJson(text)

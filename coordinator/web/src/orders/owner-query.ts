@@ -4,7 +4,7 @@ import { type OwnerClient, openClient } from '@muster/protocol/orders/client.ts'
 import type { KeyedMachine } from '@muster/protocol/orders/guest-keys.ts'
 import type { NewcomerLink } from '@muster/protocol/orders/link.ts'
 import { type OwnedMachine, openMachine } from '@muster/protocol/orders/owned-machine.ts'
-import { queryOptions, useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
+import { type QueryClient, queryOptions, useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
 import { api } from '../api/api.ts'
 import { browserClock } from '../api/browser-clock.ts'
 import { browserRandom } from '../api/browser-random.ts'
@@ -47,6 +47,12 @@ export function ownerQuery(accountId: string | undefined) {
 export function useOwner() {
   const { data: session } = useQuery(sessionQuery)
   return useQuery(ownerQuery(session?.account.id))
+}
+
+/** Returns this browser as a client of the signed-in account, outside of a component. */
+export async function ensureOwner(queries: QueryClient): Promise<Owner> {
+  const session = await queries.ensureQueryData(sessionQuery)
+  return await queries.fetchQuery(ownerQuery(session?.account.id))
 }
 
 /**

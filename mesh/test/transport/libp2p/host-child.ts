@@ -13,7 +13,7 @@ const host = await createLibp2pHost({
   log: silentLog,
 })
 const gate = {
-  hello: () => ({ certificate: `certificate of ${host.self}`, definitionVersion: 1 }),
+  hello: () => ({ certificate: `certificate of ${host.self}`, definitionSerial: 1 }),
   admit: async () => undefined,
   isAdmitted: () => true,
   receive: async () => ({ verdict: 'ignore' }) as const,

@@ -64,7 +64,7 @@ export function gateOf(self: PeerId, members: Set<PeerId>): TestGate {
     received: [],
     verdict: 'accept',
     hello: (): Hello | undefined =>
-      members.has(self) ? { certificate: `certificate of ${self}`, definitionVersion: 1 } : undefined,
+      members.has(self) ? { certificate: `certificate of ${self}`, definitionSerial: 1 } : undefined,
     async admit(peer, hello) {
       const isRight = hello.certificate === `certificate of ${peer}`
       if (!isRight || !members.has(peer)) throw new MeshError('bad-certificate', 'Not a member')

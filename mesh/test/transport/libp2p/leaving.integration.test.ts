@@ -15,7 +15,7 @@ test('a former member is disconnected and cannot reconnect', async () => {
   left.gate.members.delete(right.self)
   // Both nodes share one member set, so give the disconnected node its own view from here on.
   right.gate.isAdmitted = () => true
-  right.gate.hello = () => ({ certificate: `certificate of ${right.self}`, definitionVersion: 1 })
+  right.gate.hello = () => ({ certificate: `certificate of ${right.self}`, definitionSerial: 1 })
   right.gate.admit = async () => undefined
   left.link.recheck()
   expect(await right.reported('disconnected', left.self)).toMatchObject({ isGraceful: true })

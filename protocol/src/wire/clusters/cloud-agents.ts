@@ -11,15 +11,9 @@ import { SignedAmendment } from './cluster-orders.ts'
 import { ClusterId, ClusterLabel, PeerId } from './clusters.ts'
 import { PendingConsoleRequest } from './consoles.ts'
 import { ClusterDayCosts } from './costs.ts'
-import {
-  DeploymentRequest,
-  Failover,
-  MAX_FAILOVERS,
-  MAX_REPORTED_MACHINES,
-  MachineReport,
-  NeededMachines,
-} from './deployments.ts'
+import { Failover, MAX_FAILOVERS, MAX_REPORTED_MACHINES, MachineReport, NeededMachines } from './deployments.ts'
 import { CloudPhase } from './scaling.ts'
+import { DeploymentRequest, Digest } from './signed-clusters.ts'
 import { CloudCondition, MAX_CONDITIONS } from './status.ts'
 import { ClusterUse } from './usage.ts'
 
@@ -45,7 +39,7 @@ export const MAX_GUEST_CLUSTERS = { each: 50, total: 150 } as const
 /** Maximum number of users in a report: those with access, and former guests who still have machines. */
 export const MAX_REPORTED_USERS = MAX_CLOUD_USERS + MAX_AGENT_CLUSTERS
 
-/** Maximum number of amendments per exchange. The rest follow once these have become deployments. */
+/** Maximum number of amendments per exchange. The rest follow in the next one. */
 export const MAX_AMENDMENTS = 20
 
 /** Maximum number of context notices per exchange response. */
@@ -154,7 +148,7 @@ export const EnrolledAgent = Type.Object({
   /** The account that owns the cloud. */
   owner: AccountId,
   token: Type.String(),
-  /** The key that signs definitions and deployments. */
+  /** The coordinator's key in the meshes. */
   coordinator: PeerId,
 })
 export type EnrolledAgent = Static<typeof EnrolledAgent>
@@ -164,6 +158,8 @@ export const ClusterReport = Type.Object({
   cluster: ClusterId,
   /** The deployment revision that the agent is reconciling. */
   revision: Type.Integer({ minimum: 1 }),
+  /** True if the agent is deleting all of the cluster's machines in its cloud, and will launch no more. */
+  isEnding: Type.Optional(Type.Boolean()),
   machines: Type.Array(MachineReport, { maxItems: MAX_REPORTED_MACHINES }),
   /** Desired counts of the autoscaled services. */
   needed: Type.Optional(Type.Array(NeededMachines, { maxItems: 64 })),
@@ -198,6 +194,27 @@ export const SeenKeyring = Type.Object({
 })
 export type SeenKeyring = Static<typeof SeenKeyring>
 
+/** What an agent has of one cluster, so that each side can send what the other lacks. */
+export const ReceivedDeployment = Type.Object({
+  cluster: ClusterId,
+  revision: Type.Integer({ minimum: 1 }),
+  /** Hash of the signed deployment. A revision number can be used twice after a restore from backup. */
+  digest: Digest,
+  /** Number of the amendment in effect; 0 if there is none. */
+  amendment: Type.Integer({ minimum: 0 }),
+  /** The first 12 characters of the signature of each failover that the revision does not include. */
+  failovers: Type.Array(Type.String({ maxLength: 12 }), { maxItems: MAX_FAILOVERS }),
+})
+export type ReceivedDeployment = Static<typeof ReceivedDeployment>
+
+/** Identifies a failover in `ReceivedDeployment`. */
+export function failoverKeyOf({ signature }: Failover): string {
+  return signature.slice(0, 12)
+}
+
+const Amendments = Type.Array(SignedAmendment, { maxItems: MAX_AMENDMENTS })
+const Failovers = Type.Array(Type.Object({ cluster: ClusterId, failover: Failover }), { maxItems: MAX_FAILOVERS })
+
 /**
  * `POST /clouds/self/exchange` with the agent's token. A long poll like `MachineExchange`: it carries the agent's
  * updates and returns when there is work or after `waitMs`. A new request ends the previous one.
@@ -210,21 +227,14 @@ export const AgentExchange = Type.Object({
   clusters: Type.Array(ClusterReport, { maxItems: MAX_AGENT_CLUSTERS }),
   /** In order. Resent until an exchange that contains them gets a response. */
   events: Type.Array(AgentEvent, { maxItems: 100 }),
-  /** The deployment revisions that the agent has. */
-  received: Type.Array(Type.Object({ cluster: ClusterId, revision: Type.Integer({ minimum: 1 }) }), {
-    maxItems: MAX_AGENT_CLUSTERS,
-  }),
+  received: Type.Array(ReceivedDeployment, { maxItems: MAX_AGENT_CLUSTERS }),
+  /** The deployment that the last response named in `missing`. */
+  upload: Type.Optional(DeploymentRequest),
   /** Daily costs that have increased since they were last reported. */
   costs: Type.Optional(Type.Array(ClusterDayCosts, { maxItems: MAX_REPORTED_DAYS })),
-  /**
-   * Amendments in effect, which the coordinator turns into deployments or discards. Resent until an exchange that
-   * contains them gets a response.
-   */
-  amendments: Type.Optional(Type.Array(SignedAmendment, { maxItems: MAX_AMENDMENTS })),
-  /** Failovers for the coordinator to turn into deployments. Resent like `amendments`. */
-  failovers: Type.Optional(
-    Type.Array(Type.Object({ cluster: ClusterId, failover: Failover }), { maxItems: MAX_FAILOVERS }),
-  ),
+  /** Amendments and failovers in effect. Resent until an exchange that contains them gets a response. */
+  amendments: Type.Optional(Amendments),
+  failovers: Type.Optional(Failovers),
   /**
    * Highest `CloudAccess` version seen, whether or not it was trusted. Absent on agents that accept no signed lists.
    */
@@ -255,6 +265,11 @@ export const AgentExchangeResponse = Type.Object({
   isEnabled: Type.Boolean(),
   /** Deployments newer than those the agent has. */
   deployments: Type.Array(DeploymentRequest, { maxItems: MAX_AGENT_CLUSTERS }),
+  /** Amendments and failovers that the agent lacks, for the revisions that it has. The agent verifies them. */
+  amendments: Type.Optional(Amendments),
+  failovers: Type.Optional(Failovers),
+  /** A cluster whose deployment the coordinator lacks, usually after a restore from backup. The agent uploads it. */
+  missing: Type.Optional(ClusterId),
   /** Clusters that the agent has reported as fully deleted and can now forget. */
   ended: Type.Array(ClusterId, { maxItems: MAX_AGENT_CLUSTERS }),
   /** A signed `CloudAccess` newer than the version that the agent has seen. */

@@ -5,12 +5,19 @@ import { DeploymentWithStatus } from './cluster-status.ts'
 import { ClusterDefinition, ClusterId, ClusterLabel, PeerId } from './clusters.ts'
 import { ConsoleRequest, SealedConsole } from './consoles.ts'
 import { CloudDayCosts, Day } from './costs.ts'
-import { ClusterLogEntry, DestinationCloud, DrainedMachines, LeavingClouds, ReplacedMachine } from './deployments.ts'
+import {
+  ClusterLogEntry,
+  DestinationCloud,
+  DrainedMachines,
+  LeavingClouds,
+  MachineRequests,
+  ReplacedMachine,
+} from './deployments.ts'
 
 /*
  * When the coordinator is down, a cluster's owner can contact its cloud agents directly over `/muster/order/1`. A
- * change is an *amendment* to the last deployment that the coordinator signed. The agents apply it until a newer
- * deployment arrives, and the coordinator turns it into the next revision once it is back.
+ * change is an *amendment* to the last deployment. The agents apply it until a newer revision arrives. They also
+ * pass it to the coordinator once it is back, so that the owner's next revision starts from it.
  */
 
 const Counter = Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER })
@@ -49,9 +56,10 @@ export const Amendment = Type.Object({
       replacedBefore: Type.Optional(Replacements),
       leaving: Type.Optional(LeavingClouds),
       destination: Type.Optional(DestinationCloud),
+      ...MachineRequests.properties,
     }),
     /** Deletes all machines of the cluster. */
-    Type.Object({ type: Type.Literal('end') }),
+    Type.Object({ type: Type.Literal('end'), deleteData: MachineRequests.properties.deleteData }),
   ]),
 })
 export type Amendment = Static<typeof Amendment>

@@ -179,7 +179,11 @@ export const ClusterService = Type.Object({
 })
 export type ClusterService = Static<typeof ClusterService>
 
-/** A cloud of a cluster. If it lists no agent, the coordinator admits its machines. */
+/** A cloud agent's key, and the multiaddrs at which it accepts connections. */
+export const ClusterAgent = Type.Object({ peer: PeerId, addresses: Type.Array(Multiaddr, { maxItems: 8 }) })
+export type ClusterAgent = Static<typeof ClusterAgent>
+
+/** A cloud of a cluster. If it lists no agent, its machines are joined by hand. */
 export const ClusterCloud = Type.Object({
   name: ClusterLabel,
   /**
@@ -192,9 +196,7 @@ export const ClusterCloud = Type.Object({
       description: 'OWNER/NAME of a cloud that is shared with you',
     }),
   ),
-  agents: Type.Optional(
-    Type.Array(Type.Object({ peer: PeerId, addresses: Type.Array(Multiaddr, { maxItems: 8 }) }), { maxItems: 8 }),
-  ),
+  agents: Type.Optional(Type.Array(ClusterAgent, { maxItems: 8 })),
   /** Relative share of the workers. */
   weight: Type.Optional(Type.Integer({ minimum: 0, maximum: 1000 })),
   /** Minimum number of queue workers in this cloud, from the service with the smallest machines. */
@@ -258,7 +260,7 @@ export const Cluster = Type.Object({
   /** Version of the definition, starting at 1. */
   version: Type.Integer({ minimum: 1 }),
   definition: ClusterDefinition,
-  /** The key that signs the definition and that members trust. */
+  /** The coordinator's key in the cluster's mesh. */
   coordinator: PeerId,
   createdAt: Timestamp,
   updatedAt: Timestamp,
@@ -303,13 +305,14 @@ export type ClusterSlot = Static<typeof ClusterSlot>
  * An authorization to join once, until `expiresAt`. This is the only time its token is shown; repeating the request
  * issues a new one.
  */
-export const AuthorizedMachine = Type.Object({
+export const JoinToken = Type.Object({
   ...ClusterSlot.properties,
   expiresAt: Timestamp,
-  issuer: PeerId,
-  /** The issuer's multiaddrs, as they appear in `section`. */
-  addresses: Type.Array(Type.String()),
-  /** The `[muster]` section with the token, ready to be put into user-data or a context. */
-  section: Type.String(),
+  /** The coordinator's multiaddrs. */
+  addresses: Type.Array(Type.String({ pattern: '^/[A-Za-z0-9/.:_-]{1,255}$' }), { minItems: 1, maxItems: 8 }),
+  /** It admits no machine until the owner's client has added an admission for the slot to the signed definition. */
+  token: Type.String({ pattern: '^[A-Za-z0-9_-]{43}$' }),
+  /** Keys of the admissions whose token has expired unused, or whose machine was revoked or replaced. */
+  unusedAdmissions: Type.Array(Type.String({ maxLength: 43 })),
 })
-export type AuthorizedMachine = Static<typeof AuthorizedMachine>
+export type JoinToken = Static<typeof JoinToken>

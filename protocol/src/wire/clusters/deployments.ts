@@ -1,14 +1,13 @@
 import { type Static, Type } from 'typebox'
 import { idSchema, MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH, Timestamp } from '../common.ts'
-import { SealedText } from '../machines/orders.ts'
 import { ClusterId, ClusterLabel, ClusterSlot, PeerId } from './clusters.ts'
 import { CloudPhase, Reasons } from './scaling.ts'
 import { CloudCondition, Condition, MAX_CONDITIONS } from './status.ts'
 
 /*
  * A deployment is a cluster's desired state: how many machines of each service run in each cloud. Every change creates
- * a new revision. The coordinator signs it and sends it to the cloud agents, which reconcile it on their own from then
- * on.
+ * a new revision, which one of the owner's clients signs: see `signed-clusters.ts`. The coordinator relays it to the cloud
+ * agents, which reconcile it on their own from then on.
  */
 
 const Count = Type.Integer({ minimum: 0, maximum: 100_000 })
@@ -43,23 +42,6 @@ export type DeployedMachines = Static<typeof DeployedMachines>
 export const DrainedMachines = Type.Array(ClusterSlot, { maxItems: 4096 })
 export type DrainedMachines = Static<typeof DrainedMachines>
 
-/**
- * `PUT /clusters/{id}/deployment`: replaces the desired state. A changed definition must be saved first.
- *
- * `after` is the revision that the change is based on, or 0 for the first (409 `deployment-changed`).
- */
-export const NewDeployment = Type.Object({
-  after: Type.Integer({ minimum: 0 }),
-  /** Definition version to deploy. Default: the newest one that the owner has saved or deployed, never an editor's. */
-  definitionVersion: Type.Optional(Type.Integer({ minimum: 1, maximum: 2_147_483_647 })),
-  machines: Type.Array(DeployedMachines, { maxItems: 4096 }),
-  /** If absent, unchanged. */
-  drained: Type.Optional(DrainedMachines),
-  /** A `ContextBundle` sealed to the agents. If absent, the previous one is kept. */
-  bundle: Type.Optional(SealedText),
-})
-export type NewDeployment = Static<typeof NewDeployment>
-
 /** A singleton's machine that the owner declares permanently lost. */
 export const ReplacedMachine = Type.Object({
   service: ClusterLabel,
@@ -81,18 +63,39 @@ export type LeavingClouds = Static<typeof LeavingClouds>
  */
 export const DestinationCloud = ClusterLabel
 
-/** `PATCH /clusters/{id}/deployment`: changes the given fields and leaves the rest as deployed. */
-export const DeploymentChange = Type.Object({
-  after: Type.Integer({ minimum: 1 }),
-  /** Replaces the list of drained machines. */
-  drained: Type.Optional(DrainedMachines),
-  /** If true, no machines are launched. Running ones stay, and are still removed when idle. */
-  isPaused: Type.Optional(Type.Boolean()),
-  replaced: Type.Optional(ReplacedMachine),
-  leaving: Type.Optional(LeavingClouds),
-  destination: Type.Optional(DestinationCloud),
+/** A list of machines. Each entry names one generation, so it never applies to a replacement. */
+export const MachineSlots = Type.Array(ClusterSlot, { maxItems: 4096 })
+export type MachineSlots = Static<typeof MachineSlots>
+
+/** Machines to restart, once for each distinct `at`. */
+export const MachineRestarts = Type.Array(Type.Object({ ...ClusterSlot.properties, at: Timestamp }), { maxItems: 4096 })
+export type MachineRestarts = Static<typeof MachineRestarts>
+
+/** What the owner has requested for individual machines. An absent list is empty. */
+export const MachineRequests = Type.Object({
+  /** Machines that are stopped until the owner starts them again. */
+  stopped: Type.Optional(MachineSlots),
+  restarts: Type.Optional(MachineRestarts),
+  /** Stateful machines whose disks may be destroyed. */
+  deleteData: Type.Optional(MachineSlots),
 })
-export type DeploymentChange = Static<typeof DeploymentChange>
+export type MachineRequests = Static<typeof MachineRequests>
+
+/** What the owner has signed for one revision, besides the definition and the contexts. */
+export const DesiredState = Type.Object({
+  /** Whether the cluster is being deleted, with all its machines. */
+  isEnding: Type.Boolean(),
+  machines: Type.Array(DeployedMachines, { maxItems: 4096 }),
+  drained: DrainedMachines,
+  /** If true, no machines are launched. Running ones stay, and are still removed when idle. */
+  isPaused: Type.Boolean(),
+  leaving: LeavingClouds,
+  destination: Type.Optional(DestinationCloud),
+  ...MachineRequests.properties,
+  /** Whether `endsAt` may destroy the disks of stateful machines. */
+  deleteDataAtEnd: Type.Optional(Type.Boolean()),
+})
+export type DesiredState = Static<typeof DesiredState>
 
 /**
  * An agent's signed statement that a singleton has moved to another cloud and that its own machine is
@@ -106,7 +109,7 @@ export const Failover = Type.Object({
   cloud: ClusterLabel,
   /** Higher than the last machine's generation, and lower than that of all later ones. */
   generation: ClusterSlot.properties.generation,
-  /** See `mesh/src/trust/failover.ts`. */
+  /** See `protocol/src/orders/signed-failover.ts`. */
   signature: Type.String({ pattern: '^[A-Za-z0-9_-]{86}$', description: '64 bytes as base64url' }),
 })
 export type Failover = Static<typeof Failover>
@@ -116,26 +119,11 @@ export type Failover = Static<typeof Failover>
  */
 export const MAX_FAILOVERS = 64
 
-/** Maximum length of a signed deployment. */
-export const MAX_DEPLOYMENT_CHARS = 1_500_000
-
-/** A deployment as the coordinator sends it to an agent. */
-export const DeploymentRequest = Type.Object({
-  cluster: ClusterId,
-  revision: Revision,
-  /** The deployment as a compact JWS signed by the coordinator; see `mesh/src/trust/deployment.ts`. */
-  order: Type.String({ maxLength: MAX_DEPLOYMENT_CHARS }),
-  /** Compact JWS of the definition. */
-  definition: Type.String({ maxLength: 300_000 }),
-  /** The full definition as JSON. The signed definition contains its hash. */
-  document: Type.String({ maxLength: 1_000_000 }),
-  bundle: Type.Optional(SealedText),
-})
-export type DeploymentRequest = Static<typeof DeploymentRequest>
-
 /** A cluster's contexts and secrets. Only its agents and its owner's clients can decrypt them. */
 export const ContextBundle = Type.Object({
   cluster: ClusterId,
+  /** Fingerprint of the owner's keyring. Agents refuse the bundle in a deployment that anyone else has signed. */
+  owner: Type.String({ pattern: '^[A-Za-z0-9_-]{43}$', description: '32 bytes as base64url' }),
   /** The plain text of each `context` that the definition's services refer to. */
   contexts: Type.Array(
     Type.Object({
@@ -285,8 +273,9 @@ export const DeployedCloud = Type.Object({
 export type DeployedCloud = Static<typeof DeployedCloud>
 
 /**
- * `GET /clusters/{id}/deployment`; 404 `not-deployed` before the first. After `DELETE`, the state is `ending` until
- * every agent confirms that nothing is left. Then the cluster itself can be deleted.
+ * `GET /clusters/{id}/deployment`; 404 `not-deployed` before the first. It includes failovers and changes made with
+ * `--via`, and is for display: changes start from `SignedCluster`. Once the owner ends the deployment, the state is
+ * `ending` until every agent confirms that nothing is left. Then the cluster itself can be deleted.
  */
 export const Deployment = Type.Object({
   revision: Revision,
@@ -300,11 +289,8 @@ export const Deployment = Type.Object({
   isPaused: Type.Optional(Type.Boolean()),
   leaving: Type.Optional(LeavingClouds),
   destination: Type.Optional(DestinationCloud),
+  ...MachineRequests.properties,
   clouds: Type.Array(DeployedCloud),
-  /**
-   * The most recently sealed bundle. The owner's clients decrypt it to change a context without generating new secrets.
-   */
-  bundle: Type.Optional(SealedText),
 })
 export type Deployment = Static<typeof Deployment>
 

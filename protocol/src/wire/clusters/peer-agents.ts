@@ -3,7 +3,8 @@ import { SignedAmendment } from './cluster-orders.ts'
 import { ClusterLabel } from './clusters.ts'
 import { ConsoleRequest, SealedConsole } from './consoles.ts'
 import { Day, DayCosts } from './costs.ts'
-import { ClusterLogEntry, DeployedCloud, DeploymentRequest, Failover } from './deployments.ts'
+import { ClusterLogEntry, DeployedCloud, Failover } from './deployments.ts'
+import { DeploymentRequest } from './signed-clusters.ts'
 
 /*
  * Messages between the cloud agents of one cluster, over its mesh. They let the owner use any one agent: each reports

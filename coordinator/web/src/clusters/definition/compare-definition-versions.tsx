@@ -1,10 +1,11 @@
-import { Badge, Group, NativeSelect, Stack, Text, Title } from '@mantine/core'
-import { compareDefinitions, type DefinitionDifference } from '@muster/clusters/definition/compare-definitions.ts'
+import { Group, NativeSelect, Stack, Text, Title } from '@mantine/core'
+import { compareDefinitions } from '@muster/clusters/definition/compare-definitions.ts'
 import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
 import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useMemo, useState } from 'react'
 import { clusterVersionQuery, clusterVersionsQuery } from '../../api/queries.ts'
+import { DifferenceList } from '../../shell/difference-list.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
 
 interface CompareDefinitionVersionsProps {
@@ -69,14 +70,6 @@ function TwoVersions({ cluster: { id, owner }, before, after }: TwoVersionsProps
   )
 }
 
-const CHANGE_STYLES: Readonly<
-  Record<DefinitionDifference['change'], { readonly label: string; readonly color: string }>
-> = {
-  added: { label: 'added', color: 'green' },
-  changed: { label: 'changed', color: 'blue' },
-  removed: { label: 'removed', color: 'red' },
-}
-
 interface DefinitionDifferencesProps {
   readonly before: ClusterDefinition
   readonly after: ClusterDefinition
@@ -86,25 +79,5 @@ interface DefinitionDifferencesProps {
 function DefinitionDifferences({ before, after }: DefinitionDifferencesProps) {
   const differences = useMemo(() => compareDefinitions(before, after), [before, after])
   if (differences.length === 0) return <Text size="sm">Both versions define the same cluster.</Text>
-  return (
-    <Stack gap="sm" component="ul" m={0} p={0} style={{ listStyle: 'none' }} aria-label="Differences">
-      {differences.map(({ change, subject, details }) => (
-        <li key={subject}>
-          <Group gap="xs">
-            <Badge size="sm" variant="light" tt="none" color={CHANGE_STYLES[change].color}>
-              {CHANGE_STYLES[change].label}
-            </Badge>
-            <Text size="sm" fw={600}>
-              {subject}
-            </Text>
-          </Group>
-          {details.map((detail) => (
-            <Text key={detail} size="sm" className="breakable" ml="md">
-              {detail}
-            </Text>
-          ))}
-        </li>
-      ))}
-    </Stack>
-  )
+  return <DifferenceList differences={differences} />
 }

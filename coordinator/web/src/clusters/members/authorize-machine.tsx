@@ -1,13 +1,15 @@
 import { Button, Group, NativeSelect, NumberInput, SimpleGrid, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
+import type { UnsignedVersion } from '@muster/clusters/deploy/hand-joined.ts'
 import type { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import type { Cluster, ClusterDefinition, NewClusterMachine } from '@muster/protocol/wire/clusters/clusters.ts'
 import { IconPlus } from '@tabler/icons-react'
 import { type FormEvent, useState } from 'react'
-import { useAuthorizeMachine } from '../../api/cluster-mutations.ts'
+import { useAuthorizeMachine, useUnsignedVersion } from '../../api/cluster-mutations.ts'
 import { Dialog } from '../../shell/dialog.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
 import { JoinSection } from './join-section.tsx'
+import { UnsignedChanges } from './unsigned-version.tsx'
 
 interface AuthorizeMachineProps {
   readonly cluster: Cluster
@@ -17,7 +19,8 @@ interface AuthorizeMachineProps {
 /** Button and dialog that authorize one machine to join. The token is discarded when the dialog closes. */
 export function AuthorizeMachine({ cluster, mesh }: AuthorizeMachineProps) {
   const [isOpen, dialog] = useDisclosure(false)
-  const authorize = useAuthorizeMachine(cluster.id)
+  const unsigned = useUnsignedVersion(cluster)
+  const authorize = useAuthorizeMachine(cluster, unsigned.data)
   const close = () => {
     dialog.close()
     authorize.reset()
@@ -31,8 +34,9 @@ export function AuthorizeMachine({ cluster, mesh }: AuthorizeMachineProps) {
         {authorize.data === undefined ? (
           <AuthorizeForm
             definition={cluster.definition}
-            isPending={authorize.isPending}
-            error={authorize.error}
+            unsigned={unsigned.data}
+            isPending={authorize.isPending || unsigned.isLoading}
+            error={authorize.error ?? unsigned.error}
             onSubmit={(input) => authorize.mutate(input)}
             onCancel={close}
           />
@@ -46,6 +50,8 @@ export function AuthorizeMachine({ cluster, mesh }: AuthorizeMachineProps) {
 
 interface AuthorizeFormProps {
   readonly definition: ClusterDefinition
+  /** Signed along with the new machine. */
+  readonly unsigned: UnsignedVersion | null | undefined
   readonly isPending: boolean
   readonly error: Error | null
   readonly onSubmit: (input: NewClusterMachine) => void
@@ -53,7 +59,7 @@ interface AuthorizeFormProps {
 }
 
 /** Form for choosing the new machine's service, cloud and slot. */
-function AuthorizeForm({ definition, isPending, error, onSubmit, onCancel }: AuthorizeFormProps) {
+function AuthorizeForm({ definition, unsigned, isPending, error, onSubmit, onCancel }: AuthorizeFormProps) {
   const services = definition.services.map(({ name }) => name)
   const clouds = definition.clouds.map(({ name }) => name)
   const [service, setService] = useState(services[0] ?? '')
@@ -70,6 +76,7 @@ function AuthorizeForm({ definition, isPending, error, onSubmit, onCancel }: Aut
           The machine gets a single-use token. Treat it like a password: the first machine to use it takes this slot in
           the cluster.
         </Text>
+        {unsigned && <UnsignedChanges unsigned={unsigned} />}
         {error !== null && <ProblemAlert error={error} />}
         <SimpleGrid cols={{ base: 1, sm: 2 }}>
           <NativeSelect

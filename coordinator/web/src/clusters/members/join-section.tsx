@@ -1,7 +1,7 @@
 import { Button, Code, Group, List, Text } from '@mantine/core'
 import { machineName } from '@muster/clusters/definition/slots.ts'
+import type { AuthorizedMachine } from '@muster/clusters/deploy/hand-joined.ts'
 import type { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
-import type { AuthorizedMachine } from '@muster/protocol/wire/clusters/clusters.ts'
 import { IconCheck, IconDownload, IconHourglass, IconHourglassOff } from '@tabler/icons-react'
 import { useMemo } from 'react'
 import { ShownOnce } from '../../shell/shown-once.tsx'
@@ -41,7 +41,7 @@ export function JoinSection({ machine, mesh, onClose }: JoinSectionProps) {
     >
       <Text size="sm">Pass it to the machine in one of these ways:</Text>
       <List size="sm" spacing={4}>
-        <List.Item>Add the section unchanged to the machine’s user-data or context.</List.Item>
+        <List.Item>Add the section unchanged to the machine’s user-data or to a sealed context.</List.Item>
         <List.Item>
           Save it as <Code>/etc/muster/join.conf</Code>, readable only by root (<Code>chmod 0600</Code>). The agent
           picks it up within seconds.

@@ -1,4 +1,5 @@
 import { Alert, Button, Checkbox, Group, Paper, Stack, Text } from '@mantine/core'
+import { definitionChanges } from '@muster/clusters/deploy/definition-changes.ts'
 import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
@@ -14,6 +15,7 @@ import { ActionBar } from '../../shell/action-bar.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
 import { describeAction } from './format-step.ts'
+import { AgentChanges, DefinitionChanges } from './plan-changes.tsx'
 import { PlanView } from './plan-view.tsx'
 import { StepList } from './step-list.tsx'
 import { isAsPlanned, useContents, useDraft } from './use-deployment-plan.ts'
@@ -70,12 +72,14 @@ interface PlanReviewProps {
 
 function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
   const [hasNewSecrets, setNewSecrets] = useState(false)
-  const { query: contents, sealed, owner } = useContents(draft, hasNewSecrets)
+  const [acceptedAgents, setAcceptedAgents] = useState<readonly string[]>([])
+  const { query: contents, sealed } = useContents(draft, hasNewSecrets)
   const isRunning = draft.deployment?.state === 'running'
   const isSame = isAsPlanned(draft) && !hasNewSecrets
-  const canStart = draft.plan.missing.length === 0 && contents.data !== undefined && owner !== undefined && !isSame
+  const isAccepted = draft.agentChanges.every(({ cloud }) => acceptedAgents.includes(cloud))
+  const canStart = draft.plan.missing.length === 0 && contents.data !== undefined && isAccepted && !isSame
   const begin = () => {
-    if (canStart) start.mutate({ draft, owner, ...contents.data }, { onSuccess: onClose })
+    if (canStart) start.mutate({ draft, acceptedAgents, ...contents.data }, { onSuccess: onClose })
   }
   return (
     <>
@@ -88,7 +92,9 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
           )}
         </Paper>
       )}
+      <DefinitionChanges changes={definitionChanges(draft)} />
       <PlanView plan={draft.plan} />
+      <AgentChanges changes={draft.agentChanges} accepted={acceptedAgents} onChange={setAcceptedAgents} />
       {sealed !== undefined && (
         <UnsealForm
           key={sealed.digest}

@@ -1,21 +1,20 @@
-import { type BundleContents, openBundle, packBundle } from '@muster/clusters/deploy/context-bundle.ts'
+import type { BundleContents } from '@muster/clusters/deploy/context-bundle.ts'
 import {
   canReuseBundle,
   type DeploymentDraft,
   draftDeployment,
-  findDeployment,
+  packDraft,
 } from '@muster/clusters/deploy/deploy-cluster.ts'
-import { deployedDefinition } from '@muster/clusters/deploy/deployed-definition.ts'
+import { isLatestRevision, readCluster, runningDefinition } from '@muster/clusters/deploy/read-cluster.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ContextVersion } from '@muster/protocol/wire/contexts/contexts.ts'
-import { useQuery } from '@tanstack/react-query'
+import { useQuery, useQueryClient } from '@tanstack/react-query'
 import { useState } from 'react'
 import { Value } from 'typebox/value'
-import { api } from '../../api/api.ts'
 import { browserRandom } from '../../api/browser-random.ts'
-import { useOwner } from '../../orders/owner-query.ts'
+import { ensureOwner, useOwner } from '../../orders/owner-query.ts'
 import { textOnceOpened } from '../../sealing/opened-texts.ts'
 
 /** Overrides for a deployment plan. */
@@ -27,14 +26,16 @@ export interface PlanInput {
 
 /** Plans a deployment, and replans whenever a cloud changes. */
 export function useDraft(cluster: Cluster, { on, counts }: PlanInput) {
-  const { id, name, definition } = cluster
+  const { name, definition } = cluster
+  const queries = useQueryClient()
   return useQuery({
     queryKey: ['clouds', 'draft', name, definition, on, counts],
     queryFn: async ({ signal }) => {
       // Scaling starts from the deployed version, not from one that was only saved.
-      const deployment = counts.length === 0 ? undefined : await findDeployment(api, id, { signal })
-      const base = (await deployedDefinition(api, cluster, deployment, { signal })) ?? definition
-      return await draftDeployment(api, { name, definition: base, on, counts }, { signal, now: Date.now() })
+      const { client } = await ensureOwner(queries)
+      const current = counts.length === 0 ? undefined : await readCluster(client, cluster, { signal })
+      const base = runningDefinition(current) ?? definition
+      return await draftDeployment(client, { name, definition: base, on, counts }, { signal, now: Date.now() })
     },
     staleTime: Number.POSITIVE_INFINITY,
     gcTime: 0,
@@ -43,9 +44,14 @@ export function useDraft(cluster: Cluster, { on, counts }: PlanInput) {
 }
 
 /** Whether the running cluster already matches the draft. */
-export function isAsPlanned({ existingCluster, definition, deployment, steps }: DeploymentDraft): boolean {
-  const isDeployed = deployment?.state === 'running' && deployment.definitionVersion === existingCluster?.version
-  return isDeployed && isNoOp(steps) && Value.Equal(existingCluster?.definition, definition)
+export function isAsPlanned({ current, running, definition, steps, agentChanges }: DeploymentDraft): boolean {
+  return (
+    current !== undefined &&
+    isLatestRevision(current) &&
+    isNoOp(steps) &&
+    agentChanges.length === 0 &&
+    Value.Equal(running, definition)
+  )
 }
 
 /** Data sent to the agents along with the plan. */
@@ -57,7 +63,7 @@ export interface PackedContents {
 /**
  * Collects a cluster's contexts in the background while the user reviews the plan.
  *
- * @param hasNewSecrets - generate new secrets because this browser cannot decrypt the current ones
+ * @param hasNewSecrets - whether to replace the cluster secrets
  * @returns the query, and the sealed version that is waiting for a passphrase, if any
  */
 export function useContents(draft: DeploymentDraft | undefined, hasNewSecrets: boolean) {
@@ -68,15 +74,12 @@ export function useContents(draft: DeploymentDraft | undefined, hasNewSecrets: b
     queryFn: async ({ signal }): Promise<PackedContents> => {
       if (draft === undefined || owner === undefined)
         throw new Error('contexts requested before the plan and the browser keys were loaded')
-      const { definition, deployment } = draft
-      const last = hasNewSecrets ? undefined : deployment?.bundle
-      if (last !== undefined && canReuseBundle(draft)) return { contents: undefined }
-      const previous = last === undefined ? undefined : await openBundle(owner.client.party.identity, last)
+      if (!hasNewSecrets && canReuseBundle(draft)) return { contents: undefined }
       const open = (version: ContextVersion) => {
         setSealed(version)
         return textOnceOpened(version.digest, signal)
       }
-      return { contents: await packBundle(api, { definition, previous, open, random: browserRandom, signal }) }
+      return { contents: await packDraft(owner.client, draft, { hasNewSecrets, open, random: browserRandom, signal }) }
     },
     enabled: draft !== undefined && owner !== undefined,
     staleTime: Number.POSITIVE_INFINITY,
@@ -84,5 +87,5 @@ export function useContents(draft: DeploymentDraft | undefined, hasNewSecrets: b
     gcTime: 0,
     retry: false,
   })
-  return { query, sealed: query.isFetching ? sealed : undefined, owner }
+  return { query, sealed: query.isFetching ? sealed : undefined }
 }

@@ -11,6 +11,7 @@ import { ClusterOrigin } from '../../clusters/cluster-origin.tsx'
 import { ClusterTabs } from '../../clusters/cluster-tabs.tsx'
 import { CopyCluster } from '../../clusters/copy-cluster.tsx'
 import { AuthorizeMachine } from '../../clusters/members/authorize-machine.tsx'
+import { UnsignedVersionNotice } from '../../clusters/members/unsigned-version.tsx'
 import { SharedCluster } from '../../clusters/shared-cluster.tsx'
 import { DeprecationNote } from '../../market/deprecation-note.tsx'
 import { Page } from '../../shell/page.tsx'
@@ -39,6 +40,7 @@ export function ClusterPage() {
               <ClusterOrigin clusterId={id} />
               <DeprecationNote deprecation={value.deprecation} />
               <ClusterNotices cluster={value} />
+              <UnsignedVersionNotice cluster={value} />
               <ClusterTabs cluster={value} etag={etag} mesh={mesh} />
             </Stack>
           ) : (

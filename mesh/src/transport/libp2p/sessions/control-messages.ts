@@ -20,7 +20,7 @@ export type ControlMessage =
   | {
       readonly type: 'greet'
       readonly cluster: string
-      readonly definitionVersion: number
+      readonly definitionSerial: number
       readonly certificate?: string
     }
   | { readonly type: 'welcome' | 'refused' | 'unknown' | 'leave'; readonly cluster: string }
@@ -41,7 +41,7 @@ const clusterId = text(MAX_CLUSTER_BYTES)
 const start = struct({ process: field(0, bytes(PROCESS_BYTES)) })
 const greeting = struct({
   cluster: field(0, clusterId),
-  definitionVersion: field(1, uint()),
+  definitionSerial: field(1, uint()),
   certificate: optional(2, text(MAX_CERTIFICATE_BYTES)),
 })
 const aboutCluster = struct({ cluster: field(0, clusterId) })

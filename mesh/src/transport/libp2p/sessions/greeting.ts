@@ -31,5 +31,5 @@ export function withHello(greeting: GreetingState, hello: Hello): GreetingState 
 
 /** Whether two hellos are the same. */
 export function isSameHello(left: Hello | undefined, right: Hello | undefined): boolean {
-  return left?.certificate === right?.certificate && left?.definitionVersion === right?.definitionVersion
+  return left?.certificate === right?.certificate && left?.definitionSerial === right?.definitionSerial
 }

@@ -10,8 +10,8 @@ import {
 
 const MESSAGES: readonly ControlMessage[] = [
   { type: 'start', process: Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8) },
-  { type: 'greet', cluster: 'clu_1', definitionVersion: 7, certificate: 'a.b.c' },
-  { type: 'greet', cluster: 'clu_1', definitionVersion: 7 },
+  { type: 'greet', cluster: 'clu_1', definitionSerial: 7, certificate: 'a.b.c' },
+  { type: 'greet', cluster: 'clu_1', definitionSerial: 7 },
   { type: 'welcome', cluster: 'clu_1' },
   { type: 'refused', cluster: 'clu_1' },
   { type: 'unknown', cluster: 'clu_1' },

@@ -2,7 +2,7 @@ import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { amendMachines, recomputeMachineCounts } from '../../src/operations/amend-machines.ts'
+import { amendMachines, recomputeMachineCounts } from '../../src/revisions/amend-machines.ts'
 
 const definition: ClusterDefinition = {
   services: [

@@ -1,0 +1,45 @@
+import { mkdir, rmdir, stat } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { systemCode } from '@muster/runtime/files/system-error.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+
+/** A lock is held for one read and one write, so one that stays unchanged for this long was left by a killed command. */
+const STALE_MS = 10_000
+const RETRY_MS = 10
+
+/**
+ * Runs `work` while no other command changes the file. The lock is a directory beside it, which also works on a network
+ * file system.
+ */
+export async function withFileLock<T>(path: string, work: () => Promise<T>): Promise<T> {
+  const lock = `${path}.lock`
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 })
+  let holder = { createdAt: Number.NaN, seenAt: 0 }
+  while (!(await tryLock(lock))) {
+    const createdAt = (await stat(lock).catch(() => undefined))?.mtimeMs ?? Number.NaN
+    if (createdAt !== holder.createdAt) holder = { createdAt, seenAt: systemClock.monotonic() }
+    else if (systemClock.monotonic() - holder.seenAt > STALE_MS) await unlock(lock)
+    await systemClock.sleep(RETRY_MS)
+  }
+  try {
+    return await work()
+  } finally {
+    await unlock(lock)
+  }
+}
+
+async function tryLock(lock: string): Promise<boolean> {
+  try {
+    await mkdir(lock, { mode: 0o700 })
+    return true
+  } catch (error) {
+    if (systemCode(error) === 'EEXIST') return false
+    throw error
+  }
+}
+
+async function unlock(lock: string): Promise<void> {
+  await rmdir(lock).catch((error: unknown) => {
+    if (systemCode(error) !== 'ENOENT') throw error
+  })
+}

@@ -1,0 +1,105 @@
+import { digestText } from '@muster/contexts/context/digest.ts'
+import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { ClusterCloud, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedAgent } from '@muster/protocol/wire/clusters/signed-clusters.ts'
+import { resolveCloud } from '../definition/definition-clouds.ts'
+
+/*
+ * A cloud's agent receives the cluster's secrets and decides what its machines run. The coordinator supplies the agent's
+ * keys, so a client compares them with those in the last signed deployment, and with those that it has used before.
+ */
+
+type Pins = Readonly<Record<string, string>>
+
+const NO_AGENT = 'none'
+
+/** A cloud whose agent is not the one that was used before. */
+export interface AgentChange {
+  /** Name of the cloud in the definition. */
+  readonly cloud: string
+  /** Fingerprints of the agents' keys; see `agentFingerprint`. */
+  readonly before: string
+  readonly after: string
+}
+
+/** What the last signed deployment says about its agents. */
+export interface SignedAgents {
+  readonly definition: ClusterDefinition
+  readonly agents: readonly DeployedAgent[]
+}
+
+/**
+ * Identifies both keys of an agent, such as `3fa9-07c1-b2e4-9d58-61aa-c0de`. `muster-cloud-agent doctor` prints the same
+ * value on the agent's host.
+ */
+export function agentFingerprint({ peer, sealing }: Pick<DeployedAgent, 'peer' | 'sealing'>): string {
+  return digestText(`${peer} ${sealing}`)
+    .slice(0, 24)
+    .replace(/(.{4})(?!$)/g, '$1-')
+}
+
+/** The agents of a definition's clouds. A cloud that is no longer listed keeps the agent that was signed for it. */
+export function deployedAgents(
+  { clouds }: ClusterDefinition,
+  availableClouds: readonly Cloud[],
+  signed: SignedAgents | undefined,
+): readonly DeployedAgent[] {
+  return clouds.flatMap((cloud) => {
+    const { id, peer, sealing } = resolveCloud(cloud, availableClouds) ?? {}
+    if (id !== undefined && peer !== undefined && sealing !== undefined) {
+      return [{ cloud: cloud.name, cloudId: id, peer, sealing }]
+    }
+    return signed?.agents.filter((agent) => agent.cloud === cloud.name && peersOf(cloud).includes(agent.peer)) ?? []
+  })
+}
+
+/** Finds the clouds whose agents differ from the signed or pinned ones. A cloud that was never used is not a change. */
+export function findAgentChanges(next: SignedAgents, signed: SignedAgents | undefined, pins: Pins): AgentChange[] {
+  return next.definition.clouds.flatMap((cloud) => {
+    const after = fingerprintOf(cloud, next)
+    const former = signed?.definition.clouds.find((other) => referenceOf(other) === referenceOf(cloud))
+    // The signed deployment comes first: another of the owner's clients may have accepted a new agent.
+    const known = (signed && former && fingerprintOf(former, signed)) ?? pins[pinOf(cloud)]
+    // An agent also needs consent if it appears in a cloud that had none, or belongs to none of the account's clouds.
+    const isUnexpected = former !== undefined || !next.agents.some((agent) => agent.cloud === cloud.name)
+    const before = known ?? (signed !== undefined && isUnexpected ? NO_AGENT : undefined)
+    return after === undefined || before === undefined || before === after ? [] : [{ cloud: cloud.name, before, after }]
+  })
+}
+
+/** The pins to store once a deployment to these agents has been signed. */
+export function agentPins({ definition, agents }: SignedAgents): Pins {
+  const pins = definition.clouds.flatMap((cloud) => {
+    const agent = agents.find((candidate) => candidate.cloud === cloud.name)
+    return agent === undefined ? [] : [[pinOf(cloud), agentFingerprint(agent)] as const]
+  })
+  return Object.fromEntries(pins)
+}
+
+/** Explains a changed agent, for the plan. */
+export function formatAgentChange({ cloud, before, after }: AgentChange): string {
+  const change =
+    before === NO_AGENT
+      ? `now has a cloud agent, with the key ${after}`
+      : `has a different cloud agent: its key was ${before} and is now ${after}`
+  return `${cloud} ${change}. This agent will receive the cluster's secrets and control its machines there.`
+}
+
+/** Covers every agent that the definition lists for the cloud, including those that were written into it by hand. */
+function fingerprintOf(cloud: ClusterCloud, { agents }: SignedAgents): string | undefined {
+  const sealing = agents.find((agent) => agent.cloud === cloud.name)?.sealing ?? ''
+  const peers = peersOf(cloud)
+  return peers.length === 0 ? undefined : agentFingerprint({ peer: peers.join(' '), sealing })
+}
+
+function peersOf({ agents = [] }: ClusterCloud): readonly string[] {
+  return agents.map(({ peer }) => peer)
+}
+
+function referenceOf({ name, cloud = name }: ClusterCloud): string {
+  return cloud
+}
+
+function pinOf(cloud: ClusterCloud): string {
+  return `agent of ${referenceOf(cloud)}`
+}

@@ -1,0 +1,48 @@
+import { Alert, Checkbox, Paper, Stack, Text } from '@mantine/core'
+import type { DefinitionDifference } from '@muster/clusters/definition/compare-definitions.ts'
+import { type AgentChange, formatAgentChange } from '@muster/clusters/deploy/agent-pins.ts'
+import { IconAlertTriangle } from '@tabler/icons-react'
+import { DifferenceList } from '../../shell/difference-list.tsx'
+
+/** Lists how a plan's definition differs from the one that was last signed. */
+export function DefinitionChanges({ changes }: { readonly changes: readonly DefinitionDifference[] }) {
+  if (changes.length === 0) return null
+  return (
+    <Paper component="section" withBorder p="md" aria-label="Definition changes">
+      <Text size="sm" fw={600} mb="xs">
+        Changes since the last deployment
+      </Text>
+      <DifferenceList differences={changes} />
+    </Paper>
+  )
+}
+
+interface AgentChangesProps {
+  readonly changes: readonly AgentChange[]
+  /** The clouds whose new agents the user has accepted. */
+  readonly accepted: readonly string[]
+  readonly onChange: (accepted: readonly string[]) => void
+}
+
+/** Warns about each cloud whose agent has changed, and asks the user to accept the new one. */
+export function AgentChanges({ changes, accepted, onChange }: AgentChangesProps) {
+  return changes.map((change) => (
+    <Alert key={change.cloud} color="orange" variant="light" icon={<IconAlertTriangle />} title="Different cloud agent">
+      <Stack gap="xs">
+        <Text size="sm">
+          {formatAgentChange(change)} That is expected only if the agent was installed again. Compare the key with what{' '}
+          <code>muster-cloud-agent doctor</code> prints on its host.
+        </Text>
+        <Checkbox
+          label={`Trust the new agent of ${change.cloud}`}
+          checked={accepted.includes(change.cloud)}
+          onChange={({ currentTarget }) =>
+            onChange(
+              currentTarget.checked ? [...accepted, change.cloud] : accepted.filter((one) => one !== change.cloud),
+            )
+          }
+        />
+      </Stack>
+    </Alert>
+  ))
+}
