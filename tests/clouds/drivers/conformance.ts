@@ -179,7 +179,9 @@ export function describeCloud(
         await running(bed.cloud, id, signal)
         await interrupt(id)
         await reaches('stopped', bed.cloud, id, signal)
-        expect(await bed.cloud.list(signal), how).toMatchObject([{ id, state: 'stopped' }])
+        // A list may omit an instance while its state changes.
+        const listed = await until('the list has it', async () => (await bed.cloud.list(signal))[0])
+        expect(listed, how).toMatchObject({ id, state: 'stopped' })
         await until(`a start after ${how}`, () => bed.cloud.start(id, signal).then(() => true, retryIfUnavailable))
       }
       await running(bed.cloud, id, signal)
@@ -342,8 +344,8 @@ export function running(cloud: Cloud, id: string, signal: AbortSignal): Promise<
 /** Waits for a state. On the way, the instance must never appear to be broken or gone. */
 function reaches(state: InstanceState, cloud: Cloud, id: string, signal: AbortSignal): Promise<Instance> {
   return until(`it is ${state}`, async () => {
-    const instance = await cloud.get(id, signal)
-    expect(instance?.state ?? 'gone').not.toMatch(/gone|ending|failed/)
+    const instance = await cloud.get(id, signal).catch((error: unknown) => retryIfUnavailable(error) ?? null)
+    expect(instance === undefined ? 'gone' : (instance?.state ?? 'unknown')).not.toMatch(/gone|ending|failed/)
     return instance?.state === state ? instance : undefined
   })
 }

@@ -41,7 +41,7 @@ describeCloud('OpenNebula', async () => {
     leftovers: async () => server.machines().map(({ id }) => id),
     limitInstances: async (count) => server.limit(count),
     withWrongCredentials: openCloud(server, 'alice:wrong'),
-    ...fakeHooks(server, ['POWEROFF', 'SUSPENDED', 'STOPPED', 'UNDEPLOYED'], /is locked/),
+    ...fakeHooks(server, ['POWEROFF', 'SUSPENDED', 'STOPPED', 'UNDEPLOYED'], /Not authorized to perform MANAGE VM/),
     mistakes: {
       lines: ['network = 5', 'public_network = 5'],
       open: (line) => openCloud(server, OPENNEBULA_SESSION, systemClock, line),

@@ -23,7 +23,8 @@ export interface OpennebulaTemplate {
  * The XML-RPC interface of OpenNebula with one user. Sources, in OpenNebula/one:
  * - `include/VirtualMachine.h`: the state numbers
  * - `src/dm/DispatchManagerActions.cc`: the states in which each action is allowed
- * - `share/doc/xsd/user.xsd`: the elements of a user, such as `DEFAULT_USER_QUOTAS`
+ * - `src/um/User.cc` and the Python binding `pyone`: a user includes `DEFAULT_USER_QUOTAS`
+ * - issue 4489: the refusal for a locked VM
  */
 export type OpennebulaServer = PlayedServer &
   PlayedMachines<OpennebulaOrder> & {
@@ -174,7 +175,8 @@ const STOP_ACTIONS: Readonly<Record<string, string>> = { poweroff: 'POWEROFF', '
 
 function act(machines: Machines, [action, id]: readonly Value[]): number {
   const machine = find(machines, id)
-  if (machine.isProtected) throw new Refusal(512, `[one.vm.action] User [${USER_ID}] : VM [${id}] is locked.`)
+  if (machine.isProtected)
+    throw new Refusal(512, `[one.vm.action] User [${USER_ID}] : Not authorized to perform MANAGE VM [${id}].`)
   const state = stateOf(machines, machine)
   const requireState = (...allowed: readonly string[]) => {
     if (allowed.includes(state)) return

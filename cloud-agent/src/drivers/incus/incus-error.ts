@@ -63,9 +63,11 @@ function errorWithHint(code: CloudErrorCode, message: string): CloudError {
  */
 function codeOf(status: number | undefined, message: string): CloudErrorCode {
   if (/reached maximum/i.test(message)) return 'quota'
-  if (/already exists|is busy running/i.test(message)) return 'conflict'
+  if (/already exists|is busy running a "create"/i.test(message)) return 'conflict'
+  if (/is busy running/i.test(message)) return 'unavailable'
   if (/no space left|cannot allocate memory|no (suitable|available) cluster member/i.test(message)) return 'capacity'
-  if (/is protected/i.test(message)) return 'denied'
+  // Incus 6.0 refuses a list in another project with status 500.
+  if (/is protected|does not have permission/i.test(message)) return 'denied'
   if (status === 401 || status === 403) return 'denied'
   if (status === 429) return 'throttled'
   if (status !== undefined && status >= 400 && status < 500) return 'invalid'

@@ -123,6 +123,7 @@ describe('an Incus error', () => {
     [500, 'Requested profile "nope" doesn\'t exist', 'invalid'],
     [500, 'Database is locked', 'unavailable'],
     [403, 'not authorized', 'denied'],
+    [500, 'User does not have permissions for project "a"', 'denied'],
     [400, 'Instance is running', 'invalid'],
   ])('%i "%s" is %s', (status, error, code) => {
     const response = { status, headers: {}, text: errorBody(error, status) }
@@ -138,6 +139,7 @@ describe('an Incus error', () => {
     ['Failed creating instance record: Failed initialising instance: Invalid devices: Network not found', 'invalid'],
     ['Requested image\'s type "container" doesn\'t match instance type "virtual-machine"', 'invalid'],
     ['Unpack failed: write /rootfs/usr/bin/x: no space left on device', 'capacity'],
+    ['Failed to create instance start operation: Instance is busy running a "stop" operation', 'unavailable'],
     ['Failed to run: lxd forkstart: exit status 1', 'unavailable'],
   ])('from an async operation, "%s", is %s', (error, code) => {
     expect(failureOf(error, [])).toMatchObject({ code })
