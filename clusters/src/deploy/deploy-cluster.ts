@@ -118,7 +118,7 @@ export async function draftDeployment(
   const catalogs = await fetchCatalogs(api.clouds, definition.clouds, clouds, { ...options, userDataBytes })
   const plan = planDeployment(definition, catalogs, { running, counts })
   const machines = deployedMachines(plan)
-  const steps = deploymentSteps(running, { definition, machines })
+  const steps = deploymentSteps(running, { definition, machines }, deployment?.clouds)
   const signed = current?.active && {
     definition: current.active.definition,
     agents: current.deployment?.signed.agents ?? [],

@@ -1,5 +1,6 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
-import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { DeployedCloud, DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import { isSelfScaling } from '../definition/scalable-services.ts'
 import type { RunningCluster } from './plan-deployment.ts'
 
 /**
@@ -29,9 +30,17 @@ interface NextCluster {
   readonly machines: readonly DeployedMachines[]
 }
 
-/** Diffs the running machines against the next deployment, in the order of the next definition. */
-export function deploymentSteps(before: RunningCluster | undefined, after: NextCluster): readonly DeploymentStep[] {
-  const old = before?.machines ?? []
+/**
+ * Diffs the running machines against the next deployment, in the order of the next definition.
+ *
+ * @param reports - the agents' reports. Only they show the workers that were launched by autoscaling.
+ */
+export function deploymentSteps(
+  before: RunningCluster | undefined,
+  planned: NextCluster,
+  reports: readonly Pick<DeployedCloud, 'name' | 'machines'>[] = [],
+): readonly DeploymentStep[] {
+  const [old, after] = withAutoscaledWorkers(before, planned, reports)
   const removedEntries = old.filter(
     (entry) => !after.machines.some((candidate) => isSameServiceAndCloud(entry, candidate)),
   )
@@ -50,6 +59,31 @@ export function deploymentSteps(before: RunningCluster | undefined, after: NextC
 /** Whether a deployment leaves every machine unchanged. */
 export function isNoOp(steps: readonly DeploymentStep[]): boolean {
   return steps.every(({ kind }) => kind === 'keep')
+}
+
+/** Adds the workers that run in addition to the deployed counts. They stay if they are still autoscaled there. */
+function withAutoscaledWorkers(
+  before: RunningCluster | undefined,
+  after: NextCluster,
+  reports: readonly Pick<DeployedCloud, 'name' | 'machines'>[],
+): readonly [old: readonly DeployedMachines[], next: NextCluster] {
+  const isAutoscaled = (name: string, { services = [] }: Partial<ClusterDefinition> = {}) =>
+    isSelfScaling(services) && services.some((service) => service.name === name && service.kind === 'scalable')
+  const deployed = before?.machines ?? []
+  const additional = (entry: DeployedMachines) => {
+    if (!isAutoscaled(entry.service, before?.definition)) return 0
+    const running = (reports.find(({ name }) => name === entry.cloud)?.machines ?? []).filter(
+      ({ service, phase }) => service === entry.service && phase !== 'draining' && phase !== 'deleting',
+    )
+    return Math.max(0, running.length - entry.count)
+  }
+  const machines = after.machines.map((next) => {
+    const entry = deployed.find((one) => isSameServiceAndCloud(one, next))
+    const isCloudUsed = after.definition.clouds.some(({ name, max }) => name === next.cloud && max !== 0)
+    if (entry === undefined || !isCloudUsed || !isAutoscaled(next.service, after.definition)) return next
+    return { ...next, count: Math.max(next.count, Math.min(next.count, entry.count) + additional(entry)) }
+  })
+  return [deployed.map((entry) => ({ ...entry, count: entry.count + additional(entry) })), { ...after, machines }]
 }
 
 function stepsForEntry(

@@ -206,3 +206,21 @@ test("other users' clouds are selected by owner, and get names that do not colli
     max: 0,
   })
 })
+
+test('a change lists the workers that autoscaling has launched', () => {
+  const definitionWith = (context: string, max = 8): ClusterDefinition => ({
+    services: [{ name: 'worker', kind: 'scalable', vacuum: true, context }],
+    clouds: [{ name: 'north', max }],
+  })
+  const machines = [at('worker', 'north', 0)]
+  const reported = (['joined', 'joined', 'deleting'] as const).map((phase, slot) => {
+    return { service: 'worker', slot, generation: 1, phase, since: '2026-01-31T12:00:00Z', addresses: [] }
+  })
+  const stepsTo = (definition: ClusterDefinition) =>
+    deploymentSteps({ definition: definitionWith('job@1'), machines }, { definition, machines }, [
+      { name: 'north', machines: reported },
+    ]).map(({ kind, count }) => `${kind} ${count}`)
+  expect(stepsTo(definitionWith('job@1'))).toEqual(['keep 2'])
+  expect(stepsTo(definitionWith('job@2'))).toEqual(['context 2'])
+  expect(stepsTo(definitionWith('job@1', 0))).toEqual(['remove 2'])
+})
