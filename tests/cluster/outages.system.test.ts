@@ -1,10 +1,11 @@
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { launchChromium } from '../browser/chromium.ts'
 import { until } from '../until.ts'
 import { type BatchCluster, startBatchCluster } from './batch-cluster.ts'
 import { readBed } from './bed.ts'
-import { type ClusterMachine, cutNetworks, instancesOf } from './machines.ts'
+import { type ClusterMachine, cutNetworks, instancesOf, lxc, runIn } from './machines.ts'
 
 const DEFINITION = `apiVersion: muster/v1
 kind: Cluster
@@ -15,9 +16,14 @@ services:
     context: slurm-head
     demand: { source: slurm }
     provides: [{ name: slurmctld, port: 6817, probe: { type: tcp } }]
+  - { name: archive, type: fixed }
+  - { name: store, type: fixed }
   - { name: worker, type: scalable, max: 4, idleSeconds: 20, context: slurm-worker, dependsOn: [head] }
 clouds: [{ agent: cloud-a, weight: 3 }, { agent: cloud-b }]
 `
+/** The longest timeout that has ever deleted a machine is 10 minutes, and an agent lists its machines every minute. */
+const OUTAGE_MS = 11.5 * MINUTE_MS
+const FILE = '/home/thesis'
 const LONG = { timeoutMs: 600_000, everyMs: 2000 }
 const TWO_MINUTES = { timeoutMs: 2 * MINUTE_MS, everyMs: 2000 }
 
@@ -68,6 +74,34 @@ test('a head behind NAT is reported by the workers of the other cloud', async ()
   cutNetworks(readBed(), {})
 })
 
+test('a head that is powered off is started again, with its files', async () => {
+  const head = await machineOf('head')
+  await runIn(readBed(), head, `echo head >${FILE}`)
+  await administer(head, 'stop', '--force')
+  await untilFileIsBack(head)
+})
+
+test('machines keep their files beyond every timeout, whether they cannot start, were stopped or are silent', async () => {
+  const [head, archive, store] = [await machineOf('head'), await machineOf('archive'), await machineOf('store')]
+  for (const machine of [archive, store]) await runIn(readBed(), machine, `echo ${machine.service} >${FILE}`)
+  await administer(head, 'config set', 'raw.lxc=lxc.hook.pre-start=/bin/false')
+  await administer(head, 'stop', '--force')
+  await runIn(readBed(), store, 'ip link set eth0 down')
+  await batch.muster('cluster', 'stop', 'batch', 'archive-0')
+  await systemClock.sleep(OUTAGE_MS)
+  const status = await show()
+  process.stdout.write(status)
+  expect(status).toMatch(/^head-0 .* stopped .*the cloud refuses to start it/m)
+  expect(status).toMatch(/^archive-0 .* stopped .*its disk is kept/m)
+  expect(status).toMatch(/^store-0 .* unreachable /m)
+
+  await administer(head, 'config unset', 'raw.lxc')
+  await batch.muster('cluster', 'start', 'batch', 'archive-0')
+  for (const name of ['head-0', 'store-0']) await batch.muster('cluster', 'restart', 'batch', name)
+  for (const machine of [head, archive, store]) await untilFileIsBack(machine)
+  await until('a job', () => batch.onHead('srun --quiet --constraint=cloud-a true').catch(() => undefined), LONG)
+})
+
 test('deleting the cluster leaves nothing behind', async () => {
   await batch.muster('cluster', 'delete', 'batch', '--yes', '--delete-data')
   expect(await instancesOf(readBed())).toEqual([])
@@ -78,4 +112,25 @@ async function expectOnPage(text: RegExp): Promise<void> {
   const { page } = await batch.openPage(browser)
   await page.goto(`/clusters/${(await batch.api.clusters.list()).items[0]?.id}`)
   await page.getByText(text).first().waitFor()
+}
+
+async function machineOf(service: string): Promise<ClusterMachine> {
+  const [machine] = await batch.machines(service)
+  if (machine === undefined) throw new Error(`${service} has no machine`)
+  return machine
+}
+
+/** Runs an `lxc` command on a machine, without the knowledge of its agent. */
+async function administer({ cloud, instance = '' }: ClusterMachine, command: string, option: string): Promise<void> {
+  const { code, stderr } = await lxc(readBed(), [...command.split(' '), instance, option, '--project', cloud])
+  if (code !== 0) throw new Error(`lxc ${command} failed: ${stderr}`)
+}
+
+async function untilFileIsBack(machine: ClusterMachine): Promise<void> {
+  const { service, instance } = machine
+  const read = () => runIn(readBed(), machine, `cat ${FILE}`).catch(() => undefined)
+  expect(await until(`${service} to start`, read, LONG)).toBe(`${service}\n`)
+  const isReady = async () => new RegExp(`^${service}-0 .* ready `, 'm').test(await show()) || undefined
+  await until(`${service} to be ready`, isReady, LONG)
+  expect(launched(await batch.machines(service))).toEqual([instance])
 }
