@@ -7,11 +7,13 @@ import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { runServices } from '@muster/runtime/lifecycle/service.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
+import { createCondorCheck } from '@muster/vm-agent/batch/htcondor/check.ts'
 import { createCondorJobs } from '@muster/vm-agent/batch/htcondor/drain.ts'
 import { condorEnded, decodeCondorEnded } from '@muster/vm-agent/batch/htcondor/parse-history.ts'
 import { CONDOR_JOBS, CONDOR_MACHINES } from '@muster/vm-agent/batch/htcondor/parse-jobs-and-slots.ts'
 import { decodeCondorQueue, INITIAL_CONDOR_STATE } from '@muster/vm-agent/batch/htcondor/queue-report.ts'
 import { createQueueClient } from '@muster/vm-agent/batch/queue-client.ts'
+import { decodeProcess } from '@muster/vm-agent/machine/running-programs.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createLab, type Lab } from '../rig/lab.ts'
 import { copyTree, type TreeCopy } from '../trees/debian-tree.ts'
@@ -142,6 +144,19 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool built from the 
     const { memoryMiB = 0, usedMemoryMiB = 0 } = report.machines[0] ?? {}
     expect(usedMemoryMiB).toBeGreaterThanOrEqual(10)
     expect(memoryMiB).toBeGreaterThan(usedMemoryMiB)
+  })
+
+  test('a worker finds out whether the head lists it', async () => {
+    const checkAs = (name: string) =>
+      createCondorCheck({
+        settings: async () => ({ name, head: headAddress }),
+        connect: async () => undefined,
+        processes: async () =>
+          ((await near.output(['sh', '-c', 'cat /proc/[0-9]*/stat; true'])) ?? '').split('\n').flatMap(decodeProcess),
+        run: (argv) => near.output(argv),
+      })(new AbortController().signal)
+    expect(await checkAs('near')).toEqual({ state: 'usable' })
+    expect(await checkAs('far')).toMatchObject({ state: 'pending' })
   })
 
   test('a draining worker finishes its job, gets no new one and can be resumed', async () => {
