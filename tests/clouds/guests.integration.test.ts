@@ -43,9 +43,11 @@ test("a cloud's owner sees a guest's machines, stops their spending by revoking 
   await share('none')
   await alice.muster('cluster', 'deploy', file, '--yes')
   expect(await bob.muster('cloud', 'machines', 'here')).toMatch(
-    /alice\/lab\/head-0 +running +process +yes.*\nalice\/lab\/worker-0 +running/,
+    /alice\/lab\/head-0 +ready +process +yes.*\nalice\/lab\/worker-0 +ready/,
   )
   expect((await alice.attempt('cloud', 'machines', 'bob/here')).stderr).toContain('You do not own bob/here')
+
+  expect((await cloud.command('instances')).stdout).toMatch(/head-0 +ready for /)
 
   await bob.muster('cloud', 'stop', 'here', 'alice/lab/head-0', '--yes')
   expect([cloud.roots().length, (await cloud.processes()).length]).toEqual([2, 1])

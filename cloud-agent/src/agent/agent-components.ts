@@ -27,6 +27,7 @@ import { createConsoleReader } from '../consoles/read-console.ts'
 import { createReplayGuard } from '../consoles/replay-guard.ts'
 import { buildClusterReport } from '../coordinator-sync/agent-status.ts'
 import { createFirstSeen, type FirstSeen } from '../coordinator-sync/first-seen.ts'
+import { createStatusLookup } from '../coordinator-sync/status-lookup.ts'
 import { type Deployments, openDeployments } from '../deployments/deployments.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
 import type { AgentKeys } from '../enrollment/agent-keys.ts'
@@ -38,6 +39,7 @@ import { capacityFor } from '../failover/singleton-capacity.ts'
 import type { Journal } from '../journal/journal.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
 import { clusterCosts } from '../lifecycle/costs.ts'
+import type { StatusLookup } from '../lifecycle/instance-record.ts'
 import { type CloudLimits, guestAccountOf } from '../lifecycle/limits.ts'
 import { evictionEvent } from '../lifecycle/spot-eviction.ts'
 import { usageOf } from '../lifecycle/usage.ts'
@@ -92,6 +94,8 @@ export interface AgentComponents {
   readonly owner: CloudOwner
   /** Carries out a request of the cloud's owner, who must already be authenticated. */
   handleMachines(request: CloudMachinesRequest): CloudMachinesResponse
+  /** Returns a lookup of the machines' current statuses, for one listing. */
+  machineStatuses(): StatusLookup
   readonly allowances: AllowanceController
   /** Handles a signed console request or order of the cloud's owner. Returns undefined if the request is malformed. */
   handleConsole(request: string, signal: AbortSignal): Promise<string | undefined>
@@ -171,8 +175,10 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const keyringOf = (cluster: string) => keyrings.of(deployments.all().get(cluster)?.owner ?? '')
   const consoleDeps = { readConsole, keyringOf, requireFresh: createReplayGuard(clock) }
   const deploymentOf = (cluster: string) => deployments.all().get(cluster)
+  const machineStatuses = (): StatusLookup =>
+    createStatusLookup({ ...components, now: () => clock.now() }, deploymentOf)
   const handleMachines = (request: CloudMachinesRequest) =>
-    handleMachinesRequest(request, { log, reconciler, deploymentOf, limits: launchPolicy.limits })
+    handleMachinesRequest(request, { log, reconciler, deploymentOf, limits: launchPolicy.limits, machineStatuses })
   const handleCloudOrder = createCloudOrderHandler({
     ...deps,
     cloudId: enrollment.agent.cloudId,
@@ -191,6 +197,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     catalogPoller,
     handleConsole,
     handleMachines,
+    machineStatuses,
     allowances,
   }
   const sendToPeer = createPeerClient(clock, clusterNodes)
@@ -303,7 +310,6 @@ function openOrderHandler(deps: AgentDeps, components: Omit<AgentComponents, 'or
   const sources = {
     ...components,
     now,
-    rejectionReasonOf: (cluster: string) => components.deploymentRejections.get(cluster),
   }
   return createOrderHandler({
     ...deps,

@@ -85,9 +85,12 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
   await runServices(services, { signal, stopTimeoutMs: STOP_TIMEOUT_MS, clock, log })
 }
 
-async function fetchMachineList({ reconciler, instanceCache, agentTag }: AgentComponents, signal: AbortSignal) {
+async function fetchMachineList(
+  { reconciler, instanceCache, agentTag, machineStatuses }: AgentComponents,
+  signal: AbortSignal,
+) {
   const instances = await instanceCache.cloud.list(signal)
-  return listMachines(reconciler.state(), instances, agentTag)
+  return listMachines(reconciler.state(), instances, agentTag, machineStatuses())
 }
 
 function createSyncServices(
@@ -96,7 +99,7 @@ function createSyncServices(
   connection: { isConnected: boolean },
 ): readonly Service[] {
   const { clock, settings, api } = deps
-  const { deployments, events, changeNotifier, launchPolicy, coordinator, deploymentRejections } = components
+  const { deployments, events, changeNotifier, launchPolicy, coordinator } = components
   const now = () => clock.now()
   const runId = encodeBase64url(deps.random.bytes(RUN_ID_BYTES))
   const updateDuplicateAlarm = createDuplicateAlarmUpdater(runId, deps, components)
@@ -110,7 +113,6 @@ function createSyncServices(
     guestImages: settings.guestImages,
     deployments: deployments.all,
     upload: () => (missing === undefined ? undefined : deployments.rawRequestOf(missing)),
-    rejectionReasonOf: (cluster: string) => deploymentRejections.get(cluster),
     now,
   }
   let { enrollment } = deps

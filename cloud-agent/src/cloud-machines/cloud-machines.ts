@@ -15,7 +15,14 @@ import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import type { StateEvent } from '../lifecycle/agent-state.ts'
 import type { Orphan } from '../lifecycle/garbage-collection.ts'
-import { hasData, type InstanceRecord, mayExist, priceOf, terminationOf } from '../lifecycle/instance-record.ts'
+import {
+  hasData,
+  type InstanceRecord,
+  mayExist,
+  priceOf,
+  type StatusLookup,
+  terminationOf,
+} from '../lifecycle/instance-record.ts'
 import type { CloudLimits } from '../lifecycle/limits.ts'
 import type { RecordEvent } from '../lifecycle/next-record.ts'
 import type { Reconciler } from '../reconciler/reconciler.ts'
@@ -26,6 +33,7 @@ export interface CloudMachinesDeps {
   readonly reconciler: Pick<Reconciler, 'state' | 'dispatch'>
   deploymentOf(cluster: string): Pick<Deployment, 'name' | 'login' | 'isTerminating'> | undefined
   limits(): CloudLimits
+  machineStatuses(): StatusLookup
 }
 
 const EVENTS: Readonly<Record<MachineAction, RecordEvent>> = {
@@ -42,7 +50,7 @@ export function handleMachinesRequest(request: CloudMachinesRequest, deps: Cloud
       .toSorted((left, right) => compareStrings(left.id, right.id))
       .slice(0, MAX_ORDERED_MACHINES)
     const next = remaining.length > machines.length ? machines.at(-1)?.id : undefined
-    return { type: 'machines', machines, ...withoutUndefined({ next }) }
+    return { type: 'machines', machines: withStatuses(machines, deps), ...withoutUndefined({ next }) }
   }
   const { type, machines: targets, deleteData } = request
   const selected = () =>
@@ -62,7 +70,15 @@ export function handleMachinesRequest(request: CloudMachinesRequest, deps: Cloud
     )
     deps.reconciler.dispatch(eventFor(type, machine))
   }
-  return { type: 'machines', machines: selected() }
+  return { type: 'machines', machines: withStatuses(selected(), deps) }
+}
+
+function withStatuses(machines: readonly CloudMachine[], deps: CloudMachinesDeps): CloudMachine[] {
+  const [{ records }, statusOf] = [deps.reconciler.state(), deps.machineStatuses()]
+  return machines.map((machine) => {
+    const record = records.get(machine.id)
+    return { ...machine, ...withoutUndefined({ status: record && statusOf(record) }) }
+  })
 }
 
 /** Converts an error to its response. */

@@ -1,4 +1,6 @@
 import { join } from 'node:path'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatDuration } from '@muster/protocol/format/duration.ts'
 import { textTable } from '@muster/protocol/format/text-table.ts'
 import { print, printJson } from '@muster/runtime/commands/command-io.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -73,10 +75,24 @@ function findMachines(io: AgentIo, settings: AgentSettings, flags: AgentFlags): 
   })
 }
 
-const COLUMNS = ['KIND', 'CLUSTER', 'MACHINE', 'PHASE', 'INSTANCE', 'CLOUD STATE', 'ADDRESSES'] as const
+const COLUMNS = [
+  'KIND',
+  'CLUSTER',
+  'MACHINE',
+  'STATE',
+  'PHASE',
+  'INSTANCE',
+  'CLOUD STATE',
+  'ADDRESSES',
+  'REASON',
+] as const
 
-function rowOf({ kind, cluster, machine, phase, instance, state, addresses, name }: ListedMachine) {
-  return [kind, cluster ?? '', machine ?? name, phase ?? '', instance ?? '', state ?? '', addresses.join(' ')]
+function rowOf({ kind, cluster, machine, status, phase, instance, state, addresses, name }: ListedMachine) {
+  const age = status && formatDuration(Math.max(0, systemClock.now() - Date.parse(status.since)))
+  return [
+    ...[kind, cluster ?? '', machine ?? name, status === undefined ? 'unknown' : `${status.state} for ${age}`],
+    ...[phase ?? '', instance ?? '', state ?? '', addresses.join(' '), printable(status?.reason ?? '')],
+  ]
 }
 
 const Response = Type.Object({ type: Type.Literal('instances'), machines: Type.Array(ListedMachine) })

@@ -1,8 +1,11 @@
 import { machineName } from '@muster/clusters/definition/slots.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
+import { BriefStatus } from '@muster/protocol/wire/clusters/status.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { type Static, Type } from 'typebox'
 import type { Instance } from '../cloud/cloud.ts'
 import type { AgentState } from '../lifecycle/agent-state.ts'
+import type { StatusLookup } from '../lifecycle/instance-record.ts'
 
 /**
  * One machine, combining the journal's record and the cloud's instance.
@@ -18,6 +21,8 @@ export const ListedMachine = Type.Object({
   cluster: Type.Optional(Type.String()),
   /** Machine name in the form `SERVICE-SLOT`. */
   machine: Type.Optional(Type.String()),
+  /** Absent while the agent is not running, because nobody knows it then. */
+  status: Type.Optional(BriefStatus),
   phase: Type.Optional(Type.String()),
   instance: Type.Optional(Type.String()),
   state: Type.Optional(Type.String()),
@@ -30,6 +35,7 @@ export function listMachines(
   { records, discarded }: Pick<AgentState, 'records' | 'discarded'>,
   instances: readonly Instance[],
   agentTag: string,
+  statusOf: StatusLookup = () => undefined,
 ): readonly ListedMachine[] {
   const allRecords = [...records.values()]
   const recorded = allRecords.map((record): ListedMachine => {
@@ -39,6 +45,7 @@ export function listMachines(
       name: record.name,
       cluster: record.cluster,
       machine: machineName(record.slot),
+      ...withoutUndefined({ status: statusOf(record) }),
       phase: record.maintenance === undefined ? record.phase : 'maintenance',
       ...(record.instance === undefined ? {} : { instance: record.instance }),
       ...(listed === undefined ? {} : { state: listed.state }),

@@ -1,4 +1,4 @@
-import { type CloudReport, type ClusterReport, failoverKeyOf } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { type CloudReport, type ClusterReport, failoverKeyOf, MAX_AGENT_CLUSTERS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { type CloudCondition, MAX_CONDITIONS } from '@muster/protocol/wire/clusters/status.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
@@ -56,8 +56,8 @@ export interface StatusSources {
   deployments(): ReadonlyMap<string, Deployment>
   /** The deployment that the coordinator has requested, if any. */
   upload(): DeploymentRequest | undefined
-  /** Why the cluster's latest deployment was rejected, if it was. */
-  rejectionReasonOf(cluster: string): string | undefined
+  /** Why a cluster's latest deployment was rejected, by cluster ID. */
+  readonly deploymentRejections: ReadonlyMap<string, string>
   /** Whether the owner has enabled launches in this cloud, and the owner's limits. */
   readonly launchPolicy: { isEnabled(): boolean; limits(): CloudLimits }
   readonly allowances: Pick<AllowanceController, 'conditionsOf'>
@@ -97,9 +97,12 @@ export function collectStatus(sources: StatusSources): AgentStatus {
         isSpent(limits, usage) ? { ...catalog, quota: { ...catalog.quota, instances: 0 } } : catalog,
         inputs,
       ),
-    clusters: deployments.map((deployment) =>
-      buildClusterReport(deployment, byCluster.get(deployment.cluster) ?? [], usage, sources),
-    ),
+    clusters: [
+      ...deployments.map((deployment) =>
+        buildClusterReport(deployment, byCluster.get(deployment.cluster) ?? [], usage, sources),
+      ),
+      ...rejectedClusters(sources),
+    ].slice(0, MAX_AGENT_CLUSTERS),
     costs: deployments.flatMap(({ cluster }) =>
       clusterCosts(state, cluster, byCluster.get(cluster) ?? [], reportedUntil(now)).map((day) => ({
         cluster,
@@ -123,6 +126,22 @@ export function collectStatus(sources: StatusSources): AgentStatus {
       ? {}
       : { access: sources.signedUsers.latestVersion(), owner: sources.owner.id() }),
   }
+}
+
+/** Reports the clusters of which no revision has been accepted, so that their owners do not wait in vain. */
+export function rejectedClusters({
+  deploymentRejections,
+  deployments,
+}: Pick<StatusSources, 'deploymentRejections' | 'deployments'>): readonly ClusterReport[] {
+  return [...deploymentRejections]
+    .filter(([cluster]) => !deployments().has(cluster))
+    .reverse()
+    .map(([cluster, problem]) => ({
+      cluster,
+      revision: 0,
+      machines: [],
+      problem: problem.slice(0, MAX_MESSAGE_LENGTH),
+    }))
 }
 
 function cloudReport(sources: StatusSources): CloudReport {
@@ -155,7 +174,7 @@ export type ReportSources = Pick<
   | 'firstSeen'
   | 'allowances'
   | 'clusterNodes'
-  | 'rejectionReasonOf'
+  | 'deploymentRejections'
   | 'launchPolicy'
   | 'catalogPoller'
   | 'now'
@@ -195,7 +214,7 @@ export function buildClusterReport(
     ],
   }
   const problem =
-    sources.rejectionReasonOf(cluster) ??
+    sources.deploymentRejections.get(cluster) ??
     clusterNodes.problemOf(cluster) ??
     whyOverSpendingLimit(limits, usage, cluster)
   const latestTargets = isAutoscaled(deployment) ? scaling.of(cluster) : undefined

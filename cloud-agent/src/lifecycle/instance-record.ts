@@ -1,6 +1,7 @@
 import type { PeerId, Slot } from '@muster/mesh/mesh.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { Maintenance, StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { BriefStatus } from '@muster/protocol/wire/clusters/status.ts'
 import type { Instance, InstanceFailure, Reservation } from '../cloud/cloud.ts'
 import type { CloudErrorCode } from '../cloud/cloud-error.ts'
 import { instanceName } from '../cloud/instance-name.ts'
@@ -265,3 +266,6 @@ export function priceOf({ capacityType, size }: Pick<InstanceRecord, 'capacityTy
 export function terminationOf(reason: TerminationReason, failure?: InstanceFailure): Termination {
   return { reason, message: failure?.message ?? '', code: failure?.code }
 }
+
+/** Looks up the status that a cluster's owner sees for a machine. Undefined if its cluster is not deployed here. */
+export type StatusLookup = (record: InstanceRecord) => BriefStatus | undefined

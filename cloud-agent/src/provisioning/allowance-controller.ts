@@ -47,6 +47,8 @@ const VOID_LIST_GRACE_MS = HOUR_MS
 export function createAllowanceController(deps: AllowanceControllerDeps): AllowanceController {
   const { clock, changeNotifier, reconciler, deployments, catalogPoller, launchPolicy } = deps
   let conditions: ReadonlyMap<string, CloudCondition> = new Map()
+  /** The deployments that the conditions are about. */
+  let checked: ReadonlyMap<string, Deployment> = new Map()
   let voidSince: number | undefined
 
   const enforce = () => {
@@ -86,6 +88,8 @@ export function createAllowanceController(deps: AllowanceControllerDeps): Allowa
   const reportRefusals = () => {
     const byCluster = Map.groupBy(reconciler.state().records.values(), ({ cluster }) => cluster)
     const previous = conditions
+    const isRedeployed = [...previous.keys()].some((cluster) => checked.get(cluster) !== deployments.all().get(cluster))
+    checked = new Map(deployments.all())
     const at = isoTime(clock.now())
     conditions = new Map(
       [...deployments.all()].flatMap(([cluster, deployment]): [string, CloudCondition][] => {
@@ -98,11 +102,15 @@ export function createAllowanceController(deps: AllowanceControllerDeps): Allowa
     const added = [...conditions].filter(([cluster, condition]) => previous.get(cluster) !== condition)
     for (const [cluster, { message }] of added)
       deps.events.add({ cluster, at, text: `Refused: ${message}`, isProblem: true })
-    if (added.length > 0 || conditions.size !== previous.size) changeNotifier.notify()
+    if (added.length > 0 || isRedeployed || conditions.size !== previous.size) changeNotifier.notify()
   }
 
   return {
-    conditionsOf: (cluster) => [conditions.get(cluster)].filter((condition) => condition !== undefined),
+    conditionsOf(cluster) {
+      // A new revision may be the fix, so it must not be reported with the refusal of the previous one.
+      const condition = checked.get(cluster) === deployments.all().get(cluster) ? conditions.get(cluster) : undefined
+      return condition === undefined ? [] : [condition]
+    },
     service: {
       name: 'allowances',
       async run({ signal, ready }) {

@@ -65,6 +65,7 @@ function createAgent(records: readonly InstanceRecord[] = [HEAD, worker(0)]) {
       handle: (request) =>
         handleMachinesRequest(request, {
           ...{ log: silentLog, reconciler: { state: () => state, dispatch }, limits: () => DEFAULT_LIMITS },
+          machineStatuses: () => () => undefined,
           deploymentOf: () => ({ name: 'lab', login: 'alice', isTerminating: false }),
         }),
     })

@@ -1,6 +1,7 @@
 import { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { Value } from 'typebox/value'
 import { expect, test } from 'vitest'
+import { rejectedClusters } from '../../src/coordinator-sync/agent-status.ts'
 import { cloudProblems } from '../../src/coordinator-sync/cloud-problems.ts'
 import { clusterReport } from '../../src/coordinator-sync/cluster-report.ts'
 import { eventOfChange, eventOfStatus } from '../../src/events/instance-events.ts'
@@ -93,4 +94,13 @@ test('problems are reported with their start time and a hint, oldest first', () 
     { code: 'capacity', message: 'flavor large: no room', since: '1970-01-01T00:00:01.000Z' },
     { code: 'other-account', hint: expect.stringContaining('previous credentials') },
   ])
+})
+
+test('a cluster is reported even if its first revision was rejected', () => {
+  const problem = 'Revision 1 was rejected: it is not signed'
+  const [report] = rejectedClusters({
+    deploymentRejections: new Map([[CLUSTER, problem]]),
+    deployments: () => new Map(),
+  })
+  expect([report, Value.Check(ClusterReport, report)]).toMatchObject([{ cluster: CLUSTER, problem }, true])
 })

@@ -162,9 +162,9 @@ const STOPPED_BY: Readonly<Partial<Record<NonNullable<CloudMachine['stopReason']
 }
 
 /** A machine's state, with the reason for a stop and the cloud's message about a failure. */
-export function formatCloudMachineState({ state, stopReason, problem }: CloudMachine): string {
+export function formatCloudMachineState({ state, status, stopReason, problem }: CloudMachine): string {
   const reason = stopReason === undefined ? undefined : STOPPED_BY[stopReason]
-  return `${state}${reason === undefined ? '' : ` (${reason})`}${problem === undefined ? '' : `: ${problem}`}`
+  return `${status?.state ?? state}${reason === undefined ? '' : ` (${reason})`}${problem === undefined ? '' : `: ${problem}`}`
 }
 
 /** The header and rows of a table of machines, for terminals. */
@@ -179,8 +179,9 @@ export function cloudMachineTable(
     machine.hasData ? 'yes' : '',
     machine.group ?? '',
     machine.instance ?? machine.id,
+    machine.status?.reason ?? '',
   ])
-  return [['MACHINE', 'STATE', 'FLAVOR', 'PRICE PER HOUR', 'DATA', 'GROUP', 'ID'], rows]
+  return [['MACHINE', 'STATE', 'FLAVOR', 'PRICE PER HOUR', 'DATA', 'GROUP', 'ID', 'REASON'], rows]
 }
 
 function accepted(response: CloudMachinesResponse): Extract<CloudMachinesResponse, { type: 'machines' }> {

@@ -261,7 +261,7 @@ function cloudFindings(facts: Facts): readonly Finding[] {
 function reportedFindings(
   cloud: DeployedCloud,
   { changedAt, isPaused }: DeploymentFacts,
-  { steps, now }: Facts,
+  { machines, steps, now }: Facts,
 ): readonly Finding[] {
   const { name, problem, conditions = [], needed = [] } = cloud
   const degraded = (reason: string, since: string, ...nextSteps: NextStep[]): Finding => ({
@@ -274,11 +274,17 @@ function reportedFindings(
   const raiseBudget = { text: 'Raise the budget in the definition and deploy it, or wait for the next period.' }
   const hasProblem = problem !== undefined && rejectedRevisionOf(cloud) === undefined
   return [
-    ...conditions.map((condition) => ({
-      ...degraded(condition.message, condition.since, ...stepsOfCondition(condition, name, steps)),
-      // A queue is briefly unreadable while its head starts.
-      ...(condition.type === 'scaling-failed' ? { advice: adviceByAge(condition, now) } : {}),
-    })),
+    ...conditions.map(
+      (condition): Finding => ({
+        ...degraded(condition.message, condition.since, ...stepsOfCondition(condition, name, steps)),
+        // A queue is briefly unreadable while its head starts, and a new revision lets a blocked cloud try again.
+        advice:
+          condition.type === 'refused' ? 'give-up' : adviceByAge({ since: latest([condition.since, changedAt]) }, now),
+        ...(condition.type === 'refused' && !machines.some(({ state }) => state === 'ready')
+          ? { state: 'failed' as const }
+          : {}),
+      }),
+    ),
     ...(hasProblem ? [degraded(problem, changedAt, steps.events())] : []),
     ...(overBudget === undefined ? [] : [degraded(overBudget, changedAt, raiseBudget)]),
   ]
@@ -300,7 +306,7 @@ function stepsOfCondition({ type }: CloudCondition, cloud: string, steps: NextSt
     case 'scaling-failed':
       return [steps.events()]
     case 'refused':
-      return [{ text: `Request less, or ask the owner of ${cloud} to allow more.` }]
+      return [{ text: `Change the definition and deploy it, or ask the owner of ${cloud} to allow it.` }]
   }
 }
 

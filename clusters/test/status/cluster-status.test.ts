@@ -148,6 +148,12 @@ describe('waiting is over', () => {
     expect([statusOf(machines).isSettled, statusOf(machines, { minutes: 5 }).isSettled]).toEqual([false, true])
   })
 
+  test("when the cloud's owner refuses what the cluster needs", () => {
+    const north: Partial<DeployedCloud> = { conditions: [{ type: 'refused', message: 'no such image', since: LATER }] }
+    const status = statusOf([head({ phase: 'pending', ...having('launch-blocked') })], { north })
+    expect(status).toMatchObject({ state: 'failed', reason: 'north: no such image', isSettled: true })
+  })
+
   test('but not while the revision that may fix a failure is on its way', () => {
     expect(statusOf([head(context('failed'))], { north: { revision: 2 } }).isSettled).toBe(false)
   })
@@ -192,9 +198,10 @@ describe('a cloud', () => {
   test.each<[string, Partial<DeployedCloud>]>([
     ['a problem', { problem: 'the cause' }],
     ['no more workers', { conditions: [{ type: 'workers-blocked', message: 'the cause', since: AT }] }],
+    ['an unreadable queue', { conditions: [{ type: 'scaling-failed', message: 'the cause', since: AT }] }],
     ['a spent budget', { needed: [{ service: 'worker', count: 2, why: [], blockedReason: 'the cause' }] }],
   ])('with %s degrades the cluster', (_, north) => {
-    const status = statusOf(HEALTHY, { north })
+    const status = statusOf(HEALTHY, { north, minutes: 5 })
     expect(status).toMatchObject({ state: 'degraded', reason: 'north: the cause', isSettled: true })
     expect(status.nextSteps).not.toEqual([])
   })

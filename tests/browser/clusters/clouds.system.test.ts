@@ -189,7 +189,10 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
   test("the cloud's page lists its machines, and deletes one after warning that it will be replaced", async () => {
     await page.goto('/clouds')
     await page.getByRole('link', { name: 'here' }).click()
-    const running = page.getByRole('table', { name: 'Machines' }).getByRole('row').filter({ hasText: 'running' })
+    const running = page
+      .getByRole('table', { name: 'Machines' })
+      .getByRole('row')
+      .filter({ has: page.getByText('ready', { exact: true }) })
     await running.nth(1).waitFor()
     const before = cloud.roots()
     await page.getByRole('button', { name: /^Delete \S+\/farm\/worker-1$/ }).click()

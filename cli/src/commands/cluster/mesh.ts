@@ -15,6 +15,7 @@ interface MembersOptions {
 }
 
 const HELP = `
+A member that is alive may not be ready; "muster cluster show" has the status of each machine.
 Members without a CONNECTION are known only through other members. Use --json to see PeerIds.
 This is the coordinator's view. For a member's own view, run "muster-agent members" on that machine.`
 
@@ -52,7 +53,7 @@ async function members(deps: CliDeps, reference: string, options: MembersOptions
 }
 
 function linesOf(deps: CliDeps, mesh: ClusterMesh): string {
-  const head = ['MEMBER', 'CLOUD', 'STATUS', 'CONNECTION', 'ADDRESS', 'LAST SEEN']
+  const head = ['MEMBER', 'CLOUD', 'LIVENESS', 'CONNECTION', 'ADDRESS', 'LAST SEEN']
   const awaited = mesh.awaited.map(
     (machine) =>
       `Waiting for ${machineName(machine)} in ${machine.cloud} to join, until ${formatTime(machine.expiresAt)}.`,
@@ -100,7 +101,7 @@ async function services(deps: CliDeps, reference: string, options: ServicesOptio
   return EXIT.done
 }
 
-const HEAD = ['SERVICE', 'ADDRESS', 'PORTS', 'CLOUD', 'HEALTH', 'STATUS', 'AGE']
+const HEAD = ['SERVICE', 'ADDRESS', 'PORTS', 'CLOUD', 'PROBE', 'LIVENESS', 'AGE']
 
 function rowsOf({ name, endpoints }: ClusterMesh['services'][number]): readonly (readonly string[])[] {
   if (endpoints.length === 0) return [[name, 'none', '', '', '', '', '']]

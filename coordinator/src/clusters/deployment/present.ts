@@ -89,7 +89,7 @@ function presentPart(
     cloudId,
     isOnline: cloud !== undefined && !isReplaced && isCloudOnline(cloud, now),
     ...(agent === undefined ? {} : { seenAt: wireTime(agent.seenAt) }),
-    ...(reportedRevision === null ? {} : { revision: reportedRevision }),
+    ...(reportedRevision === null || reportedRevision === 0 ? {} : { revision: reportedRevision }),
     machines: [...report.machines],
     ...(report.needed === undefined ? {} : { needed: [...report.needed] }),
     ...withoutUndefined({ phase: report.phase, problem, conditions: report.conditions }),

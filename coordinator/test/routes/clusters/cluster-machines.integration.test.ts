@@ -55,3 +55,16 @@ test('every route returns the same status, which is no longer ready once the age
   const reason = 'the agent of north is offline, so the state of 2 machines is unknown'
   expect(await statuses()).toMatchObject(Array(4).fill({ state: 'unreachable', reason, counts: { unreachable: 2 } }))
 })
+
+test('a cluster has failed if its agent rejects the first revision', async () => {
+  const testApp = await createTestApp({ createMeshes: silentMeshes })
+  const alice = await testApp.signUp('alice')
+  const north = await createCloud(testApp, alice, 'north')
+  const cluster = await createCluster(alice, [north], 'farm')
+  await deploy(alice, cluster, { machines: [workers(2)] })
+  const problem = 'Revision 1 was rejected: it is not signed'
+  await sendReport(north, { clusters: [{ cluster, revision: 0, machines: [], problem }] })
+  expect((await alice.call('GET', `/api/v2/clusters/${cluster}/deployment`)).json).toMatchObject({
+    status: { state: 'failed', reason: `north: ${problem}`, isSettled: true },
+  })
+})

@@ -14,6 +14,7 @@ import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 import { type Column, RowTable } from '../shell/row-table.tsx'
 import { TypedConfirmation } from '../shell/typed-confirmation.tsx'
+import { StatusView } from '../status/status-view.tsx'
 import { useChangeCloudMachines, useCloudMachines } from './use-cloud-users.ts'
 
 /** An action that is waiting for confirmation. */
@@ -48,7 +49,12 @@ const COLUMNS: readonly Column<CloudMachine>[] = [
       </div>
     ),
   },
-  { label: 'State', cell: formatCloudMachineState },
+  {
+    label: 'Status',
+    isPlain: true,
+    cell: (machine) =>
+      machine.status === undefined ? formatCloudMachineState(machine) : <StatusView status={machine.status} />,
+  },
   { label: 'Flavor', cell: ({ flavor }) => flavor ?? 'unknown' },
   { label: 'Price per hour', cell: ({ price }) => (price === undefined ? 'unknown' : formatPrice(price)) },
 ]

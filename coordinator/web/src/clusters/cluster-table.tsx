@@ -26,7 +26,7 @@ export function ClusterName({ cluster }: { readonly cluster: Cluster }) {
       <Link to="/clusters/$id" params={{ id: cluster.id }} search={{}} className="row-link breakable">
         {cluster.name}
       </Link>
-      <Text size="xs" c="dimmed">
+      <Text size="xs" c="dimmed" className="nowrap">
         definition version {cluster.version}
       </Text>
     </div>

@@ -58,7 +58,11 @@ function RemainingMachines({ cloud, state }: { readonly cloud: DeployedCloud; re
   const left = formatCount(machines.length, 'machine')
   if (state === 'gone') return 'all machines terminated.'
   if (state === 'written-off') return 'abandoned. Delete any remaining machines at the provider.'
-  if (state === 'waiting') return machines.length === 0 ? 'waiting for the cloud to confirm.' : `${left} left.`
+  if (state === 'waiting' && machines.length === 0) return 'waiting for the cloud to confirm.'
+  if (state === 'waiting') {
+    const refusal = machines.flatMap(({ conditions = [] }) => conditions).find(({ type }) => type === 'delete-failing')
+    return refusal === undefined ? `${left} left.` : `${left} left, and ${refusal.message}. Muster keeps retrying.`
+  }
   return (
     <>
       {machines.length === 0 ? 'machines' : left} may still be running. The agent is offline

@@ -1,19 +1,22 @@
 import { ActionIcon, Code, CopyButton, Group, Stack, Text } from '@mantine/core'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
-import type { NextStep, Status } from '@muster/protocol/wire/clusters/status.ts'
+import type { BriefStatus, NextStep, Status } from '@muster/protocol/wire/clusters/status.ts'
 import { IconCheck, IconCopy } from '@tabler/icons-react'
 import { describeTime } from '../shell/time/format-time.ts'
 import { useNow } from '../shell/time/use-now.ts'
 import { ClusterStateBadge } from './state-badge.tsx'
 
 interface StatusViewProps {
-  readonly status: Status
+  readonly status: BriefStatus & Partial<Status>
   /** @default false */
   readonly showsNextSteps?: boolean
 }
 
 /** Shows a status: its state, how long it has lasted, its reason and, on request, the next steps. */
-export function StatusView({ status: { state, since, reason, nextSteps }, showsNextSteps = false }: StatusViewProps) {
+export function StatusView({
+  status: { state, since, reason, nextSteps = [] },
+  showsNextSteps = false,
+}: StatusViewProps) {
   const now = useNow(5_000)
   return (
     <Stack gap={4} miw={0}>

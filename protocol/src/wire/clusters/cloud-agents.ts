@@ -156,8 +156,8 @@ export type EnrolledAgent = Static<typeof EnrolledAgent>
 /** An agent's status report for one cluster. Deleted machines are omitted. */
 export const ClusterReport = Type.Object({
   cluster: ClusterId,
-  /** The deployment revision that the agent is reconciling. */
-  revision: Type.Integer({ minimum: 1 }),
+  /** The deployment revision that the agent is reconciling; 0 if it has rejected every one so far. */
+  revision: Type.Integer({ minimum: 0 }),
   /** True if the agent is deleting all of the cluster's machines in its cloud, and will launch no more. */
   isEnding: Type.Optional(Type.Boolean()),
   machines: Type.Array(MachineReport, { maxItems: MAX_REPORTED_MACHINES }),

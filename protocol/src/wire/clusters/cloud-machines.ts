@@ -4,6 +4,7 @@ import { MAX_MESSAGE_LENGTH, Timestamp } from '../common.ts'
 import { CloudId } from './cloud-agents.ts'
 import { Price } from './clouds.ts'
 import { StopReason } from './deployments.ts'
+import { BriefStatus } from './status.ts'
 
 /*
  * A cloud's owner lists, stops and deletes the machines in her cloud, whoever's they are. As for consoles, the
@@ -33,7 +34,9 @@ export const CloudMachine = Type.Object({
   flavor: Type.Optional(Text),
   /** Per hour. */
   price: Type.Optional(Price),
-  /** What the agent is doing with it. This is not its health, which only the cluster's owner sees. */
+  /** The status that its cluster's owner sees. Absent if the cluster is not deployed here. */
+  status: Type.Optional(BriefStatus),
+  /** What the agent is doing with it, which decides the possible actions. */
   state: Type.Enum(['starting', 'running', 'draining', 'stopping', 'stopped', 'deleting', 'orphaned']),
   stopReason: Type.Optional(StopReason),
   /** Whether its disk may hold data, so that deleting it needs `deleteData`. */

@@ -95,6 +95,10 @@ export const Status = Type.Object({
 })
 export type Status = Static<typeof Status>
 
+/** A machine's status for the owner of its cloud. The next steps are left out, because they are not hers to take. */
+export const BriefStatus = Type.Omit(Status, ['nextSteps'])
+export type BriefStatus = Static<typeof BriefStatus>
+
 /** Number of machines in each state. States without machines are omitted. */
 export const StateCounts = Type.Partial(Type.Record(State, Type.Integer({ minimum: 1 })))
 export type StateCounts = Static<typeof StateCounts>
