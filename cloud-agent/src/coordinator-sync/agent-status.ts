@@ -1,4 +1,9 @@
-import { type CloudReport, type ClusterReport, failoverKeyOf, MAX_AGENT_CLUSTERS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import {
+  type CloudReport,
+  type ClusterReport,
+  failoverKeyOf,
+  MAX_AGENT_CLUSTERS,
+} from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { type CloudCondition, MAX_CONDITIONS } from '@muster/protocol/wire/clusters/status.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'

@@ -249,7 +249,8 @@ function cloudFindings(facts: Facts): readonly Finding[] {
     }
     if (isCurrent(cloud, facts)) return reportedFindings(cloud, deployment, facts)
     if (!isInUse(cloud, facts)) return []
-    const reason = `the agent of ${name} has not picked up revision ${revision} yet`
+    const cause = problem === undefined || rejected !== undefined ? '' : `: ${problem}`
+    const reason = `the agent of ${name} has not picked up revision ${revision} yet${cause}`
     const finding = { reason, since: changedAt, advice: 'wait' } as const
     return now - Date.parse(changedAt) < PICKUP_TIMEOUT_MS
       ? [{ ...finding, state: 'starting', nextSteps: [] }]
@@ -272,7 +273,6 @@ function reportedFindings(
   const isUnexplained = (reason: string) => isPaused !== true && !conditions.some(({ message }) => message === reason)
   const overBudget = needed.flatMap(({ blockedReason }) => blockedReason ?? []).find(isUnexplained)
   const raiseBudget = { text: 'Raise the budget in the definition and deploy it, or wait for the next period.' }
-  const hasProblem = problem !== undefined && rejectedRevisionOf(cloud) === undefined
   return [
     ...conditions.map(
       (condition): Finding => ({
@@ -285,7 +285,7 @@ function reportedFindings(
           : {}),
       }),
     ),
-    ...(hasProblem ? [degraded(problem, changedAt, steps.events())] : []),
+    ...(problem === undefined ? [] : [degraded(problem, changedAt, steps.events())]),
     ...(overBudget === undefined ? [] : [degraded(overBudget, changedAt, raiseBudget)]),
   ]
 }

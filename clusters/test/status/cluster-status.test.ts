@@ -206,6 +206,11 @@ describe('a cloud', () => {
     expect(status.nextSteps).not.toEqual([])
   })
 
+  test('that rejects a replayed revision says so', () => {
+    const problem = 'Revision 1 was rejected: it is older than revision 3'
+    expect(statusOf(HEALTHY, { north: { problem } })).toMatchObject({ state: 'degraded', reason: `north: ${problem}` })
+  })
+
   test('needs its per-cloud services only while it is open', () => {
     const definition = { ...DEFINITION, services: [{ name: 'proxy', kind: 'per-cloud', count: 2 } as const] }
     const deployment = { machines: [{ service: 'proxy', cloud: 'south', count: 0, flavor: 'f', image: 'i' }] }
