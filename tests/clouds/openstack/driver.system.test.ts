@@ -14,6 +14,7 @@ import { PEOPLE, PROJECT } from './accounts.ts'
 import { FLAVOR_ID, IMAGE } from './catalog.ts'
 import { SERVICE_URLS } from './configuration.ts'
 import { createCredential, openProject } from './project.ts'
+import { signIn } from './request.ts'
 
 const signal = AbortSignal.timeout(15 * 60_000)
 
@@ -37,10 +38,11 @@ describeCloud('a real OpenStack', async () => {
   const { id, secret } = await createCredential()
   const openWith = (text: string, line = '') =>
     openCloud({ OS_APPLICATION_CREDENTIAL_ID: id, OS_APPLICATION_CREDENTIAL_SECRET: text }, line)
+  const call = await signIn({ name: 'alice', password: PEOPLE.alice.password, project: PROJECT })
   const act = (action: string) => (server: string) =>
-    project.call('compute', 'POST', `/servers/${server}/action`, { [action]: null })
-  const group = { security_group: { name: 'closed', project_id: project.id } }
-  await project.call('network', 'POST', '/v2.0/security-groups', group)
+    call('compute', 'POST', `/servers/${server}/action`, { [action]: null })
+  const group = { security_group: { name: 'closed' } }
+  await call('network', 'POST', '/v2.0/security-groups', group)
   return {
     ...project,
     cloud: openWith(secret),
@@ -48,7 +50,7 @@ describeCloud('a real OpenStack', async () => {
     image: await findImage(),
     withWrongCredentials: openWith('wrong'),
     // The fake hypervisor boots nothing, but nova records each action.
-    bootOf: (server) => project.call('compute', 'GET', `/servers/${server}/os-instance-actions`),
+    bootOf: (server) => call('compute', 'GET', `/servers/${server}/os-instance-actions`),
     interruptions: {
       'a stop': act('os-stop'),
       'a pause': act('pause'),
