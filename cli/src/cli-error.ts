@@ -114,6 +114,8 @@ const EXIT_BY_DEPLOY: Readonly<Record<DeployErrorCode, ExitCode>> = {
   'no-such-machine': EXIT.failed,
   'ambiguous-machine': EXIT.usage,
   'machine-leaving': EXIT.failed,
+  'machine-state': EXIT.failed,
+  'data-loss': EXIT.usage,
 }
 
 /** Maps an error to an exit code. Unexpected errors count as internal. */

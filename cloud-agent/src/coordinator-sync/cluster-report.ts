@@ -65,6 +65,7 @@ function machineReport(record: InstanceRecord, lookups: MachineLookups): Machine
     phase: phase === 'gone' ? 'deleting' : phase,
     ...(maintenance === undefined ? {} : { maintenance }),
     ...(hasData(record) ? { hasData: true } : {}),
+    ...(record.isOutdated ? { isOutdated: true } : {}),
     ...(condition === undefined ? {} : { condition: conditionReport(condition) }),
     since: isoTime(since),
     ...(changedAt > since ? { changedAt: isoTime(changedAt) } : {}),

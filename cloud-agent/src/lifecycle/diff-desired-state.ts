@@ -180,6 +180,8 @@ function diffService(
   const surplus = isRetainedForDependents ? [] : surplusToDrain(service, current, outdated, isCordoned)
   // Cancel pending workers if a dependency has become unready since their records were added.
   const premature = areDependenciesReady || service.isFixed ? [] : current.filter(({ phase }) => phase === 'pending')
+  // A confirmation lasts for one revision, so it cannot wait for the end of a pause.
+  const mayReplace = (record: InstanceRecord) => isDeletionConfirmed(desired, record) || !inputs.isSuspended(service)
   const toScaleDown = [...new Set([...surplus, ...premature])]
   return {
     added,
@@ -190,13 +192,11 @@ function diffService(
       ),
       ...resumed.map(({ name }): RecordUpdate => ({ record: name, event: { type: 'resume' } })),
       ...toScaleDown.map((record) => scaleDownUpdateFor(service, record)),
-      ...(isRetainedForDependents || inputs.isSuspended(service)
-        ? []
-        : outdatedToDrain(service, current, outdated)
-      ).map((record) =>
-        isDeletionConfirmed(desired, record)
-          ? confirmedUpdateFor('replaced', record, inputs)
-          : drainUpdateFor('replaced', record),
+      ...(isRetainedForDependents ? [] : outdatedToDrain(service, current, outdated).filter(mayReplace)).map(
+        (record) =>
+          isDeletionConfirmed(desired, record)
+            ? confirmedUpdateFor('replaced', record, inputs)
+            : drainUpdateFor('replaced', record),
       ),
     ],
   }

@@ -38,6 +38,11 @@ export function machineName({ service, slot }: Pick<ClusterSlot, 'service' | 'sl
   return `${service}-${slot}`
 }
 
+/** Whether two references name the same generation of the same slot. */
+export function isSameMachine(one: ClusterSlot, other: ClusterSlot): boolean {
+  return (['service', 'cloud', 'slot', 'generation'] as const).every((key) => one[key] === other[key])
+}
+
 /** Maximum number of machines listed in one message. */
 const MAX_NAMED = 3
 

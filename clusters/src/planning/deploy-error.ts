@@ -21,6 +21,8 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
  * - `no-such-machine`: no machine has this name
  * - `ambiguous-machine`: several clouds have a machine with this name
  * - `machine-leaving`: the machine is about to be deleted
+ * - `machine-state`: the command does not apply to the machine in its current state
+ * - `data-loss`: the change would destroy data, and the owner has not confirmed that
  * - `last-cloud`: the workers have no other cloud to move to
  */
 export type DeployErrorCode =
@@ -42,6 +44,8 @@ export type DeployErrorCode =
   | 'no-such-machine'
   | 'ambiguous-machine'
   | 'machine-leaving'
+  | 'machine-state'
+  | 'data-loss'
   | 'last-cloud'
 
 /** A deployment was rejected before anything changed. Exit code 1 (`count-refused`: 65, `secrets-sealed`: 77). */

@@ -204,6 +204,8 @@ export const MachineReport = Type.Object({
   maintenance: Type.Optional(Maintenance),
   /** True if the machine is stateful and has joined, so that deleting it requires a confirmation. */
   hasData: Type.Optional(Type.Boolean()),
+  /** True if it keeps an old flavor, image or access, because nobody has confirmed the deletion of its data. */
+  isOutdated: Type.Optional(Type.Boolean()),
   condition: Type.Optional(MachineCondition),
   since: Timestamp,
   /** The cloud's instance id. */

@@ -1,0 +1,83 @@
+import type { ClusterDefinition, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Deployment, MachineRequests } from '@muster/protocol/wire/clusters/deployments.ts'
+import { isSameMachine } from '../definition/slots.ts'
+import { DeployError } from '../planning/deploy-error.ts'
+import { findMachine } from './drain-machines.ts'
+
+/** What the owner can do to a machine without losing its disk. */
+export type PowerCommand = 'restart' | 'stop' | 'start'
+
+/** A command for some machines. */
+export interface PowerRequest {
+  readonly command: PowerCommand
+  /** `SERVICE-SLOT` or `SERVICE-SLOT@CLOUD`. */
+  readonly machines: readonly string[]
+  /** Epoch milliseconds. */
+  readonly now: number
+}
+
+type RunningCluster = Pick<Deployment, 'clouds'> & MachineRequests
+
+const STOPPED_BY_OTHERS = {
+  'cloud-owner': ["the cloud's owner has stopped it", 'Ask the owner of the cloud to start it again.'],
+  expired: ['the cluster has expired', 'Deploy the cluster with a later "endsAt".'],
+  unused: ['its overflow cloud is not in use', 'It starts again when the cluster needs that cloud.'],
+  removed: ['it is no longer part of the deployment', 'Add it to the definition again, and deploy that.'],
+} as const
+
+/**
+ * The change to a deployment that carries out a command.
+ *
+ * @throws {DeployError} no-such-machine, ambiguous-machine, machine-state
+ */
+export function powerPatch(
+  current: RunningCluster,
+  { services }: Pick<ClusterDefinition, 'services'>,
+  { command, machines, now }: PowerRequest,
+): Pick<MachineRequests, 'stopped' | 'restarts'> {
+  const { stopped = [], restarts = [] } = current
+  const slots = [...new Set(machines)].map((name) => slotFor(current, name, command))
+  const isChosen = (slot: ClusterSlot) => slots.some((other) => isSameMachine(slot, other))
+  const othersStopped = stopped.filter((slot) => !isChosen(slot))
+  if (command === 'stop') {
+    const worker = slots.find(({ service }) =>
+      services.some(({ name, kind }) => name === service && kind === 'scalable'),
+    )
+    if (worker === undefined) return { stopped: [...othersStopped, ...slots] }
+    throw new DeployError(
+      'machine-state',
+      `Cannot stop a machine of ${worker.service}, because that service is scalable`,
+      {
+        hint: 'Use "muster cluster drain" to take it out of service, or "muster cluster scale" to remove it.',
+      },
+    )
+  }
+  // Starting is enough for a machine that its owner has stopped. A reboot also starts one that is off for another reason.
+  const isOff = (slot: ClusterSlot) => conditionOf(current, slot)?.type === 'stopped'
+  const toReboot = slots.filter(
+    (slot) => !stopped.some((other) => isSameMachine(slot, other)) && (command === 'restart' || isOff(slot)),
+  )
+  // Agents ignore a request that is not later than the previous one, and the clocks of clients differ.
+  const at = new Date(Math.max(now, ...restarts.map((restart) => Date.parse(restart.at) + 1))).toISOString()
+  const otherRestarts = restarts.filter((restart) => !toReboot.some((slot) => isSameMachine(slot, restart)))
+  return { stopped: othersStopped, restarts: [...otherRestarts, ...toReboot.map((slot) => ({ ...slot, at }))] }
+}
+
+function slotFor(current: RunningCluster, name: string, command: PowerCommand): ClusterSlot {
+  const { cloud, machine } = findMachine(current, name)
+  const { service, slot, generation, phase, condition } = machine
+  const refuse = (reason: string, hint: string) =>
+    new DeployError('machine-state', `Cannot ${command} ${name}: ${reason}`, { hint })
+  if (phase === 'draining' || phase === 'deleting') throw refuse('it is being deleted', 'See "muster cluster show".')
+  if (phase !== 'joined')
+    throw refuse('it has not joined the cluster yet', 'It is replaced automatically if it does not join.')
+  const stopReason = condition?.stopReason ?? 'owner'
+  if (command !== 'stop' && stopReason !== 'owner')
+    throw refuse(STOPPED_BY_OTHERS[stopReason][0], STOPPED_BY_OTHERS[stopReason][1])
+  return { service, cloud: cloud.name, slot, generation }
+}
+
+function conditionOf({ clouds }: RunningCluster, slot: ClusterSlot) {
+  const machines = clouds.find(({ name }) => name === slot.cloud)?.machines
+  return machines?.find((machine) => isSameMachine({ ...machine, cloud: slot.cloud }, slot))?.condition
+}

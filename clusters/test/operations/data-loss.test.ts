@@ -1,0 +1,75 @@
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedMachines, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import { expect, test } from 'vitest'
+import { isStateful } from '../../src/definition/stateful.ts'
+import {
+  type DeployedCluster,
+  dataLossOfChange,
+  dataLossOfDeletion,
+  formatDataLoss,
+  requireConfirmed,
+} from '../../src/operations/data-loss.ts'
+
+const HEAD: ClusterService = { name: 'head', kind: 'singleton' }
+const SLOT = { service: 'head', cloud: 'a', slot: 0, generation: 3 }
+
+function reported(...changes: readonly Partial<MachineReport>[]) {
+  const machine = { service: 'head', slot: 0, generation: 3, phase: 'joined', hasData: true, since: '' } as const
+  return { clouds: [{ name: 'a', machines: changes.map((change) => ({ ...machine, addresses: [], ...change })) }] }
+}
+
+function cluster(service: Partial<ClusterService> = {}, entry: Partial<DeployedMachines> = {}): DeployedCluster {
+  return {
+    definition: { services: [{ ...HEAD, ...service }], clouds: [{ name: 'a' }, { name: 'b' }] },
+    machines: [{ service: service.name ?? 'head', cloud: 'a', count: 1, flavor: 'small', image: 'debian', ...entry }],
+  }
+}
+
+test('singletons are stateful unless they opt out, and other fixed services if they opt in', () => {
+  const kinds = ['singleton', 'per-cloud', 'scalable'] as const
+  expect(kinds.map((kind) => isStateful({ kind }))).toEqual([true, false, false])
+  expect(kinds.map((kind) => isStateful({ kind, stateful: true }))).toEqual([true, true, false])
+  expect(isStateful({ kind: 'singleton', stateful: false })).toBe(false)
+})
+
+test.each([
+  ['nothing', cluster(), undefined],
+  ['the context', cluster({ context: 'other' }), undefined],
+  ['the flavor', cluster({}, { flavor: 'large' }), 'replaced'],
+  ['the image', cluster({}, { image: 'alma' }), 'replaced'],
+  ['the access', cluster({ access: 'public' }), 'replaced'],
+  ['the cloud', cluster({}, { cloud: 'b' }), 'moved'],
+  ['the count to 0', cluster({}, { count: 0 }), 'deleted'],
+  ['the name', cluster({ name: 'login' }), 'deleted'],
+  ['the kind to scalable', cluster({ kind: 'scalable' }), 'deleted'],
+  ['the kind to per-cloud', cluster({ kind: 'per-cloud' }), 'unprotected'],
+  ['it to stateless', cluster({ stateful: false }), 'unprotected'],
+  ['it to stateless with another image', cluster({ stateful: false }, { image: 'alma' }), 'replaced'],
+])('changing %s of a head', (_, after, cause) => {
+  const expected = cause === undefined ? [] : [{ machine: SLOT, cause, kept: [] }]
+  expect(dataLossOfChange(reported({}), cluster(), after)).toEqual(expected)
+})
+
+test('a lower count destroys the highest slots', () => {
+  const losses = dataLossOfChange(reported({}, { slot: 1 }), cluster({ count: 2 }, { count: 2 }), cluster())
+  expect(losses.map(({ machine }) => machine.slot)).toEqual([1])
+})
+
+test('machines without data, and those that an earlier change has left behind, need no confirmation', () => {
+  const others = reported({ hasData: false }, { phase: 'draining' }, { service: 'old' }, { isOutdated: true })
+  expect(dataLossOfChange(others, cluster(), cluster({}, { image: 'alma' }))).toEqual([])
+  expect(dataLossOfDeletion(others).map(({ machine }) => machine.service)).toEqual(['old', 'head'])
+})
+
+test('the message promises only folders that have been backed up', () => {
+  const after = cluster({ keep: ['/spool', '/home'] }, { image: 'alma' })
+  expect(dataLossOfChange(reported({}), cluster({ keep: ['/spool'] }), after).map(formatDataLoss)).toEqual([
+    'head-0 in a is replaced: its disk is destroyed, with all files on it. Only the last backup of /spool is restored.',
+  ])
+})
+
+test("a confirmation for a machine's predecessor does not count", () => {
+  const losses = dataLossOfDeletion(reported({}))
+  expect(() => requireConfirmed(losses, [{ ...SLOT, generation: 2 }])).toThrow('destroy the data on head-0@a')
+  expect(() => requireConfirmed(losses, [SLOT])).not.toThrow()
+})
