@@ -1,3 +1,4 @@
+import { isSameMachine } from '@muster/clusters/definition/slots.ts'
 import { createBackupClient } from '@muster/mesh/rpc/backup-client.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { Secret } from '@muster/protocol/secret.ts'
@@ -7,6 +8,7 @@ import { retryDelayMs } from '@muster/runtime/time/retry.ts'
 import { ApplyError } from '../apply/apply-error.ts'
 import { agentsFor } from '../assignment/poll-assignment.ts'
 import { BackupError } from './backup-error.ts'
+import { listFolders } from './list-folders.ts'
 import { restoreFolders } from './restore-folders.ts'
 import { openArchive } from './seal-archive.ts'
 import { type BackupDeps, type BackupSession, type BackupSpec, emitClusterEvent } from './upload-backup.ts'
@@ -64,6 +66,7 @@ async function tryToRestore(deps: BackupDeps, trial: Trial, signal: AbortSignal)
       if (unusable.length > 0) await report('is starting with empty folders: no usable backup was found', true)
       return 'done'
     }
+    if (await isOlderThanFiles(deps, trial, copy)) return 'done'
     await restore(deps, trial, copy, limit.signal)
     log.info({ takenAt: copy.takenAt }, 'restored the backup of the previous machine')
     await report(`restored the previous machine's backup from ${copy.takenAt}; later changes are lost`, false)
@@ -84,6 +87,17 @@ async function tryToRestore(deps: BackupDeps, trial: Trial, signal: AbortSignal)
   } finally {
     limit.cancel()
   }
+}
+
+/**
+ * Whether a backup was taken from the files that this machine still has. It is then restoring only because its saved
+ * assignment was lost, and would overwrite its latest changes.
+ */
+async function isOlderThanFiles({ root }: BackupDeps, { session, backupSpec }: Trial, copy: Backup): Promise<boolean> {
+  const slot = session.mesh.membership()?.slot
+  if (slot === undefined || !isSameMachine(slot, copy.slot)) return false
+  const { entries } = await listFolders(root, backupSpec.folders)
+  return entries.some(({ entry }) => entry.type === 'file')
 }
 
 async function findBackup({ session: { mesh, node }, unusable }: Trial, signal: AbortSignal) {

@@ -67,11 +67,20 @@ function createAgents() {
     definition: () => ({ clouds }),
   }
   const session = { mesh, node: { programs: { send } } } as unknown as BackupSession
-  return { session, silent, unanswered, reported, stored, holders: () => stored.splice(0).map(({ agent }) => agent) }
+  return {
+    session,
+    slot,
+    silent,
+    unanswered,
+    reported,
+    stored,
+    holders: () => stored.splice(0).map(({ agent }) => agent),
+  }
 }
 
-/** A machine whose files were all written long ago. */
+/** The slot's next machine. Its files were all written long ago. */
 function machine(name: string) {
+  agents.slot.generation += 1
   const root = join(folder, name)
   mkdirSync(join(root, 'queue'), { recursive: true })
   const clock = createVirtualClock(Date.UTC(2100, 0, 1))
@@ -220,4 +229,13 @@ test('a machine whose final backup is rejected is still drained, and its owner i
   await using keep = head.drain()
   await passUntil(head.clock, () => !keep.isPending())
   expect(agents.reported).toEqual([expect.stringContaining('final backup')])
+})
+
+test('a machine never restores its own backup over its newer files', async () => {
+  const head = machine('head')
+  head.write('old')
+  await head.copy()
+  head.write('new')
+  await head.restore()
+  expect(head.read()).toBe('new')
 })
