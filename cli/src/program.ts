@@ -30,6 +30,7 @@ import { addClusterNew } from './commands/cluster/new.ts'
 import { addClusterPause, addClusterUnpause } from './commands/cluster/pause.ts'
 import { addClusterPlan } from './commands/cluster/plan.ts'
 import { addClusterReplace } from './commands/cluster/replace.ts'
+import { addClusterPowerCommands } from './commands/cluster/restart.ts'
 import { addClusterRevoke } from './commands/cluster/revoke.ts'
 import { addClusterScale } from './commands/cluster/scale.ts'
 import { addClusterClone, addClusterShare, addClusterTake } from './commands/cluster/share.ts'
@@ -217,6 +218,7 @@ const CLUSTER_COMMANDS = [
   addClusterSimulate,
   addClusterDrain,
   addClusterResume,
+  addClusterPowerCommands,
   addClusterPause,
   addClusterUnpause,
   addClusterReplace,

@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { endDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
+import { dataLossOfDeletion } from '@muster/clusters/operations/data-loss.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
@@ -191,8 +192,10 @@ async function checkReasons({ api, running, check, write, signal }: TourState): 
 
 async function deleteCluster(tour: TourState): Promise<void> {
   const { api, running, check, write, signal } = tour
-  write('\nCluster: delete the cluster')
-  await endDeployment(running.client, running.cluster, { signal, now: Date.now() })
+  write('\nCluster: delete the cluster, and the data on its head')
+  const losses = dataLossOfDeletion(await api.clusters.deployment(running.cluster.id, { signal }))
+  const deleteData = losses.map(({ machine }) => machine)
+  await endDeployment(running.client, running.cluster, { signal, deleteData, now: Date.now() })
   const isEnded = async () => (await api.clusters.deployment(running.cluster.id, { signal })).state === 'ended'
   const ended = await pollUntil(async () => ((await isEnded()) ? true : undefined), signal)
   check(`both clouds report no remaining machines${after(ended?.afterMs)}`, ended !== undefined)

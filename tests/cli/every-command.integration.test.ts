@@ -43,7 +43,7 @@ clouds: [{ agent: CLOUD }]
  */
 const FAILING = new Set([
   ...['vm run', 'vm start', 'vm stop', 'vm delete'],
-  ...['context user-data', 'cluster revoke', 'cluster replace', 'cluster move'],
+  ...['context user-data', 'cluster revoke', 'cluster replace', 'cluster stop', 'cluster move'],
   ...['account link', 'account unlink'],
 ])
 

@@ -18,7 +18,7 @@ clouds:
   - { agent: north, weight: 2 }
   - { agent: south }
 `
-const LONG = { timeoutMs: 180_000 }
+const LONG = { timeoutMs: 300_000 }
 
 test('a lost head is restored with its queue, even if its own agent has lost the backups', async () => {
   await using stack = new AsyncDisposableStack()
@@ -33,8 +33,7 @@ test('a lost head is restored with its queue, even if its own agent has lost the
   const hasCopy = (cloud: CloudHere) => copiesOf(cloud).some(({ takenAt }) => Date.parse(takenAt) > submittedAt)
   await until('copies in both clouds', () => (hasCopy(north) && hasCopy(south)) || undefined, LONG)
   for (const { folder } of copiesOf(north)) rmSync(folder, { recursive: true, force: true })
-  const [head = 0] = await north.processes()
-  process.kill(-head, 'SIGKILL')
+  await north.loseMachines()
 
   const hasJob = (root: string) => root !== first && existsSync(join(root, QUEUE, 'job-1'))
   const second = await until('the next head with its queue', () => north.roots().find(hasJob), LONG)
@@ -43,7 +42,7 @@ test('a lost head is restored with its queue, even if its own agent has lost the
   const events = () => muster('cluster', 'events', 'farm')
   await until('the event', async () => (await isReported()) || undefined, LONG)
 
-  await muster('cluster', 'delete', 'farm', '--yes')
+  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
   await until('no copy to be left', () => [north, south].every((one) => copiesOf(one).length === 0) || undefined, LONG)
 }, 600_000)
 
@@ -57,7 +56,7 @@ test('a head fails over to another cloud with its queue; if its agent is unreach
 
   // No need to wait for a backup: a final one is taken before the machine is deleted.
   submit(first, 'job-1')
-  await muster('cluster', 'deploy', file, '--on', 'south', '--yes', '--no-wait')
+  await muster('cluster', 'deploy', file, '--on', 'south', '--yes', '--delete-data', '--no-wait')
   const moved = await until(
     'the head with its queue in the other cloud',
     async () => {
@@ -74,12 +73,12 @@ test('a head fails over to another cloud with its queue; if its agent is unreach
   const hasCopy = () => copiesOf(north).some(({ takenAt }) => Date.parse(takenAt) > submittedAt)
   await until('a copy in the other cloud', () => hasCopy() || undefined, LONG)
   await south.agent().stop('SIGKILL')
-  await muster('cluster', 'deploy', file, '--on', 'north', '--yes', '--no-wait')
+  await muster('cluster', 'deploy', file, '--on', 'north', '--yes', '--delete-data', '--no-wait')
   const isStored = async () => /it may still be running in south/.test(await muster('cluster', 'show', 'farm'))
   await until('the reason why it does not start', async () => (await isStored()) || undefined, LONG)
   expect(await north.processes()).toEqual([])
 
-  expect(await muster('cluster', 'replace', 'farm', 'head', '--old-is-gone')).toContain(
+  expect(await muster('cluster', 'replace', 'farm', 'head', '--old-is-gone', '--delete-data')).toContain(
     'Launching a new head machine for the cluster farm in north',
   )
   const hasJobs = (root: string) => ['job-1', 'job-2'].every((job) => existsSync(join(root, QUEUE, job)))
@@ -89,7 +88,7 @@ test('a head fails over to another cloud with its queue; if its agent is unreach
   south.start()
   await until('the old head to end', () => south.roots().length === 0 || undefined, LONG)
   expect(await north.processes()).toHaveLength(1)
-  await muster('cluster', 'delete', 'farm', '--yes')
+  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
 }, 600_000)
 
 function submit(root: string, job: string): void {

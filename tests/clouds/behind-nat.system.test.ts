@@ -126,7 +126,7 @@ describe.skipIf(labMissing() !== undefined)('a cloud agent behind NAT', () => {
     expect(machine.phase).toBe('joined')
     const join_ = readFileSync(join(machines, machine.instance ?? '', 'root/etc/muster/join.conf'), 'utf8')
     expect(join_).toContain('/p2p-circuit')
-    await muster('cluster', 'delete', 'far', '--yes')
+    await muster('cluster', 'delete', 'far', '--yes', '--delete-data')
     await until('the end of the far machine', () => readdirSync(machines).length === 0 || undefined, PATIENCE)
   }, 900_000)
 })

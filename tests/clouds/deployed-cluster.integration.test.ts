@@ -74,7 +74,7 @@ test('a cluster scales up, survives an agent crash and a coordinator outage, dra
   expect(await muster('cluster', 'show', 'farm')).toMatch(/^worker-1 +here +ready/m)
   await muster('cluster', 'scale', 'farm', 'worker=0')
   await until('the head alone', () => cloud.roots().length === 1 || undefined)
-  await muster('cluster', 'delete', 'farm', '--yes')
+  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
   expect([cloud.roots(), await cloud.processes()]).toEqual([[], []])
   expect(JSON.parse((await cloud.command('instances', '--json')).stdout)).toEqual({ machines: [] })
 }, 600_000)

@@ -16,11 +16,10 @@ test('a head lost in a closed cloud fails over to another, where it displaces a 
   await using stack = new AsyncDisposableStack()
   const { api, cli, muster, north, south } = await startTwoClouds(stack, ['max_machines = 1'])
   await muster('cluster', 'deploy', cli.file('farm.yaml', DEFINITION), '--yes')
-  const [head = 0] = await north.processes()
   const [worker] = await south.processes()
   const [cloud] = (await api.clouds.list({ name: 'north' })).items
   await api.clouds.change(cloud?.id ?? '', { isEnabled: false })
-  process.kill(-head, 'SIGKILL')
+  await north.loseMachines()
   const machinesIn = async () => (await south.command('instances')).stdout
   const isBack = async () => /head-0.*joined/.test(await machinesIn()) || undefined
   await until('the head in the other cloud', isBack, LONG)
@@ -36,5 +35,5 @@ test('a head lost in a closed cloud fails over to another, where it displaces a 
   const events = await muster('cluster', 'events', 'farm')
   expect(events).toMatch(/head is failing over to south because it cannot start here/)
   expect(events).toMatch(/worker-0 .*it was preempted for a higher-priority service: head/)
-  await muster('cluster', 'delete', 'farm', '--yes')
+  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
 }, 600_000)

@@ -28,7 +28,7 @@ test('an imported CernVM Online cluster runs with its head and workers', async (
   const made = () => [...north.roots(), ...south.roots()].map((root) => madeFor(root))
   await until('head and workers to have their contexts', () => made().filter(Boolean).length === 3 || undefined)
   expect(made().toSorted()).toEqual(['head', 'worker', 'worker'])
-  await muster('cluster', 'delete', 'farm', '--yes')
+  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
 }, 300_000)
 
 function madeFor(root: string): string | undefined {

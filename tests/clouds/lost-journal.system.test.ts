@@ -51,6 +51,6 @@ test('an agent that has lost its journal keeps its machines', async () => {
   expect(await muster('cluster', 'show', 'farm')).toMatch(/^worker-1 +here +ready/m)
   expect(await cloud.processes()).toEqual(before)
   await muster('cluster', 'drain', 'farm', 'worker-1', '--wait')
-  await muster('cluster', 'delete', 'farm', '--yes')
+  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
   expect([cloud.roots(), await cloud.processes()]).toEqual([[], []])
 }, 600_000)

@@ -45,7 +45,7 @@ test('a cluster moves to another cloud: the old machines are deleted once the ne
   await until('the worker to ask', async () => (await move(requester)).code === 0 || undefined, LONG)
   const isReplaced = () => (south.roots().length === 2 && !south.roots().includes(requester)) || undefined
   await until('another machine in its place', isReplaced, LONG)
-  await muster('cluster', 'delete', 'farm', '--yes')
+  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
 }, 600_000)
 
 test('a worker that requested a move is deleted once another cloud has its replacement, while the coordinator is down', async () => {
@@ -95,7 +95,7 @@ test('a worker that requested a move is deleted once another cloud has its repla
   }
   expect(await until('the events', logged, LONG)).toMatch(/worker-0.*requested a move \("disk errors"\)/)
   expect(south.roots()).toHaveLength(1)
-  await muster('cluster', 'delete', 'farm', '--yes')
+  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
 }, 600_000)
 
 /** Returns the root directory of the machine that reports being a member of this service. */

@@ -83,7 +83,7 @@ test("without the coordinator, jobs launch workers in the head's cloud, then in 
   await until('the coordinator to hear of a move without it', isTurned, LONG)
   await move('--to', 'south')
   expect(await explained()).not.toContain('You moved')
-  await muster('cluster', 'delete', 'farm', '--yes')
+  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
 }, 600_000)
 
 /** Names of machines that have joined. */

@@ -28,7 +28,7 @@ test('a head replaced without the coordinator gets its dependencies in a closed 
   await north.agent().stop('SIGKILL')
   for (const pid of await north.processes()) process.kill(-pid, 'SIGKILL')
 
-  await muster('cluster', 'replace', 'farm', 'head', '--old-is-gone', '--via')
+  await muster('cluster', 'replace', 'farm', 'head', '--old-is-gone', '--delete-data', '--via')
   await until('the squid and the head', async () => (await south.processes()).length === 2 || undefined, LONG)
   const running = await south.processes()
   await muster('cluster', 'pause', 'farm', '--via')

@@ -75,6 +75,7 @@ test("another user uses a cloud within the owner's limits, and neither can chang
   expect((await alice.attempt('cluster', 'scale', 'farm', 'worker=1')).code).not.toBe(0)
 
   await coordinator.kill()
-  for (const person of [alice, bob]) await person.muster('cluster', 'delete', 'farm', '--yes', '--via', address)
+  for (const person of [alice, bob])
+    await person.muster('cluster', 'delete', 'farm', '--yes', '--delete-data', '--via', address)
   await until('no machine to be left', () => cloud.roots().length === 0 || undefined, { timeoutMs: 120_000 })
 }, 300_000)

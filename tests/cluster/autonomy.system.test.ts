@@ -182,7 +182,7 @@ test('the coordinator reports all of these events once it is back', async () => 
     async () => (await shown()).machines.find(isHead)?.cloud === 'cloud-b' || undefined,
     LONG,
   )
-  await batch.muster('cluster', 'delete', 'batch', '--yes')
+  await batch.muster('cluster', 'delete', 'batch', '--yes', '--delete-data')
   expect(await instancesOf(readBed())).toEqual([])
 })
 

@@ -77,7 +77,7 @@ test('no job is lost while the cluster grows, gets new contexts, and shrinks', a
 })
 
 test('deleting the cluster leaves nothing behind', async () => {
-  await batch.muster('cluster', 'delete', 'batch', '--yes')
+  await batch.muster('cluster', 'delete', 'batch', '--yes', '--delete-data')
   expect(await instancesOf(readBed())).toEqual([])
 })
 

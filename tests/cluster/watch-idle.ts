@@ -44,7 +44,7 @@ await systemClock.sleep(Number(process.argv[2]) * 60_000)
 const machines = []
 for (const end of watches) machines.push(await end())
 process.stdout.write(`${JSON.stringify(machines)}\n`)
-await batch.muster('cluster', 'delete', 'batch', '--yes')
+await batch.muster('cluster', 'delete', 'batch', '--yes', '--delete-data')
 
 async function hasAllWorkers(): Promise<true | undefined> {
   const idle = await batch.onHead('sinfo --noheader --Node --states=idle --format=%N | wc -l')

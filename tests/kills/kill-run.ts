@@ -1,4 +1,5 @@
 import { endDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
+import { dataLossOfDeletion } from '@muster/clusters/operations/data-loss.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -89,7 +90,8 @@ async function run(world: KillWorld, seed: number): Promise<readonly KilledStep[
     (cluster) => whatIsMissing(world, { cluster, ...second }, joins),
   )
   const undeploy = async () => {
-    await endDeployment(world.client, { id, name }, { ...options, now: systemClock.now() })
+    const deleteData = dataLossOfDeletion(await world.api.clusters.deployment(id)).map(({ machine }) => machine)
+    await endDeployment(world.client, { id, name }, { ...options, deleteData, now: systemClock.now() })
     return id
   }
   await killDuring('delete', undeploy, (cluster) => whatIsLeft(world, cluster))

@@ -14,11 +14,14 @@ import { CliError, isAbort } from '../cli-error.ts'
 import { plainText } from '../contexts/stored-context.ts'
 import type { CliDeps } from '../deps.ts'
 import { rememberAgents } from './agent-addresses.ts'
+import { confirmDataLoss, type DataFlags } from './confirm-data-loss.ts'
 import { draftJson } from './format-deployment.ts'
 import { coordinatorSource, readLog, waitUntilReady } from './watch-deployment.ts'
 
 /** Options for `deploy`. */
-export interface DeployOptions {
+export interface DeployOptions extends DataFlags {
+  /** Whether the disks of stateful machines are destroyed at `endsAt`. */
+  readonly deleteDataAtEnd: boolean
   readonly passphraseFile?: string | undefined
   /** Generate new cluster secrets instead of keeping the existing ones. */
   readonly newSecrets?: boolean | undefined
@@ -50,12 +53,14 @@ export async function deploy(
   const { acceptedAgents } = options
   requireAcceptedAgents(draft, acceptedAgents)
   const contents = options.keepsBundle === true ? undefined : await packContents(deps, client, draft, options)
+  const deleteData = await confirmDataLoss(deps, draft.dataLoss, options)
   if (options.prompt !== undefined && !(await terminal.confirm(options.prompt, signal))) {
     throw new CliError('declined', 'Nothing was changed')
   }
   const known = draft.existingCluster === undefined ? [] : await readLog(deps, api, draft.existingCluster.id, 0)
   const call = { signal, now: deps.clock.now() }
-  const { cluster, deployment } = await startDeployment(client, draft, { contents, acceptedAgents }, call)
+  const approval = { contents, acceptedAgents, deleteData, deleteDataAtEnd: options.deleteDataAtEnd }
+  const { cluster, deployment } = await startDeployment(client, draft, approval, call)
   await rememberAgents(deps, api.baseUrl, cluster)
   await recordFileOrigin(api, cluster.id, options.origin, { signal })
   const result = { cluster, revision: deployment.revision, ...draftJson(draft), notices: options.notices }

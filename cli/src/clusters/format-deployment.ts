@@ -1,7 +1,9 @@
 import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
 import type { DefinitionDifference } from '@muster/clusters/definition/compare-definitions.ts'
+import { isStateful } from '@muster/clusters/definition/stateful.ts'
 import { formatAgentChange } from '@muster/clusters/deploy/agent-pins.ts'
 import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { formatEnd } from '@muster/clusters/operations/data-loss.ts'
 import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deployment-steps.ts'
 import { formatQuota, formatSpot } from '@muster/clusters/planning/format-catalog.ts'
 import { impossibleServices } from '@muster/clusters/planning/impossible-services.ts'
@@ -13,8 +15,8 @@ import { formatTable } from '../terminal/table.ts'
 import type { Style, Terminal } from '../terminal/terminal.ts'
 import { differenceText } from './format-difference.ts'
 
-/** Formats a plan: machines, remaining quota and hourly cost. */
-export function planText(terminal: Terminal, plan: DeploymentPlan): string {
+/** Formats a plan: machines, remaining quota, hourly cost and end time. */
+export function planText(terminal: Terminal, { plan, definition }: DeploymentDraft, deleteDataAtEnd = false): string {
   const rows = plan.machines.map((one) => [
     one.service,
     one.cloud,
@@ -26,10 +28,12 @@ export function planText(terminal: Terminal, plan: DeploymentPlan): string {
   const head = ['SERVICE', 'CLOUD', 'MACHINES', 'FLAVOR', 'IMAGE', 'PRICE PER HOUR', 'NOTE']
   const rooms = plan.quotas.map(({ cloud, quota }) => `Quota left in ${cloud}: ${formatQuota(quota)}.`)
   const budget = plan.budget === undefined ? [] : [`Budget: ${plan.budget}.`]
+  const hasChoice = !deleteDataAtEnd && definition.services.some(isStateful)
+  const choice = hasChoice ? ' To delete those disks too, deploy with --delete-data.' : ''
   const end =
     plan.endsAt === undefined
       ? []
-      : [`Ends: ${formatTime(plan.endsAt)}. Its machines are then terminated automatically.`]
+      : [`Ends: ${formatTime(plan.endsAt)}. ${formatEnd(definition, deleteDataAtEnd)}${choice}`]
   const impossible = impossibleServices(plan).map(
     ({ service, reasons }) =>
       `None of these clouds has a suitable machine for ${service} (${reasons.join('; ')}). Lower its requirements, or choose other clouds with --on.`,
@@ -94,6 +98,7 @@ export function draftJson({
   definition,
   plan,
   steps,
+  dataLoss,
   agentChanges,
 }: DeploymentDraft): Readonly<Record<string, unknown>> {
   const machines = plan.machines.map(({ flavor, image, ...one }: PlannedMachines) => ({
@@ -104,5 +109,5 @@ export function draftJson({
     spotPrice: flavor?.spotPrice,
   }))
   const { machines: _planned, ...rest } = plan
-  return { name, isPossible: plan.missing.length === 0, machines, steps, agentChanges, ...rest, definition }
+  return { name, isPossible: plan.missing.length === 0, machines, steps, dataLoss, agentChanges, ...rest, definition }
 }

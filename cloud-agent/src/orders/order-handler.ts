@@ -172,7 +172,9 @@ function amend(
   const { cluster, revision } = verified.content
   if (verified.by !== by || cluster !== before.cluster)
     throw new RefusedOrder('forged', 'The amendment in this order has a different signer or is for a different cluster')
-  if (before.isTerminating) throw new RefusedOrder('ending', `The machines of ${before.name} are being deleted`)
+  // A cluster that has expired or is being deleted may still need the confirmation to delete its data.
+  if (before.isTerminating && verified.content.change.type !== 'end')
+    throw new RefusedOrder('ending', `The machines of ${before.name} are being deleted`)
   const isBasedOnLatest = revision === before.revision && after === amendmentNumberOf(before)
   if (!isBasedOnLatest || !deps.deployments.amend(verified)) {
     throw new RefusedOrder('changed', `${before.name} was changed by someone else in the meantime`, {

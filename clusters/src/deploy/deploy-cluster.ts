@@ -15,6 +15,13 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { Value } from 'typebox/value'
 import { replaceClouds, withAgents, withRemovedClouds } from '../definition/definition-clouds.ts'
 import { recordVacatedClouds } from '../failover/singletons.ts'
+import {
+  type DataLoss,
+  dataLossOfChange,
+  hasOnlyKeptMachines,
+  holdsData,
+  requireConfirmed,
+} from '../operations/data-loss.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { type DeploymentStep, deploymentSteps } from '../planning/deployment-steps.ts'
 import { fetchCatalogs } from '../planning/fetch-catalogs.ts'
@@ -56,6 +63,8 @@ export interface DeploymentDraft {
   readonly plan: DeploymentPlan
   readonly machines: readonly DeployedMachines[]
   readonly steps: readonly DeploymentStep[]
+  /** The machines whose data the deployment destroys. Each needs the user's explicit consent. */
+  readonly dataLoss: readonly DataLoss[]
   /** The currently deployed definition. Undefined if none is deployed. */
   readonly running: ClusterDefinition | undefined
   /** The existing cluster with this name, and its latest deployment, if any. */
@@ -94,7 +103,8 @@ export async function draftDeployment(
   const [existingCluster] = (await api.clusters.list({ ...options, name })).items
   const current =
     existingCluster && (await readCluster(client, { id: existingCluster.id, name }, { ...options, force }))
-  const view = existingCluster && (await findDeployment(api, existingCluster.id, options))
+  const found = existingCluster && (await findDeployment(api, existingCluster.id, options))
+  const view = found && asRevivable(found, current)
   const deployment =
     view && current?.deployment ? withVerifiedState(view, withoutGoneMachines(current.deployment.state, view)) : view
   if (deployment?.state === 'ending') {
@@ -119,6 +129,8 @@ export async function draftDeployment(
   const plan = planDeployment(definition, catalogs, { running, counts })
   const machines = deployedMachines(plan)
   const steps = deploymentSteps(running, { definition, machines }, deployment?.clouds)
+  const before = running && { definition: running.definition ?? definition, machines: running.machines }
+  const dataLoss = before && deployment ? dataLossOfChange(deployment, before, { definition, machines }) : []
   const signed = current?.active && {
     definition: current.active.definition,
     agents: current.deployment?.signed.agents ?? [],
@@ -126,7 +138,20 @@ export async function draftDeployment(
   const agents = deployedAgents(definition, clouds, signed)
   const agentChanges = findAgentChanges({ definition, agents }, signed, await client.pins())
   const state = { running: running?.definition, existingCluster, deployment, current }
-  return { name, definition, plan, machines, steps, ...state, agents, agentChanges }
+  return { name, definition, plan, machines, steps, dataLoss, ...state, agents, agentChanges }
+}
+
+/**
+ * Treats a cluster that is ending as running if a deployment can bring it back: it has only expired, or all that is left
+ * of it is stopped machines with data.
+ */
+function asRevivable(view: Deployment, current: VerifiedCluster | undefined): Deployment {
+  const isRevivable = current?.deployment?.state.isEnding === false ? hasDataLeft(view) : hasOnlyKeptMachines(view)
+  return view.state === 'ending' && isRevivable ? { ...view, state: 'running' } : view
+}
+
+function hasDataLeft({ clouds }: Deployment): boolean {
+  return clouds.some(({ machines }) => machines.some(holdsData))
 }
 
 /** Checks that a draft can be deployed. @throws {DeployError} machines-missing, no-agent */
@@ -200,7 +225,7 @@ export function requireAcceptedAgents({ agentChanges }: DeploymentDraft, accepte
  * create and delete machines to match.
  *
  * @throws {ApiError} deployment-changed, precondition-failed - the cluster was changed concurrently
- * @throws {OrderError} unknown-client, too-large; {DeployError} agent-changed - thrown before anything is changed
+ * @throws {OrderError} unknown-client, too-large; {DeployError} agent-changed, data-loss - thrown before anything is changed
  */
 export async function startDeployment(
   client: OwnerClient,
@@ -213,6 +238,7 @@ export async function startDeployment(
   const call = { signal: options.signal }
   requireDeployable(draft)
   requireAcceptedAgents(draft, acceptedAgents)
+  requireConfirmed(draft.dataLoss, confirmations.deleteData)
   const recipients = recipientsOf({ keyring: client.requireAdmitted(), access: undefined }, agents)
   // Seal once up front to check the size. A new cluster has no id yet, so use a dummy of the same length.
   if (contents !== undefined)
@@ -244,9 +270,15 @@ function nextState(
     ...kept,
     isEnding: false,
     machines: [...recordVacatedClouds(deployed, machines)],
-    deleteData: [...(running?.deleteData ?? []), ...deleteData],
+    // A confirmation covers one change only.
+    deleteData,
     ...withoutUndefined({ deleteDataAtEnd }),
   }
+}
+
+/** Whether the owner has confirmed for the running deployment that its data is deleted at `endsAt`. */
+export function deletesDataAtEnd({ current, running }: DeploymentDraft): boolean {
+  return running !== undefined && current?.deployment?.state.deleteDataAtEnd === true
 }
 
 /**

@@ -9,6 +9,7 @@ import type {
   ReplacedMachine,
 } from '@muster/protocol/wire/clusters/deployments.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { isSameMachine } from '../definition/slots.ts'
 import { replaceLostMachine } from '../failover/singletons.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { type ClusterReference, isLatestRevision, readCluster, type VerifiedCluster } from './read-cluster.ts'
@@ -72,7 +73,8 @@ export async function reviseDeployment(
     const { replaced, leaving, destination, ...rest } = patch(withVerifiedState(view, existing), definition)
     const deployed = { revision: current.lastRevision, definition, machines: state.machines }
     const machines = replaced === undefined ? state.machines : [...replaceLostMachine(deployed, replaced)]
-    const { destination: _destination, ...base } = existing
+    // A confirmation covers one change only.
+    const { destination: _destination, deleteData: _deleteData, ...base } = existing
     const course = leaving === undefined ? { destination: state.destination } : { leaving, destination }
     return { state: { ...base, ...rest, machines, ...withoutUndefined(course) } }
   }
@@ -108,7 +110,7 @@ export async function endDeployment(
   }
   const change = (current: VerifiedCluster) => {
     const { state } = requireDeployed(current)
-    const confirmed = state.deleteData ?? []
+    const confirmed = state.isEnding ? (state.deleteData ?? []) : []
     const added = deleteData.filter((slot) => !confirmed.some((other) => isSameMachine(slot, other)))
     if (state.isEnding && added.length === 0 && isLatestRevision(current)) return undefined
     const machines = state.machines.map((entry) => ({ ...entry, count: 0 }))
@@ -150,10 +152,6 @@ export function withoutGoneMachines(state: DesiredState, { clouds }: Pick<Deploy
     deleteData: deleteData?.filter(exists),
   }
   return { ...state, drained: drained.filter(exists), ...withoutUndefined(lists) }
-}
-
-function isSameMachine(one: ClusterSlot, other: ClusterSlot): boolean {
-  return (['service', 'cloud', 'slot', 'generation'] as const).every((key) => one[key] === other[key])
 }
 
 /** A cluster's deployed definition and desired state. @throws {DeployError} not-deployed */

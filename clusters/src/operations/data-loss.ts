@@ -1,8 +1,15 @@
 import type { ClusterDefinition, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
-import type { DeployedCloud, DeployedMachines, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type {
+  DeployedCloud,
+  DeployedMachines,
+  Deployment,
+  MachineReport,
+  ReplacedMachine,
+} from '@muster/protocol/wire/clusters/deployments.ts'
 import { isOverflowCloud } from '../definition/cloud-phase.ts'
 import { formatMachineNames, isSameMachine, machineName } from '../definition/slots.ts'
 import { isStateful } from '../definition/stateful.ts'
+import { replaceLostMachine } from '../failover/singletons.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 
 /*
@@ -50,9 +57,27 @@ export function holdsData({ hasData, phase }: MachineReport): boolean {
   return hasData === true && phase !== 'draining' && phase !== 'deleting'
 }
 
+/** Whether all that is left of a cluster is stopped machines, which stay until their owner decides about their data. */
+export function hasOnlyKeptMachines({ clouds }: ReportedMachines): boolean {
+  const machines = clouds.flatMap((cloud) => cloud.machines)
+  const isKept = (machine: MachineReport) => holdsData(machine) && machine.condition?.type === 'stopped'
+  return machines.length > 0 && machines.every(isKept)
+}
+
 /** The data that deleting a cluster destroys. */
 export function dataLossOfDeletion(reported: ReportedMachines): readonly DataLoss[] {
   return findMachines(reported, holdsData).map((machine) => ({ machine, cause: 'deleted', kept: [] }))
+}
+
+/** The data that deleting a cluster destroys, except what is confirmed already or in a cloud that was written off. */
+export function unconfirmedLosses({
+  state,
+  clouds,
+  deleteData = [],
+}: Pick<Deployment, 'state' | 'clouds' | 'deleteData'>): readonly DataLoss[] {
+  const losses = dataLossOfDeletion({ clouds: clouds.filter(({ ending }) => ending !== 'written-off') })
+  const confirmed = state === 'ending' ? deleteData : []
+  return losses.filter(({ machine }) => !confirmed.some((other) => isSameMachine(machine, other)))
 }
 
 /** The data that replacing some machines destroys. */
@@ -68,6 +93,22 @@ export function dataLossOfReplacement(
         ? { machine, cause: 'replaced', kept: serviceOf(deployed, machine)?.keep ?? [] }
         : { machine, cause: 'deleted', kept: [] },
     )
+}
+
+/**
+ * The data that is lost if a singleton is declared lost, and its old machine still exists.
+ *
+ * @throws as `replaceLostMachine`
+ */
+export function dataLossOfLostMachine(
+  deployment: ReportedMachines & Pick<Deployment, 'revision' | 'machines'>,
+  definition: DeployedCluster['definition'],
+  replaced: ReplacedMachine,
+): readonly DataLoss[] {
+  const after = { definition, machines: replaceLostMachine({ ...deployment, definition }, replaced) }
+  return findMachines(deployment, (machine) => machine.service === replaced.service && holdsData(machine))
+    .filter((machine) => !hasSlot(after, machine))
+    .map((machine) => ({ machine, cause: 'moved', kept: serviceOf(after, machine)?.keep ?? [] }))
 }
 
 /**

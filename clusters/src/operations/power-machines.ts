@@ -20,6 +20,7 @@ type RunningCluster = Pick<Deployment, 'clouds'> & MachineRequests
 
 const STOPPED_BY_OTHERS = {
   'cloud-owner': ["the cloud's owner has stopped it", 'Ask the owner of the cloud to start it again.'],
+  allowance: ["it exceeds what the cloud's owner allows", 'Ask the owner of the cloud to raise your limits.'],
   expired: ['the cluster has expired', 'Deploy the cluster with a later "endsAt".'],
   unused: ['its overflow cloud is not in use', 'It starts again when the cluster needs that cloud.'],
   removed: ['it is no longer part of the deployment', 'Add it to the definition again, and deploy that.'],

@@ -11,7 +11,9 @@ import {
 import type { CloudCondition, NextStep, State, Status, StatusSummary } from '@muster/protocol/wire/clusters/status.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { machinesInPhase } from '../definition/cloud-phase.ts'
+import { machineName } from '../definition/slots.ts'
 import { isSingletonService } from '../failover/singletons.ts'
+import { hasOnlyKeptMachines } from '../operations/data-loss.ts'
 import {
   type Assessment,
   assess,
@@ -167,6 +169,10 @@ function headlineOf(facts: Facts, findings: readonly Finding[]): Status {
   const { deployment, machines, createdAt, steps } = facts
   const [worst] = findings
   if (deployment?.state === 'ending') {
+    const [kept] = machines
+    if (kept !== undefined && hasOnlyKeptMachines(deployment)) {
+      return assess('stopped', 'fine', `${machineName(kept)}: ${kept.reason}`, kept.since, ...kept.nextSteps)
+    }
     if (worst !== undefined && worst.state !== 'ready' && worst.state !== 'starting') {
       return worst.state === 'degraded' ? { ...worst, state: 'deleting' } : worst
     }

@@ -56,6 +56,7 @@ export function assessMachine(machine: MachineReport, inputs: MachineInputs): As
     assessDrain(machine, inputs) ??
     assessLaunch(machine, inputs) ??
     assessContext(machine, inputs) ??
+    assessSpec(machine, inputs) ??
     assessHealth(machine, inputs)
   const since = cloud.seenAt ?? deployment.changedAt
   if (cloud.ending === 'written-off') {
@@ -117,7 +118,7 @@ function assessPower(machine: MachineReport, inputs: MachineInputs): Assessment 
 function assessStop(
   slot: ClusterSlot,
   { type, since, stopReason, message }: NonNullable<MachineReport['condition']>,
-  { steps }: MachineInputs,
+  { deployment, steps }: MachineInputs,
 ): Assessment {
   const [cause, ...nextSteps] = ((): readonly [string, ...NextStep[]] => {
     switch (stopReason) {
@@ -133,6 +134,10 @@ function assessStop(
       case 'expired':
         return ['the cluster has expired', { text: 'Deploy the cluster with a later "endsAt".' }, steps.deleteData()]
       case 'removed':
+        if (deployment.state !== 'running') {
+          const cause = 'the cluster was deleted, but not its data'
+          return [cause, { text: 'Deploy the cluster again to get at its files.' }, steps.deleteData()]
+        }
         return [
           'it is no longer part of the deployment',
           { text: 'Add it to the definition again, and deploy that.' },
@@ -214,6 +219,24 @@ function assessContext(machine: MachineReport, { service, cloud, steps }: Machin
   const failure = conditionOf(machine, 'context-failed') ?? { message: `context ${name} failed`, since: changedAt }
   const step = steps.console(slot, 'Find the failing step on its console, then deploy a fixed context.')
   return assess('failed', 'fault', failure.message, failure.since, step)
+}
+
+function assessSpec(machine: MachineReport, { cloud, deployment, steps }: MachineInputs): Assessment | undefined {
+  // Its health matters more.
+  if (machine.isOutdated !== true || machine.conditions !== undefined) return undefined
+  const reason = 'it keeps its old flavor, image or access, because replacing it would destroy its data'
+  const replace = steps.replace(
+    { ...machine, cloud: cloud.name },
+    'Or replace it, which destroys the data on its disk.',
+  )
+  return assess(
+    'degraded',
+    'blocked',
+    reason,
+    deployment.changedAt,
+    { text: 'Deploy its old settings again.' },
+    replace,
+  )
 }
 
 function assessHealth(machine: MachineReport, { service, cloud, steps, now }: MachineInputs): Assessment {

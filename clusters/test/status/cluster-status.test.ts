@@ -298,3 +298,17 @@ describe('machines that are joined manually', () => {
     expect(statusWith(manual('worker'))).toMatchObject({ state: 'degraded', reason: 'head has no machine' })
   })
 })
+
+test.each(['expired', 'removed'] as const)(
+  'an ending cluster whose head is kept as %s is stopped, not deleting',
+  (stopReason) => {
+    const kept = head({ hasData: true, condition: { type: 'stopped', since: LATER, stopReason } })
+    const status = statusOf([kept], { deployment: { state: 'ending' } })
+    expect([status.state, commandsOf(status)]).toEqual(['stopped', [expect.stringMatching(/delete.* --delete-data$/)]])
+  },
+)
+
+test('a head that keeps its old image is degraded', () => {
+  const status = statusOf([head({ hasData: true, isOutdated: true }), ...WORKERS])
+  expect([status.state, commandsOf(status)]).toEqual(['degraded', [expect.stringMatching(/replace.* --delete-data$/)]])
+})

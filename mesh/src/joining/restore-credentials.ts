@@ -1,10 +1,9 @@
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { MeshError } from '../mesh-error.ts'
 import type { StoredDocuments } from '../storage/mesh-storage.ts'
-import { verifyCertificate } from '../trust/certificate.ts'
+import { verifyForRenewal } from '../trust/certificate.ts'
 import { openDefinition, type SignedDefinition } from '../trust/definition.ts'
 import type { PeerId } from '../trust/membership.ts'
-import { RENEWAL_GRACE_MS } from '../trust/membership.ts'
 import { causeOf, type RefusalCause } from '../trust/refusals.ts'
 import { addRevocations, NO_REVOCATIONS, type RevocationLists, verifyRevocations } from '../trust/revocation.ts'
 import type { Credentials } from './joining.ts'
@@ -36,8 +35,7 @@ export async function restoreCredentials(kept: StoredDocuments, context: Restore
       return { outcome: 'none', cause: 'no-certificate', definition }
     }
     const revocations = await mergeRevocations(NO_REVOCATIONS, kept.revocations, definition)
-    const expiredForMs = RENEWAL_GRACE_MS
-    const membership = await verifyCertificate(certificate, { definition, revocations, now, expiredForMs })
+    const membership = await verifyForRenewal(certificate, { definition, revocations, now })
     if (membership.peer !== self) return { outcome: 'none', cause: 'certificate-other-peer', definition }
     return { outcome: 'restored', credentials: { membership, certificate, definition, revocations } }
   } catch (error) {

@@ -4,7 +4,7 @@ import { checkAdmission, verifyAdmission } from './admission.ts'
 import { mayAdmit, roleOf, type SignedDefinition } from './definition.ts'
 import type { Identity } from './identity.ts'
 import { type DocumentKind, readClaims, verifyClaims } from './jws.ts'
-import { CERTIFICATE_TTL_MS, MAX_CLOCK_SKEW_MS, type Membership, type PeerId } from './membership.ts'
+import { CERTIFICATE_TTL_MS, MAX_CLOCK_SKEW_MS, type Membership, type PeerId, RENEWAL_GRACE_MS } from './membership.ts'
 import { refusal } from './refusals.ts'
 import { isRevoked, type RevocationLists } from './revocation.ts'
 import { ClusterId, Counter, Label, PeerIdText, ROLES, Seconds } from './schemas.ts'
@@ -104,6 +104,16 @@ function checkIssuer(member: Membership, definition: SignedDefinition): PeerId {
     throw refusal('issuer-unknown', `The issuer of the certificate may not admit members in ${member.slot.cloud}`)
   }
   return member.issuer
+}
+
+/** Verifies a certificate that is to be renewed, and so may have expired. @throws as `verifyCertificate` */
+export async function verifyForRenewal(
+  token: string,
+  context: Omit<CertificateContext, 'expiredForMs'>,
+): Promise<Membership> {
+  const member = await verifyCertificate(token, { ...context, expiredForMs: Number.POSITIVE_INFINITY })
+  if (member.role === 'worker') checkTime(member, { ...context, expiredForMs: RENEWAL_GRACE_MS })
+  return member
 }
 
 function checkTime(member: Membership, { now, expiredForMs = 0 }: CertificateContext): void {

@@ -3,7 +3,7 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { MeshError } from '../mesh-error.ts'
 import { checkAdmission, verifyAdmission } from './admission.ts'
-import { issueCertificate, verifyCertificate } from './certificate.ts'
+import { issueCertificate, verifyCertificate, verifyForRenewal } from './certificate.ts'
 import { mayAdmit, roleOf, type SignedDefinition } from './definition.ts'
 import type { Identity } from './identity.ts'
 import {
@@ -23,14 +23,7 @@ import {
   type TokenEntry,
   type TokenTable,
 } from './join-token.ts'
-import {
-  MAX_CLOCK_SKEW_MS,
-  type Membership,
-  type PeerId,
-  RENEWAL_GRACE_MS,
-  type Role,
-  type Slot,
-} from './membership.ts'
+import { MAX_CLOCK_SKEW_MS, type Membership, type PeerId, type Role, type Slot } from './membership.ts'
 import { causeOf, type RefusalCause, type RefusalCounter, refusal } from './refusals.ts'
 import type { RevocationLists } from './revocation.ts'
 import { type IssuerJournal, openTokenRegistry, type TokenRegistry } from './token-registry.ts'
@@ -188,11 +181,10 @@ function roleToIssue(slot: Slot, definition: SignedDefinition, issuer: PeerId): 
 }
 
 async function checkCertificate(join: JoinRequest, deps: IssuerDeps): Promise<Membership> {
-  const member = await verifyCertificate(join.right, {
+  const member = await verifyForRenewal(join.right, {
     definition: deps.definition(),
     revocations: deps.revocations(),
     now: deps.clock.now(),
-    expiredForMs: RENEWAL_GRACE_MS,
   })
   if (member.peer !== join.peer) throw refusal('certificate-other-peer', 'The certificate belongs to another peer')
   return member

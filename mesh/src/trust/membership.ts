@@ -50,6 +50,7 @@ export const CERTIFICATE_TTL_MS = 24 * 60 * 60_000
  */
 export const MAX_CLOCK_SKEW_MS = 150_000
 /**
- * Time after expiry in which a certificate can still be renewed, by a member that was offline and still has its slot.
+ * Time after expiry in which a worker's certificate can still be renewed, if it was offline and still has its slot.
+ * Other members have no such limit, because they may hold data.
  */
 export const RENEWAL_GRACE_MS = 7 * 24 * 60 * 60_000

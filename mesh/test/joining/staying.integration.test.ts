@@ -93,6 +93,15 @@ describe('a member', () => {
     await reached(again, isMember)
   })
 
+  test('renews the certificate of a head however long it was off', async () => {
+    const world = await createJoinWorld()
+    const head = await startMachine(world, { token: await world.agent.newToken({ service: 'head' }) })
+    await reached(head, isMember)
+    await head.stop()
+    world.clock.jump(400 * 24 * HOUR)
+    await reached(await startMachine(world, { folder: head.storage.folder }), isMember)
+  })
+
   test('reports that it needs a new token after the grace period', async () => {
     const world = await createJoinWorld()
     const machine = await joinedMachine(world)

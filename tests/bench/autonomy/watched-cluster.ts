@@ -65,7 +65,7 @@ export async function deployWatched(
     },
     eventAfter: (time, text) =>
       earliest(`the event ${text}`, async () => (await timesOf(text)).filter((at) => at > time), Number),
-    remove: async () => void (await muster('cluster', 'delete', name, '--yes')),
+    remove: async () => void (await muster('cluster', 'delete', name, '--yes', '--delete-data')),
   }
 }
 

@@ -55,7 +55,7 @@ test('a cluster is deployed, grows, shrinks and is deleted, and leaves nothing i
   expect(await muster('cluster', 'show', 'farm')).toMatch(/worker-1 +physics +ready/)
   await muster('cluster', 'scale', 'farm', 'worker=1')
   await until('one machine less', async () => ((await servers()) === 2 ? true : undefined), LONG)
-  await muster('cluster', 'delete', 'farm', '--yes')
+  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
   expect(await project.leftovers()).toEqual([])
   expect(running.stderr() + running.stdout()).not.toContain(secret)
 }, 600_000)

@@ -22,7 +22,7 @@ export const ORPHAN_TIMEOUT_MS = 60 * 60_000
 
 /**
  * Returns the monotonic time since which a machine has been orphaned. A worker is orphaned while it has lost its
- * cluster and is idle; any other machine once its membership can no longer be renewed.
+ * cluster and is idle; any other machine once its membership has been expired for a week.
  * @param before - this function's previous result
  * @returns undefined while the machine may still be needed
  */

@@ -1,5 +1,6 @@
 import type { DeploymentPatch } from '@muster/clusters/deploy/revise-deployment.ts'
 import type { AgentClient } from '@muster/clusters/operations/agent-client.ts'
+import { dataLossOfChange } from '@muster/clusters/operations/data-loss.ts'
 import { requestConsole } from '@muster/clusters/operations/read-console.ts'
 import { deploymentSteps, isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import { amendMachines, recomputeMachineCounts } from '@muster/clusters/revisions/amend-machines.ts'
@@ -8,6 +9,7 @@ import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import type { CliDeps } from '../../deps.ts'
+import { confirmDataLoss } from '../confirm-data-loss.ts'
 import { stepLines } from '../format-deployment.ts'
 import { type DeploymentSource, waitUntilReady } from '../watch-deployment.ts'
 import type { ClusterControl } from './cluster-control.ts'
@@ -43,15 +45,19 @@ export function createAgentControl(deps: CliDeps, { client, party, view }: OpenA
       return (await client.amend(view, toAmendment(deployment, patch(deployment)))).deployment
     },
 
-    async resize({ counts = [] }, { isWaiting, notes }) {
+    async resize({ counts = [] }, { isWaiting, notes, ...flags }) {
       const current = { definition, machines: deployment.machines }
       const desired = recomputeMachineCounts(current, counts)
       const steps = deploymentSteps(current, { definition, machines: amendMachines(current, desired) })
       terminal.note([...stepLines(terminal, steps), ...notes].join('\n'))
+      const losses = dataLossOfChange(deployment, current, { definition, machines: amendMachines(current, desired) })
+      const deleteData = await confirmDataLoss(deps, losses, flags)
       // Skip past events, so that only this change's progress is shown.
       await source.newEvents()
       const machines = desired.filter(({ count }) => count > 0)
-      const changed = isNoOp(steps) ? view : await client.amend(view, { ...toAmendment(deployment, {}), machines })
+      const changed = isNoOp(steps)
+        ? view
+        : await client.amend(view, { ...toAmendment(deployment, { deleteData }), machines })
       const result = { cluster: name, machines: changed.deployment.machines, steps }
       if (!isWaiting) {
         terminal.print(`Updating ${name}. Check progress with "muster cluster show ${name} --via".`)
@@ -61,8 +67,12 @@ export function createAgentControl(deps: CliDeps, { client, party, view }: OpenA
       return await waitUntilReady(deps, source, name, result)
     },
 
-    async terminate() {
-      if (deployment.state === 'running') await client.amend(view, { type: 'end' })
+    async terminate(_forgottenClouds, deleteData) {
+      const latest = await client.show()
+      const { state, deleteData: earlier = [] } = latest.deployment
+      const confirmed = [...(state === 'running' ? [] : earlier), ...deleteData]
+      if (state === 'running' || deleteData.length > 0)
+        await client.amend(latest, { type: 'end', deleteData: confirmed })
     },
   }
 }
@@ -95,7 +105,8 @@ function toAmendment(deployment: Deployment, patch: DeploymentPatch): MachinesCh
       replaced: patch.replaced,
       stopped: patch.stopped ?? deployment.stopped,
       restarts: patch.restarts ?? deployment.restarts,
-      deleteData: patch.deleteData ?? deployment.deleteData,
+      // A confirmation covers one change only.
+      deleteData: patch.deleteData ?? [],
     }),
   }
 }

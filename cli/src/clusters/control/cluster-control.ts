@@ -2,12 +2,13 @@ import type { DeploymentInput } from '@muster/clusters/deploy/deploy-cluster.ts'
 import type { DeploymentPatch } from '@muster/clusters/deploy/revise-deployment.ts'
 import type { DeploymentStep } from '@muster/clusters/planning/deployment-steps.ts'
 import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
-import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Cluster, ClusterDefinition, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { CloudDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Origin } from '@muster/protocol/wire/contexts/contexts.ts'
 import type { ContextNotice } from '@muster/protocol/wire/contexts/market.ts'
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { DataFlags } from '../confirm-data-loss.ts'
 import type { DeploymentSource } from '../watch-deployment.ts'
 
 /**
@@ -39,8 +40,13 @@ export interface ClusterControl extends DeploymentSource {
   revise(patch: (current: Deployment) => DeploymentPatch): Promise<Deployment>
   /** Changes machine counts, and prints the planned steps, the progress and the result. */
   resize(request: ResizeRequest, options: ResizeOptions): Promise<ExitCode>
-  /** Starts terminating all machines. @param forgottenClouds - clouds whose agents are not waited for */
-  terminate(forgottenClouds: readonly string[]): Promise<void>
+  /**
+   * Starts terminating all machines.
+   *
+   * @param forgottenClouds - clouds whose agents are not waited for
+   * @param deleteData - the stateful machines to delete; the others are only stopped
+   */
+  terminate(forgottenClouds: readonly string[], deleteData: ClusterSlot[]): Promise<void>
   /** Deletes the stored definition. Absent with `--via`, because only the coordinator stores it. */
   deleteDefinition?(): Promise<void>
 }
@@ -61,7 +67,7 @@ export interface ClusterDetails {
 export type ResizeRequest = Omit<DeploymentInput, 'name'>
 
 /** How `resize` interacts with the user. */
-export interface ResizeOptions {
+export interface ResizeOptions extends DataFlags {
   /** Whether to wait until all machines are ready. */
   readonly isWaiting: boolean
   /** Lines to print after the planned steps. */

@@ -1,5 +1,6 @@
 import {
   canReuseBundle,
+  deletesDataAtEnd,
   draftDeployment,
   findDeployment,
   requireDeployable,
@@ -69,19 +70,26 @@ export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster:
 
     revise: async (patch) => await reviseDeployment(await openOwnerClient(deps, api), cluster, patch, signing()),
 
-    async resize(request, { isWaiting, notes, promptFor }) {
+    async resize(request, { isWaiting, notes, promptFor, deleteData, yes }) {
       const client = await openOwnerClient(deps, api)
       client.requireAdmitted()
       const draft = await draftDeployment(client, { name, ...request }, signing())
       terminal.note([...stepLines(terminal, draft.steps), ...notes].join('\n'))
       requireDeployable(draft)
       const prompt = promptFor(draft.steps)
-      return await deploy(deps, client, draft, { prompt, isWaiting, keepsBundle: canReuseBundle(draft) })
+      return await deploy(deps, client, draft, {
+        prompt,
+        isWaiting,
+        deleteData,
+        yes,
+        deleteDataAtEnd: deletesDataAtEnd(draft),
+        keepsBundle: canReuseBundle(draft),
+      })
     },
 
-    async terminate(forgottenClouds) {
+    async terminate(forgottenClouds, deleteData) {
       const client = await openOwnerClient(deps, api)
-      const { clouds } = await endDeployment(client, cluster, { ...signing(), forgotten: forgottenClouds })
+      const { clouds } = await endDeployment(client, cluster, { ...signing(), forgotten: forgottenClouds, deleteData })
       for (const cloud of clouds) {
         if (cloud.isOnline || forgottenClouds.includes(cloud.name)) continue
         const remaining = formatCount(cloud.machines.length, 'machine')

@@ -1,8 +1,12 @@
+import { isSameMachine } from '@muster/clusters/definition/slots.ts'
+import { unconfirmedLosses } from '@muster/clusters/operations/data-loss.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
+import type { ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { CliError, isAbort } from '../../cli-error.ts'
+import { addDeleteData, confirmDataLoss } from '../../clusters/confirm-data-loss.ts'
 import type { ClusterControl, KnownCluster } from '../../clusters/control/cluster-control.ts'
 import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
 import { withClusterControl } from '../../clusters/control/select-control.ts'
@@ -15,6 +19,7 @@ interface DeleteOptions {
   readonly forget: readonly string[]
   readonly keepDefinition?: boolean
   readonly yes?: boolean
+  readonly deleteData?: boolean
   readonly via?: Via
 }
 
@@ -33,6 +38,7 @@ export function addClusterDelete(parent: Command, host: CommandHost): void {
     .option('--keep-definition', 'Terminate the machines but keep the definition')
     .option('-y, --yes', 'Skip the confirmation prompt')
     .addHelpText('after', HELP)
+  addDeleteData(command)
   command.action((reference: string, options: DeleteOptions) =>
     host.run(command, (deps) => remove(deps, reference, options)),
   )
@@ -52,10 +58,12 @@ async function remove(deps: CliDeps, reference: string, options: DeleteOptions):
       throw new CliError('usage', `${name} was never deployed, so --forget does not apply`)
     }
     const isDeleted = deleteDefinition !== undefined && !keepDefinition
+    const isDeployed = deployment !== undefined && deployment.state !== 'ended'
+    const deleteData = isDeployed ? await confirmDeletion(deps, deployment, [], options) : []
     if (yes !== true && !(await terminal.confirm(formatPrompt(cluster, deployment, isDeleted), signal))) {
       throw new CliError('declined', 'Nothing was changed')
     }
-    if (deployment !== undefined && deployment.state !== 'ended') await terminateMachines(deps, control, forget)
+    if (isDeployed) await terminateMachines(deps, control, deleteData, options)
     if (deleteDefinition === undefined) {
       terminal.print(
         `All machines of ${name} are terminated. Once the coordinator is back, run "muster cluster delete ${name}" to delete the cluster.`,
@@ -85,17 +93,41 @@ function formatPrompt(
     : `Terminate ${formatCount(count, 'machine')} and delete ${name} (${id})?`
 }
 
+/** Gets the confirmation for the machines with data that are not confirmed yet, and returns them. */
+function confirmDeletion(
+  deps: CliDeps,
+  deployment: Deployment,
+  confirmed: readonly ClusterSlot[],
+  options: DeleteOptions,
+): Promise<ClusterSlot[]> {
+  // Nothing is deleted in a forgotten cloud, unless its agent comes back.
+  const clouds = deployment.clouds.filter(({ name }) => options.deleteData === true || !options.forget.includes(name))
+  const losses = unconfirmedLosses({ ...deployment, clouds })
+  const unconfirmed = losses.filter(({ machine }) => !confirmed.some((other) => isSameMachine(machine, other)))
+  return confirmDataLoss(deps, unconfirmed, options)
+}
+
 async function terminateMachines(
   deps: CliDeps,
   control: ClusterControl,
-  forgottenClouds: readonly string[],
+  deleteData: ClusterSlot[],
+  options: DeleteOptions,
 ): Promise<void> {
   const { cluster } = control
   // Skip past events, so that only the termination's progress is shown.
   await control.newEvents()
-  await control.terminate(forgottenClouds)
+  await control.terminate(options.forget, deleteData)
+  const confirmed = [...deleteData]
+  // A machine that has joined only just now is stopped instead of deleted, so waiting for it would never end.
+  const deployment = async () => {
+    const latest = await control.deployment()
+    const added = latest.state === 'ending' ? await confirmDeletion(deps, latest, confirmed, options) : []
+    confirmed.push(...added)
+    if (added.length > 0) await control.terminate([], added)
+    return latest
+  }
   try {
-    await watchDeployment(deps, control)
+    await watchDeployment(deps, { deployment, newEvents: control.newEvents })
   } catch (error) {
     if (isAbort(error)) {
       deps.terminal.note(

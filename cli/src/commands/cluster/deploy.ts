@@ -8,6 +8,7 @@ import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openOwnerClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
+import { addDeleteData } from '../../clusters/confirm-data-loss.ts'
 import { requireClusterWithOrigin } from '../../clusters/definition-file.ts'
 import { deploy } from '../../clusters/deploy.ts'
 import { changeText, planText, warnAboutDraft } from '../../clusters/format-deployment.ts'
@@ -21,6 +22,7 @@ interface DeployFlags {
   readonly newSecrets?: boolean
   readonly acceptAgent: readonly string[]
   readonly force?: boolean
+  readonly deleteData?: boolean
   readonly wait: boolean
   readonly yes?: boolean
 }
@@ -51,6 +53,10 @@ export function addClusterDeploy(parent: Command, host: CommandHost): void {
     .option('--no-wait', 'Do not wait for the machines to become ready')
     .option('-y, --yes', 'Skip the confirmation prompt')
     .addHelpText('after', EXAMPLES)
+  addDeleteData(
+    command,
+    'Confirm that the disks of stateful machines are destroyed: those in the plan, and all at endsAt',
+  )
   command.action((file: string, flags: DeployFlags) => host.run(command, (deps) => run(deps, file, flags)))
 }
 
@@ -67,7 +73,9 @@ async function run(deps: CliDeps, file: string, flags: DeployFlags): Promise<Exi
   )
   const changes = definitionChanges(draft)
   const { terminal } = deps
-  terminal.note(planText(terminal, draft.plan))
+  const { deleteData, yes } = flags
+  const deleteDataAtEnd = deleteData === true && definition.endsAt !== undefined
+  terminal.note(planText(terminal, draft, deleteDataAtEnd))
   if (draft.deployment?.state === 'running') terminal.note(changeText(terminal, draft.steps, changes))
   const notices = await contextNotices(api, draft.definition, { signal: deps.signal })
   for (const notice of formatContextNotices(notices)) terminal.note(printable(notice))
@@ -82,6 +90,9 @@ async function run(deps: CliDeps, file: string, flags: DeployFlags): Promise<Exi
     newSecrets,
     force,
     acceptedAgents,
+    deleteData,
+    deleteDataAtEnd,
+    yes,
     origin,
     notices,
     prompt,

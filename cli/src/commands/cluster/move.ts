@@ -9,6 +9,7 @@ import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { CliError } from '../../cli-error.ts'
+import { addDeleteData } from '../../clusters/confirm-data-loss.ts'
 import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
 import { withClusterControl } from '../../clusters/control/select-control.ts'
 import type { CommandHost } from '../../command-host.ts'
@@ -19,6 +20,7 @@ interface MoveFlags {
   readonly to?: string
   readonly wait: boolean
   readonly yes?: boolean
+  readonly deleteData?: boolean
   readonly via?: Via
 }
 
@@ -42,11 +44,12 @@ export function addClusterMove(parent: Command, host: CommandHost): void {
     .option('--no-wait', 'Do not wait for the machines to become ready')
     .option('-y, --yes', 'Skip the confirmation prompt')
     .addHelpText('after', EXAMPLES)
+  addDeleteData(command)
   command.action((reference: string, flags: MoveFlags) => host.run(command, (deps) => move(deps, reference, flags)))
 }
 
 async function move(deps: CliDeps, reference: string, flags: MoveFlags): Promise<ExitCode> {
-  const { via, from, to, wait: isWaiting, yes } = flags
+  const { via, from, to, wait: isWaiting, yes, deleteData } = flags
   if (from === undefined) return await reenableCloud(deps, reference, flags)
   return await withClusterControl(deps, reference, via, async (control) => {
     const { name } = control.cluster
@@ -63,6 +66,8 @@ async function move(deps: CliDeps, reference: string, flags: MoveFlags): Promise
       { definition, ...plan },
       {
         isWaiting,
+        yes,
+        deleteData,
         notes: formatStaying(staying, from),
         promptFor: () => (yes === true ? undefined : `Apply these changes to ${name}?`),
       },

@@ -8,6 +8,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openReadingClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
+import { dataLossLines } from '../../clusters/confirm-data-loss.ts'
 import { requireCluster } from '../../clusters/definition-file.ts'
 import { changeText, draftJson, planText, warnAboutDraft } from '../../clusters/format-deployment.ts'
 import type { CommandHost } from '../../command-host.ts'
@@ -40,8 +41,10 @@ async function plan(deps: CliDeps, file: string, { on }: PlanOptions): Promise<E
   await checkContexts(api, draft.definition, { signal: deps.signal, running: draft.running })
   const changes = definitionChanges(draft)
   const { terminal } = deps
-  terminal.print(planText(terminal, draft.plan))
+  terminal.print(planText(terminal, draft))
   if (draft.deployment?.state === 'running') terminal.print(changeText(terminal, draft.steps, changes))
+  for (const line of dataLossLines(draft.dataLoss)) terminal.print(line)
+  if (draft.dataLoss.length > 0) terminal.print('Deploying this needs a confirmation of its own (--delete-data).')
   const notices = await contextNotices(api, draft.definition, { signal: deps.signal })
   for (const notice of formatContextNotices(notices)) terminal.print(printable(notice))
   warnAboutDraft(terminal, draft)

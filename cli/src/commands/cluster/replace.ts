@@ -1,7 +1,13 @@
+import { isSameMachine, machineName } from '@muster/clusters/definition/slots.ts'
+import { isStateful } from '@muster/clusters/definition/stateful.ts'
+import { dataLossOfLostMachine, dataLossOfReplacement, holdsData } from '@muster/clusters/operations/data-loss.ts'
+import { findMachine } from '@muster/clusters/operations/drain-machines.ts'
 import type { ReplacedMachine } from '@muster/protocol/wire/clusters/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { CliError } from '../../cli-error.ts'
+import { addDeleteData, confirmDataLoss } from '../../clusters/confirm-data-loss.ts'
+import type { ClusterControl } from '../../clusters/control/cluster-control.ts'
 import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
 import { withClusterControl } from '../../clusters/control/select-control.ts'
 import type { CommandHost } from '../../command-host.ts'
@@ -10,43 +16,100 @@ import type { CliDeps } from '../../deps.ts'
 interface ReplaceOptions {
   readonly oldIsGone?: true
   readonly to?: string
+  readonly deleteData?: boolean
   readonly via?: Via
 }
 
+const EXAMPLES = `
+Examples:
+  muster cluster replace analysis head-0 --delete-data               # Give up a broken head and its disk
+  muster cluster replace analysis head --old-is-gone --delete-data   # Its cloud is unreachable: use another one
+
+Try "muster cluster restart" first, which keeps the disk. Stateless machines are replaced automatically.`
+
 /** `muster cluster replace` */
 export function addClusterReplace(parent: Command, host: CommandHost): void {
-  const command = addVia(parent.command('replace'))
-    .description('Replace a singleton machine, such as the head, whose cloud is unreachable')
+  const command = addDeleteData(addVia(parent.command('replace')))
+    .description('Replace a stateful machine, such as the head, and give up its disk')
     .argument('<cluster>', 'Cluster name or ID')
-    .argument('<service>', 'Service name, such as head')
-    .option('--old-is-gone', 'Confirm that the old machine will never run again')
-    .option('--to <cloud>', 'Cloud to launch the replacement in')
-  command.action((cluster: string, service: string, options: ReplaceOptions) =>
-    host.run(command, (deps) => replace(deps, cluster, service, options)),
+    .argument('<machine>', 'Machine name, such as head-0, or the name of its service')
+    .option('--old-is-gone', 'Confirm that a singleton in an unreachable cloud will never run again')
+    .option('--to <cloud>', 'With --old-is-gone: cloud to launch the replacement in')
+    .addHelpText('after', EXAMPLES)
+  command.action((cluster: string, machine: string, options: ReplaceOptions) =>
+    host.run(command, (deps) => {
+      if (options.oldIsGone !== true && options.to !== undefined) throw unverified(machine)
+      const replace = options.oldIsGone === true ? replaceElsewhere : replaceInCloud
+      return withClusterControl(deps, cluster, options.via, (control) => replace(deps, control, machine, options))
+    }),
   )
 }
 
-async function replace(
+/** Has the machine's own agent delete it. */
+async function replaceInCloud(
   deps: CliDeps,
-  cluster: string,
-  service: string,
-  { oldIsGone, to, via }: ReplaceOptions,
+  control: ClusterControl,
+  reference: string,
+  options: ReplaceOptions,
 ): Promise<ExitCode> {
-  const { terminal } = deps
-  if (oldIsGone !== true) {
-    throw new CliError('usage', `Cannot verify that the old ${service} has stopped`, {
-      hint: 'Make sure that the old machine will never run again: two running at once would split the queue. Then add --old-is-gone.',
-    })
+  const { definition, deployment } = await control.deployed()
+  const isService = definition.services.some(({ name }) => name === reference)
+  const { cloud, machine } = findMachine(deployment, isService ? `${reference}-0` : reference)
+  const { service, slot, generation } = machine
+  if (!cloud.isOnline) throw unverified(service)
+  if (!holdsData(machine)) {
+    throw new CliError(
+      'usage',
+      `${machineName(machine)} holds no data, so Muster replaces it automatically if it fails`,
+      {
+        hint: 'To reboot it, use "muster cluster restart".',
+      },
+    )
   }
-  const replaced: ReplacedMachine = { service, ...(to === undefined ? {} : { cloud: to }) }
-  const { name, revision, machines } = await withClusterControl(deps, cluster, via, async (control) => ({
-    name: control.cluster.name,
-    ...(await control.revise(() => ({ replaced }))),
+  const target = { service, cloud: cloud.name, slot, generation }
+  const deployed = { definition, machines: deployment.machines }
+  const losses = dataLossOfReplacement(deployment, deployed, (other) => isSameMachine(target, other))
+  const deleteData = await confirmDataLoss(deps, losses, options)
+  // An earlier replacement may not have reached its agent yet.
+  const { revision } = await control.revise((current) => ({
+    deleteData: [...(current.deleteData ?? []), ...deleteData],
   }))
-  const cloud = machines.find((one) => one.service === service && one.count > 0)?.cloud ?? ''
-  terminal.print(
-    `Launching a new ${service} machine for the cluster ${name} in ${cloud}. If the old one reappears, it will be terminated.`,
-  )
-  terminal.printJson({ cluster: name, revision, service, cloud })
+  const { name } = control.cluster
+  const action = losses.some(({ cause }) => cause === 'replaced') ? 'Replacing' : 'Deleting'
+  deps.terminal.print(`${action} ${machineName(machine)}. Check progress with "muster cluster show ${name}".`)
+  deps.terminal.printJson({ cluster: name, revision, service, cloud: cloud.name, deleteData })
   return EXIT.done
+}
+
+/** Launches a singleton in another cloud, without waiting for the old machine's agent. */
+async function replaceElsewhere(
+  deps: CliDeps,
+  control: ClusterControl,
+  reference: string,
+  options: ReplaceOptions,
+): Promise<ExitCode> {
+  const { definition, deployment } = await control.deployed()
+  const isService = definition.services.some(({ name }) => name === reference)
+  const service = isService ? reference : reference.replace(/-0(@.*)?$/, '')
+  const replaced: ReplacedMachine = { service, ...(options.to === undefined ? {} : { cloud: options.to }) }
+  const losses = dataLossOfLostMachine(deployment, definition, replaced)
+  const deleteData = await confirmDataLoss(deps, losses, options)
+  const { revision, machines } = await control.revise(() => ({ replaced, deleteData }))
+  const { name } = control.cluster
+  const cloud = machines.find((one) => one.service === service && one.count > 0)?.cloud ?? ''
+  const fate =
+    losses.length === 0 && definition.services.some((one) => one.name === service && isStateful(one))
+      ? 'stopped'
+      : 'terminated'
+  deps.terminal.print(
+    `Launching a new ${service} machine for the cluster ${name} in ${cloud}. If the old one reappears, it will be ${fate}.`,
+  )
+  deps.terminal.printJson({ cluster: name, revision, service, cloud, deleteData })
+  return EXIT.done
+}
+
+function unverified(service: string): CliError {
+  return new CliError('usage', `Cannot verify that the old ${service} has stopped`, {
+    hint: 'Make sure that the old machine will never run again: two running at once would split the queue. Then add --old-is-gone.',
+  })
 }

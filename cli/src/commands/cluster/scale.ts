@@ -3,6 +3,7 @@ import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, InvalidArgumentError } from 'commander'
+import { addDeleteData } from '../../clusters/confirm-data-loss.ts'
 import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
 import { withClusterControl } from '../../clusters/control/select-control.ts'
 import type { CommandHost } from '../../command-host.ts'
@@ -11,6 +12,7 @@ import type { CliDeps } from '../../deps.ts'
 interface ScaleFlags {
   readonly wait: boolean
   readonly yes?: boolean
+  readonly deleteData?: boolean
   readonly via?: Via
 }
 
@@ -31,6 +33,7 @@ export function addClusterScale(parent: Command, host: CommandHost): void {
     .option('--no-wait', 'Do not wait for the machines to become ready')
     .option('-y, --yes', 'Skip the confirmation prompt, even if the plan changes more than machine counts')
     .addHelpText('after', EXAMPLES)
+  addDeleteData(command)
   command.action((reference: string, counts: readonly CountOverride[], flags: ScaleFlags) =>
     host.run(command, (deps) => scale(deps, reference, counts, flags)),
   )
@@ -40,7 +43,7 @@ async function scale(
   deps: CliDeps,
   reference: string,
   counts: readonly CountOverride[],
-  { wait: isWaiting, yes, via }: ScaleFlags,
+  { wait: isWaiting, yes, deleteData, via }: ScaleFlags,
 ): Promise<ExitCode> {
   return await withClusterControl(deps, reference, via, async (control) => {
     const { definition } = await control.deployed()
@@ -50,7 +53,7 @@ async function scale(
         : undefined
     return await control.resize(
       { definition, counts },
-      { isWaiting, notes: fixedCountNotes(definition, counts), promptFor },
+      { isWaiting, yes, deleteData, notes: fixedCountNotes(definition, counts), promptFor },
     )
   })
 }

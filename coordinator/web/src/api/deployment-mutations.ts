@@ -1,8 +1,14 @@
 import { type Approval, type DeploymentDraft, startDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
-import { type DeploymentPatch, endDeployment, reviseDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
+import {
+  type DeploymentPatch,
+  type EndOptions,
+  endDeployment,
+  reviseDeployment,
+} from '@muster/clusters/deploy/revise-deployment.ts'
 import { drainedMachinesAfter } from '@muster/clusters/operations/drain-machines.ts'
 import { planMigration } from '@muster/clusters/operations/move-workers.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { type PowerCommand, powerPatch } from '@muster/clusters/operations/power-machines.ts'
+import type { ClusterDefinition, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { type QueryClient, useMutation, useQueryClient } from '@tanstack/react-query'
 import { ensureOwner } from '../orders/owner-query.ts'
@@ -31,15 +37,14 @@ export function useStartDeployment() {
 }
 
 /**
- * Terminates all of a cluster's machines. The argument names the clouds to abandon because their agents are permanently
- * gone.
+ * Terminates all of a cluster's machines; see `endDeployment`.
  */
 export function useEndDeployment(clusterId: string) {
   const queries = useQueryClient()
   return useMutation({
-    mutationFn: async (forgotten: readonly string[]) => {
+    mutationFn: async (options: Pick<EndOptions, 'forgotten' | 'deleteData'>) => {
       const { client, cluster } = await signerFor(queries, clusterId)
-      return await endDeployment(client, cluster, { forgotten, now: Date.now() })
+      return await endDeployment(client, cluster, { ...options, now: Date.now() })
     },
     onSuccess: (deployment) => {
       cacheDeployment(queries, clusterId, deployment)
@@ -83,6 +88,24 @@ export function useDrainMachine(clusterId: string, machine: string) {
   }))
 }
 
+/**
+ * Restarts, stops or starts a machine.
+ *
+ * @param machine - `SERVICE-SLOT@CLOUD`
+ */
+export function usePowerMachine(clusterId: string, machine: string) {
+  return useReviseDeployment(clusterId, (command: PowerCommand, current, definition) =>
+    powerPatch(current, definition, { command, machines: [machine], now: Date.now() }),
+  )
+}
+
+/** Deletes stateful machines with their data. Those that are still deployed are replaced. */
+export function useDeleteData(clusterId: string) {
+  return useReviseDeployment(clusterId, (machines: readonly ClusterSlot[], { deleteData = [] }) => ({
+    deleteData: [...deleteData, ...machines],
+  }))
+}
+
 /** Pauses or resumes machine launches for a cluster. */
 export function usePauseCluster(clusterId: string) {
   return useReviseDeployment(clusterId, (isPaused: boolean) => ({ isPaused }))
@@ -90,7 +113,10 @@ export function usePauseCluster(clusterId: string) {
 
 /** Forces the replacement of a singleton machine that the owner knows is permanently gone. */
 export function useReplaceMachine(clusterId: string) {
-  return useReviseDeployment(clusterId, (service: string) => ({ replaced: { service } }))
+  return useReviseDeployment(clusterId, ({ service, deleteData }: { service: string; deleteData: ClusterSlot[] }) => ({
+    replaced: { service },
+    deleteData,
+  }))
 }
 
 /**

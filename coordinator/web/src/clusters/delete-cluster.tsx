@@ -1,5 +1,6 @@
 import { Alert, Button, Group, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
+import { unconfirmedLosses } from '@muster/clusters/operations/data-loss.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
@@ -9,6 +10,7 @@ import { useCallback, useEffect, useState } from 'react'
 import { useDeleteCluster } from '../api/cluster-mutations.ts'
 import { useEndDeployment } from '../api/deployment-mutations.ts'
 import { leaveAfter } from '../api/gone.ts'
+import { useDataConfirmation } from '../deployment/data-loss.tsx'
 import { EndingClouds } from '../deployment/ending-clouds.tsx'
 import { useDeployment } from '../deployment/use-deployment.ts'
 import { Dialog } from '../shell/dialog.tsx'
@@ -61,6 +63,7 @@ function Deletion({ cluster, etag, deployment, onClose }: DeletionProps) {
   const end = useEndDeployment(cluster.id)
   const [isWaiting, setWaiting] = useState(false)
   const isDeployed = deployment !== undefined && deployment.state !== 'ended'
+  const data = useDataConfirmation(isDeployed ? unconfirmedLosses(deployment) : [])
   const isNext = isWaiting && !isDeployed
   const erase = useCallback(
     () => leaveAfter({ mutateAsync }, etag, () => navigate({ to: '/clusters' })),
@@ -69,7 +72,8 @@ function Deletion({ cluster, etag, deployment, onClose }: DeletionProps) {
   useEffect(() => {
     if (isNext) erase()
   }, [isNext, erase])
-  if (isWaiting && deployment !== undefined) {
+  // A machine that has joined only just now needs another confirmation.
+  if (isWaiting && deployment !== undefined && data.warning === null) {
     return (
       <Stack>
         <Text size="sm" role="status">
@@ -93,14 +97,15 @@ function Deletion({ cluster, etag, deployment, onClose }: DeletionProps) {
   const count = deployment?.clouds.reduce((sum, { machines }) => sum + machines.length, 0) ?? 0
   const confirm = () => {
     if (!isDeployed) erase()
-    else if (deployment.state === 'ending') setWaiting(true)
-    else end.mutate([], { onSuccess: () => setWaiting(true) })
+    else if (deployment.state === 'ending' && data.deleteData.length === 0) setWaiting(true)
+    else end.mutate({ deleteData: data.deleteData }, { onSuccess: () => setWaiting(true) })
   }
   return (
     <TypedConfirmation
       name={cluster.name}
       action={count === 0 ? 'Delete permanently' : `Terminate ${formatCount(count, 'machine')} and delete`}
       isPending={end.isPending || removal.isPending}
+      isIncomplete={!data.isGiven}
       error={end.error ?? removal.error}
       onCancel={onClose}
       onConfirm={confirm}
@@ -110,6 +115,7 @@ function Deletion({ cluster, etag, deployment, onClose }: DeletionProps) {
           ? 'All machines launched for this cluster are terminated and their data is lost. Machines you added manually are not affected.'
           : 'The definition is deleted. Members keep working together until their certificates expire, within a day. The machines themselves are not affected.'}
       </Text>
+      {data.warning}
     </TypedConfirmation>
   )
 }

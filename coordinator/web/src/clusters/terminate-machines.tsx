@@ -1,8 +1,10 @@
 import { Button, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
+import { dataLossOfDeletion } from '@muster/clusters/operations/data-loss.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useEndDeployment } from '../api/deployment-mutations.ts'
+import { useDataConfirmation } from '../deployment/data-loss.tsx'
 import { useDeployment } from '../deployment/use-deployment.ts'
 import { Dialog } from '../shell/dialog.tsx'
 import { TypedConfirmation } from '../shell/typed-confirmation.tsx'
@@ -15,6 +17,7 @@ export function TerminateMachines({ cluster }: { readonly cluster: Cluster }) {
   const [isOpen, dialog] = useDisclosure(false)
   const { data: deployment } = useDeployment(cluster)
   const end = useEndDeployment(cluster.id)
+  const data = useDataConfirmation(dataLossOfDeletion(deployment ?? { clouds: [] }))
   if (deployment?.state !== 'running') return null
   const count = deployment.clouds.reduce((sum, { machines }) => sum + machines.length, 0)
   const action = count === 0 ? 'Stop deployment' : `Terminate ${formatCount(count, 'machine')}`
@@ -29,13 +32,15 @@ export function TerminateMachines({ cluster }: { readonly cluster: Cluster }) {
           name={cluster.name}
           action={action}
           isPending={end.isPending}
+          isIncomplete={!data.isGiven}
           error={end.error}
           onCancel={dialog.close}
-          onConfirm={() => end.mutate([], { onSuccess: dialog.close })}
+          onConfirm={() => end.mutate({ deleteData: data.deleteData }, { onSuccess: dialog.close })}
         >
           <Text size="sm">
             All machines launched for this cluster are terminated and their data is lost. The definition is kept.
           </Text>
+          {data.warning}
         </TypedConfirmation>
       </Dialog>
     </Stack>

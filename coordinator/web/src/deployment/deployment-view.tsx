@@ -1,5 +1,6 @@
 import { Alert, Button, Group, SimpleGrid, Stack } from '@mantine/core'
 import { findQueueService, isSelfScaling } from '@muster/clusters/definition/scalable-services.ts'
+import { hasOnlyKeptMachines } from '@muster/clusters/operations/data-loss.ts'
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import { neededMachines } from '@muster/clusters/status/desired-counts.ts'
 import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
@@ -48,7 +49,7 @@ export function DeploymentView({ cluster, deployment, status, receivedAt, onPlan
             </Button>
           </Group>
         )}
-        {deployment.state === 'ended' && (
+        {(deployment.state === 'ended' || (!isRunning && hasOnlyKeptMachines(deployment))) && (
           <Group gap="xs">
             <Button
               variant="default"
@@ -63,7 +64,13 @@ export function DeploymentView({ cluster, deployment, status, receivedAt, onPlan
         )}
       </Group>
       {deployment.isPaused === true && <PauseCluster clusterId={cluster.id} isPaused />}
-      {isRunning && <SilentMachines clusterId={cluster.id} machines={silentMachines(cluster.definition, deployment)} />}
+      {isRunning && (
+        <SilentMachines
+          cluster={cluster}
+          deployment={deployment}
+          machines={silentMachines(cluster.definition, deployment)}
+        />
+      )}
       {isRunning && deployment.definitionVersion < cluster.version && (
         <Alert color="blue" variant="light" title={`Version ${cluster.version} of the definition is not deployed yet`}>
           The machines are running version {deployment.definitionVersion}. Select “Plan a change” to preview the new

@@ -97,7 +97,7 @@ function AbandonCloud({ clusterId, cloud: { name, machines } }: AbandonCloudProp
           isPending={end.isPending}
           error={end.error}
           onCancel={dialog.close}
-          onConfirm={() => end.mutate([name], { onSuccess: dialog.close })}
+          onConfirm={() => end.mutate({ forgotten: [name] }, { onSuccess: dialog.close })}
         >
           <Stack gap="xs">
             <Text size="sm">

@@ -1,6 +1,7 @@
 import { Button, Group, Stack } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { machineName } from '@muster/clusters/definition/slots.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import { IconPlayerPause, IconPlayerPlay, IconTerminal2 } from '@tabler/icons-react'
 import { lazy, Suspense } from 'react'
@@ -8,6 +9,7 @@ import { useDrainMachine } from '../../api/deployment-mutations.ts'
 import { Dialog } from '../../shell/dialog.tsx'
 import { Loading } from '../../shell/loading.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
+import { PowerActions } from './power-actions.tsx'
 
 /** Loaded lazily because it pulls in the decryption code. */
 const MachineConsole = lazy(async () => ({ default: (await import('./machine-console.tsx')).MachineConsole }))
@@ -16,12 +18,14 @@ interface MachineActionsProps {
   readonly clusterId: string
   readonly cloud: string
   readonly machine: MachineReport
+  /** Undefined if it was removed from the definition. */
+  readonly service: ClusterService | undefined
   /** Whether the owner has drained the machine. */
   readonly isDrained: boolean
 }
 
-/** Actions for one cluster machine: drain, resume and view the console. */
-export function MachineActions({ clusterId, cloud, machine, isDrained }: MachineActionsProps) {
+/** Actions for one cluster machine: drain, resume, restart, stop, start, replace, and view the console. */
+export function MachineActions({ clusterId, cloud, machine, service, isDrained }: MachineActionsProps) {
   const [isOpen, dialog] = useDisclosure(false)
   const name = machineName(machine)
   const address = `${name}@${cloud}`
@@ -29,7 +33,7 @@ export function MachineActions({ clusterId, cloud, machine, isDrained }: Machine
   const isLeaving = machine.phase === 'draining' || machine.phase === 'deleting'
   return (
     <Stack gap="xs" align="flex-start">
-      <Group gap={6} wrap="nowrap">
+      <Group gap={6}>
         {!isLeaving && (
           <Button
             size="compact-sm"
@@ -53,6 +57,7 @@ export function MachineActions({ clusterId, cloud, machine, isDrained }: Machine
             Console
           </Button>
         )}
+        <PowerActions {...{ clusterId, cloud, machine, service }} />
       </Group>
       {drain.error !== null && <ProblemAlert error={drain.error} />}
       <Dialog isOpen={isOpen} onClose={dialog.close} title={`Console of ${name} in ${cloud}`} size="xl">

@@ -45,7 +45,15 @@ export function MachineList({ clusterId, cloud, machines, drained, services, sta
     isPlain: true,
     cell: (machine) => {
       const isDrained = drained.some((one) => isSameMachine(one, cloud, machine))
-      return <MachineActions clusterId={id} cloud={cloud} machine={machine} isDrained={isDrained} />
+      return (
+        <MachineActions
+          clusterId={id}
+          cloud={cloud}
+          machine={machine}
+          service={serviceOf(machine)}
+          isDrained={isDrained}
+        />
+      )
     },
   })
   return (

@@ -1,6 +1,8 @@
 import { Alert, Button, Checkbox, Group, Paper, Stack, Text } from '@mantine/core'
+import { isStateful } from '@muster/clusters/definition/stateful.ts'
 import { definitionChanges } from '@muster/clusters/deploy/definition-changes.ts'
-import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { type DeploymentDraft, deletesDataAtEnd } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { formatEnd } from '@muster/clusters/operations/data-loss.ts'
 import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
@@ -14,6 +16,7 @@ import { UnsealForm } from '../../sealing/unseal-form.tsx'
 import { ActionBar } from '../../shell/action-bar.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
+import { useDataConfirmation } from '../data-loss.tsx'
 import { describeAction } from './format-step.ts'
 import { AgentChanges, DefinitionChanges } from './plan-changes.tsx'
 import { PlanView } from './plan-view.tsx'
@@ -75,11 +78,22 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
   const [acceptedAgents, setAcceptedAgents] = useState<readonly string[]>([])
   const { query: contents, sealed } = useContents(draft, hasNewSecrets)
   const isRunning = draft.deployment?.state === 'running'
-  const isSame = isAsPlanned(draft) && !hasNewSecrets
+  const data = useDataConfirmation(draft.dataLoss)
+  const { endsAt, services } = draft.definition
+  const [choiceAtEnd, setChoiceAtEnd] = useState<boolean>()
+  // An earlier confirmation was given for the definition that is running.
+  const isConfirmedAtEnd = deletesDataAtEnd(draft) && definitionChanges(draft).length === 0
+  const deleteDataAtEnd = endsAt !== undefined && (choiceAtEnd ?? isConfirmedAtEnd)
+  const isSame = isAsPlanned(draft) && !hasNewSecrets && deleteDataAtEnd === deletesDataAtEnd(draft)
   const isAccepted = draft.agentChanges.every(({ cloud }) => acceptedAgents.includes(cloud))
-  const canStart = draft.plan.missing.length === 0 && contents.data !== undefined && isAccepted && !isSame
+  const canStart =
+    draft.plan.missing.length === 0 && contents.data !== undefined && isAccepted && data.isGiven && !isSame
   const begin = () => {
-    if (canStart) start.mutate({ draft, acceptedAgents, ...contents.data }, { onSuccess: onClose })
+    if (canStart)
+      start.mutate(
+        { draft, acceptedAgents, deleteData: data.deleteData, deleteDataAtEnd, ...contents.data },
+        { onSuccess: onClose },
+      )
   }
   return (
     <>
@@ -94,6 +108,15 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
       )}
       <DefinitionChanges changes={definitionChanges(draft)} />
       <PlanView plan={draft.plan} />
+      {endsAt !== undefined && services.some(isStateful) && (
+        <Checkbox
+          label="Delete the data at the end time"
+          description={formatEnd(draft.definition, deleteDataAtEnd)}
+          checked={deleteDataAtEnd}
+          onChange={(event) => setChoiceAtEnd(event.currentTarget.checked)}
+        />
+      )}
+      {data.warning}
       <AgentChanges changes={draft.agentChanges} accepted={acceptedAgents} onChange={setAcceptedAgents} />
       {sealed !== undefined && (
         <UnsealForm

@@ -1,0 +1,113 @@
+import { Button, Group, Stack, Text } from '@mantine/core'
+import { useDisclosure } from '@mantine/hooks'
+import { machineName } from '@muster/clusters/definition/slots.ts'
+import { holdsData } from '@muster/clusters/operations/data-loss.ts'
+import type { PowerCommand } from '@muster/clusters/operations/power-machines.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import { useState } from 'react'
+import { useDeleteData, usePowerMachine } from '../../api/deployment-mutations.ts'
+import { Dialog } from '../../shell/dialog.tsx'
+import { ProblemAlert } from '../../shell/problem-alert.tsx'
+import { TypedConfirmation } from '../../shell/typed-confirmation.tsx'
+import { useDataConfirmation } from '../data-loss.tsx'
+
+interface PowerActionsProps {
+  readonly clusterId: string
+  readonly cloud: string
+  readonly machine: MachineReport
+  /** Undefined if it was removed from the definition. */
+  readonly service: ClusterService | undefined
+}
+
+const COMMANDS: Readonly<Record<PowerCommand, { readonly label: string; readonly effect: string }>> = {
+  restart: {
+    label: 'Restart',
+    effect: 'Its cloud reboots it, which interrupts whatever runs on it. Its disk is kept.',
+  },
+  stop: { label: 'Stop', effect: 'It stays off until you start it. Its disk is kept, and may still cost money.' },
+  start: { label: 'Start', effect: 'It rejoins the cluster with the files that it had.' },
+}
+
+/** Buttons that restart, stop, start or replace a machine that has joined. */
+export function PowerActions(props: PowerActionsProps) {
+  const { clusterId, cloud, machine, service } = props
+  const name = machineName(machine)
+  const [chosen, setChosen] = useState<PowerCommand>()
+  const power = usePowerMachine(clusterId, `${name}@${cloud}`)
+  const close = () => {
+    setChosen(undefined)
+    power.reset()
+  }
+  if (machine.phase !== 'joined') return null
+  return (
+    <>
+      {commandsFor(machine, service).map((command) => (
+        <Button
+          key={command}
+          size="compact-sm"
+          variant="default"
+          onClick={() => setChosen(command)}
+          aria-label={`${COMMANDS[command].label} ${name}`}
+        >
+          {COMMANDS[command].label}
+        </Button>
+      ))}
+      {holdsData(machine) && <ReplaceMachine {...props} />}
+      {chosen !== undefined && (
+        <Dialog isOpen onClose={close} title={`${COMMANDS[chosen].label} ${name} in ${cloud}?`}>
+          <Stack>
+            <Text size="sm">{COMMANDS[chosen].effect}</Text>
+            {power.error !== null && <ProblemAlert error={power.error} />}
+            <Group justify="flex-end">
+              <Button variant="default" onClick={close}>
+                Cancel
+              </Button>
+              <Button loading={power.isPending} onClick={() => power.mutate(chosen, { onSuccess: close })}>
+                {COMMANDS[chosen].label}
+              </Button>
+            </Group>
+          </Stack>
+        </Dialog>
+      )}
+    </>
+  )
+}
+
+function commandsFor({ condition }: MachineReport, service: ClusterService | undefined): readonly PowerCommand[] {
+  if (condition?.type === 'stopped' || condition?.type === 'stopping') {
+    return (condition.stopReason ?? 'owner') === 'owner' ? ['start'] : []
+  }
+  return service === undefined || service.kind === 'scalable' ? ['restart'] : ['restart', 'stop']
+}
+
+function ReplaceMachine({ clusterId, cloud, machine, service }: PowerActionsProps) {
+  const [isOpen, dialog] = useDisclosure(false)
+  const replace = useDeleteData(clusterId)
+  const name = machineName(machine)
+  const isRemoved = machine.condition?.stopReason === 'removed'
+  const slot = { service: machine.service, cloud, slot: machine.slot, generation: machine.generation }
+  const kept = isRemoved ? [] : (service?.keep ?? [])
+  const data = useDataConfirmation([{ machine: slot, cause: isRemoved ? 'deleted' : 'replaced', kept }])
+  const action = isRemoved ? 'Delete' : 'Replace'
+  return (
+    <>
+      <Button size="compact-sm" variant="default" onClick={dialog.open} aria-label={`${action} ${name}`}>
+        {action}…
+      </Button>
+      <Dialog isOpen={isOpen} onClose={dialog.close} title={`${action} ${name} in ${cloud}?`}>
+        <TypedConfirmation
+          name={name}
+          action={action}
+          isPending={replace.isPending}
+          isIncomplete={!data.isGiven}
+          error={replace.error}
+          onCancel={dialog.close}
+          onConfirm={() => replace.mutate(data.deleteData, { onSuccess: dialog.close })}
+        >
+          {data.warning}
+        </TypedConfirmation>
+      </Dialog>
+    </>
+  )
+}
