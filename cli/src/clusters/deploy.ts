@@ -25,6 +25,8 @@ export interface DeployOptions extends DataFlags {
   readonly passphraseFile?: string | undefined
   /** Generate new cluster secrets instead of keeping the existing ones. */
   readonly newSecrets?: boolean | undefined
+  /** Values for cluster secrets, by name. */
+  readonly secrets?: Readonly<Record<string, string>> | undefined
   /** Accept context versions whose text has changed. */
   readonly force?: boolean | undefined
   /** The clouds whose changed agents are accepted. */
@@ -88,10 +90,11 @@ async function packContents(
   deps: CliDeps,
   client: OwnerClient,
   draft: DeploymentDraft,
-  { passphraseFile, newSecrets: hasNewSecrets, force }: DeployOptions,
+  { passphraseFile, newSecrets: hasNewSecrets, secrets, force }: DeployOptions,
 ): Promise<BundleContents> {
   return await packDraft(client, draft, {
     hasNewSecrets,
+    secrets,
     force,
     random: deps.random,
     signal: deps.signal,

@@ -88,7 +88,9 @@ export function changeText(
 /** Warns about what the coordinator has returned that differs from what was signed or pinned. */
 export function warnAboutDraft(terminal: Terminal, { current, agentChanges }: DeploymentDraft): void {
   if (current?.problem !== undefined)
-    terminal.warn(`${printable(current.problem.message)}. This deployment replaces it.`)
+    terminal.warn(
+      `${printable(current.problem.message)}. This deployment replaces it${current.deployment ? '' : ', and all cluster secrets'}.`,
+    )
   for (const change of agentChanges) terminal.warn(formatAgentChange(change))
 }
 

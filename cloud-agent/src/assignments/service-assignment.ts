@@ -33,7 +33,10 @@ export function serviceAssignment(
   const { reference: _, ...template } = bundledContext
   // The owner's client has already validated the placeholders.
   const context = { ...template, text: renderServiceContext(template.text, service ?? {}).text ?? template.text }
-  const secrets = secretNamesIn(context.text).map((item) => [item, clusterSecret(seed, item).reveal()] as const)
+  const given = new Map(Object.entries(bundle.secrets ?? {}))
+  const secrets = secretNamesIn(context.text).map(
+    (item) => [item, given.get(item) ?? clusterSecret(seed, item).reveal()] as const,
+  )
   const notice = notices.of(context.id, context.version)
   return withVariants({
     context,

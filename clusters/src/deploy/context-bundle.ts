@@ -11,11 +11,13 @@ import type { RandomBytes } from '@muster/protocol/ports.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
 import { includesRight, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
-import { ContextBundle } from '@muster/protocol/wire/clusters/deployments.ts'
+import { ContextBundle, SecretValue } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { ContextVersion } from '@muster/protocol/wire/contexts/contexts.ts'
+import { Value } from 'typebox/value'
 import { DeployError } from '../planning/deploy-error.ts'
+import { secretNamesIn } from './cluster-secrets.ts'
 import { requireKnownReferences } from './context-references.ts'
-import { requireParameterValues } from './fill-contexts.ts'
+import { renderServiceContext, requireParameterValues } from './fill-contexts.ts'
 
 /** A cluster's contexts, and the seed for its secrets. */
 export type BundleContents = Omit<ContextBundle, 'cluster' | 'owner'>
@@ -70,6 +72,8 @@ export interface PackOptions extends CallOptions {
   readonly previous: BundleContents | undefined
   /** Whether to generate new cluster secrets, instead of keeping those of the previous bundle. */
   readonly hasNewSecrets?: boolean | undefined
+  /** Values for cluster secrets, by name. They are kept for as long as a context uses them, also when rotating. */
+  readonly secrets?: Readonly<Record<string, string>> | undefined
   /** The client's pins; see `contextPins`. */
   readonly pins: Readonly<Record<string, string>>
   /** Called for each sealed context that is not in the previous bundle. */
@@ -103,7 +107,31 @@ export async function packBundle(api: ApiClient, options: PackOptions): Promise<
   requireKnownReferences(definition, contexts)
   requireParameterValues(definition, contexts)
   const seed = hasNewSecrets === true ? undefined : previous?.seed
-  return { contexts, seed: seed ?? encodeBase64url(random.bytes(32)) }
+  return { contexts, seed: seed ?? encodeBase64url(random.bytes(32)), secrets: givenSecrets(contexts, options) }
+}
+
+/** The secrets that the owner has set, now or earlier. @throws {DeployError} parameters-missing */
+function givenSecrets(contexts: BundleContents['contexts'], { definition, previous, secrets = {} }: PackOptions) {
+  const used = definition.services.flatMap((service) => {
+    const text = contexts.find(({ reference }) => reference === service.context)?.text
+    return text === undefined ? [] : secretNamesIn(renderServiceContext(text, service).text ?? text)
+  })
+  for (const [name, value] of Object.entries(secrets)) {
+    if (!used.includes(name)) {
+      const known = used.length === 0 ? 'They use no secrets.' : `They use ${[...new Set(used)].join(', ')}.`
+      throw new DeployError('parameters-missing', `No context of this cluster uses the secret "${name}"`, {
+        hint: known,
+      })
+    }
+    if (!Value.Check(SecretValue, value)) {
+      throw new DeployError('parameters-missing', `The value of the secret "${name}" is not valid`, {
+        hint: 'Use up to 4096 letters, digits and _ . + / = @ -, starting with a letter or digit. Encode anything else as base64.',
+      })
+    }
+  }
+  return Object.fromEntries(
+    Object.entries({ ...previous?.secrets, ...secrets }).filter(([name]) => used.includes(name)),
+  )
 }
 
 /** The pins to store once these contexts have been deployed, so that the client notices if a version's text changes. */

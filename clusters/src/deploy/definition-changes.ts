@@ -1,3 +1,4 @@
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { compareDefinitions, type DefinitionDifference } from '../definition/compare-definitions.ts'
 import type { DeploymentDraft } from './deploy-cluster.ts'
 
@@ -14,4 +15,17 @@ export function definitionChanges({ current, definition }: DeploymentDraft): rea
     ({ name, max }) => max !== 0 || definition.clouds.some((cloud) => cloud.name === name),
   )
   return compareDefinitions({ ...before, clouds }, definition)
+}
+
+/** Advice for each cloud that leaves the cluster: its owner has seen the secrets, which stay valid until rotated. */
+export function formatRotationAdvice({ current, definition, agents }: DeploymentDraft): readonly string[] {
+  const maxOf = ({ clouds }: ClusterDefinition, cloud: string) => clouds.find(({ name }) => name === cloud)?.max
+  return (current?.deployment?.signed.agents ?? []).flatMap(({ cloud, peer }) => {
+    if (!agents.some((agent) => agent.peer === peer)) {
+      return [`The agent that ${cloud} had knows the cluster's secrets. Rotate them if you no longer trust it.`]
+    }
+    const isLeaving = maxOf(definition, cloud) === 0 && current?.active && maxOf(current.active.definition, cloud) !== 0
+    const advice = `${cloud} receives the cluster's secrets until its machines are gone. If you no longer trust it, deploy again afterwards and rotate them.`
+    return isLeaving ? [advice] : []
+  })
 }

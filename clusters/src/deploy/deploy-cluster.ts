@@ -176,7 +176,8 @@ function formatShortfallReasons({ machines, missing }: DeploymentPlan): string {
 }
 
 /** Options for `packDraft`. */
-export interface PackDraftOptions extends Pick<PackOptions, 'hasNewSecrets' | 'open' | 'random' | 'signal'> {
+export interface PackDraftOptions
+  extends Pick<PackOptions, 'hasNewSecrets' | 'secrets' | 'open' | 'random' | 'signal'> {
   /** Accepts context versions whose text has changed since this client deployed them. */
   readonly force?: boolean | undefined
 }

@@ -23,7 +23,7 @@ export function renderServiceContext(
 /**
  * Checks the parameter values of every service.
  *
- * @throws {DeployError} parameters-missing - a required value is missing or invalid
+ * @throws {DeployError} parameters-missing - a required value is missing or invalid, or a secret has one
  */
 export function requireParameterValues(
   { services }: Pick<ClusterDefinition, 'services'>,
@@ -31,12 +31,27 @@ export function requireParameterValues(
 ): void {
   for (const service of services) {
     const context = contexts.find(({ reference }) => reference === service.context)
+    const [secret] = findPlainSecrets(context?.text ?? '', service)
+    if (secret !== undefined) {
+      const message = `The parameter "${secret}" of "${service.name}" is a secret, and a definition is stored as plain text`
+      throw new DeployError('parameters-missing', message, { hint: formatPlainSecretHint(secret) })
+    }
     const error = context && renderServiceContext(context.text, service).diagnostics.find(isError)
     if (context === undefined || error === undefined) continue
     throw new DeployError('parameters-missing', `${context.reference} of "${service.name}": ${error.message}`, {
       hint: 'Set the value under "parameters" of this service.',
     })
   }
+}
+
+/** The secret parameters of a context for which a service's definition contains a value. */
+export function findPlainSecrets(text: string, { parameters = {} }: Pick<ClusterService, 'parameters'>): string[] {
+  return [...(generatedSecrets(text)?.keys() ?? [])].filter((key) => Object.hasOwn(parameters, key))
+}
+
+/** Explains how to set a secret parameter without putting it into the definition. */
+export function formatPlainSecretHint(key: string): string {
+  return `Remove it, and the cluster generates a value. To choose the value, deploy with --secret ${key}=FILE.`
 }
 
 function generatedSecrets(text: string): ParameterSources['kept'] {

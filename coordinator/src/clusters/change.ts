@@ -8,6 +8,7 @@ import { requireStorage } from '../storage-quota.ts'
 import type { StoredCluster } from '../store/clusters/clusters.ts'
 import type { Transaction } from '../store/store.ts'
 import type { ClusterMeshes } from './mesh/meshes.ts'
+import { requireNoPlainSecrets } from './plain-secrets.ts'
 import { presentCluster, withAgentsOf } from './present.ts'
 import { requireValidDefinition } from './validate-definition.ts'
 
@@ -51,6 +52,7 @@ export async function createCluster(
     updatedAt: now,
   }
   requireValidDefinition(definition, identity.peer)
+  await requireNoPlainSecrets(tx, { accountId: ownerId, requestedAt: now }, definition)
   await requireStorage(parts, tx, ownerId, JSON.stringify(definition).length)
   if (!(await tx.clusters.insert(cluster))) throw new ApiError('cluster-name-taken')
   await tx.clusters.define({ clusterId: cluster.id, version: 1, content: definition, createdAt: now })
@@ -80,6 +82,7 @@ export async function saveDefinition(
   const isOwn = accountId === cluster.ownerId
   const definition = isOwn ? desired : withAgentsOf(desired, former?.content.clouds ?? [])
   requireValidDefinition(definition, identity.peer)
+  await requireNoPlainSecrets(tx, { accountId: cluster.ownerId, requestedAt: now }, definition)
   await requireStorage(parts, tx, cluster.ownerId, JSON.stringify(definition).length, accountId)
   if (!(await tx.clusters.update(next, cluster.version))) throw new ApiError('precondition-failed')
   await tx.clusters.define({ clusterId: id, version: next.version, content: definition, createdAt: now })

@@ -56,6 +56,8 @@ export type KnownCluster = Omit<Cluster, 'createdAt' | 'updatedAt'> & Partial<Cl
 
 /** A cluster's deployment and market status. Only the coordinator knows `origin` and `notices`. */
 export interface ClusterDetails {
+  /** The signed definition that the cluster runs on, which may be older than the latest saved one. */
+  readonly deployed?: Pick<Cluster, 'version' | 'definition'> | undefined
   readonly deployment: Deployment | undefined
   /** Undefined if only the definition is shared with the user. */
   readonly status: ClusterStatus | undefined

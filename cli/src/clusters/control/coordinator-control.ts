@@ -52,11 +52,13 @@ export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster:
       const notices = await contextNotices(api, copyDefinition(cluster), call)
       // Sharing a cluster shares only its definition, not its deployment.
       const deployment = cluster.owner === undefined ? await findDeployment(api, id, call) : undefined
-      const problem = deployment && (await verify(true)).problem
+      const { problem, active } = deployment === undefined ? {} : await verify(true)
+      const isRunning = active !== undefined && deployment?.state !== 'ended'
+      const deployed = isRunning ? { version: active.signed.version, definition: active.definition } : undefined
       if (problem !== undefined) terminal.warn(`${printable(problem.message)}. ${problem.hint}`)
       const status =
         cluster.owner === undefined ? (deployment?.status ?? (await api.clusters.status(id, call))) : undefined
-      return { deployment, status, origin, notices }
+      return { deployment, deployed, status, origin, notices }
     },
 
     async costs(since) {

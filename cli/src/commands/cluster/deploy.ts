@@ -1,4 +1,4 @@
-import { definitionChanges } from '@muster/clusters/deploy/definition-changes.ts'
+import { definitionChanges, formatRotationAdvice } from '@muster/clusters/deploy/definition-changes.ts'
 import { type DeploymentDraft, draftDeployment, requireDeployable } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import { contextNotices, formatContextNotices } from '@muster/contexts/market/notices.ts'
@@ -9,23 +9,28 @@ import type { Command } from 'commander'
 import { openOwnerClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
 import { addDeleteData } from '../../clusters/confirm-data-loss.ts'
+import { CliError } from '../../cli-error.ts'
 import { requireClusterWithOrigin } from '../../clusters/definition-file.ts'
 import { deploy } from '../../clusters/deploy.ts'
 import { changeText, planText, warnAboutDraft } from '../../clusters/format-deployment.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
+import { readBytes } from '../../files/text-file.ts'
 import { cloudNames, collect } from '../../option-parsers.ts'
 
 interface DeployFlags {
   readonly on?: readonly string[]
   readonly passphraseFile?: string
   readonly newSecrets?: boolean
+  readonly secret: readonly string[]
   readonly acceptAgent: readonly string[]
   readonly force?: boolean
   readonly deleteData?: boolean
   readonly wait: boolean
   readonly yes?: boolean
 }
+
+const MAX_SECRET_FILE_BYTES = 8192
 
 const EXAMPLES = `
 Examples:
@@ -47,6 +52,7 @@ export function addClusterDeploy(parent: Command, host: CommandHost): void {
     .argument('<file>', 'Cluster definition in YAML or JSON ("-" for standard input)')
     .option('--on <clouds>', 'Comma-separated list of clouds that overrides those in the file', cloudNames)
     .option('--passphrase-file <file>', 'Read the passphrase for sealed contexts from the first line of a file')
+    .option('--secret <name=file>', 'Set {{cluster.secret.NAME}} to the first line of a file (repeatable)', collect, [])
     .option('--new-secrets', 'Rotate the cluster secrets; the machines apply their contexts again')
     .option('--accept-agent <cloud>', "Trust this cloud's agent although its key has changed (repeatable)", collect, [])
     .option('--force', "Deploy even if the coordinator's copy of the cluster or of a context is not what you signed")
@@ -63,6 +69,7 @@ export function addClusterDeploy(parent: Command, host: CommandHost): void {
 async function run(deps: CliDeps, file: string, flags: DeployFlags): Promise<ExitCode> {
   const { cluster, origin } = await requireClusterWithOrigin(deps, file)
   const { name, ...definition } = cluster
+  const secrets = await readSecrets(deps, flags.secret)
   const api = await openServer(deps)
   const client = await openOwnerClient(deps, api)
   client.requireAdmitted()
@@ -82,12 +89,15 @@ async function run(deps: CliDeps, file: string, flags: DeployFlags): Promise<Exi
   warnAboutDraft(terminal, draft)
   requireDeployable(draft)
   const { passphraseFile, newSecrets, force, acceptAgent: acceptedAgents, wait: isWaiting } = flags
-  if (newSecrets === true && draft.running !== undefined) terminal.note('All cluster secrets are replaced.')
-  const isSame = isNoOp(draft.steps) && changes.length === 0 && newSecrets !== true && force !== true
+  if (newSecrets === true && draft.running !== undefined) terminal.note('All generated cluster secrets are replaced.')
+  const howTo = newSecrets === true ? '' : ' To do so, deploy with --new-secrets.'
+  for (const advice of formatRotationAdvice(draft)) terminal.note(advice + howTo)
+  const isSame = isNoOp(draft.steps) && changes.length === 0 && !newSecrets && !force && flags.secret.length === 0
   const prompt = flags.yes === true || isSame ? undefined : formatPrompt(draft)
   return await deploy(deps, client, draft, {
     passphraseFile,
     newSecrets,
+    secrets,
     force,
     acceptedAgents,
     deleteData,
@@ -98,6 +108,24 @@ async function run(deps: CliDeps, file: string, flags: DeployFlags): Promise<Exi
     prompt,
     isWaiting,
   })
+}
+
+/** Reads `--secret` values from files, so that they never appear in an argument list. */
+async function readSecrets({ terminal }: CliDeps, assignments: readonly string[]): Promise<Record<string, string>> {
+  const secrets = new Map<string, string>()
+  for (const assignment of assignments) {
+    const [, name, file] = /^([a-z0-9-]{1,63})=(.+)$/.exec(assignment) ?? []
+    if (name === undefined || file === undefined) throw new CliError('usage', '--secret expects NAME=FILE')
+    const bytes = await readBytes(terminal, file, MAX_SECRET_FILE_BYTES).catch((cause: unknown) => {
+      // The usual message would repeat the file name, which may be the secret itself.
+      if (!(cause instanceof CliError)) throw cause
+      throw new CliError('bad-file', `Cannot read the file for the secret "${name}"`, {
+        hint: '--secret takes the name of a file, or "-" for standard input, and not the value.',
+      })
+    })
+    secrets.set(name, new TextDecoder().decode(bytes).split(/\r?\n/)[0] ?? '')
+  }
+  return Object.fromEntries(secrets)
 }
 
 function formatPrompt({ name, deployment, steps }: DeploymentDraft): string {

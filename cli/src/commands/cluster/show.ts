@@ -31,23 +31,28 @@ export function addClusterShow(parent: Command, host: CommandHost): void {
 }
 
 async function show(deps: CliDeps, reference: string, via: Via | undefined): Promise<ExitCode> {
-  const { cluster, deployment, status, ...marketStatus } = await withClusterControl(
-    deps,
-    reference,
-    via,
-    async (control) => ({
-      cluster: control.cluster,
-      ...(await control.describe()),
-    }),
-  )
+  const {
+    cluster: saved,
+    deployed,
+    deployment,
+    status,
+    ...marketStatus
+  } = await withClusterControl(deps, reference, via, async (control) => ({
+    cluster: control.cluster,
+    ...(await control.describe()),
+  }))
+  const cluster = { ...saved, ...deployed }
+  const pending = `Version ${saved.version} is saved but not deployed. To compare them, run "muster cluster diff ${saved.name}@${cluster.version} ${saved.name}".`
   const parts = [
     ...definitionParts(deps, cluster, marketStatus),
+    ...(saved.version > cluster.version ? [pending] : []),
     ...(status ? statusParts(deps, cluster, status, deployment) : []),
   ]
   deps.terminal.print(parts.join('\n\n'))
   const { status: _status, ...shownDeployment } = { status, ...deployment }
   deps.terminal.printJson({
     cluster,
+    savedVersion: saved.version,
     ...marketStatus,
     status,
     ...(deployment === undefined ? {} : { deployment: shownDeployment }),

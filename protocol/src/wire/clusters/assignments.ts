@@ -106,7 +106,7 @@ export const Assignment = Type.Object({
   /** A market notice about that context, shown on the console. */
   notice: Type.Optional(EntryNotice),
   /** Values for the `{{cluster.secret.NAME}}` placeholders in the context. */
-  secrets: Type.Record(Type.String({ pattern: '^[a-z0-9-]{1,63}$' }), Type.String({ maxLength: 200 })),
+  secrets: Type.Record(Type.String({ pattern: '^[a-z0-9-]{1,63}$' }), Type.String({ maxLength: 4096 })),
   /** The services whose ports the machine must be able to reach; absent if there are none. */
   dependsOn: Type.Optional(Type.Array(ClusterLabel, { maxItems: 64 })),
   /** The folders to back up; absent for a service without `keep`. */

@@ -119,6 +119,9 @@ export type Failover = Static<typeof Failover>
  */
 export const MAX_FAILOVERS = 64
 
+/** A cluster secret. It is substituted into files and scripts as it is, so it cannot contain anything that needs quoting. */
+export const SecretValue = Type.String({ pattern: '^[A-Za-z0-9_][A-Za-z0-9_.+/=@-]*$', maxLength: 4096 })
+
 /** A cluster's contexts and secrets. Only its agents and its owner's clients can decrypt them. */
 export const ContextBundle = Type.Object({
   cluster: ClusterId,
@@ -141,6 +144,10 @@ export const ContextBundle = Type.Object({
    * it.
    */
   seed: Type.String({ pattern: '^[A-Za-z0-9_-]{43}$', description: '32 bytes as base64url' }),
+  /** Secrets that the owner has set, such as an API key, by name. They replace the derived ones. */
+  secrets: Type.Optional(
+    Type.Record(Type.String({ pattern: '^[a-z0-9-]{1,63}$' }), SecretValue, { maxProperties: 64 }),
+  ),
 })
 export type ContextBundle = Static<typeof ContextBundle>
 

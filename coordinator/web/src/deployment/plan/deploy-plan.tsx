@@ -1,6 +1,6 @@
 import { Alert, Button, Checkbox, Group, Paper, Stack, Text } from '@mantine/core'
 import { isStateful } from '@muster/clusters/definition/stateful.ts'
-import { definitionChanges } from '@muster/clusters/deploy/definition-changes.ts'
+import { definitionChanges, formatRotationAdvice } from '@muster/clusters/deploy/definition-changes.ts'
 import { type DeploymentDraft, deletesDataAtEnd } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { formatEnd } from '@muster/clusters/operations/data-loss.ts'
 import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
@@ -118,6 +118,14 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
       )}
       {data.warning}
       <AgentChanges changes={draft.agentChanges} accepted={acceptedAgents} onChange={setAcceptedAgents} />
+      {isRunning && (
+        <Checkbox
+          label="Rotate the cluster secrets"
+          description={[...formatRotationAdvice(draft), 'The machines apply their contexts again.'].join(' ')}
+          checked={hasNewSecrets}
+          onChange={({ currentTarget }) => setNewSecrets(currentTarget.checked)}
+        />
+      )}
       {sealed !== undefined && (
         <UnsealForm
           key={sealed.digest}
