@@ -17,7 +17,7 @@ takes minutes. Needs root.
             it down; add "autonomy" to run that test next on the same clouds
   autonomy  runs without a coordinator: jobs launch workers, machines are killed, a cloud
             fills up and is closed, the head fails over, and workers move away
-  outages   puts each cloud behind NAT, then powers the head off for longer than every timeout
+  outages   powers the head off for longer than every timeout, then puts each cloud behind NAT
   --open    runs no tests: clouds, coordinator and agents stay up until Ctrl-C
 `
 const TESTS: readonly string[] = ['cluster', 'autonomy', 'outages']

@@ -46,34 +46,6 @@ beforeEach(({ onTestFinished, task }) => {
   })
 })
 
-test('a cloud behind NAT is reported with the port within two minutes, and gets no further worker', async () => {
-  cutNetworks(readBed(), { 'cloud-b': 'nat' })
-  await until('placeholder nodes', () => submit('--constraint=cloud-b --wrap true').catch(() => undefined), LONG)
-  await until('its first worker', async () => (await workersInB()).find(({ phase }) => phase === 'joined'), LONG)
-  const reason = /workers cannot work in this cloud \(the head cannot reach slurmd:6818/
-  await until('the reason', async () => reason.test(await show()) || undefined, TWO_MINUTES)
-  await expectOnPage(/cannot reach slurmd:6818/)
-  const first = launched(await workersInB())
-
-  await submit('--constraint=cloud-b --array=1-3 --wrap true')
-  expect(await batch.onHead('srun --quiet --constraint=cloud-a hostname')).toMatch(/^muster-/)
-  const explanation = await batch.muster('cluster', 'explain', 'batch')
-  process.stdout.write(explanation)
-  expect(explanation).toMatch(reason)
-  expect(explanation).not.toContain('Raise "max"')
-  expect(await batch.onHead(`squeue --noheader --states=COMPLETING --nodelist=${first.join()}`)).toBe('')
-  expect(launched(await workersInB())).toEqual(first)
-})
-
-test('a head behind NAT is reported by the workers of the other cloud', async () => {
-  cutNetworks(readBed(), { 'cloud-a': 'nat' })
-  await until('the port', async () => /cannot reach head:6817/.test(await show()) || undefined, TWO_MINUTES)
-  await expectOnPage(/cannot reach head:6817/)
-  expect(await workersInB()).toHaveLength(1)
-  await batch.onHead('scancel --user=root')
-  cutNetworks(readBed(), {})
-})
-
 test('a head that is powered off is started again, with its files', async () => {
   const head = await machineOf('head')
   await runIn(readBed(), head, `echo head >${FILE}`)
@@ -100,6 +72,34 @@ test('machines keep their files beyond every timeout, whether they cannot start,
   for (const name of ['head-0', 'store-0']) await batch.muster('cluster', 'restart', 'batch', name)
   for (const machine of [head, archive, store]) await untilFileIsBack(machine)
   await until('a job', () => batch.onHead('srun --quiet --constraint=cloud-a true').catch(() => undefined), LONG)
+})
+
+test('a cloud behind NAT is reported with the port within two minutes, and gets no further worker', async () => {
+  cutNetworks(readBed(), { 'cloud-b': 'nat' })
+  await until('placeholder nodes', () => submit('--constraint=cloud-b --wrap true').catch(() => undefined), LONG)
+  await until('its first worker', async () => (await workersInB()).find(({ phase }) => phase === 'joined'), LONG)
+  const reason = /workers cannot work in this cloud \(the head cannot reach slurmd:6818/
+  await until('the reason', async () => reason.test(await show()) || undefined, TWO_MINUTES)
+  await expectOnPage(/cannot reach slurmd:6818/)
+  const first = launched(await workersInB())
+
+  await submit('--constraint=cloud-b --array=1-3 --wrap true')
+  expect(await batch.onHead('srun --quiet --constraint=cloud-a hostname')).toMatch(/^muster-/)
+  const explanation = await batch.muster('cluster', 'explain', 'batch')
+  process.stdout.write(explanation)
+  expect(explanation).toMatch(reason)
+  expect(explanation).not.toContain('Raise "max"')
+  expect(await batch.onHead(`squeue --noheader --states=COMPLETING --nodelist=${first.join()}`)).toBe('')
+  expect(launched(await workersInB())).toEqual(first)
+})
+
+test('a head behind NAT is reported by the workers of the other cloud', async () => {
+  cutNetworks(readBed(), { 'cloud-a': 'nat' })
+  await until('the port', async () => /cannot reach head:6817/.test(await show()) || undefined, TWO_MINUTES)
+  await expectOnPage(/cannot reach head:6817/)
+  expect(await workersInB()).toHaveLength(1)
+  await batch.onHead('scancel --user=root')
+  cutNetworks(readBed(), {})
 })
 
 test('deleting the cluster leaves nothing behind', async () => {
