@@ -4,6 +4,7 @@ import type { Demand } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import type { CheckWorker } from '../assignment/worker-check.ts'
 import type { ConnectTcp } from '../machine/connect-tcp.ts'
 import type { RunningProcess } from '../machine/running-programs.ts'
 import type { BatchJobs } from './drain-service.ts'
@@ -88,14 +89,3 @@ export interface CheckDeps extends Pick<DrainDeps, 'clock' | 'log' | 'root' | 'p
   /** Whether the head reports to the cloud agents which workers it can use, as it does with `demand`. */
   isReportedByHead(): boolean
 }
-
-/**
- * Whether the queue can run a job on this worker. `pending`: not yet, and nothing is known to be wrong. `cut-off`: the
- * network fails between the worker and the head, in either direction. `unusable`: anything else is wrong.
- */
-export type WorkerCheck =
-  | { readonly state: 'usable' }
-  | { readonly state: 'pending' | 'cut-off' | 'unusable'; readonly message: string }
-
-/** @returns undefined if this machine is not configured as a worker of the batch system */
-export type CheckWorker = (signal: AbortSignal) => Promise<WorkerCheck | undefined>

@@ -5,7 +5,7 @@ import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import type { AssignmentRecord } from '../../src/assignment/assignment-state.ts'
 import { createHealthService, type HealthDeps } from '../../src/assignment/health-service.ts'
-import type { WorkerCheck } from '../../src/batch/batch-system.ts'
+import type { WorkerCheck } from '../../src/assignment/worker-check.ts'
 
 const PROVIDES = [
   { name: 'http', port: 3128, probe: { type: 'tcp' } },

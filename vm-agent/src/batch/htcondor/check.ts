@@ -1,5 +1,6 @@
+import type { CheckWorker, WorkerCheck } from '../../assignment/worker-check.ts'
 import { formatUnreachable } from '../../machine/connect-tcp.ts'
-import type { CheckDeps, CheckWorker, WorkerCheck } from '../batch-system.ts'
+import type { CheckDeps } from '../batch-system.ts'
 
 /** Dependencies of `createCondorCheck`. */
 export interface CondorCheckDeps extends Pick<CheckDeps, 'processes' | 'run' | 'connect'> {
