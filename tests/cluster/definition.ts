@@ -64,7 +64,7 @@ ${clouds.map((cloud) => `  - { ${cloud} }`).join('\n')}
  */
 export function contextsOf(origin: string, campaign: string): ReadonlyMap<string, string> {
   const common = `\n[cernvm]\nenvironment=CAMPAIGN=${campaign}\n`
-  const cache = `[amiconfig]\nplugins=squid\n[squid]\nbackends=${origin}\ncache_dir_size=100\n`
+  const cache = `[amiconfig]\nplugins=squid\n[squid]\nbackends=${origin}\nports=1024-65535\ncache_dir_size=100\n`
   const worker = readLibrary('slurm-worker').replace('{{self.cloud}}', `{{self.cloud}},${campaign}`)
   return new Map([
     ['cache', cache + common],

@@ -1,4 +1,4 @@
-import { spawnSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { canBuildTrees } from '../capabilities.ts'
@@ -66,7 +66,7 @@ export interface CondorMachine {
   /** Applies the context again, with other values, and has HTCondor read its configuration, as systemd does. */
   apply(values: Readonly<Record<string, string>>): Promise<void>
   /** Submits a job as an unprivileged user. @param text - lines of the submit description */
-  submit(text: string): Promise<void>
+  submit(text: string, user?: string): Promise<void>
   /** Submits dependent jobs. @param files - contents by name; `graph.dag` defines the dependencies */
   submitGraph(files: Readonly<Record<string, string>>): Promise<void>
 }
@@ -81,9 +81,9 @@ export function startCondorMachine(
   cpSync(join(tree, 'etc/condor'), join(own, 'etc/condor'), { recursive: true })
   for (const path of FOLDERS) for (const root of [own, tree]) mkdirSync(join(root, path), { recursive: true })
   writeFileSync(join(own, 'etc/hosts'), hosts)
-  const facts = { hostname: name, cpus: 1, memoryMiB: 1000, address }
+  const facts = { hostname: name, cpus: 2, memoryMiB: 1000, address }
   const lay = (given: typeof values) => layContext(own, { name: context, plugin: 'condor', facts, values: given })
-  lay(values)
+  for (const argv of lay(values)) execFileSync('chroot', [tree, ...argv])
   writeFileSync(join(own, 'etc/condor/config.d/60-quick'), QUICK)
   const apart = ['unshare', '--mount', '--uts', '--pid', '--fork', '--kill-child', '--mount-proc']
   const program = startProgram('nsenter', [
@@ -96,8 +96,8 @@ export function startCondorMachine(
     const as = ['chroot', `--userspec=${user}`, '/']
     return await startProgram('nsenter', [...there, ...as, ...argv], { cwd: '/', stdin }).ended
   }
-  const submit = async (script: string, text?: string) => {
-    const { code, stderr } = await enter(PERSON, ['sh', '-c', script], text)
+  const submit = async (script: string, text?: string, user = PERSON) => {
+    const { code, stderr } = await enter(user, ['sh', '-c', script], text)
     if (code !== 0) throw new Error(`${script} ended with ${code}: ${stderr}`)
   }
   return {
@@ -110,7 +110,7 @@ export function startCondorMachine(
       lay(given)
       await enter('root', ['pkill', '--signal', 'HUP', '--exact', 'condor_master'])
     },
-    submit: (text) => submit('cd /tmp && condor_submit', text),
+    submit: (text, user) => submit('cd /tmp && condor_submit', text, user),
     async submitGraph(files) {
       // HTCondor refuses to run a DAG from a temporary folder such as /tmp.
       const inTree = join('/srv', name)

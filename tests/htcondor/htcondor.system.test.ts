@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
@@ -10,7 +10,11 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { createCondorCheck } from '@muster/vm-agent/batch/htcondor/check.ts'
 import { createCondorJobs } from '@muster/vm-agent/batch/htcondor/drain.ts'
 import { condorEnded, decodeCondorEnded } from '@muster/vm-agent/batch/htcondor/parse-history.ts'
-import { CONDOR_JOBS, CONDOR_MACHINES } from '@muster/vm-agent/batch/htcondor/parse-jobs-and-slots.ts'
+import {
+  CONDOR_JOB_COMMANDS,
+  CONDOR_JOBS,
+  CONDOR_MACHINES,
+} from '@muster/vm-agent/batch/htcondor/parse-jobs-and-slots.ts'
 import { decodeCondorQueue, INITIAL_CONDOR_STATE } from '@muster/vm-agent/batch/htcondor/queue-report.ts'
 import { createQueueClient } from '@muster/vm-agent/batch/queue-client.ts'
 import { decodeProcess } from '@muster/vm-agent/machine/running-programs.ts'
@@ -294,7 +298,40 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool built from the 
     await removeJobs()
   })
 
-  test('a machine with a different secret cannot join', async () => {
+  test('jobs of different users run under different accounts, and cannot read each other', async () => {
+    const onNear = 'requirements = Machine == "near"\nqueue 1'
+    await head.submit(`${jobUntil('victim')}environment = "API_KEY=sesame"\n${onNear}`)
+    await untilRunning('victim')
+    const spy = 'id -un; cat /proc/*/environ; ls /var/lib/condor/execute/*/.job.ad | wc -l'
+    const outbox = join(tree.root, 'srv/outbox')
+    mkdirSync(outbox)
+    chmodSync(outbox, 0o777)
+    const script = `exec > /srv/outbox/new; ${spy}; mv /srv/outbox/new /srv/outbox/seen`
+    await head.submit(`executable = /bin/sh\narguments = "-c '${script}'"\n${SMALL}${onNear}`, 'man')
+    const seen = join(outbox, 'seen')
+    const text = await until('the second job', () => (existsSync(seen) ? readFileSync(seen, 'utf8') : undefined))
+    expect(text).toMatch(/^condor-slot\d\n/)
+    expect(text).not.toContain('sesame')
+    expect(text).toMatch(/\D1\n$/)
+    await removeJobs()
+  })
+
+  test('jobs with oversized attributes do not hide the queue', async () => {
+    const long = `"${'x'.repeat(100_000)}"`
+    const pending = `${JOB}request_cpus = 64\n`
+    await head.submit(
+      `${pending}+LastRejMatchReason = ${long}\n+RemoteHosts = ${long}\n+MaxHosts = ${long}\nqueue 90`,
+      'man',
+    )
+    await head.submit(`${pending}queue 1`)
+    expect((await head.output(CONDOR_JOBS))?.length).toBeLessThan(20_000)
+    expect((await read())?.waiting).toEqual([{ slots: 64, jobs: 91, memoryMiB: 10 }])
+    expect(await head.output(CONDOR_JOB_COMMANDS.users)).toMatch(/^games$/m)
+    expect((await head.output(CONDOR_JOB_COMMANDS.ofUser('games')))?.trim().split('\n')).toHaveLength(1)
+    await removeJobs()
+  })
+
+  test('a machine with a different secret can neither join nor read the queue', async () => {
     const stranger = start('south', 'stranger', 'condor-worker', 'f0'.repeat(32))
     const log = '/var/log/condor/StartLog'
     await until(
@@ -303,5 +340,25 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool built from the 
       EVERY,
     )
     expect((await read())?.machines.map(({ name }) => name)).not.toContain('stranger')
+
+    await head.submit(`${JOB}environment = "API_KEY=sesame"\nhold = true\nqueue 1`)
+    const queue = ['condor_q', '-allusers', '-pool', headAddress, '-name', 'muster@', '-autoformat', 'Environment']
+    expect(await near.output(queue)).toContain('sesame')
+    const features = ['AUTHENTICATION', 'ENCRYPTION', 'INTEGRITY']
+    const unauthenticated = features.map((feature) => `_CONDOR_SEC_CLIENT_${feature}=NEVER`)
+    const schedd = (await head.output(['condor_status', '-schedd', '-autoformat', 'MyAddress']))?.trim() ?? ''
+    const direct = ['condor_q', '-allusers', '-name', schedd, '-autoformat', 'Environment']
+    for (const settings of [
+      [],
+      unauthenticated,
+      [...unauthenticated, '_CONDOR_SEC_CLIENT_NEGOTIATION=NEVER'],
+      ['_CONDOR_SEC_CLIENT_AUTHENTICATION_METHODS=ANONYMOUS,CLAIMTOBE,SSL'],
+    ]) {
+      for (const argv of [queue, direct, ['condor_status', '-autoformat', 'Machine']]) {
+        expect((await stranger.output(['env', ...settings, ...argv])) ?? '', `${settings} ${argv}`).toBe('')
+      }
+    }
+    const asUser = ['setpriv', '--reuid=games', 'condor_status', '-autoformat', 'Machine']
+    expect(await head.output(asUser)).toContain('near')
   })
 })

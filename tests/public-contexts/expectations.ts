@@ -250,8 +250,15 @@ function squidLines(backends: readonly string[]): string {
     'maximum_object_size_in_memory 128 KB',
     'shutdown_lifetime 3 seconds',
     'cache_dir ufs /var/spool/squid 1000 16 256',
-    ...backends.map((host) => `acl backend_name dstdomain ${host}`),
+    'acl backend_client src 127.0.0.0/8 10.0.0.0/8 172.16.0.0/12 192.168.0.0/16 100.64.0.0/10 ::1 fc00::/7 fe80::/10',
+    'http_access deny !backend_client',
+    'acl backend_port port 80 8000 8080',
+    'http_access deny !backend_port',
+    'acl backend_method method GET HEAD',
+    'http_access deny !backend_method',
+    ...backends.map((host) => `acl backend_name dstdomain -n ${host}`),
     'http_access allow backend_name',
+    'http_access deny all',
   ]
   return `${lines.join('\n')}\n`
 }

@@ -20,6 +20,14 @@ for count in $(seq 300); do
 done
 exit 1`
 
+/** Starts squid from the tree in its own network, with private and public addresses, and then runs a script. */
+const WITH_SQUID = `ip link set lo up
+for address in 10.9.0.1 10.9.0.2 198.51.100.7; do ip address add $address/32 dev lo; done
+unshare --mount sh -ec 'mount --rbind /dev "$1/dev"; mount -t tmpfs tmpfs "$1/dev/shm"
+  chroot "$1" squid -z -N; exec chroot "$1" squid -N' sh "$1" >&2 &
+"$2" "$3"`
+const PROXY_CLIENT = join(import.meta.dirname, 'proxy-client.ts')
+
 describe.runIf(canBuildTrees())("ready contexts with Debian's own programs", () => {
   let tree: TreeCopy
   /** Each context replaces the previous one. */
@@ -48,6 +56,14 @@ describe.runIf(canBuildTrees())("ready contexts with Debian's own programs", () 
     expect(status, output).toBe(0)
     expect(output).toContain('cache_dir ufs /var/spool/squid 20000 16 256')
     expect(output).not.toMatch(/WARNING|ERROR|FATAL/)
+  })
+
+  test('squid lets only its clients fetch, and only from the web ports of its backends', async () => {
+    await apply('squid-cache', { servers: '10.9.0.1', size: '100' })
+    const apart = ['--net', '--pid', '--fork', '--kill-child', 'sh', '-ec', WITH_SQUID, 'sh', tree.root]
+    const { code, stdout, stderr } = await startProgram('unshare', [...apart, process.execPath, PROXY_CLIENT]).ended
+    expect(code, stderr).toBe(0)
+    expect(JSON.parse(stdout)).toEqual({ allowed: 200, stranger: 403, port: 403, tunnel: 403, post: 403, host: 403 })
   })
 
   test('sshd admits team members by key only, and sudo makes the first one an administrator', async () => {

@@ -19,14 +19,19 @@ export interface LaidContext {
   readonly values: Readonly<Record<string, string>>
 }
 
-/** Writes the files that one plugin plans for a ready context below a folder, where the services of a lab read them. */
-export function layContext(root: string, { name, plugin, facts, values }: LaidContext): void {
+/**
+ * Writes the files that one plugin plans for a ready context below a folder, where the services of a lab read them.
+ * @returns the plugin's commands, which are not run
+ */
+export function layContext(root: string, { name, plugin, facts, values }: LaidContext): readonly (readonly string[])[] {
   const os = { id: 'debian', version: '12', name: 'Debian GNU/Linux 12' }
   const all = { ...facts, fqdn: facts.hostname, architecture: 'x64', os, metadata: { publicKeys: [] } }
   const placeholders = { kind: 'cluster', values: new Map(Object.entries(values)), known: [] } as const
   const { plan, diagnostics } = planContext(decodeContext(readLibrary(name)), all, { placeholders })
   if (plan === undefined || diagnostics.length > 0) throw new Error(`${name}: ${JSON.stringify(diagnostics)}`)
-  for (const resource of plan.resources) if (resource.origin.plugin === plugin) lay(resource, root)
+  const resources = plan.resources.filter(({ origin }) => origin.plugin === plugin)
+  for (const resource of resources) lay(resource, root)
+  return resources.flatMap((resource) => (resource.kind === 'command' ? [resource.argv] : []))
 }
 
 function lay(resource: Resource, root: string): void {

@@ -30,6 +30,7 @@ const KEYS: readonly KeySchema[] = [
   },
   {
     key: 'head',
+    reviewAs: 'Joins the HTCondor pool of this head, which can then run jobs here',
     aliases: ['condor_master'],
     type: 'text',
     description:
@@ -47,6 +48,7 @@ const KEYS: readonly KeySchema[] = [
   },
   {
     key: 'attributes',
+    reviewAs: 'HTCondor attributes, which are also settings',
     type: 'environment',
     description: 'Worker attributes that jobs can match in their `requirements`, for example `Cloud == "cern"`.',
     example: 'Cloud={{self.cloud}},Storage=fast',
@@ -95,6 +97,7 @@ const KEYS: readonly KeySchema[] = [
   },
   {
     key: 'extra_vars',
+    reviewAs: 'HTCondor settings, which can run programs as root',
     type: 'environment',
     description: 'Additional HTCondor settings. Values cannot contain commas.',
     example: 'MAX_JOBS_RUNNING=500,CLAIM_WORKLIFE=1200',
@@ -142,6 +145,12 @@ const PASSWORD_FILE = '/etc/condor/muster-pool'
 const ORIGIN = { plugin: 'condor' }
 /** Name of the schedd on any head. The trailing `@` stops HTCondor from appending the host name. */
 const QUEUE_NAME = 'muster@'
+
+/** Prefix of the accounts that run jobs on a worker. The slot's number follows it. */
+const SLOT_ACCOUNT = 'condor-slot'
+/** Maximum number of job slots per worker. Their accounts must fit in the range of system IDs. */
+const MAX_SLOTS = 768
+const ACCOUNTS_TIMEOUT_SECONDS = 300
 
 /** One line of the configuration, or one attribute. */
 interface Setting {
@@ -273,6 +282,7 @@ function planCondor(settings: CondorSettings, facts: InstanceFacts): readonly Re
   const head = settings.head ?? facts.address ?? facts.fqdn
   return [
     { kind: 'file', path: PASSWORD_FILE, content: password, mode: 0o600, owner: {}, origin: ORIGIN },
+    ...(settings.role === 'worker' ? [slotAccounts(slotCount(settings, facts))] : []),
     configFile(CONFIG, condorConfig(settings, facts)),
     configFile(HEAD_CONFIG, `CONDOR_HOST = ${head}\n`),
     {
@@ -285,21 +295,58 @@ function planCondor(settings: CondorSettings, facts: InstanceFacts): readonly Re
   ]
 }
 
+/** Returns how many jobs a worker can run at once: one per CPU, unless `extra_vars` overcommits it. */
+function slotCount({ lines }: CondorSettings, { cpus }: InstanceFacts): number {
+  const given = parseInteger(lines.findLast(({ name }) => name.toUpperCase() === 'NUM_CPUS')?.value ?? '')
+  return Math.min(MAX_SLOTS, Math.max(1, given ?? cpus))
+}
+
+/**
+ * Creates one account per job slot. They are system accounts without a home folder, so that they take no user's ID, and
+ * a job cannot leave startup files for the next job in its slot.
+ */
+function slotAccounts(count: number): Resource {
+  const name = `${SLOT_ACCOUNT}$n`
+  const add = `useradd --system --user-group --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin ${name}`
+  return {
+    kind: 'command',
+    name: `condor-accounts-${count}`,
+    argv: ['/bin/sh', '-ec', `for n in $(seq ${count}); do id ${name} >/dev/null 2>&1 || ${add}; done`],
+    completion: { oncePer: 'context' },
+    timeoutSeconds: ACCOUNTS_TIMEOUT_SECONDS,
+    onFailure: 'continue',
+    origin: ORIGIN,
+  }
+}
+
 function configFile(path: string, text: string): Resource {
   return { kind: 'file', path, content: new TextEncoder().encode(text), mode: 0o644, owner: {}, origin: ORIGIN }
 }
 
-function condorConfig({ role, attributes, lines }: CondorSettings, facts: InstanceFacts): string {
+function condorConfig(given: CondorSettings, facts: InstanceFacts): string {
+  const { role, attributes, lines } = given
   const settings = [
     ...(facts.address === undefined ? [] : [`NETWORK_INTERFACE = ${facts.address}`]),
     `DAEMON_LIST = MASTER, ${role === 'head' ? 'COLLECTOR, NEGOTIATOR, SCHEDD' : 'STARTD'}`,
     `SEC_PASSWORD_FILE = ${PASSWORD_FILE}`,
-    'SEC_DEFAULT_AUTHENTICATION_METHODS = FS, PASSWORD',
-    ...(role === 'worker' ? workerLines(attributes) : HEAD_LINES),
+    ...SECURITY_LINES,
+    ...(role === 'worker' ? workerLines(attributes, slotCount(given, facts)) : HEAD_LINES),
     ...lines.map(({ name, value }) => `${name} = ${value}`),
   ]
   return `${settings.join('\n')}\n`
 }
+
+/**
+ * HTCondor's packages let anyone on the network read the queue, which includes each job's environment. A setting for
+ * one access level overrides the default, so the levels that packages relax are set too.
+ */
+const SECURITY_LINES = [
+  '# Every connection is authenticated and encrypted: local users by the file system, machines by the pool password.',
+  ...['DEFAULT', 'READ'].flatMap((level) =>
+    ['AUTHENTICATION', 'ENCRYPTION', 'INTEGRITY'].map((feature) => `SEC_${level}_${feature} = REQUIRED`),
+  ),
+  ...['DEFAULT', 'READ', 'CLIENT'].map((level) => `SEC_${level}_AUTHENTICATION_METHODS = FS, PASSWORD`),
+]
 
 const HEAD_LINES = [
   `SCHEDD_NAME = ${QUEUE_NAME}`,
@@ -309,16 +356,23 @@ const HEAD_LINES = [
   'UNUSED_CLAIM_TIMEOUT = 30',
 ]
 
-function workerLines(given: readonly Setting[]): readonly string[] {
+function workerLines(given: readonly Setting[], slots: number): readonly string[] {
   // Parallel jobs only run on workers that name the dedicated scheduler.
   const attributes = [{ name: 'DedicatedScheduler', value: `DedicatedScheduler@${QUEUE_NAME}` }, ...given]
   return [
     '# One partitionable slot: each job gets the resources that it requests.',
+    `NUM_CPUS = ${slots}`,
     'NUM_SLOTS_TYPE_1 = 1',
     'SLOT_TYPE_1 = 100%',
     'SLOT_TYPE_1_PARTITIONABLE = True',
-    '# Users need no accounts here: jobs run as nobody and transfer their files.',
+    '# Users need no accounts here: each job runs under the account of its slot and transfers its files.',
     'STARTER_ALLOW_RUNAS_OWNER = False',
+    ...Array.from({ length: slots }, (_, index) => `SLOT1_${index + 1}_USER = ${SLOT_ACCOUNT}${index + 1}`),
+    '# This account does not exist: a job in any other slot fails rather than share the account "nobody".',
+    `NOBODY_SLOT_USER = ${SLOT_ACCOUNT}-missing`,
+    '# Kill whatever a job leaves running, before the next job gets its account.',
+    `DEDICATED_EXECUTE_ACCOUNT_REGEXP = ${SLOT_ACCOUNT}[0-9]+`,
+    'JOB_EXECDIR_PERMISSIONS = user',
     '# Make experiment software available to jobs in containers, if it is installed.',
     'SINGULARITY_BIND_EXPR = "/cvmfs"',
     ...attributes.map(({ name, value }) => `${name} = ${JSON.stringify(value)}`),

@@ -52,6 +52,8 @@ function slurmConfig({ name, address }: { readonly name: string; readonly addres
     'ClusterName=muster',
     `SlurmctldHost=${name}(${address})`,
     'SlurmUser=slurm',
+    'AuthType=auth/munge',
+    'CredType=cred/munge',
     `StateSaveLocation=${STATE_FOLDER}`,
     'SlurmdSpoolDir=/var/lib/slurm/slurmd',
     '# Workers are dynamic nodes.',
@@ -115,6 +117,7 @@ const schema: PluginSchema = {
     },
     {
       key: 'head',
+      reviewAs: 'Joins the Slurm cluster of this head, which can then run programs here as root',
       type: 'text',
       description:
         "Address or host name of the head. Required on workers. On the head, it defaults to the machine's own address.",

@@ -1,3 +1,4 @@
+import { isIpAddress } from '../join/multiaddr.ts'
 import type { Resource } from '../resources/resource.ts'
 import { optionFinder, parseInteger, splitEntries } from '../sections/option-values.ts'
 import type { PluginSchema } from '../sections/schema.ts'
@@ -9,6 +10,14 @@ const DEFAULT_CACHE_DIR = '/var/spool/squid'
 /** Default disk cache size in MB. */
 const DEFAULT_CACHE_SIZE = 50_000
 const MAX_CACHE_SIZE = 100_000_000
+
+/** Default clients: this machine, and private and link-local networks. */
+const PRIVATE_NETWORKS = [
+  ...['127.0.0.0/8', '10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10'],
+  ...['::1', 'fc00::/7', 'fe80::/10'],
+]
+/** Default backend ports: those on which CernVM-FS and Frontier servers listen. */
+const DEFAULT_PORTS = ['80', '8000', '8080']
 
 const CONFIG = '/etc/squid/squid.conf'
 const OWN_CONFIG = '/etc/squid/cernvm.conf'
@@ -32,8 +41,22 @@ const schema: PluginSchema = {
       key: 'backends',
       type: 'list',
       description:
-        'Servers that clients may reach through the proxy. If none are listed, only the rules in squid.conf apply.',
+        'The only servers that clients may reach through the proxy, with GET and HEAD requests. If none are listed, only the rules in squid.conf apply.',
       example: 'cvmfs-stratum-one.cern.ch,cernvmfs.gridpp.rl.ac.uk',
+    },
+    {
+      key: 'ports',
+      type: 'list',
+      default: DEFAULT_PORTS.join(','),
+      description: 'Ports that clients may reach on the backends.',
+      example: '80,8000-8080',
+    },
+    {
+      key: 'clients',
+      type: 'list',
+      description:
+        'Addresses or networks that may use the proxy to reach the backends. Defaults to all private networks; set it if your machines have public addresses.',
+      example: '10.0.0.0/8,192.0.2.0/24',
     },
     {
       key: 'cache_dir',
@@ -56,6 +79,8 @@ const schema: PluginSchema = {
 
 interface SquidSettings {
   readonly backends: readonly string[]
+  readonly ports: readonly string[]
+  readonly clients: readonly string[]
   readonly cacheDir: string
   readonly cacheSize: number
 }
@@ -74,12 +99,24 @@ export const squidPlugin = defineContextPlugin<SquidSettings>({
       if (!isHostName(text))
         problems.add('invalid-value', span, 'This is not a valid host name', 'Separate hosts with commas.')
     }
+    const ports = splitEntries(find('ports'), 'list')
+    for (const { text, span } of ports) {
+      if (!isPortRange(text))
+        problems.add('invalid-value', span, 'This is not a port or a range of ports', 'For example: 80,8000-8080')
+    }
+    const clients = splitEntries(find('clients'), 'list')
+    for (const { text, span } of clients) {
+      if (!isNetwork(text))
+        problems.add('invalid-value', span, 'This is not an IP address or a network', 'For example: 192.0.2.0/24')
+    }
     const dir = find('cache_dir')
     if (dir !== undefined && dir.value !== '' && !isSafePath(dir.value)) {
       problems.add('invalid-value', dir.valueSpan, 'This must be an absolute path without spaces or ".."')
     }
     const settings: SquidSettings = {
       backends: [...new Set(backends.map(({ text }) => text))],
+      ports: ports.length === 0 ? DEFAULT_PORTS : ports.map(({ text }) => text),
+      clients: clients.length === 0 ? PRIVATE_NETWORKS : clients.map(({ text }) => text),
       cacheDir: dir?.value || DEFAULT_CACHE_DIR,
       cacheSize: parseInteger(find('cache_dir_size')?.value ?? '') ?? DEFAULT_CACHE_SIZE,
     }
@@ -131,12 +168,45 @@ function isAddress(host: string): boolean {
   return /^[\d.]+$/.test(host)
 }
 
+function isPortRange(text: string): boolean {
+  const [, first, last = first] = /^([1-9]\d*)(?:-([1-9]\d*))?$/.exec(text) ?? []
+  return Number(first) <= Number(last) && Number(last) <= 65_535
+}
+
+function isNetwork(text: string): boolean {
+  const [, address = '', bits = '0'] = /^([^/]+)(?:\/(\d{1,3}))?$/.exec(text) ?? []
+  return isIpAddress(address) && Number(bits) <= (address.includes(':') ? 128 : 32)
+}
+
 /** Lets clients reach these servers. */
 function allowed(name: string, type: string, hosts: readonly string[]): readonly string[] {
   return hosts.length === 0 ? [] : [...hosts.map((host) => `acl ${name} ${type} ${host}`), `http_access allow ${name}`]
 }
 
-function squidConfig({ backends, cacheDir, cacheSize }: SquidSettings): string {
+/** These rules come first and decide every request, so the package's more generous rules never apply. */
+function accessRules({ backends, ports, clients }: SquidSettings): readonly string[] {
+  if (backends.length === 0) return []
+  const required = {
+    backend_client: `src ${clients.join(' ')}`,
+    backend_port: `port ${ports.join(' ')}`,
+    backend_method: 'method GET HEAD',
+  }
+  return [
+    ...Object.entries(required).flatMap(([name, rule]) => [`acl ${name} ${rule}`, `http_access deny !${name}`]),
+    ...allowed('backend', 'dst', backends.filter(isAddress)),
+    // Match by name: with `dst`, squid resolves the hosts at startup and exits if DNS fails. Without `-n`, any address
+    // whose reverse DNS record claims the name would match.
+    ...allowed(
+      'backend_name',
+      'dstdomain -n',
+      backends.filter((host) => !isAddress(host)),
+    ),
+    'http_access deny all',
+  ]
+}
+
+function squidConfig(settings: SquidSettings): string {
+  const { cacheDir, cacheSize } = settings
   const lines = [
     'max_filedesc 8192',
     'maximum_object_size 1024 MB',
@@ -145,13 +215,7 @@ function squidConfig({ backends, cacheDir, cacheSize }: SquidSettings): string {
     // How long a restart waits for clients, which have no cache in the meantime.
     'shutdown_lifetime 3 seconds',
     `cache_dir ufs ${cacheDir} ${cacheSize} 16 256`,
-    ...allowed('backend', 'dst', backends.filter(isAddress)),
-    // Match by name: with `dst`, squid resolves the hosts at startup and exits if DNS fails.
-    ...allowed(
-      'backend_name',
-      'dstdomain',
-      backends.filter((host) => !isAddress(host)),
-    ),
+    ...accessRules(settings),
   ]
   return `${lines.join('\n')}\n`
 }

@@ -48,6 +48,8 @@ export interface KeySchema {
   readonly ignored?: string
   /** What to use instead of an ignored key. If set, using the key is an error. */
   readonly instead?: string
+  /** Set if the value can run code on the machine or let someone in. Plans show the value under this title. */
+  readonly reviewAs?: string
   readonly description: string
   readonly example?: string
 }

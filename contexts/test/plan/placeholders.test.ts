@@ -43,7 +43,7 @@ const SQUID_FILE = '/etc/squid/cernvm.conf'
 describe('a placeholder in an option', () => {
   test('is replaced before the plugin reads the value', () => {
     const { resources, codes, values, waitingFor } = planWith(SQUID, cluster({ 'service.head.address': '10.1.2.3' }))
-    expect(textOf(resources, SQUID_FILE)).toMatch(/dst 10\.1\.2\.3\n[\s\S]*dstdomain other\.example\.org\n/)
+    expect(textOf(resources, SQUID_FILE)).toMatch(/dst 10\.1\.2\.3\n[\s\S]*dstdomain -n other\.example\.org\n/)
     expect(codes).toEqual([])
     expect([...values]).toEqual([['service.head.address', '10.1.2.3']])
     expect(waitingFor).toEqual([])
@@ -65,9 +65,9 @@ describe('a placeholder in an option', () => {
   test('can refer to the machine itself, in a cluster or not', () => {
     const text = SQUID.replace('{{service.head.address}}', '{{self.name}},{{self.address}}')
     const alone = planWith(text, { kind: 'no-cluster' })
-    expect(textOf(alone.resources, SQUID_FILE)).toMatch(/dst 10\.0\.0\.2\n[\s\S]*dstdomain vm\n/)
+    expect(textOf(alone.resources, SQUID_FILE)).toMatch(/dst 10\.0\.0\.2\n[\s\S]*dstdomain -n vm\n/)
     const known = planWith(text, cluster({ 'self.address': '10.7.7.7' }))
-    expect(textOf(known.resources, SQUID_FILE)).toMatch(/dst 10\.7\.7\.7\n[\s\S]*dstdomain vm\n/)
+    expect(textOf(known.resources, SQUID_FILE)).toMatch(/dst 10\.7\.7\.7\n[\s\S]*dstdomain -n vm\n/)
   })
 
   test('keeps the source location for later diagnostics about the value', () => {
@@ -115,7 +115,7 @@ describe('a value that the cluster has not provided yet', () => {
   test('is an error outside a cluster, and whatever depends on it is skipped', () => {
     const text = `#!/bin/sh\necho {{service.head.address}}\nexit 0\n${SQUID}[cernvm]\nshell={{cluster.name}}\n`
     const { resources, codes, diagnostics } = planWith(text, { kind: 'no-cluster' })
-    expect(textOf(resources, SQUID_FILE)).toMatch(/dstdomain other\.example\.org\nhttp_access/)
+    expect(textOf(resources, SQUID_FILE)).toMatch(/dstdomain -n other\.example\.org\nhttp_access/)
     expect(resources.some(({ kind }) => kind === 'script')).toBe(false)
     expect(codes).toEqual(Array(3).fill('error:placeholder-without-cluster'))
     expect(diagnostics[0]?.message).toContain('service head')
