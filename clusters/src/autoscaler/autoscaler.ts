@@ -71,6 +71,8 @@ export interface QueueSnapshot {
   readonly waiting: readonly WaitingJobs[]
   /** Number of jobs that the queue itself reports as unable to run on any machine of the cluster. */
   readonly unfit?: number | undefined
+  /** Which jobs are missing from `waiting`, and why. */
+  readonly skipped?: string | undefined
   readonly workers: readonly QueueWorker[]
   /** Cluster members that are not registered with the queue: they are either still starting or broken. */
   readonly unlisted: readonly UnlistedWorker[]
@@ -345,6 +347,9 @@ function demandOf(
   const { assigned, unschedulable } = assignJobs(queue.waiting, services, shapes)
   return {
     queues: new Map(services.map(({ name }) => [name, buildQueueView(name, assigned, queue)])),
-    notes: formatUnschedulableJobs(unschedulable, queue.unfit ?? 0, services, shapes),
+    notes: [
+      ...(queue.skipped === undefined ? [] : [queue.skipped]),
+      ...formatUnschedulableJobs(unschedulable, queue.unfit ?? 0, services, shapes),
+    ],
   }
 }

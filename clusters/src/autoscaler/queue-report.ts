@@ -73,5 +73,11 @@ export const QueueReport = Type.Object({
   unfit: Type.Optional(
     jobs('Jobs that no machine could run even if it were empty. They are reported to the cluster owner.'),
   ),
+  skipped: Type.Optional(
+    Type.String({
+      maxLength: 1000,
+      description: 'Which jobs are missing from this report, and why. It is shown to the cluster owner.',
+    }),
+  ),
 })
 export type QueueReport = Static<typeof QueueReport>

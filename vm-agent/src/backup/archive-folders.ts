@@ -1,3 +1,4 @@
+import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { readAccountFiles } from '../apply/accounts/account-files.ts'
 import { entriesOf } from '../apply/accounts/account-lines.ts'
@@ -6,10 +7,13 @@ import { createDiskTree } from '../apply/filesystem/disk-tree.ts'
 import type { FolderArchive } from './archive-format.ts'
 import { BackupError } from './backup-error.ts'
 import { type FolderListing, listFolders } from './list-folders.ts'
+import type { ListedEntry } from './select-entries.ts'
 
 /** Number of attempts to get a consistent snapshot. Programs write in bursts, so a retry usually succeeds. */
 const TRIES = 6
 const RETRY_MS = 500
+/** Maximum number of skipped paths that a message names. */
+const MAX_NAMED = 3
 
 /** A consistent snapshot of the folders. */
 export interface FolderSnapshot {
@@ -18,7 +22,8 @@ export interface FolderSnapshot {
 }
 
 /**
- * Reads the folders and their contents, and retries if anything changed in the meantime.
+ * Reads the folders and their contents, and retries if anything changed in the meantime. The last attempt leaves
+ * out the changing files, unless they are essential.
  * @throws {BackupError} {ApplyError}; the signal's reason
  */
 export async function readFolders(
@@ -27,36 +32,68 @@ export async function readFolders(
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
 ): Promise<FolderSnapshot> {
   for (let left = TRIES; left > 0; left -= 1) {
-    const listing = await listFolders(root, folders)
-    const contents = await readContents(root, listing)
-    const isSame = contents !== undefined && (await listFolders(root, folders)).fingerprint === listing.fingerprint
-    if (isSame) return { listing, archive: { ...(await describe(root, listing)), contents } }
+    const before = await listFolders(root, folders)
+    const read = await readContents(root, before)
+    const after = await listFolders(root, folders)
+    const isSame = after.fingerprint === before.fingerprint && before.entries.every((one) => isRead(one, read))
+    const listing = isSame ? before : left === 1 ? withoutChanged(before, after, read) : undefined
+    if (listing !== undefined) {
+      const contents = listing.entries.flatMap((one) => read.get(one) ?? [])
+      return { listing, archive: { ...(await describe(root, listing)), contents } }
+    }
     await clock.sleep(RETRY_MS, signal)
   }
   throw new BackupError('changing', `${folders.join(', ')}: files keep changing during the backup`)
 }
 
-/** Returns undefined if a file no longer matches the listing. */
-async function readContents(root: string, { entries }: FolderListing): Promise<readonly Uint8Array[] | undefined> {
+type Contents = ReadonlyMap<ListedEntry, Uint8Array>
+
+function isRead(one: ListedEntry, read: Contents): boolean {
+  return one.entry.type !== 'file' || read.has(one)
+}
+
+/**
+ * Leaves out the files that changed while they were read, such as the output of a running job.
+ * @returns undefined if an essential file changed
+ */
+function withoutChanged(before: FolderListing, after: FolderListing, read: Contents): FolderListing | undefined {
+  const stamps = new Set(after.entries.map(({ stamp }) => stamp))
+  const changed = new Set(
+    before.entries.filter((one) => one.entry.type === 'file' && !(read.has(one) && stamps.has(one.stamp))),
+  )
+  if ([...changed].some(({ isEssential }) => isEssential)) return undefined
+  const skipped = [...before.skipped, ...Array.from(changed, ({ entry }) => entry.path)]
+  return { ...before, entries: before.entries.filter((one) => !changed.has(one)), skipped }
+}
+
+/** Reads the files. One that no longer matches the listing is missing from the result. */
+async function readContents(root: string, { entries }: FolderListing): Promise<Contents> {
   const tree = createDiskTree(root)
-  const contents: Uint8Array[] = []
-  for (const { entry, canonical } of entries) {
-    if (entry.type !== 'file') continue
+  const contents = new Map<ListedEntry, Uint8Array>()
+  for (const one of entries) {
+    if (one.entry.type !== 'file') continue
     try {
-      const content = await tree.content(canonical, entry.size)
-      if (content.length !== entry.size) return undefined
-      contents.push(content)
+      const content = await tree.content(one.canonical, one.entry.size)
+      if (content.length === one.entry.size) contents.set(one, content)
     } catch (error) {
       // The file was removed, replaced or has grown. A permission error would only recur, so it is thrown.
-      if (error instanceof ApplyError && error.code !== 'not-permitted') return undefined
-      throw error
+      if (!(error instanceof ApplyError) || error.code === 'not-permitted') throw error
     }
   }
   return contents
 }
 
+/** Names the first few paths that a backup lacks. */
+export function formatSkipped(paths: readonly string[]): string {
+  const named = paths.slice(0, MAX_NAMED).map((path) => printable(shorten(path, 150)))
+  return `${named.join(', ')}${paths.length > MAX_NAMED ? ' and more' : ''}`
+}
+
 /** The entries, and the names of their owners here. */
-async function describe(root: string, { folders, entries }: FolderListing): Promise<Omit<FolderArchive, 'contents'>> {
+async function describe(
+  root: string,
+  { folders, entries, skipped }: FolderListing,
+): Promise<Omit<FolderArchive, 'contents'>> {
   const { passwd = '', group = '' } = await readAccountFiles(createDiskTree(root))
   const namesIn = (text: string, ids: ReadonlySet<number>) =>
     Object.fromEntries(
@@ -66,6 +103,7 @@ async function describe(root: string, { folders, entries }: FolderListing): Prom
   return {
     folders: [...folders],
     entries: owners,
+    ...(skipped.length === 0 ? {} : { skipped: formatSkipped(skipped) }),
     users: namesIn(passwd, new Set(owners.map(({ uid }) => uid))),
     groups: namesIn(group, new Set(owners.map(({ gid }) => gid))),
   }

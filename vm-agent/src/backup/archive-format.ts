@@ -23,6 +23,8 @@ const Index = Type.Object({
   /** User and group names by ID, because IDs may differ on the next machine. */
   users: Names,
   groups: Names,
+  /** The first few paths that were left out, as text. Absent if the backup is complete. */
+  skipped: Type.Optional(Type.String({ maxLength: 1000 })),
 })
 
 /** An archive of folders and their contents. */

@@ -1,25 +1,21 @@
 import { createHash } from 'node:crypto'
 import { lstatSync, readlinkSync, type Stats } from 'node:fs'
-import { MAX_BACKUP_FILE_BYTES } from '@muster/protocol/wire/clusters/backups.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { withHostPath } from '@muster/runtime/files/tree/host-path.ts'
 import { createDiskTree, MODE_BITS } from '../apply/filesystem/disk-tree.ts'
-import { childOf, type TreeReader } from '../apply/filesystem/entry.ts'
+import { childOf, parentOf, type TreeReader } from '../apply/filesystem/entry.ts'
 import { resolveInRoot } from '../apply/filesystem/resolve-in-root.ts'
 import type { ArchivedEntry } from './archive-format.ts'
 import { BackupError } from './backup-error.ts'
-
-/** An entry and its canonical path, which differs from `entry.path` if the folder is reached through a link. */
-export interface ListedEntry {
-  readonly entry: ArchivedEntry
-  readonly canonical: string
-}
+import { type ListedEntry, MAX_ENTRIES, selectEntries, sizeOf } from './select-entries.ts'
 
 /** The entries of the folders to back up, without file contents. */
 export interface FolderListing {
   /** The folders that exist. */
   readonly folders: readonly string[]
   readonly entries: readonly ListedEntry[]
+  /** Paths that exceed the limits and are missing from `entries`, or only partly there. Largest first. */
+  readonly skipped: readonly string[]
   /** Changes whenever an entry or its content changes. */
   readonly fingerprint: string
   /** Epoch milliseconds. */
@@ -31,42 +27,73 @@ export interface FolderListing {
  * system.
  */
 export const STAGING = '.muster-restore'
-const MAX_ENTRIES = 20_000
-const MIB = 1024 * 1024
+/** Maximum number of entries that are examined per owner. It bounds the time that one user's files can take. */
+const MAX_SCANNED = MAX_ENTRIES + 1
+/** Longest path in bytes that is backed up. The rest of `PATH_MAX` is for the staging directory of a restore. */
+const MAX_PATH_BYTES = 4000
 
 /**
- * Lists the folders under `root`. Sockets, pipes and devices are skipped, since programs recreate them.
+ * Lists the folders under `root`. Sockets, pipes and devices are skipped, since programs recreate them. If the folders
+ * exceed the limits, the listing has the entries that `selectEntries` chooses.
  * @throws {BackupError} too-large, wrong-type; {ApplyError} a folder cannot be read
  */
 export async function listFolders(root: string, folders: readonly string[]): Promise<FolderListing> {
   const tree = createDiskTree(root)
-  const entries: ListedEntry[] = []
-  const fingerprint = createHash('sha256')
-  let changedAt = 0
+  const found: ListedEntry[] = []
+  const unlisted = new Set<string>()
+  const scanned = new Map<number, number>()
+  const isExhausted = (uid: number) => (scanned.get(uid) ?? 0) >= MAX_SCANNED
 
-  const visit = async (path: string, canonical: string): Promise<boolean> => {
-    const found = await statEntry(root, path, canonical)
-    if (found === undefined) return false
-    const { entry, stats } = found
-    entries.push({ entry, canonical })
-    if (entries.length > MAX_ENTRIES) {
-      throw new BackupError('too-large', `the folders to back up contain more than ${MAX_ENTRIES} files`)
+  /** @param isEssential - whether an entry with this owner is essential here */
+  const visit = async (path: string, canonical: string, isEssential: (uid: number) => boolean) => {
+    const { entry, stats } = (await statEntry(root, path, canonical)) ?? {}
+    if (entry === undefined || stats === undefined) return undefined
+    const stamp = JSON.stringify([entry, stats.ino, stats.ctimeMs])
+    const isNeeded = isEssential(entry.uid)
+    if (!isNeeded && isExhausted(entry.uid)) {
+      unlisted.add(parentOf(path))
+      return undefined
     }
-    fingerprint.update(JSON.stringify([entry, stats.ino, stats.ctimeMs]))
-    changedAt = Math.max(changedAt, stats.ctimeMs)
-    if (entry.type === 'directory') await visitChildren(path, canonical)
-    return true
+    if (!isNeeded) scanned.set(entry.uid, (scanned.get(entry.uid) ?? 0) + 1)
+    const listed = { entry, canonical, stamp, changedAt: stats.ctimeMs, isEssential: isNeeded }
+    found.push(listed)
+    return listed
   }
-  const visitChildren = async (path: string, canonical: string) => {
+  const visitChildren = async ({ entry, canonical }: ListedEntry, isTop: boolean) => {
+    const isEssential = (uid: number) => isTop && (uid === entry.uid || uid === 0)
     for (const name of await tree.names(canonical)) {
-      if (name !== STAGING) await visit(childOf(path, name), childOf(canonical, name))
+      const [path, real] = [childOf(entry.path, name), childOf(canonical, name)]
+      if (name === STAGING) continue
+      if (!isTop && isExhausted(entry.uid)) return void unlisted.add(entry.path)
+      if (Math.max(Buffer.byteLength(path), root.length + Buffer.byteLength(real)) > MAX_PATH_BYTES) {
+        unlisted.add(entry.path)
+        continue
+      }
+      const child = await visit(path, real, isEssential)
+      if (child?.entry.type === 'directory') await visitChildren(child, false)
     }
   }
 
   const present: string[] = []
-  for (const folder of folders) if (await visit(folder, await resolveFolder(tree, folder))) present.push(folder)
-  requireSize(entries)
-  return { folders: present, entries, fingerprint: fingerprint.digest('hex'), changedAt }
+  for (const folder of folders) {
+    const top = await visit(folder, await resolveFolder(tree, folder), () => true)
+    if (top === undefined) continue
+    present.push(folder)
+    await visitChildren(top, true)
+  }
+  const entries = selectEntries(found)
+  const selected = new Set(entries)
+  const tooLarge = found.filter((one) => !selected.has(one)).toSorted((one, other) => sizeOf(other) - sizeOf(one))
+  const fingerprint = createHash('sha256')
+  for (const { stamp } of entries) fingerprint.update(stamp)
+  fingerprint.update(`${tooLarge.length} ${unlisted.size}`)
+  return {
+    folders: present,
+    entries,
+    skipped: [...tooLarge.map(({ entry }) => entry.path), ...unlisted],
+    fingerprint: fingerprint.digest('hex'),
+    changedAt: entries.reduce((last, { changedAt }) => Math.max(last, changedAt), 0),
+  }
 }
 
 /**
@@ -100,21 +127,4 @@ async function statEntry(
     if (['ENOENT', 'ENOTDIR'].includes(systemCode(error) ?? '')) return undefined
     throw new BackupError('unreadable', `${path} cannot be read`, { cause: error })
   }
-}
-
-function requireSize(entries: readonly ListedEntry[]): void {
-  const files = entries.flatMap(({ entry }) => (entry.type === 'file' ? [entry] : []))
-  const total = files.reduce((sum, { size }) => sum + size, 0)
-  if (total <= MAX_BACKUP_FILE_BYTES) return
-  const largest = files.toSorted((left, right) => right.size - left.size).slice(0, 3)
-  const text = largest.map(({ path, size }) => `${path} (${mebibytes(size)})`).join(', ')
-  const limit = `${MAX_BACKUP_FILE_BYTES / MIB} MiB`
-  throw new BackupError(
-    'too-large',
-    `the folders to back up contain ${mebibytes(total)}, but the limit is ${limit}: ${text}`,
-  )
-}
-
-function mebibytes(bytes: number): string {
-  return `${Math.ceil(bytes / MIB)} MiB`
 }

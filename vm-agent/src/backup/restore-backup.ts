@@ -67,9 +67,10 @@ async function tryToRestore(deps: BackupDeps, trial: Trial, signal: AbortSignal)
       return 'done'
     }
     if (await isOlderThanFiles(deps, trial, copy)) return 'done'
-    await restore(deps, trial, copy, limit.signal)
+    const skipped = await restore(deps, trial, copy, limit.signal)
     log.info({ takenAt: copy.takenAt }, 'restored the backup of the previous machine')
     await report(`restored the previous machine's backup from ${copy.takenAt}; later changes are lost`, false)
+    if (skipped !== undefined) await report(`restored an incomplete backup, without ${skipped}`, true)
     return 'done'
   } catch (error) {
     signal.throwIfAborted()
@@ -107,11 +108,18 @@ async function findBackup({ session: { mesh, node }, unusable }: Trial, signal: 
   return await createBackupClient(node.programs).newest(agent, slot, unusable, signal)
 }
 
-async function restore({ root }: BackupDeps, trial: Trial, copy: Backup, signal: AbortSignal): Promise<void> {
+/** @returns what the backup lacks, if anything */
+async function restore(
+  { root }: BackupDeps,
+  trial: Trial,
+  copy: Backup,
+  signal: AbortSignal,
+): Promise<string | undefined> {
   const { mesh, node } = trial.session
   const [agent = ''] = agentsFor(mesh)
   const slot = mesh.membership()?.slot ?? copy.slot
   const sealed = await createBackupClient(node.programs).read(agent, slot, copy, signal)
   const archive = await openArchive(sealed, new Secret(trial.backupSpec.key))
   await restoreFolders(root, archive, trial.backupSpec.folders)
+  return archive.skipped
 }

@@ -13,7 +13,7 @@ import type { Random } from '@muster/runtime/time/random.ts'
 import { ApplyError } from '../apply/apply-error.ts'
 import { agentsFor } from '../assignment/poll-assignment.ts'
 import type { Membership } from '../cluster/membership.ts'
-import { readFolders } from './archive-folders.ts'
+import { formatSkipped, readFolders } from './archive-folders.ts'
 import { BackupError } from './backup-error.ts'
 import { listFolders } from './list-folders.ts'
 import { sealArchive } from './seal-archive.ts'
@@ -59,6 +59,18 @@ interface Holder {
 export function createFolderBackup({ clock, random, log, root }: BackupDeps): BackUpFolders {
   const holders: readonly Holder[] = [newHolder(), newHolder()]
   let problem: string | undefined
+  let skipped: string | undefined
+
+  const reportSkipped = async (session: BackupSession, paths: readonly string[], signal: AbortSignal) => {
+    const next = paths.length === 0 ? undefined : formatSkipped(paths)
+    if (next === skipped) return
+    const text =
+      next === undefined
+        ? 'backs up all its files again'
+        : `backs up its folders without ${next}: too large, too many or still being written`
+    log.warn({ skipped: next }, 'the files that are left out of backups have changed')
+    if (await emitClusterEvent(session, { clock, text, isProblem: next !== undefined }, signal)) skipped = next
+  }
 
   const store = async (
     { node }: BackupSession,
@@ -105,6 +117,7 @@ export function createFolderBackup({ clock, random, log, root }: BackupDeps): Ba
     const sealed = await sealArchive(archive, new Secret(key), random)
     const digest = createHash('sha256').update(sealed).digest('hex')
     const copy = { slot, takenAt: isoTime(takenAt), bytes: sealed.length, digest }
+    await reportSkipped(session, listing.skipped, signal)
     const fingerprint = listing.changedAt + COARSE_MS < takenAt ? fingerprintOf(listing.fingerprint) : undefined
     const taken: boolean[] = []
     for (const [index, holder] of holders.entries()) {

@@ -1,4 +1,5 @@
 import type { QueueReport } from '@muster/clusters/autoscaler/queue-report.ts'
+import type { QueueProgramOptions } from './queue-program.ts'
 
 /** Jobs that recently finished on one machine. */
 interface EndedJobs {
@@ -12,6 +13,9 @@ export type EndedByMachine = ReadonlyMap<string, EndedJobs>
 
 /** A job that fails within this time counts as an immediate failure. */
 export const IMMEDIATE_FAILURE_SECONDS = 30
+
+/** Options for listing finished jobs. They are only a sample of each machine's health, so part of the list will do. */
+export const ENDED_OPTIONS: QueueProgramOptions = { onPartial: () => undefined }
 
 /** Adds the counts of finished jobs to the machines in a report. */
 export function withEndedJobs(report: QueueReport, jobs: EndedByMachine): QueueReport {

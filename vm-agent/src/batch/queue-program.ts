@@ -14,6 +14,13 @@ export interface QueueProgramOptions {
   readonly environment?: Readonly<Record<string, string>>
   /** Text for its standard input. */
   readonly input?: string
+  /** Maximum output in bytes. @default OUTPUT_LIMIT */
+  readonly outputLimit?: number
+  /**
+   * If set, exceeding the output limit or the timeout is not an error: this is called, and the complete lines up to
+   * that point are returned.
+   */
+  readonly onPartial?: () => void
 }
 
 /**
@@ -29,19 +36,28 @@ export type RunQueueProgram = (
 
 /** Timeout of a batch system command. */
 const TIMEOUT_MS = 20_000
-const OUTPUT_LIMIT = 8 * 1024 * 1024
+/** Default limit on a command's output, in bytes. */
+export const OUTPUT_LIMIT = 8 * 1024 * 1024
 
 /** Creates a runner for batch system commands on this machine. */
 export function createQueueProgramRunner(clock: Clock): RunQueueProgram {
-  return async ([program = '', ...args], signal, { environment = {}, input = '' } = {}) => {
+  return async ([program = '', ...args], signal, options = {}) => {
+    const { environment = {}, input = '', outputLimit = OUTPUT_LIMIT, onPartial } = options
     const env = { ...environmentFor(ROOT_ACCOUNT), LC_ALL: 'C', ...environment }
-    const limits = { timeoutMs: TIMEOUT_MS, outputLimit: OUTPUT_LIMIT }
+    const limits = { timeoutMs: TIMEOUT_MS, outputLimit }
     const ended = await runProgram({ argv: [program, ...args], env, input, clock, signal, ...limits })
     signal.throwIfAborted()
     const text = new TextDecoder().decode(ended.output)
-    if (ended.exitCode === 0 && ended.outputBytes <= OUTPUT_LIMIT) return text
+    const isTooLong = ended.outputBytes > outputLimit
+    if (ended.exitCode === 0 && !isTooLong) return text
+    if (onPartial !== undefined && (isTooLong || ended.isTimedOut)) {
+      onPartial()
+      return text.slice(0, text.lastIndexOf('\n') + 1)
+    }
     // The last line usually contains the error.
-    const lastLine = text.trim().split('\n').at(-1)?.slice(-300)
+    const lastLine = isTooLong
+      ? `it printed more than ${outputLimit / 2 ** 20} MiB`
+      : text.trim().split('\n').at(-1)?.slice(-300)
     const why = ended.isTimedOut ? 'it timed out' : (ended.startError ?? lastLine)
     throw new QueueError('no-queue', `${program} cannot read the queue: ${why || `exit code ${ended.exitCode}`}`)
   }

@@ -13,7 +13,7 @@ import { MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
  * slot.
  */
 export function queueReading(
-  { waiting, machines, unfit, unavailable = [] }: QueueReport,
+  { waiting, machines, unfit, skipped, unavailable = [] }: QueueReport,
   members: readonly Pick<MemberView, 'role' | 'status' | 'slot' | 'address' | 'isDraining'>[],
   readAt: number,
 ): QueueSnapshot {
@@ -55,6 +55,7 @@ export function queueReading(
     readAt,
     waiting,
     unfit,
+    skipped,
     workers: [...known.values()],
     unlisted: workers
       .filter((member) => isReachable(member) && !known.has(member))

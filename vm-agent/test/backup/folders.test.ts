@@ -30,6 +30,7 @@ import { decodeArchive, encodeArchive } from '../../src/backup/archive-format.ts
 import { listFolders } from '../../src/backup/list-folders.ts'
 import { restoreFolders } from '../../src/backup/restore-folders.ts'
 import { openArchive, sealArchive } from '../../src/backup/seal-archive.ts'
+import { type ListedEntry, selectEntries } from '../../src/backup/select-entries.ts'
 
 const KEY = new Secret('ab'.repeat(32))
 const QUEUE = '/var/spool/queue'
@@ -223,4 +224,35 @@ test('oversized folders are rejected, with their size and the largest files', as
     code: 'too-large',
     message: expect.stringMatching(/contain 71 MiB, but the limit is 64 MiB: \/var\/spool\/queue\/core \(70 MiB\)/),
   })
+})
+
+test("a job's oversized spool is left out and named, and the queue is backed up", async () => {
+  for (const path of ['job_queue.log', '1/0/input', '2/0/input']) write(from, `${QUEUE}/${path}`, path)
+  truncateSync(join(from, QUEUE, '1/0/input'), 70 * 1024 * 1024)
+  const archive = await copy()
+  expect(archive.skipped).toBe(`${QUEUE}/1/0/input`)
+  await restoreFolders(to, archive, [QUEUE])
+  for (const path of ['job_queue.log', '2/0/input']) expect(readFileSync(join(to, QUEUE, path), 'utf8')).toBe(path)
+  expect(readdirSync(join(to, QUEUE, '1/0'))).toEqual([])
+})
+
+test('a file in a subfolder that keeps changing is left out and named', async () => {
+  // The kernel generates the content of this subfolder's files on each read.
+  const clock = { ...createVirtualClock(), sleep: async () => undefined }
+  const { archive } = await readFolders('/', ['/proc/sys/net/ipv4/neigh'], { clock, signal: forever })
+  expect(archive.skipped).toContain('/proc/sys/net/ipv4/neigh/')
+})
+
+test.each([
+  ['large', 100, 1024 * 1024],
+  ['many', 30_000, 0],
+])("one owner's %s files do not displace those of another", (_, count, size) => {
+  const file = (name: string, uid: number, bytes: number): ListedEntry => {
+    const entry = { type: 'file', path: `${QUEUE}/${name}`, uid, gid: 0, mode: 0o600, mtimeMs: 0, size: bytes } as const
+    return { entry, canonical: entry.path, stamp: name, changedAt: 0, isEssential: uid === 0 }
+  }
+  const others = [file('queue', 0, 10_000_000), file('input', 1001, 5_000_000)]
+  const selected = selectEntries([...Array.from({ length: count }, (_, n) => file(`${n}`, 1000, size)), ...others])
+  expect(selected.slice(-2)).toEqual(others)
+  expect(selected.length).toBe(size === 0 ? 20_000 : 51)
 })

@@ -33,7 +33,7 @@ export function nextFailedMatches(
   const unfit = new Map<number, number>()
   for (const own of Map.groupBy(waiting, ({ kind }) => kind).values()) {
     // HTCondor records the rejection on only one job of each autocluster.
-    const refusedAt = Math.max(...own.map((job) => (NO_MATCH.test(job.refusal) ? job.refusedAt : 0)))
+    const refusedAt = own.reduce((last, job) => (NO_MATCH.test(job.refusal) ? Math.max(last, job.refusedAt) : last), 0)
     const { slots = 0, memoryMiB = 0 } = own[0] ?? {}
     // A machine that is too small proves nothing about larger ones.
     const witness = empty.find(

@@ -1,4 +1,5 @@
 import { countJobs, type EndedByMachine, IMMEDIATE_FAILURE_SECONDS } from '../ended-jobs.ts'
+import { asInteger, asText } from './parse-jobs-and-slots.ts'
 
 /** How far back to list finished jobs. */
 const ENDED_SPAN_MS = 300_000
@@ -6,7 +7,7 @@ const ENDED_SPAN_MS = 300_000
 /** Returns the command that lists recently finished HTCondor jobs. */
 export function condorEnded(now: number): readonly string[] {
   const since = Math.floor((now - ENDED_SPAN_MS) / 1000)
-  const columns = ['LastRemoteHost ?: "-"', 'ExitCode ?: -1', 'RemoteWallClockTime']
+  const columns = [asText('LastRemoteHost ?: "-"', 300), ...['ExitCode ?: -1', 'RemoteWallClockTime'].map(asInteger)]
   return ['condor_history', '-completedsince', String(since), '-autoformat', ...columns]
 }
 

@@ -1,20 +1,44 @@
 import type { TcpTarget } from '../../machine/connect-tcp.ts'
+import type { JobCommands } from '../job-lister.ts'
 
-/** Command that lists idle and running jobs, one per line. Each expression evaluates to a number or a single token. */
-export const CONDOR_JOBS = [
-  ...['condor_q', '-allusers', '-constraint', 'JobStatus == 1 || JobStatus == 2', '-autoformat'],
-  ...['AutoClusterId ?: 0', 'ClusterId', 'JobStatus', 'JobUniverse', 'RequestCpus', 'MaxHosts', 'DeferralTime ?: 0'],
-  // For job factories: the number of jobs not yet materialized, and the limit on materialized jobs.
-  'JobMaterializeMaxIdle is undefined ? 0 : TotalSubmitProcs - JobMaterializeNextProcId',
-  'JobMaterializeMaxIdle is undefined ? 0 : JobMaterializeLimit',
-  'RequestMemory ?: 0',
+/** Returns an expression for a job attribute as an integer. A job's user can set most attributes to any value. */
+export function asInteger(expression: string): string {
+  return `ceiling(${expression})`
+}
+
+/** Returns an expression for a job attribute as one line of at most `length` characters. */
+export function asText(expression: string, length: number): string {
+  return `replaceall("[[:cntrl:]]", substr(string(${expression}), 0, ${length}), "?")`
+}
+
+const ACTIVE = '(JobStatus == 1 || JobStatus == 2)'
+const JOB_COLUMNS = [
   ...[
-    'RemoteHosts ?: (RemoteHost ?: "-")',
-    'StartdIpAddr ?: "-"',
-    'LastRejMatchTime ?: 0',
-    'LastRejMatchReason ?: "-"',
-  ],
-] as const
+    ...['AutoClusterId ?: 0', 'ClusterId', 'JobStatus', 'JobUniverse', 'RequestCpus', 'MaxHosts', 'DeferralTime ?: 0'],
+    // For job factories: the number of jobs not yet materialized, and the limit on materialized jobs.
+    'JobMaterializeMaxIdle is undefined ? 0 : TotalSubmitProcs - JobMaterializeNextProcId',
+    'JobMaterializeMaxIdle is undefined ? 0 : JobMaterializeLimit',
+    'RequestMemory ?: 0',
+  ].map(asInteger),
+  // Only a running parallel job has a list of hosts.
+  `JobStatus == 2 && JobUniverse == 11 ? ${asText('RemoteHosts ?: (RemoteHost ?: "-")', 1_000_000)} : ${asText('RemoteHost ?: "-"', 300)}`,
+  asText('StartdIpAddr ?: "-"', 64),
+  asInteger('LastRejMatchTime ?: 0'),
+  asText('LastRejMatchReason ?: "-"', 64),
+]
+
+function condorJobs(constraint: string, columns: readonly string[]): readonly string[] {
+  return ['condor_q', '-allusers', '-constraint', constraint, '-autoformat', ...columns]
+}
+
+/** Command that lists idle and running jobs, one per line. Each column has a bounded length. */
+export const CONDOR_JOBS = condorJobs(ACTIVE, JOB_COLUMNS)
+/** The commands that list jobs, together or per user. */
+export const CONDOR_JOB_COMMANDS: JobCommands = {
+  all: CONDOR_JOBS,
+  users: condorJobs(ACTIVE, ['Owner']),
+  ofUser: (user) => condorJobs(`${ACTIVE} && Owner =?= "${user}"`, JOB_COLUMNS),
+}
 /**
  * Command that lists the machines. Dynamic slots are excluded, because their partitionable parent reports what is free.
  */

@@ -51,7 +51,7 @@ export function decodeCondorQueue(
       else waiting.push({ slots: job.slots, jobs: count, memoryMiB: job.memoryMiB })
     }
   }
-  const report = { waiting: sumWaiting(waiting), machines: [...machines.values()], unfit }
+  const report = { ...sumWaiting(waiting), machines: [...machines.values()], unfit }
   return { report, memory: { refusals, unexplained } }
 }
 

@@ -1,8 +1,11 @@
+import { MAX_WAITING } from '@muster/clusters/autoscaler/queue-report.ts'
 import type { BatchQueue, QueueDeps } from '../batch-system.ts'
-import { withEndedJobs } from '../ended-jobs.ts'
+import { ENDED_OPTIONS, withEndedJobs } from '../ended-jobs.ts'
+import { createJobLister } from '../job-lister.ts'
+import { withSkipped } from '../waiting-jobs.ts'
 import { createWorkerProbes, withProbeResults } from '../worker-probes.ts'
 import { condorEnded, decodeCondorEnded } from './parse-history.ts'
-import { CONDOR_JOBS, CONDOR_MACHINES, condorAddresses, condorTargets } from './parse-jobs-and-slots.ts'
+import { CONDOR_JOB_COMMANDS, CONDOR_MACHINES, condorAddresses, condorTargets } from './parse-jobs-and-slots.ts'
 import { decodeCondorQueue, INITIAL_CONDOR_STATE } from './queue-report.ts'
 import { removeCondorMachines } from './remove-machines.ts'
 
@@ -10,17 +13,19 @@ import { removeCondorMachines } from './remove-machines.ts'
 export function createCondorQueue(deps: QueueDeps): BatchQueue {
   const { clock, run } = deps
   const probeWorkers = createWorkerProbes('condor_startd', deps)
+  const lister = createJobLister(deps, CONDOR_JOB_COMMANDS)
   let memory = INITIAL_CONDOR_STATE
   return {
     async read(_demand, signal) {
-      const jobs = await run(CONDOR_JOBS, signal)
+      const { text: jobs, skipped } = await lister.list(signal)
       const machines = await run(CONDOR_MACHINES, signal)
       const snapshot = decodeCondorQueue({ machines, jobs }, memory, clock.now())
       memory = snapshot.memory
-      const ended = decodeCondorEnded(await run(condorEnded(clock.now()), signal))
+      if (snapshot.report.waiting.length === MAX_WAITING) lister.splitByUser()
+      const ended = decodeCondorEnded(await run(condorEnded(clock.now()), signal, ENDED_OPTIONS))
       const targets = condorTargets(machines)
       const report = withProbeResults(snapshot.report, targets, await probeWorkers(targets, signal))
-      return { ...withEndedJobs(report, ended), awaited: condorAddresses(machines, jobs) }
+      return { ...withEndedJobs(withSkipped(report, skipped), ended), awaited: condorAddresses(machines, jobs) }
     },
     removeMachines: (addresses, signal) => removeCondorMachines(run, addresses, signal),
   }

@@ -1,4 +1,5 @@
 import type { QueueReport, WaitingJobs } from '@muster/clusters/autoscaler/queue-report.ts'
+import type { JobCommands } from '../job-lister.ts'
 import { sumUse, type Unexplained, type Use, type UseByMachine, withUseOfJobs } from '../used-slots.ts'
 import { sumWaiting } from '../waiting-jobs.ts'
 import { decodeSlurmConstraint } from './constraint.ts'
@@ -20,6 +21,13 @@ export const SLURM_NODES = [
 ] as const
 /** Stops Slurm from truncating long job array expressions. */
 export const SLURM_ENVIRONMENT = { SLURM_BITSTR_LEN: '0' } as const
+/** The commands that list jobs, together or per user. */
+export const SLURM_JOB_COMMANDS: JobCommands = {
+  all: SLURM_JOBS,
+  users: ['squeue', '--noheader', '--all', '--format=%u'],
+  ofUser: (user) => [...SLURM_JOBS, `--user=${user}`],
+  environment: SLURM_ENVIRONMENT,
+}
 
 /**
  * Pending reasons that more machines would not resolve. `PartitionConfig` is not one: an empty cluster reports it for
@@ -51,7 +59,7 @@ export function decodeSlurmQueue(
 /** The columns of one job. */
 type Row = readonly string[]
 
-function pendingOf(rows: readonly Row[]): Pick<QueueReport, 'waiting' | 'unfit'> {
+function pendingOf(rows: readonly Row[]): Pick<QueueReport, 'waiting' | 'unfit' | 'skipped'> {
   const waiting: WaitingJobs[] = []
   let unfit = 0
   for (const [state, , id = '', cpus = '', count = '', reason = '', memory = '', total = '', ...rest] of rows) {
@@ -64,7 +72,7 @@ function pendingOf(rows: readonly Row[]): Pick<QueueReport, 'waiting' | 'unfit'>
     if (reason === NO_NODE_FITS) unfit += tasksOf(id)
     else waiting.push({ ...size, jobs: tasksOf(id), ...needs })
   }
-  return { waiting: sumWaiting(waiting), unfit }
+  return { ...sumWaiting(waiting), unfit }
 }
 
 /**

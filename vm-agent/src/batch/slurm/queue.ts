@@ -1,9 +1,12 @@
+import { MAX_WAITING } from '@muster/clusters/autoscaler/queue-report.ts'
 import type { BatchQueue, QueueDeps } from '../batch-system.ts'
-import { withEndedJobs } from '../ended-jobs.ts'
+import { ENDED_OPTIONS, withEndedJobs } from '../ended-jobs.ts'
+import { createJobLister } from '../job-lister.ts'
 import type { RunQueueProgram } from '../queue-program.ts'
 import type { Unexplained } from '../used-slots.ts'
+import { withSkipped } from '../waiting-jobs.ts'
 import { decodeSlurmEnded, SLURM_ENDED } from './parse-history.ts'
-import { decodeSlurmQueue, SLURM_ENVIRONMENT, SLURM_JOBS, SLURM_NODES, slurmAddresses } from './parse-queue.ts'
+import { decodeSlurmQueue, SLURM_JOB_COMMANDS, SLURM_NODES, slurmAddresses } from './parse-queue.ts'
 import { createPlaceholderReconciler } from './placeholders.ts'
 import { createUnreachableNodeGuard } from './unreachable-nodes.ts'
 
@@ -11,17 +14,19 @@ import { createUnreachableNodeGuard } from './unreachable-nodes.ts'
 export function createSlurmQueue(deps: QueueDeps): BatchQueue {
   const { run } = deps
   const guardNodes = createUnreachableNodeGuard(deps)
+  const lister = createJobLister(deps, SLURM_JOB_COMMANDS)
   let unexplained: Unexplained = new Map()
   return {
     async read(_demand, signal) {
       // List jobs first, so that the node list includes every node that they run on.
-      const jobs = await run(SLURM_JOBS, signal, { environment: SLURM_ENVIRONMENT })
+      const { text: jobs, skipped } = await lister.list(signal)
       const nodes = await run(SLURM_NODES, signal)
       const snapshot = decodeSlurmQueue(jobs, nodes, unexplained)
       unexplained = snapshot.unexplained
-      const ended = decodeSlurmEnded(await run(SLURM_ENDED, signal))
+      if (snapshot.report.waiting.length === MAX_WAITING) lister.splitByUser()
+      const ended = decodeSlurmEnded(await run(SLURM_ENDED, signal, ENDED_OPTIONS))
       const report = await guardNodes(snapshot.report, nodes, signal)
-      return { ...withEndedJobs(report, ended), awaited: slurmAddresses(nodes) }
+      return { ...withEndedJobs(withSkipped(report, skipped), ended), awaited: slurmAddresses(nodes) }
     },
     removeMachines: (addresses, signal) => removeNodes(run, addresses, signal),
     reconcilePlaceholders: createPlaceholderReconciler(deps),

@@ -41,3 +41,22 @@ test('a program that hangs is killed after 20 seconds and reported', async () =>
   const message = '/bin/sleep cannot read the queue: it timed out'
   expect(await ended).toMatchObject({ code: 'no-queue', message })
 })
+
+test('entries that exceed a limit are skipped and reported, and the others count', async () => {
+  const waiting = [
+    { slots: 1e9, jobs: 1 },
+    { slots: 1, jobs: 1, needs: [['x'.repeat(500)]] },
+    { slots: 2, jobs: 3 },
+  ]
+  expect(await print(JSON.stringify({ waiting, machines: [] }))).toEqual({
+    waiting: [{ slots: 2, jobs: 3 }],
+    machines: [],
+    skipped: 'Skipped 2 of 3 groups of pending jobs: their requirements are out of range.',
+  })
+})
+
+test('a command may print one entry per job', async () => {
+  const script = `echo '{"machines":[],"waiting":['; yes '{"slots":1,"jobs":1},' | head -n 20000; echo '{"slots":1,"jobs":1}]}'`
+  const { waiting } = await readQueue({ source: 'command', command: ['/bin/sh', '-c', script] }, signal)
+  expect(waiting).toEqual([{ slots: 1, jobs: 20_001 }])
+})
