@@ -139,6 +139,8 @@ export function isAbort(error: unknown): boolean {
 
 function exitCodeOfApi(error: ApiError): ExitCode {
   if (error.code === 'pin-unknown') return EXIT.tryAgain
+  // The status of such a response is not the coordinator's verdict on the request.
+  if (error.code === 'bad-response' || error.code === 'unknown-route') return EXIT.unavailable
   switch (error.status) {
     case 0:
       return EXIT.unavailable

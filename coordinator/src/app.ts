@@ -12,7 +12,7 @@ import type { ClusterMeshes } from './clusters/mesh/meshes.ts'
 import { type AllowedMethods, rememberRoutes } from './http/allowed-methods.ts'
 import { createGuards } from './http/auth/guard.ts'
 import { compressResponses } from './http/compression.ts'
-import { ApiError, notFound } from './http/errors/api-error.ts'
+import { ApiError } from './http/errors/api-error.ts'
 import { sendProblem } from './http/errors/problem.ts'
 import { describeApi } from './http/openapi.ts'
 import { createPaginate } from './http/pagination.ts'
@@ -251,7 +251,7 @@ function setNotFound(app: App, hasPages: boolean, allowed: AllowedMethods, log: 
 /** Returns 405 with the path's allowed methods, or 404 if the path does not exist. */
 function unknownRoute(allowed: AllowedMethods, request: FastifyRequest): ApiError {
   const methods = allowed(request.url.split('?')[0] ?? '/')
-  if (methods.length === 0) return notFound()
+  if (methods.length === 0) return new ApiError('unknown-route')
   return new ApiError('method-not-allowed', undefined, { headers: { allow: methods.join(', ') } })
 }
 

@@ -36,7 +36,7 @@ async function revoke(deps: CliDeps, server: string, token: Secret): Promise<boo
     await connect(deps, server, token).accounts.signOut({ signal: deps.signal })
     return true
   } catch (error) {
-    if (error instanceof ApiError) return error.status === 401
+    if (error instanceof ApiError) return error.code === 'not-signed-in'
     throw error
   }
 }

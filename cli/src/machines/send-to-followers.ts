@@ -28,7 +28,7 @@ export async function sendToFollowers(deps: CliDeps, api: ApiClient, context: Co
     terminal.warn(`These machines follow this context but do not trust this CLI yet: ${namesOf(sent.unknown)}.`)
     terminal.warn('Approve this CLI with "muster client link", then run: muster machine apply MACHINE CONTEXT')
   } catch (error) {
-    if (!(error instanceof ApiError) || error.status !== 403) throw error
+    if (!(error instanceof ApiError) || error.code !== 'scope-missing') throw error
     terminal.note('Machines that follow this context were not updated: this token has no access to machines.')
   }
 }

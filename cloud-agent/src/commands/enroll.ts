@@ -68,7 +68,7 @@ async function exchangeToken(coordinatorUrl: string, token: Secret, keys: Enroll
   try {
     return await openApi(coordinatorUrl).withToken(token).clouds.enroll(keys)
   } catch (cause) {
-    if (!(cause instanceof ApiError) || cause.status !== 401) throw cause
+    if (!(cause instanceof ApiError) || cause.code !== 'not-signed-in') throw cause
     throw new AgentError('token-refused', 'The coordinator rejected this token', {
       cause,
       hint: 'It has expired, was already used, or was replaced. Get a new one with "muster cloud token NAME".',

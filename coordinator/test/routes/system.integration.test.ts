@@ -69,7 +69,7 @@ describe('problems', () => {
     const missing = await call('GET', '/nothing?secret=1')
     expect(missing.headers['content-type']).toContain('application/problem+json')
     expect(missing.json).toMatchObject({
-      type: 'https://muster.example/problems/not-found',
+      type: 'https://muster.example/problems/unknown-route',
       status: 404,
       instance: '/nothing',
       requestId: missing.headers['x-request-id'],

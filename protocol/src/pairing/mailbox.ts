@@ -106,7 +106,7 @@ function refuseEnd(mailbox: Mailbox): void {
 
 /** Whether the coordinator reports that the claim no longer exists. */
 function isOver(error: unknown): boolean {
-  return error instanceof ApiError && (error.status === 410 || error.status === 404)
+  return error instanceof ApiError && (error.code === 'claim-ended' || error.code === 'not-found')
 }
 
 function explained(error: unknown): unknown {

@@ -11,7 +11,7 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { retryDelayMs } from '@muster/runtime/time/retry.ts'
-import { callFailureOf, problemOf } from '../pairing/call-failure.ts'
+import { problemOf } from '../pairing/call-failure.ts'
 import type { CallFailure } from '../pairing/pairing-events.ts'
 import type { MachineOrders, OrderReport } from './machine-orders.ts'
 
@@ -110,7 +110,7 @@ export function createExchangeService(deps: ExchangeDeps): Service {
     const { code, status } = error
     if (failures === 0) deps.log.warn({ code, status }, 'could not report to the coordinator')
     failures += 1
-    if (status === 401 && callFailureOf(error, deps.random).kind === 'gone') {
+    if (code === 'not-signed-in') {
       deps.log.error({ status }, 'the owner removed this machine; its configuration is unchanged')
       deps.onForgotten()
       deps.onReported({ kind: 'gone' })

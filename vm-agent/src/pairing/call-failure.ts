@@ -7,6 +7,14 @@ import type { CallFailure } from './pairing-events.ts'
 /** TLS errors that a wrong clock can cause, as well as an expired certificate. */
 const CLOCK_CODES = new Set(['CERT_NOT_YET_VALID', 'CERT_HAS_EXPIRED'])
 const NO_ROUTE_CODES = new Set(['EHOSTUNREACH', 'ENETUNREACH', 'ENETDOWN', 'EHOSTDOWN'])
+/** Error codes that end a pairing or a claim. A status alone is not enough: proxies and other versions use them too. */
+const GONE_CODES: ReadonlySet<string> = new Set([
+  'not-signed-in',
+  'not-found',
+  'claim-ended',
+  'too-many',
+  'mailbox-full',
+])
 const MAX_CAUSES = 10
 
 const CAUSE_BY_KIND: Readonly<Record<NonNullable<ApiError['kind']>, ProblemCause>> = {
@@ -29,8 +37,7 @@ export function callFailureOf(error: unknown, random: Random): CallFailure {
 
 /** Whether the coordinator responded that the pairing, claim or machine no longer exists. */
 export function isGone(error: ApiError): boolean {
-  const isMusters = error.code !== 'bad-response' && error.code !== 'redirected'
-  return isMusters && (error.status === 401 || error.status === 404 || error.status === 409 || error.status === 410)
+  return GONE_CODES.has(error.code)
 }
 
 /** Causes that may really mean that the machine has no network address. */
@@ -112,6 +119,8 @@ function detailOf(error: ApiError, cause: ProblemCause): string {
     case 'not-muster':
       return `The server at this address is not a Muster coordinator (${error.status}).`
     case 'refuses':
+      if (error.code === 'unknown-route')
+        return 'The coordinator does not support this request. Update the agent or the coordinator, whichever is older.'
       return `The coordinator rejected the request (${error.status} ${error.code}).`
     case 'unknown':
       return `The coordinator cannot be reached.${seen}`

@@ -89,6 +89,16 @@ test('a response from another service is not mistaken for a pairing response', (
   }
 })
 
+test.each([
+  ['unknown-route', 404],
+  ['method-not-allowed', 405],
+  ['agent-outdated', 409],
+  ['a-future-code', 401],
+  ['a-future-code', 410],
+])('%s with status %d does not mean that the machine was removed', (code, status) => {
+  expect(callFailureOf(new ApiError(code, 'no', { status }), createSeededRandom(1)).kind).toBe('problem')
+})
+
 test('the retry delay requested by the coordinator is passed on', () => {
   expect(problemOf(new ApiError('slow-down', 'no', { status: 429, retryAfterMs: 7000 })).retryAfterMs).toBe(7000)
 })

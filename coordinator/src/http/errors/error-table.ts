@@ -95,6 +95,12 @@ export const ERROR_TABLE = {
     hint: 'Ask the operator for an account.',
     explanation: 'Only the operator of this coordinator can create accounts.',
   },
+  'unknown-route': {
+    status: 404,
+    title: 'The coordinator does not have this API route',
+    hint: 'Check the address, and update the client or the coordinator, whichever is older.',
+    explanation: 'The path is not part of this version’s API. This says nothing about whether a resource exists.',
+  },
   'not-found': {
     status: 404,
     title: 'Not found',

@@ -18,7 +18,7 @@ export const sessionQuery = queryOptions({
     try {
       return await api.accounts.session({ signal })
     } catch (error) {
-      if (!(error instanceof ApiError && error.status === 401)) throw error
+      if (!(error instanceof ApiError && error.code === 'not-signed-in')) throw error
       setSignedInHint(false)
       return null
     }
