@@ -46,7 +46,7 @@ export async function openMeshSession(deps: OpenMeshDeps, settings: JoinSettings
   const folder = join(deps.stateDir, 'mesh', settings.cluster)
   const storage = await openMeshStorage(folder, { clock, random, log })
   const seed = await storage.seed()
-  const host = await deps.createHost({ seed, options: hostOptionsOf(settings), clock, random, log })
+  const host = await deps.createHost({ seed, options: hostOptionsOf(settings, deps.address), clock, random, log })
   const userAddress = () => settings.address ?? deps.address ?? firstUserAddress()
   try {
     const node = createMeshNode({
@@ -83,12 +83,19 @@ export async function openMeshSession(deps: OpenMeshDeps, settings: JoinSettings
   }
 }
 
-function hostOptionsOf(settings: JoinSettings): NetworkHostOptions {
+/**
+ * Returns the network options for a machine. One whose own address and issuer are both on loopback is simulated, as in
+ * the demo, and must not be reachable from the network.
+ */
+export function hostOptionsOf(settings: JoinSettings, ownAddress: string | undefined): NetworkHostOptions {
   const { listen, announce, isMulticastEnabled, isRelay, issuer, addresses, rendezvous } = settings
   // Members from the definition may relay traffic to a machine that cannot be reached directly.
   const first = [{ peer: issuer, addresses }, ...rendezvous]
   const relays = first.flatMap((one) =>
     one.addresses.filter((address) => !address.includes('/p2p-circuit')).map((address) => `${address}/p2p/${one.peer}`),
   )
-  return { listen, announce, isMulticastEnabled, isRelay, relays }
+  const isLocal = ownAddress?.startsWith('127.') === true && addresses.every((one) => one.startsWith('/ip4/127.'))
+  if (!isLocal) return { listen, announce, isMulticastEnabled, isRelay, relays }
+  const onLoopback = listen.map((one) => one.replace('/ip4/0.0.0.0/', '/ip4/127.0.0.1/'))
+  return { listen: onLoopback, announce, isMulticastEnabled: false, isRelay, relays }
 }
