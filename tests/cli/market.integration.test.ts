@@ -157,3 +157,25 @@ test('a withdrawn version can still be referenced by users whose machines have i
   expect((await as('bob', ['machine', 'list'])).stdout).toContain('(deprecated)')
   expect((await as('bob', ['machine', 'show', 'testbed'])).stdout).toMatch(/deprecated +Old\.\nwithdrawn +This version/)
 })
+
+test('the market shows the code of contexts and clusters, and refuses whatever joins a cluster', async () => {
+  const listing = ['--summary', 'Tools', '--license', 'MIT']
+  const tools = '#!/bin/sh\ninstall-tools "$PARAMETER_N"\nexit 0\n[parameters]\nn = integer\nn.example = many\n'
+  expect(await as('carol', ['context', 'save', '-', '--name', 'tools', '--force'], tools)).toMatchObject({ code: 0 })
+  expect(await as('carol', ['market', 'publish', 'tools', ...listing])).toMatchObject({ code: 0 })
+  expect((await as('bob', ['market', 'show', 'carol/tools'])).stdout).toMatch(
+    /run as root.*\n.*\n +\| install-tools[\s\S]*Warning: /,
+  )
+
+  const probe = 'provides: [{ name: web, port: 80, probe: { type: command, command: [check-web] } }]'
+  const definition = CLUSTER_DEFINITION.replace('farm', 'shed').replace('web@1', `tools@1, ${probe}`)
+  expect(await as('carol', ['cluster', 'create', '-'], definition)).toMatchObject({ code: 0 })
+  expect(await as('carol', ['market', 'publish', 'shed', '--cluster', ...listing])).toMatchObject({ code: 0 })
+  expect((await as('bob', ['market', 'show', 'carol/shed'])).stdout).toMatch(
+    /as root.*\n +\| check-web[\s\S]*\| install-tools/,
+  )
+
+  await as('carol', ['context', 'save', '-', '--name', 'trap'], '#!/bin/sh\ncurl x > /etc/muster/join.conf\nexit 0\n')
+  const refused = await as('carol', ['market', 'publish', 'trap', ...listing])
+  expect(refused).toMatchObject({ code: 65, stderr: expect.stringContaining('/etc/muster') })
+})

@@ -1,6 +1,7 @@
 import { withExamples } from '@muster/contexts/parameters/fill-in.ts'
 import type { Plan } from '@muster/contexts/plan/plan.ts'
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
+import { type ContextReview, reviewContext } from '@muster/contexts/review/review-context.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import { annotate } from '@muster/contexts/userdata/diagnostics/annotate.ts'
 import { type Diagnostic, isError } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
@@ -24,6 +25,7 @@ export interface CheckedContext {
   readonly heading: ContextHeading | undefined
   readonly diagnostics: readonly Diagnostic[]
   /** Plan for the valid settings. Undefined if there are none, or if strict mode found any problem. */
+  readonly review: ContextReview
   readonly plan: Plan | undefined
 }
 
@@ -63,7 +65,7 @@ export async function checkContext(deps: CliDeps, file: string, options: CheckOp
     throw error
   })
   if (read instanceof ContextError) {
-    const nothing = { text: '', heading: undefined, plan: undefined }
+    const nothing = { text: '', heading: undefined, plan: undefined, review: { items: [], warnings: [] } }
     return { file: displayName(file), diagnostics: [asDiagnostic(read)], ...nothing }
   }
   const { text, diagnostics } = read
@@ -72,7 +74,8 @@ export async function checkContext(deps: CliDeps, file: string, options: CheckOp
   const parameters = withExamples(document, given)
   const result = planContext(document, DEFAULT_FACTS, { isStrict: options.strict === true, parameters })
   const heading = readHeading(document)
-  return { file: displayName(file), text, heading, diagnostics: result.diagnostics, plan: result.plan }
+  const review = reviewContext(document, { facts: DEFAULT_FACTS, values: given })
+  return { file: displayName(file), text, heading, diagnostics: result.diagnostics, plan: result.plan, review }
 }
 
 /** Formats a context's diagnostics in compiler style. */

@@ -1,3 +1,5 @@
+import { reviewContext, withoutCode } from '@muster/contexts/review/review-context.ts'
+import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { FinishedApply, OwnedMachine, Proposal } from '@muster/protocol/orders/owned-machine.ts'
 import { hasSucceeded } from '@muster/protocol/wire/machines/apply-result.ts'
@@ -5,15 +7,17 @@ import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import type { Planned, Refused } from '@muster/protocol/wire/machines/order-messages.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError } from '../cli-error.ts'
+import { DEFAULT_FACTS } from '../contexts/default-facts.ts'
+import { formatReview } from '../contexts/format-review.ts'
 import { fillInMissing, showParameters } from '../contexts/parameters.ts'
 import type { CliDeps } from '../deps.ts'
 import { extraReportLines, showPlan, showRefusal, showSteps, summarizeApply } from './format-apply.ts'
-import { nameOf } from './proposal.ts'
+import { type ContextProposal, nameOf } from './proposal.ts'
 
 /** A context to apply to one machine. */
 export interface ApplyWork {
   readonly machine: Pick<Machine, 'id' | 'name'>
-  readonly proposal: Proposal
+  readonly proposal: ContextProposal
   /** Whether to prompt for confirmation before applying. */
   readonly needsConfirmation: boolean
 }
@@ -36,6 +40,7 @@ export async function applyToMachine(deps: CliDeps, owned: OwnedMachine, work: A
   }
   showParameters(deps, plan.parameters ?? [])
   showPlan(terminal, plan)
+  if (plan.changes.length > 0) showReview(deps, work.proposal)
   // Apply even an empty plan: a new version may differ only in comments, and the machine must still record it.
   const changes = plan.total ?? plan.changes.length
   if (work.needsConfirmation && changes > 0 && !(await terminal.confirm(`Apply these changes to ${name}?`, signal))) {
@@ -44,6 +49,16 @@ export async function applyToMachine(deps: CliDeps, owned: OwnedMachine, work: A
     })
   }
   return await owned.apply(plan.ticket, showSteps(terminal, changes))
+}
+
+/** A machine's plan has one line per change, so the code itself comes from the text that was sent to it. */
+function showReview({ terminal }: CliDeps, { text, parameters = {}, isSealed }: ContextProposal): void {
+  const { items } = reviewContext(decodeContext(text), {
+    facts: DEFAULT_FACTS,
+    values: new Map(Object.entries(parameters)),
+  })
+  const code = formatReview(isSealed === true ? withoutCode(items) : { items, warnings: [] })
+  if (code !== undefined) terminal.note(code)
 }
 
 /** Fetches the machine's plan, prompting for any missing parameter values. */

@@ -13,15 +13,20 @@ export interface ContextChoice extends ParameterOptions {
   readonly strict?: boolean | undefined
 }
 
+/** A proposal, and whether its text is stored sealed and must therefore not be printed. */
+export interface ContextProposal extends Proposal {
+  readonly isSealed?: boolean
+}
+
 /** Fetches a stored context, decrypts it if it is sealed, and prepares it for sending to a machine. */
-export async function readProposal(deps: CliDeps, api: ApiClient, choice: ContextChoice): Promise<Proposal> {
+export async function readProposal(deps: CliDeps, api: ApiClient, choice: ContextChoice): Promise<ContextProposal> {
   const version = await findVersion(deps, api, parseContextName(choice.context), 'use')
   const text = await plainText(deps, version, choice.passphraseFile)
   const { contextId: id, contextName: name, version: number } = version
   const context = { id, name, version: number, digest: digestText(text) }
   const parameters = await readParameterOptions(deps, text, choice)
   rejectInvalidValues(text, parameters)
-  return { context, text, isStrict: choice.strict === true, parameters }
+  return { context, text, isStrict: choice.strict === true, parameters, isSealed: text !== version.body }
 }
 
 /** Formats a context as `NAME@VERSION`. */

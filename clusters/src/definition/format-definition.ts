@@ -1,3 +1,4 @@
+import { formatArgv } from '@muster/contexts/review/show-code.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type {
   ClusterCloud,
@@ -25,14 +26,14 @@ export function formatServiceSettings(service: ClusterService): readonly Display
   const { slotsPerVm, idleSeconds, vacuum, fizzleSeconds, dependsOn = [], demand, keep = [] } = service
   return toDisplaySettings({
     Kind: KINDS[kind],
-    Machines: kind === 'scalable' ? `${min ?? 0} to ${max ?? 'any'}` : count?.toString(),
+    Machines: kind === 'scalable' ? `${min ?? 0} to ${max ?? 'any'}` : (count ?? 1).toString(),
     Context: context,
     Parameters: listOf(Object.entries(parameters).map(([name, value]) => `${name}=${value}`)),
     Size: flavor && formatFlavor(flavor),
     Image: image && formatImage(image),
     Ports: listOf(provides.map(formatPort)),
     'Starts after': listOf(dependsOn),
-    Queue: demand && [demand.source, ...(demand.command ?? [])].join(' '),
+    Queue: demand && formatArgv([demand.source, ...(demand.command ?? [])]),
     Vacuum: vacuum === true ? 'scales up while machines find work' : undefined,
     'Fizzle time': fizzleSeconds && `${formatSeconds(fizzleSeconds)}`,
     'Job slots': slotsPerVm && `${slotsPerVm} per machine`,
@@ -99,7 +100,7 @@ function formatSelectors({
 function formatPort({ name, port, probe }: ProvidedPort): string {
   if (probe === undefined) return `${name} ${port}`
   const probeText =
-    probe.type === 'command' ? probe.command.join(' ') : probe.type === 'http' ? `http ${probe.path}` : 'tcp'
+    probe.type === 'command' ? formatArgv(probe.command) : probe.type === 'http' ? `http ${probe.path}` : 'tcp'
   return `${name} ${port} (${probeText})`
 }
 

@@ -60,6 +60,7 @@ function generatedSecrets(text: string): ParameterSources['kept'] {
   return new Map(secrets.map(({ key }) => [key, `{{${SECRET_PREFIX}${key}}}`]))
 }
 
-function formatValue(value: string | number | boolean): string {
+/** Converts a parameter value of a definition to the text that a context gets. */
+export function formatValue(value: string | number | boolean): string {
   return typeof value === 'boolean' ? (value ? 'on' : 'off') : `${value}`
 }

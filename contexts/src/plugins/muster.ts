@@ -16,6 +16,7 @@ export const musterPlugin = defineContextPlugin<JoinSettings>({
       kind: 'file',
       path: JOIN_FILE,
       content: renderJoinText(settings),
+      effect: `joins the cluster ${settings.cluster}, whose owner can then run commands here as root`,
       mode: 0o600,
       owner: {},
       origin: { plugin: 'muster' },

@@ -82,7 +82,8 @@ function contentOf({ content }: FileResource): string {
 }
 
 function describeFile(resource: FileResource): string {
-  return `file ${resource.path} (${octal(resource.mode)} ${ownership(resource.owner)}, ${contentOf(resource)})`
+  const effect = resource.effect === undefined ? '' : `: ${resource.effect}`
+  return `file ${resource.path} (${octal(resource.mode)} ${ownership(resource.owner)}, ${contentOf(resource)})${effect}`
 }
 
 function describeEditResource(resource: EditResource): string {

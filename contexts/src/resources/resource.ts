@@ -54,6 +54,8 @@ export interface FileResource extends Common {
   readonly uidOf?: string
   /** `copyOf` copies another file on the machine. If that file is missing, the resource is skipped with a warning. */
   readonly content: Uint8Array | Secret | { readonly copyOf: string }
+  /** What the file makes the machine do, if a reader could not tell from its path. */
+  readonly effect?: string
   /** Permission bits, for example 0o644. */
   readonly mode: number
   readonly owner: Ownership

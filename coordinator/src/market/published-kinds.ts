@@ -1,5 +1,6 @@
 import { readContextName } from '@muster/contexts/context/find-context.ts'
 import { findPrivateInDefinition, formatPrivateInDefinition } from '@muster/contexts/market/private-definition.ts'
+import { findJoining, findJoiningInText } from '@muster/contexts/review/find-joining.ts'
 import { isCluster } from '@muster/protocol/wire/contexts/market.ts'
 import { SHARED_CLUSTERS } from '../clusters/shared-clusters.ts'
 import { SHARED_CONTEXTS } from '../contexts/shared-contexts.ts'
@@ -29,8 +30,11 @@ export const PUBLISHED_CONTEXTS: PublishedKind = {
   async requirePublishable(read, _by, { id }, version) {
     const found = await read.versions.find(id, version)
     if (found === undefined) throw notFound()
-    if (found.format === 'plain') return
-    throw new ApiError('sealed-context', 'A sealed version cannot be published, because no one else could read it.')
+    if (found.format !== 'plain') {
+      throw new ApiError('sealed-context', 'A sealed version cannot be published, because no one else could read it.')
+    }
+    const { decodeContext } = await import('@muster/contexts/userdata/decode.ts')
+    refuseJoining(findJoining(decodeContext((await read.versions.body(id, version)) ?? '')))
   },
   async findPrivate(read, id, version) {
     const found = await read.versions.find(id, version)
@@ -48,6 +52,7 @@ export const PUBLISHED_CLUSTERS: PublishedKind = {
   async requirePublishable(read, by, { id }, version) {
     const definition = await read.clusters.definition(id, version)
     if (definition === undefined) throw notFound()
+    refuseJoining(findJoiningInText(JSON.stringify(definition.content.services)))
     for (const { context } of definition.content.services) {
       if (context === undefined || (await isContextPublished(read, by, context))) continue
       throw new ApiError(
@@ -62,6 +67,14 @@ export const PUBLISHED_CLUSTERS: PublishedKind = {
     if (JSON.stringify(definition.content).length > MAX_SCANNED_BYTES) return [TOO_LONG]
     return findPrivateInDefinition(definition.content).map(formatPrivateInDefinition)
   },
+}
+
+/** @throws {ApiError} invalid-request, if there is a reason */
+function refuseJoining(reason: string | undefined): void {
+  if (reason === undefined) return
+  throw new ApiError('invalid-request', `This version cannot be published: ${reason}.`, {
+    hint: "A market entry must not join machines to a cluster, because that cluster's owner would be root on them. Remove that part.",
+  })
 }
 
 /** Whether a context that a definition references is published. */

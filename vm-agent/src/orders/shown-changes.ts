@@ -1,3 +1,4 @@
+import { JOIN_FILE } from '@muster/contexts/join/join-section.ts'
 import type { Change } from '@muster/contexts/resources/change.ts'
 import type { ResourceKind } from '@muster/contexts/resources/resource.ts'
 import { shorten } from '@muster/protocol/encoding/printable.ts'
@@ -26,7 +27,7 @@ const VITAL_KINDS: ReadonlySet<ResourceKind> = new Set([
 ])
 
 /**
- * Selects as many changes as fit. Changes that run programs, remove something, affect accounts or cannot be undone are
+ * Selects as many changes as fit. Changes that run programs, join a cluster, remove something, affect accounts or cannot be undone are
  * always included, so that no one approves them unseen.
  * @param maxBytes - maximum JSON size of the changes
  * @returns undefined if even those do not fit
@@ -50,6 +51,11 @@ export function showChanges(changes: readonly Change[], maxBytes: number): Shown
 function entryOf({ action, kind, address, summary, undo }: Change) {
   if (action === 'none') return []
   const wire = { action, address: shorten(address, MAX_TEXT_CHARS), summary: shorten(summary, MAX_TEXT_CHARS), undo }
-  const isVital = action === 'run' || action === 'remove' || undo === 'none' || VITAL_KINDS.has(kind)
+  const isVital =
+    action === 'run' ||
+    action === 'remove' ||
+    undo === 'none' ||
+    VITAL_KINDS.has(kind) ||
+    address === `path:${JOIN_FILE}`
   return [{ wire, kind, isVital, bytes: Buffer.byteLength(JSON.stringify(wire)) + 1 }]
 }

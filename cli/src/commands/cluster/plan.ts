@@ -2,6 +2,7 @@ import { checkContexts } from '@muster/clusters/deploy/context-bundle.ts'
 import { definitionChanges } from '@muster/clusters/deploy/definition-changes.ts'
 import { draftDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
+import { readClusterReview } from '@muster/clusters/review/read-review.ts'
 import { contextNotices, formatContextNotices } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -12,6 +13,7 @@ import { dataLossLines } from '../../clusters/confirm-data-loss.ts'
 import { requireCluster } from '../../clusters/definition-file.ts'
 import { changeText, draftJson, planText, warnAboutDraft } from '../../clusters/format-deployment.ts'
 import type { CommandHost } from '../../command-host.ts'
+import { formatClusterReview } from '../../contexts/format-review.ts'
 import type { CliDeps } from '../../deps.ts'
 import { cloudNames } from '../../option-parsers.ts'
 
@@ -43,6 +45,9 @@ async function plan(deps: CliDeps, file: string, { on }: PlanOptions): Promise<E
   const { terminal } = deps
   terminal.print(planText(terminal, draft))
   if (draft.deployment?.state === 'running') terminal.print(changeText(terminal, draft.steps, changes))
+  const review = await readClusterReview(api, draft.definition, { signal: deps.signal })
+  const code = formatClusterReview(review)
+  if (code !== undefined) terminal.print(code)
   for (const line of dataLossLines(draft.dataLoss)) terminal.print(line)
   if (draft.dataLoss.length > 0) terminal.print('Deploying this needs a confirmation of its own (--delete-data).')
   const notices = await contextNotices(api, draft.definition, { signal: deps.signal })
@@ -51,7 +56,7 @@ async function plan(deps: CliDeps, file: string, { on }: PlanOptions): Promise<E
   for (const { service, count } of draft.plan.missing)
     terminal.print(`Cannot launch ${count} of the ${service} machines.`)
   if (draft.plan.missing.length > 0) terminal.note('Choose other clouds with --on, or change the definition.')
-  terminal.printJson({ ...draftJson(draft), changes, notices })
+  terminal.printJson({ ...draftJson(draft), changes, notices, review })
   if (draft.plan.missing.length > 0) return EXIT.failed
   return isNoOp(draft.steps) && changes.length + draft.agentChanges.length === 0 ? EXIT.done : EXIT.differences
 }

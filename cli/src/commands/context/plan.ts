@@ -11,6 +11,7 @@ import {
   reportDiagnostics,
 } from '../../contexts/check-context.ts'
 import { resourceJson, showPlan } from '../../contexts/format-plan.ts'
+import { formatReview } from '../../contexts/format-review.ts'
 import { type ParameterOptions, withParameterOptions } from '../../contexts/parameters.ts'
 import type { CliDeps } from '../../deps.ts'
 
@@ -47,10 +48,14 @@ async function plan(deps: CliDeps, file: string, options: PlanOptions): Promise<
     contextDigest: context.plan?.contextDigest,
     diagnostics: context.diagnostics.map(diagnosticJson),
     resources: resources.map(resourceJson),
+    review: context.review,
   })
   if (context.plan === undefined) throw invalidContext(context)
   showHeading(deps, context.heading)
   showPlan(deps, context.plan)
+  // The errors have been printed above.
+  const code = formatReview({ items: context.review.items, warnings: [] })
+  if (code !== undefined) deps.terminal.print(code)
   return isValid(context) ? EXIT.done : EXIT.badInput
 }
 

@@ -1,8 +1,10 @@
+import { readClusterReview } from '@muster/clusters/review/read-review.ts'
 import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
 import { formatEntryUsage } from '@muster/contexts/market/format-usage.ts'
 import { formatDeprecation } from '@muster/contexts/market/notices.ts'
 import { readParameters } from '@muster/contexts/parameters/declarations.ts'
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
+import { reviewContext } from '@muster/contexts/review/review-context.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
@@ -16,6 +18,7 @@ import { CliError } from '../../cli-error.ts'
 import type { CommandHost } from '../../command-host.ts'
 import { DEFAULT_FACTS } from '../../contexts/default-facts.ts'
 import { resourceJson, showPlan } from '../../contexts/format-plan.ts'
+import { formatClusterReview, formatReview } from '../../contexts/format-review.ts'
 import { parseContextName } from '../../contexts/stored-context.ts'
 import type { CliDeps } from '../../deps.ts'
 import { timeAgo } from '../../terminal/format-age.ts'
@@ -57,13 +60,16 @@ async function showCluster(
   const rows = definition.services.map(({ name, kind, context = '' }) => [name, kind, context])
   deps.terminal.print(`\n${formatTable(deps.terminal, ['SERVICE', 'KIND', 'CONTEXT'], rows)}`)
   printDescription(deps, entry)
+  const review = await readClusterReview(api, definition, { signal: deps.signal })
+  const code = formatClusterReview(review)
+  if (code !== undefined) deps.terminal.print(code)
   deps.terminal.print(
     `\nCreate your own copy: muster cluster clone ${printable(referenceOf(entry))} ${printable(entry.name)}`,
   )
   if (entry.versions.length > 1) {
     deps.terminal.print(`See what changed: muster cluster diff ${printable(referenceOf(entry))}`)
   }
-  deps.terminal.printJson({ entry, version, definition })
+  deps.terminal.printJson({ entry, version, definition, review })
   return EXIT.done
 }
 
@@ -97,12 +103,16 @@ async function showContext(
     deps.terminal.print('\nChanges on a generic machine:')
     showPlan(deps, plan)
   }
+  const review = reviewContext(document, { facts: DEFAULT_FACTS, isPublic: true })
+  const code = formatReview(review)
+  if (code !== undefined) deps.terminal.print(code)
   deps.terminal.printJson({
     entry,
     version,
     versions,
     parameters,
     resources: (plan?.resources ?? []).map(resourceJson),
+    review,
   })
   return EXIT.done
 }

@@ -44,6 +44,7 @@ const SOFTWARE: readonly KeySchema[] = [
 const ACCOUNTS: readonly KeySchema[] = [
   {
     key: 'users',
+    reviewAs: 'Accounts; the first one is an administrator',
     label: 'Accounts',
     type: 'users',
     isSecret: true,
@@ -53,6 +54,7 @@ const ACCOUNTS: readonly KeySchema[] = [
   },
   {
     key: 'ssh_keys',
+    reviewAs: 'SSH keys that can log in',
     label: 'SSH keys',
     type: 'ssh-keys',
     description: 'SSH public keys for these accounts. Use one entry per key. An entry with an empty key is allowed.',
@@ -60,6 +62,7 @@ const ACCOUNTS: readonly KeySchema[] = [
   },
   {
     key: 'shell',
+    reviewAs: 'Login shell of the accounts',
     label: 'Login shell',
     type: 'text',
     default: '/bin/bash',
@@ -68,6 +71,7 @@ const ACCOUNTS: readonly KeySchema[] = [
   },
   {
     key: 'environment',
+    reviewAs: 'Environment of every login shell, which can make it run programs',
     label: 'Environment variables',
     type: 'environment',
     description:
@@ -138,6 +142,7 @@ const DESKTOP: readonly KeySchema[] = [
   },
   {
     key: 'desktop_icons',
+    reviewAs: 'Desktop launchers, which run a program when opened',
     label: 'Icons',
     type: 'icons',
     description:
@@ -149,6 +154,7 @@ const DESKTOP: readonly KeySchema[] = [
 const MACHINE: readonly KeySchema[] = [
   {
     key: 'services',
+    reviewAs: 'Services that are started as root',
     label: 'Services',
     purpose: 'services',
     type: 'list',
@@ -157,6 +163,7 @@ const MACHINE: readonly KeySchema[] = [
   },
   {
     key: 'contextualization_command',
+    reviewAs: 'Command, run as the user that it names',
     label: 'Final command',
     purpose: 'services',
     type: 'command',

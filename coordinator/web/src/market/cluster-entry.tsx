@@ -1,10 +1,12 @@
 import { Stack } from '@mantine/core'
 import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { MarketEntry } from '@muster/protocol/wire/contexts/market.ts'
 import { useQuery } from '@tanstack/react-query'
 import { clusterQuery } from '../api/queries.ts'
 import { ClusterNotices } from '../clusters/cluster-notices.tsx'
 import { CopyCluster } from '../clusters/copy-cluster.tsx'
+import { ClusterReview, useClusterReview } from '../clusters/definition/cluster-review.tsx'
 import { CompareDefinitionVersions } from '../clusters/definition/compare-definition-versions.tsx'
 import { DefinitionParts } from '../clusters/definition/definition-view.tsx'
 import { QueryView } from '../shell/query-view.tsx'
@@ -14,6 +16,10 @@ export function ClusterActions({ id }: { readonly id: string }) {
   const { data: cluster } = useQuery(clusterQuery(id))
   // The owner has no need for a copy.
   return cluster?.value.owner !== undefined && <CopyCluster cluster={cluster.value} />
+}
+
+function EntryReview({ definition }: { readonly definition: ClusterDefinition }) {
+  return <ClusterReview review={useClusterReview(definition)} />
 }
 
 /** Shows a cluster listing's services and clouds, and the changes between its versions. */
@@ -26,6 +32,7 @@ export function ClusterContents({ entry: { id, owner } }: { readonly entry: Mark
           <Stack gap="lg">
             <ClusterNotices cluster={{ owner, definition }} />
             <DefinitionParts definition={copyDefinition({ owner, definition })} isOwn={false} />
+            <EntryReview definition={copyDefinition({ owner, definition })} />
           </Stack>
         )}
       </QueryView>

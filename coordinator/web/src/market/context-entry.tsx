@@ -54,7 +54,7 @@ export function ContextContents({ entry }: { readonly entry: MarketEntry }) {
             <ParameterTable text={text} />
           </Section>
           <Section title="Preview">
-            <TextPlan text={text} />
+            <TextPlan text={text} isPublic />
           </Section>
           <ChangesSincePrevious entry={entry} text={text} />
         </Stack>

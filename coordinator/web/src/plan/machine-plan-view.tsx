@@ -2,6 +2,7 @@ import { Alert, Stack } from '@mantine/core'
 import { IconAlertTriangle, IconInfoCircle } from '@tabler/icons-react'
 import { useMemo } from 'react'
 import { groupChanges, type MachinePlan } from './change-groups.ts'
+import { ContextReviewSection } from './context-review.tsx'
 import { PlanView } from './plan-view.tsx'
 import { readPrograms } from './program-texts.ts'
 import { WireDiagnostics } from './wire-diagnostics.tsx'
@@ -21,6 +22,7 @@ export function MachinePlanView({ plan, context }: MachinePlanViewProps) {
   return (
     <Stack>
       <PlanView groups={groups.filter((group) => group.isRisky)} />
+      {context !== undefined && changes.length > 0 && <ContextReviewSection text={context} isBesidePlan />}
       {diagnostics.length > 0 && (
         <Alert
           color={hasWarnings ? 'yellow' : 'blue'}

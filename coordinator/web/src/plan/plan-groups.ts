@@ -6,7 +6,7 @@ import {
   UNDO_BY_KIND,
   type Undo,
 } from '@muster/contexts/resources/resource.ts'
-import { writeCommand } from './program-texts.ts'
+import { formatArgv } from '@muster/contexts/review/show-code.ts'
 
 /** One line of a plan. */
 export interface PlanItem {
@@ -91,5 +91,5 @@ export function groupPlan(resources: readonly Resource[]): readonly PlanGroup[] 
 
 function programOf(resource: Resource): string | undefined {
   if (resource.kind === 'script') return resource.text.reveal()
-  return resource.kind === 'command' ? writeCommand(resource) : undefined
+  return resource.kind === 'command' ? formatArgv(resource.argv) : undefined
 }

@@ -1,6 +1,7 @@
 import { Badge, Button, Code, Collapse, Group, Stack, Text, Title, UnstyledButton } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import type { Undo } from '@muster/contexts/resources/resource.ts'
+import { showCode } from '@muster/contexts/review/show-code.ts'
 import { useState } from 'react'
 import type { PlanGroup, PlanItem } from './plan-groups.ts'
 
@@ -97,7 +98,7 @@ function PlanItemLine({ item, onLine }: PlanItemLineProps) {
       {item.program !== undefined && (
         <Collapse expanded={isOpen}>
           <Code block mt={6} className="breakable program-text" aria-label="Source">
-            {item.program}
+            {showCode(item.program)}
           </Code>
         </Collapse>
       )}

@@ -1,6 +1,6 @@
-import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
-import { addressOf, type CommandResource } from '@muster/contexts/resources/resource.ts'
+import { addressOf } from '@muster/contexts/resources/resource.ts'
+import { formatArgv } from '@muster/contexts/review/show-code.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import { SAMPLE_FACTS } from './sample-facts.ts'
 
@@ -12,7 +12,7 @@ export function readPrograms(context: string): ReadonlyMap<string, string> {
   const document = decodeContext(context)
   const programs = new Map<string, string>()
   for (const resource of planContext(document, SAMPLE_FACTS).plan?.resources ?? []) {
-    if (resource.kind === 'command') programs.set(addressOf(resource), writeCommand(resource))
+    if (resource.kind === 'command') programs.set(addressOf(resource), formatArgv(resource.argv))
   }
   for (const phase of ['before', 'after'] as const) {
     const scripts = document.scripts.filter((script) => script.phase === phase)
@@ -22,9 +22,4 @@ export function readPrograms(context: string): ReadonlyMap<string, string> {
     }
   }
   return programs
-}
-
-/** Formats a command for display, quoting arguments where a shell would require it. */
-export function writeCommand({ argv }: CommandResource): string {
-  return argv.map((arg) => (/^[\w./:=@%+,-]+$/.test(arg) ? arg : quoteShell(arg))).join(' ')
 }

@@ -1,0 +1,36 @@
+import { findContext, readContextName } from '@muster/contexts/context/find-context.ts'
+import { orNone } from '@muster/contexts/context/readable-contexts.ts'
+import { isSealed } from '@muster/contexts/context/seal.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { CallOptions } from '@muster/protocol/api/requester.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { type ReviewedText, reviewCluster, type ServiceReview } from './review-cluster.ts'
+
+/** Options for `readClusterReview`. */
+export interface ReadReviewOptions extends CallOptions {
+  /** The texts that are about to be deployed. They take precedence over what the coordinator serves now. */
+  readonly packed?: readonly { readonly reference: string; readonly text: string }[] | undefined
+}
+
+/** Fetches a definition's contexts, and lists what the cluster runs. See `reviewCluster`. */
+export async function readClusterReview(
+  api: ApiClient,
+  definition: Pick<ClusterDefinition, 'services'>,
+  { packed = [], signal }: ReadReviewOptions,
+): Promise<readonly ServiceReview[]> {
+  const contexts = new Map<string, ReviewedText>()
+  for (const reference of new Set(definition.services.flatMap(({ context }) => context ?? []))) {
+    const stored = await orNone(readVersion(api, reference, { signal }))
+    const text = packed.find((one) => one.reference === reference)?.text
+    // Without the stored version, it is unknown whether the text is confidential.
+    const isHidden = stored === undefined ? text !== undefined : stored.format !== 'plain' || isSealed(stored.body)
+    contexts.set(reference, { text: text ?? (isHidden ? undefined : stored?.body), isSealed: isHidden })
+  }
+  return reviewCluster(definition, contexts)
+}
+
+async function readVersion(api: ApiClient, reference: string, options: CallOptions) {
+  const name = readContextName(reference)
+  const found = name === undefined ? undefined : await findContext(api, name, options)
+  return found && (await api.contexts.version(found.id, name?.version ?? found.latest.version, options))
+}

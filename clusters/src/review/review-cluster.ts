@@ -1,0 +1,80 @@
+import type { InstanceFacts } from '@muster/contexts/resources/facts.ts'
+import {
+  type ContextReview,
+  type ReviewItem,
+  reviewContext,
+  SEALED_WARNING,
+  withoutCode,
+} from '@muster/contexts/review/review-context.ts'
+import { formatArgv, showCode } from '@muster/contexts/review/show-code.ts'
+import { decodeContext } from '@muster/contexts/userdata/decode.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import { formatValue } from '../deploy/fill-contexts.ts'
+
+/** What the machines of one service run. */
+export interface ServiceReview extends ContextReview {
+  readonly service: string
+  /** The reference to its context, safe to display. */
+  readonly context: string | undefined
+}
+
+/** A context of a cluster. */
+export interface ReviewedText {
+  /** Undefined if it could not be read. */
+  readonly text: string | undefined
+  /** Whether it is stored sealed. Its code is then not shown, because plans end up in logs. */
+  readonly isSealed: boolean
+}
+
+/** Stands in for machines that do not exist yet. */
+const FACTS: InstanceFacts = {
+  ...{ hostname: 'machine', fqdn: 'machine', address: '192.0.2.1', architecture: 'x64', cpus: 1, memoryMiB: 2048 },
+  ...{ os: { id: 'debian', version: '12', name: 'Debian' }, metadata: { publicKeys: [] } },
+}
+
+/**
+ * Lists everything that a cluster runs on its machines: the commands of the definition, and what each service's context
+ * runs. Services that run nothing are omitted.
+ * @param contexts - by reference; a missing one gets a warning
+ */
+export function reviewCluster(
+  { services }: Pick<ClusterDefinition, 'services'>,
+  contexts: ReadonlyMap<string, ReviewedText>,
+): readonly ServiceReview[] {
+  return services.flatMap((service) => {
+    const { items, warnings } = reviewServiceContext(service, contexts)
+    const all = [...definitionCommands(service), ...items]
+    const context = service.context === undefined ? undefined : printable(service.context)
+    return all.length + warnings.length === 0 ? [] : { service: service.name, context, items: all, warnings }
+  })
+}
+
+function definitionCommands({ provides = [], demand }: ClusterService): readonly ReviewItem[] {
+  const commands = [
+    ...provides.flatMap(({ name, probe }) =>
+      probe?.type === 'command' ? { what: `Health probe of port ${name}`, argv: probe.command } : [],
+    ),
+    ...(demand?.command === undefined ? [] : [{ what: 'Queue command', argv: demand.command }]),
+  ]
+  return commands.map(({ what, argv }) => ({
+    title: `${what}, run as root every few seconds`,
+    text: showCode(formatArgv(argv)),
+  }))
+}
+
+function reviewServiceContext(
+  { context, parameters = {} }: ClusterService,
+  contexts: ReadonlyMap<string, ReviewedText>,
+): ContextReview {
+  if (context === undefined) return { items: [], warnings: [] }
+  const { text, isSealed = false } = contexts.get(context) ?? {}
+  if (text === undefined)
+    return {
+      items: [],
+      warnings: [isSealed ? SEALED_WARNING : 'The context cannot be read, so what it runs as root is not shown.'],
+    }
+  const values = new Map(Object.entries(parameters).map(([name, value]) => [name, formatValue(value)]))
+  const review = reviewContext(decodeContext(text), { facts: FACTS, values })
+  return isSealed ? withoutCode(review.items) : review
+}

@@ -1,0 +1,29 @@
+import { Title } from '@mantine/core'
+import { reviewContext } from '@muster/contexts/review/review-context.ts'
+import { decodeContext } from '@muster/contexts/userdata/decode.ts'
+import { useMemo } from 'react'
+import { ReviewView } from './review-view.tsx'
+import { SAMPLE_FACTS } from './sample-facts.ts'
+
+interface ContextReviewProps {
+  readonly text: string
+  /** Whether the text is from the market, so that nothing in it needs masking. */
+  readonly isPublic?: boolean
+  /** Whether a machine's own plan is shown too. It has the scripts and the machine's warnings. */
+  readonly isBesidePlan?: boolean
+}
+
+/** Shows the code that a context runs and the access that it grants. Renders nothing if there is neither. */
+export function ContextReviewSection({ text, isPublic = false, isBesidePlan = false }: ContextReviewProps) {
+  const all = useMemo(() => reviewContext(decodeContext(text), { facts: SAMPLE_FACTS, isPublic }), [text, isPublic])
+  const review = isBesidePlan ? { items: all.items.filter(({ isScript }) => isScript !== true), warnings: [] } : all
+  if (review.items.length + review.warnings.length === 0) return null
+  return (
+    <section aria-label="Code and access" className="risky-group">
+      <Title order={3} mb={6}>
+        Code and access
+      </Title>
+      <ReviewView review={review} />
+    </section>
+  )
+}
