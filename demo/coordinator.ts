@@ -50,7 +50,7 @@ async function startAt(port: string, options: CoordinatorOptions): Promise<Runni
     name: 'coordinator',
     program: join(options.binFolder, 'muster-coordinator'),
     args: [
-      ...['serve', '--listen', `127.0.0.1:${port}`, '--data', options.dataFolder],
+      ...['serve', '--registration', 'open', '--listen', `127.0.0.1:${port}`, '--data', options.dataFolder],
       ...['--mesh-listen', '/ip4/127.0.0.1/tcp/0', '--config', options.configFile],
       ...(options.distFolder === undefined ? [] : ['--dist-dir', options.distFolder]),
     ],

@@ -88,6 +88,10 @@ export interface AppOptions {
   readonly webRoot?: string
   /** Whether anyone can create an account. @default true */
   readonly isRegistrationOpen?: boolean
+  /** Whether the first account may register although registration is closed. @default false */
+  readonly isFirstAccountOpen?: boolean
+  /** Whether `/metrics` needs no token. @default true */
+  readonly areMetricsOpen?: boolean
   /** Identity providers for single sign-on. @default none */
   readonly providers?: readonly ProviderConfig[]
   /** Addresses or networks of proxies whose X-Forwarded-For header is trusted. @default none */
@@ -227,6 +231,8 @@ async function createParts(
     meshes: deps.meshes,
     releases: deps.releases,
     isRegistrationOpen: options.isRegistrationOpen ?? true,
+    isFirstAccountOpen: options.isFirstAccountOpen ?? false,
+    areMetricsOpen: options.areMetricsOpen ?? true,
     providers: (options.providers ?? []).map((config) => createProviderClient(config, deps)),
     publicUrl: options.publicUrl === undefined ? () => listeningOrigin(app) : () => publicOrigin,
   }

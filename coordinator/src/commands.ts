@@ -2,7 +2,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { createLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import { type CommandEnvironment, withStore, withStoreOptions } from './command-environment.ts'
 import { type CommandOptions, type CoordinatorConfig, readConfig } from './config.ts'
 import type { Finding } from './operator/doctor.ts'
@@ -23,6 +23,15 @@ export function createCommands(world: CommandEnvironment, setExit: (code: ExitCo
     .description('run the coordinator')
     .option('--listen <host:port>', 'address to listen on; port 0 picks a free port (default: 127.0.0.1:8080)')
     .option('--public-url <url>', 'URL at which users reach the coordinator (default: the listen address)')
+    .addOption(
+      new Option('--registration <mode>', 'whether anyone can create an account (default: closed)').choices([
+        'open',
+        'closed',
+      ]),
+    )
+    .addOption(
+      new Option('--metrics <access>', 'who can read /metrics (default: operators)').choices(['open', 'operators']),
+    )
     .option('--dist-dir <folder>', 'release folder from which machines download the agent (default: none)')
     .option(
       '--mesh-listen <multiaddr>',

@@ -30,7 +30,8 @@ const FIELDS = {
   'web-root': { decode: text, default: '' },
   'dist-dir': { decode: text, default: '' },
   'release-keys': { decode: text, default: '' },
-  registration: { decode: oneOf('open', 'closed'), default: 'open' },
+  registration: { decode: oneOf('open', 'closed'), default: 'closed' },
+  metrics: { decode: oneOf('open', 'operators'), default: 'operators' },
   'provider-token-days': { decode: integer(1, 3650), default: 30 },
   'account-quota-mb': { decode: integer(1, 1_000_000), default: 100 },
   'trusted-proxies': { decode: text, default: '' },
@@ -57,6 +58,10 @@ export interface CoordinatorConfig {
   /** Undefined when no agents are served. */
   readonly releases: ReleaseConfig | undefined
   readonly isRegistrationOpen: boolean
+  /** Whether the first account may register although registration is closed. */
+  readonly isFirstAccountOpen: boolean
+  /** Whether `/metrics` needs no token. */
+  readonly areMetricsOpen: boolean
   /** Identity providers, in the order of the file. */
   readonly providers: readonly ProviderConfig[]
   /** How long after the last sign-in the API tokens of a passwordless account keep working. */
@@ -84,6 +89,8 @@ export interface CommandOptions {
   readonly data?: string
   readonly publicUrl?: string
   readonly distDir?: string
+  readonly metrics?: 'open' | 'operators'
+  readonly registration?: 'open' | 'closed'
   /** Multiaddr, or `off`. */
   readonly meshListen?: string
   readonly config?: string
@@ -122,7 +129,10 @@ export async function readConfig(options: CommandOptions, facts: ProcessFacts): 
     webRoot: file['web-root'] || facts.builtPages,
     readyTexts: facts.readyTexts,
     releases: releasesOf(options.distDir ?? file['dist-dir'], file['release-keys']),
-    isRegistrationOpen: file.registration === 'open',
+    isRegistrationOpen: (options.registration ?? file.registration) === 'open',
+    // With a public URL, a stranger could get there first.
+    isFirstAccountOpen: publicUrl === '',
+    areMetricsOpen: (options.metrics ?? file.metrics) === 'open',
     providers: providersIn(content, file),
     providerTokenMs: file['provider-token-days'] * DAY_MS,
     accountQuotaBytes: file['account-quota-mb'] * 1_000_000,

@@ -39,6 +39,8 @@ export interface Parts {
   readonly wakeups: Wakeups
   readonly metrics: Metrics
   readonly isRegistrationOpen: boolean
+  readonly isFirstAccountOpen: boolean
+  readonly areMetricsOpen: boolean
   /** In the order of the configuration file. */
   readonly providers: readonly ProviderClient[]
   /** Undefined if the mesh is off. */

@@ -49,6 +49,8 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
     {
       webRoot: config.webRoot,
       isRegistrationOpen: config.isRegistrationOpen,
+      isFirstAccountOpen: config.isFirstAccountOpen,
+      areMetricsOpen: config.areMetricsOpen,
       providers: config.providers,
       hasProcessMetrics: config.hasProcessMetrics,
       ...(config.publicUrl === undefined ? {} : { publicUrl: config.publicUrl }),

@@ -6,6 +6,7 @@ import { Value } from 'typebox/value'
 import { plainCode } from './accounts/devices.ts'
 import { createAccount } from './accounts/sign-in.ts'
 import { appointOperator, dismissOperator } from './administration/operators.ts'
+import { resumeAccount, suspendAccount } from './administration/suspension.ts'
 import { type CommandEnvironment, withStore, withStoreOptions } from './command-environment.ts'
 import type { CommandOptions } from './config.ts'
 import { ApiError } from './http/errors/api-error.ts'
@@ -34,6 +35,14 @@ export function addUserCommands(program: Command, world: CommandEnvironment): vo
     .argument('<login>')
     .addArgument(new Argument('<role>').choices(['operator', 'user']))
     .action((login: string, role: string, options: CommandOptions) => runRole(world, login, role, options))
+  withStoreOptions(user.command('suspend'))
+    .description('lock a user out; their data is kept, and their machines keep running')
+    .argument('<login>')
+    .action((login: string, options: CommandOptions) => runSuspension(world, login, true, options))
+  withStoreOptions(user.command('resume'))
+    .description('let a suspended user sign in again')
+    .argument('<login>')
+    .action((login: string, options: CommandOptions) => runSuspension(world, login, false, options))
   withStoreOptions(user.command('approve'))
     .description('approve a user’s sign-in code from "Sign in with another device" or "muster login"')
     .argument('<login>')
@@ -87,6 +96,20 @@ async function runRole(world: CommandEnvironment, login: string, role: string, o
       await (role === 'operator' ? appointOperator(tx, id, change) : dismissOperator(tx, id, change))
     })
     world.print(role === 'operator' ? `${login} is an operator` : `${login} is not an operator`)
+  })
+}
+
+async function runSuspension(
+  world: CommandEnvironment,
+  login: string,
+  isSuspended: boolean,
+  options: CommandOptions,
+): Promise<void> {
+  await withStore(world, { ...options, mustExist: true }, async (store) => {
+    const change = { actor: OPERATOR, at: systemClock.now() }
+    const apply = isSuspended ? suspendAccount : resumeAccount
+    await store.write(async (tx) => apply(tx, (await findAccount(tx, login)).id, change))
+    world.print(isSuspended ? `${login} is suspended` : `${login} can sign in again`)
   })
 }
 

@@ -61,7 +61,7 @@ export interface ServingChild {
 /** Starts `serve` on a free port and waits until it listens. @param before - command prefix that runs the launcher */
 export async function startServing(folder: string, before: readonly string[] = []): Promise<ServingChild> {
   const mesh = ['--mesh-listen', '/ip4/127.0.0.1/tcp/0']
-  const args = ['serve', '--listen', '127.0.0.1:0', '--data', folder, ...mesh]
+  const args = ['serve', '--registration', 'open', '--listen', '127.0.0.1:0', '--data', folder, ...mesh]
   const command = [...ENDS_WITH_TEST, ...before, LAUNCHER, ...args]
   const child = spawn('setpriv', command, { stdio: ['ignore', 'pipe', 'pipe'], env: ENVIRONMENT })
   onTestFinished(() => void child.kill('SIGKILL'))

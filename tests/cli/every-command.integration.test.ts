@@ -159,6 +159,10 @@ async function sharePlaceholders(commandName: string): Promise<Readonly<Record<s
   if (commandName === 'account approve') {
     return { CODE: (await person.api.accounts.startDevice('program', 'muster on laptop')).userCode }
   }
+  if (CALLS[commandName]?.includes('SOMEBODY') === true) {
+    await tokenOfSomebody()
+    return { SOMEBODY: `somebody-${copies}` }
+  }
   if (commandName === 'group create') groups += 1
   const GROUP = `pool-${groups}`
   if (commandName === 'context take') {

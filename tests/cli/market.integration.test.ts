@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { signUp } from '../running/account.ts'
 import { obeyOrders } from './harness/execute-orders.ts'
 import { type PeopleHere, startPeopleHere } from './harness/in-process-users.ts'
 import { issueMachine, OBEDIENT } from './harness/scripted-machine.ts'
@@ -161,14 +162,22 @@ test('a withdrawn version can still be referenced by users whose machines have i
 test('the market shows the code of contexts and clusters, and refuses whatever joins a cluster', async () => {
   const listing = ['--summary', 'Tools', '--license', 'MIT']
   const tools = '#!/bin/sh\ninstall-tools "$PARAMETER_N"\nexit 0\n[parameters]\nn = integer\nn.example = many\n'
-  expect(await as('carol', ['context', 'save', '-', '--name', 'tools', '--force'], tools)).toMatchObject({ code: 0 })
-  expect(await as('carol', ['market', 'publish', 'tools', ...listing])).toMatchObject({ code: 0 })
-  expect((await as('bob', ['market', 'show', 'carol/tools'])).stdout).toMatch(
+  // The CLI would refuse to save this text.
+  const { api } = await signUp(people.url, 'dave')
+  const { value } = await api.contexts.create({
+    name: 'tools',
+    description: '',
+    note: '',
+    format: 'plain',
+    body: tools,
+  })
+  await api.market.publish(value.id, { version: 1, summary: 'Tools', description: '', tags: [], license: 'MIT' })
+  expect((await as('bob', ['market', 'show', 'dave/tools'])).stdout).toMatch(
     /run as root.*\n.*\n +\| install-tools[\s\S]*Warning: /,
   )
 
   const probe = 'provides: [{ name: web, port: 80, probe: { type: command, command: [check-web] } }]'
-  const definition = CLUSTER_DEFINITION.replace('farm', 'shed').replace('web@1', `tools@1, ${probe}`)
+  const definition = CLUSTER_DEFINITION.replace('farm', 'shed').replace('web@1', `dave/tools@1, ${probe}`)
   expect(await as('carol', ['cluster', 'create', '-'], definition)).toMatchObject({ code: 0 })
   expect(await as('carol', ['market', 'publish', 'shed', '--cluster', ...listing])).toMatchObject({ code: 0 })
   expect((await as('bob', ['market', 'show', 'carol/shed'])).stdout).toMatch(

@@ -70,6 +70,7 @@ describe.skipIf(labMissing() !== undefined)('a cloud agent behind NAT', () => {
     const data = ['--data', join(folder, 'data'), '--public-url', url]
     center.start(join(PROJECT_ROOT, 'bin/muster-coordinator'), [
       'serve',
+      ...['--registration', 'open'],
       '--listen',
       `127.0.0.1:${API_PORT}`,
       ...data,

@@ -180,6 +180,12 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool built from the 
       isDraining = desired
       changed.notify()
     }
+    // The queue counts a job as running before its worker has started it, and a drain in between would only cancel it.
+    await until(
+      'the job to start',
+      async () => (await near.output(['pgrep', '--full', '/srv/first'])) ?? undefined,
+      EVERY,
+    )
     drain(true)
     await until(
       'its last job',

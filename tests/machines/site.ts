@@ -118,6 +118,7 @@ function createCoordinator(laptop: LabHost, folder: string): SiteCoordinator {
   const url = `http://${laptop.address}:${PORT}`
   const args = [
     'serve',
+    ...['--registration', 'open'],
     ...['--listen', `${laptop.address}:${PORT}`],
     ...['--data', join(folder, 'coordinator')],
     ...['--public-url', url],

@@ -21,7 +21,7 @@ for (const port of [22, 80])
     .listen(port)
     .unref()
 const allowed = await until('squid to respond', () => statusOf('GET http://10.9.0.1/').catch(() => undefined))
-console.log(
+process.stdout.write(
   JSON.stringify({
     allowed,
     stranger: await statusOf('GET http://10.9.0.1/', '198.51.100.7'),

@@ -31,6 +31,7 @@ export async function startRigCoordinator(host: RigHost, folder: string): Promis
   const url = `http://127.0.0.1:${way?.port ?? listen.api}`
   const args = [
     'serve',
+    ...['--registration', 'open'],
     ...['--listen', `127.0.0.1:${listen.api}`],
     ...['--data', join(folder, 'data')],
     ...['--public-url', url],

@@ -50,6 +50,7 @@ export async function startCoordinator(options: CoordinatorOptions = {}): Promis
   const url = `http://${address}:${port}`
   const args = [
     'serve',
+    ...['--registration', 'open', '--metrics', 'open'],
     '--listen',
     `${address}:${port}`,
     '--data',

@@ -1,5 +1,6 @@
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatDeletion } from '@muster/protocol/format/account-deletion.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Moderation } from '@muster/protocol/wire/contexts/market.ts'
 import type { AdministeredAccount } from '@muster/protocol/wire/coordinator/administration.ts'
@@ -7,6 +8,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { addConfirmation, type Confirmation, inConfirmedSession } from '../auth/confirmed-session.ts'
 import { openServer } from '../auth/server.ts'
+import { CliError } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
 import { parseContextName } from '../contexts/stored-context.ts'
 import type { CliDeps } from '../deps.ts'
@@ -51,6 +53,71 @@ export function addAdminCommands(parent: Command, host: CommandHost): void {
   dismiss.action((login: string, options: Confirmation) =>
     host.run(dismiss, (deps) => changeOperator(deps, login, false, options)),
   )
+
+  const suspend = addConfirmation(parent.command('suspend'))
+    .description('Lock a user out; their data is kept and their machines keep running')
+    .argument('<login>', 'Username')
+  suspend.action((login: string, options: Confirmation) =>
+    host.run(suspend, (deps) => changeSuspension(deps, login, true, options)),
+  )
+
+  const resume = addConfirmation(parent.command('resume'))
+    .description('Let a suspended user sign in again')
+    .argument('<login>', 'Username')
+  resume.action((login: string, options: Confirmation) =>
+    host.run(resume, (deps) => changeSuspension(deps, login, false, options)),
+  )
+
+  const remove = addConfirmation(parent.command('delete'))
+    .description('Permanently delete an account and everything it owns')
+    .argument('<login>', 'Username')
+    .option('-y, --yes', 'Skip the confirmation prompt (you still need to re-authenticate)')
+  remove.action((login: string, options: DeleteOptions) =>
+    host.run(remove, (deps) => deleteAccount(deps, login, options)),
+  )
+}
+
+async function changeSuspension(
+  deps: CliDeps,
+  login: string,
+  isSuspended: boolean,
+  confirmation: Confirmation,
+): Promise<ExitCode> {
+  const call = { signal: deps.signal }
+  await inConfirmedSession(deps, confirmation, isSuspended ? 'suspend an account' : 'resume an account', (api) =>
+    isSuspended ? api.administration.suspend(login, call) : api.administration.resume(login, call),
+  )
+  deps.terminal.print(isSuspended ? `${login} is suspended.` : `${login} can sign in again.`)
+  if (isSuspended)
+    deps.terminal.note(`Their machines and clusters keep running. To undo this, run: muster admin resume ${login}`)
+  deps.terminal.printJson({ login, isSuspended })
+  return EXIT.done
+}
+
+interface DeleteOptions extends Confirmation {
+  readonly yes?: boolean
+}
+
+async function deleteAccount(deps: CliDeps, login: string, { yes, ...confirmation }: DeleteOptions): Promise<ExitCode> {
+  const { terminal, signal } = deps
+  const { administration } = await openServer(deps)
+  const matches = await allItems((page) => administration.accounts({ ...page, login }), { signal })
+  const account = matches.find((one) => one.login === login)
+  if (account === undefined) {
+    throw new CliError('not-found', `There is no account ${printable(login)}`, {
+      hint: 'List the accounts: muster admin accounts',
+    })
+  }
+  terminal.note(formatDeletion(account))
+  if (yes !== true && !(await terminal.confirm(`Permanently delete the account ${login}?`, signal))) {
+    throw new CliError('declined', 'Nothing was deleted')
+  }
+  await inConfirmedSession(deps, confirmation, 'delete an account', (api) =>
+    api.administration.deleteAccount(login, { signal }),
+  )
+  terminal.print(`Deleted account ${login}.`)
+  terminal.printJson({ accountId: account.id, login, isDeleted: true })
+  return EXIT.done
 }
 
 async function listAccounts(deps: CliDeps, login: string | undefined): Promise<ExitCode> {
@@ -72,7 +139,7 @@ async function listAccounts(deps: CliDeps, login: string | undefined): Promise<E
 function accountRow(deps: CliDeps, account: AdministeredAccount): string[] {
   return [
     account.login,
-    account.operator === undefined ? 'user' : 'operator',
+    account.suspendedAt !== undefined ? 'suspended' : account.operator === undefined ? 'user' : 'operator',
     account.signsInBy.join(', '),
     String(account.contexts),
     String(account.machines),

@@ -1,10 +1,12 @@
 import type { PasswordChange } from '@muster/protocol/wire/accounts/accounts.ts'
+import type { Change } from '../administration/operators.ts'
 import { requireNoGuestMachines } from '../clouds/change.ts'
 import { groupsOf } from '../fairness/groups.ts'
 import type { AccountPrincipal } from '../http/auth/principal.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import { endClaim } from '../pairing/expiry.ts'
 import type { Parts } from '../parts.ts'
+import type { StoredAccount } from '../store/accounts/accounts.ts'
 import type { Transaction } from '../store/store.ts'
 import { pairingTopic } from '../topics.ts'
 import type { Visitor } from './known-locations.ts'
@@ -25,7 +27,7 @@ export interface OwnAccount {
    * Deletes the account and everything it owns, except its events.
    *
    * @param password - undefined if the session has reauthenticated
-   * @throws {ApiError} wrong-password, slow-down, confirmation-needed, cluster-deployed, cloud-in-use
+   * @throws {ApiError} wrong-password, slow-down, confirmation-needed, cluster-deployed, cloud-in-use, last-operator
    */
   remove(password: string | undefined, by: AccountPrincipal, visitor: Visitor): Promise<void>
 }
@@ -73,13 +75,26 @@ export function createOwnAccount(parts: Parts, checkPassword: CheckPassword): Ow
       await store.write(async (tx) => {
         if (checked === undefined) await requireConfirmed(parts, tx.sessions, by)
         else if (!(await checked.confirm(tx))) throw new ApiError('wrong-password')
-        await deleteAccount(tx, by, clock.now())
+        await deleteAccount(tx, { id: by.accountId, login: by.login }, { actor: by.accountId, at: clock.now() })
       })
     },
   }
 }
 
-async function deleteAccount(tx: Transaction, { accountId, login }: AccountPrincipal, at: number): Promise<void> {
+/**
+ * Deletes an account and everything it owns, except its events. It never leaves cloud machines without an owner, or the
+ * remaining users without an operator.
+ *
+ * @throws {ApiError} cluster-deployed, cloud-in-use, last-operator
+ */
+export async function deleteAccount(
+  tx: Transaction,
+  { id: accountId, login }: Pick<StoredAccount, 'id' | 'login'>,
+  { actor, at }: Change,
+): Promise<void> {
+  const operators = await tx.operators.all()
+  const isLastOperator = operators.length === 1 && operators[0]?.accountId === accountId
+  if (isLastOperator && (await tx.accounts.count()) > 1) throw new ApiError('last-operator')
   const deployed = await tx.deployments.liveOf(accountId)
   // Otherwise no one could delete their machines.
   if (deployed.length > 0) throw new ApiError('cluster-deployed', `Clusters with machines: ${deployed.join(', ')}.`)
@@ -105,7 +120,7 @@ async function deleteAccount(tx: Transaction, { accountId, login }: AccountPrinc
     at,
     type: 'account-deleted',
     subject: accountId,
-    actor: accountId,
+    actor,
     data: { login, machines, contexts, clusters, clouds },
   })
 }

@@ -17,13 +17,14 @@ export interface StartedSession {
   readonly principal: AccountPrincipal
 }
 
-/** Starts a session for an authenticated account and records the event. */
+/** Starts a session for an authenticated account and records the event. @throws {ApiError} account-suspended */
 export async function startSession(
   parts: Parts,
   tx: Repositories,
   account: StoredAccount,
   from: Visitor,
 ): Promise<StartedSession> {
+  if (await tx.accounts.isSuspended(account.id)) throw new ApiError('account-suspended')
   const now = parts.clock.now()
   const token = issueToken('mss', parts.random)
   const session = {

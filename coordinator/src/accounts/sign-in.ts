@@ -1,9 +1,12 @@
-import type { Credentials } from '@muster/protocol/wire/accounts/accounts.ts'
+import type { Credentials, NewAccount } from '@muster/protocol/wire/accounts/accounts.ts'
 import { networkOf } from '../address.ts'
 import { groupsOf } from '../fairness/groups.ts'
+import { joinGroup } from '../groups/groups.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
 import type { StoredAccount } from '../store/accounts/accounts.ts'
+import type { Repositories } from '../store/repositories.ts'
+import { hashToken } from '../token.ts'
 import type { Visitor } from './known-locations.ts'
 import type { CheckPassword } from './password-check.ts'
 import { type StartedSession, startSession } from './sessions.ts'
@@ -11,7 +14,7 @@ import { type StartedSession, startSession } from './sessions.ts'
 /** Registration and sign-in. */
 export interface SignIn {
   /** @throws {ApiError} registration-closed, login-taken, slow-down */
-  register(credentials: Credentials, from: Visitor): Promise<StartedSession>
+  register(account: NewAccount, from: Visitor): Promise<StartedSession>
   /** @throws {ApiError} wrong-credentials, slow-down */
   signIn(credentials: Credentials, from: Visitor): Promise<StartedSession>
 }
@@ -21,13 +24,19 @@ export function createSignIn(parts: Parts, checkPassword: CheckPassword): SignIn
   const { store, limits, rateLimits, metrics } = parts
 
   return {
-    async register({ login, password }, from) {
-      if (!parts.isRegistrationOpen) throw new ApiError('registration-closed')
+    async register({ login, password, invitation }, from) {
+      await requireAdmission(parts, store.read, invitation)
       const buckets = [{ name: `register:${networkOf(from.address)}`, limit: limits.newAccountsPerNetwork }]
       const groups = groupsOf(from.address, false)
       await rateLimits.pass(buckets, groups)
-      const account = await createAccount({ ...parts, passwordHasher: parts.hasherFor(groups) }, login, password)
-      return store.write((tx) => startSession(parts, tx, account, from))
+      const passwordHash = await parts.hasherFor(groups).hash(password)
+      return store.write(async (tx) => {
+        // Check again: another request may have taken the first account, or the invitation's last use.
+        const used = await requireAdmission(parts, tx, invitation)
+        const started = await startSession(parts, tx, await insertAccount(parts, tx, login, passwordHash), from)
+        if (used !== undefined) await joinGroup(parts, tx, used, started.principal)
+        return started
+      })
     },
 
     async signIn({ login, password }, from) {
@@ -43,6 +52,35 @@ export function createSignIn(parts: Parts, checkPassword: CheckPassword): SignIn
   }
 }
 
+/** Whether anyone can create an account right now. */
+export async function isRegistrationOpen(parts: Parts, read: Repositories): Promise<boolean> {
+  return parts.isRegistrationOpen || (parts.isFirstAccountOpen && (await read.accounts.count()) === 0)
+}
+
+/**
+ * Requires open registration, or an invitation from an operator. Other users' invitations do not count, or any user
+ * could admit anyone.
+ *
+ * @returns the invitation, if it was needed
+ * @throws {ApiError} registration-closed
+ */
+async function requireAdmission(
+  parts: Parts,
+  read: Repositories,
+  token: string | undefined,
+): Promise<string | undefined> {
+  if (await isRegistrationOpen(parts, read)) return undefined
+  const invitation =
+    token === undefined ? undefined : await read.invitations.byToken(hashToken(token), parts.clock.now())
+  const group = invitation === undefined ? undefined : await read.groups.byId(invitation.groupId)
+  if (group !== undefined && (await read.operators.all()).some(({ accountId }) => accountId === group.ownerId))
+    return token
+  throw new ApiError(
+    'registration-closed',
+    token === undefined ? undefined : 'Only a valid invitation from an operator lets you create an account.',
+  )
+}
+
 /**
  * Creates an account and records the event.
  *
@@ -54,19 +92,26 @@ export async function createAccount(
   password: string,
 ): Promise<StoredAccount> {
   const passwordHash = await deps.passwordHasher.hash(password)
-  const account = { id: deps.ids('acc'), login, createdAt: deps.clock.now() }
-  return deps.store.write(async (tx) => {
-    if (!(await tx.accounts.insert(account))) throw new ApiError('login-taken')
-    const { id, createdAt } = account
-    await tx.identities.setPassword(id, passwordHash)
-    await tx.events.append({
-      accountId: id,
-      at: createdAt,
-      type: 'account-created',
-      subject: id,
-      actor: id,
-      data: { login },
-    })
-    return account
+  return deps.store.write((tx) => insertAccount(deps, tx, login, passwordHash))
+}
+
+async function insertAccount(
+  { ids, clock }: Pick<Parts, 'ids' | 'clock'>,
+  tx: Repositories,
+  login: string,
+  passwordHash: string,
+): Promise<StoredAccount> {
+  const account = { id: ids('acc'), login, createdAt: clock.now() }
+  if (!(await tx.accounts.insert(account))) throw new ApiError('login-taken')
+  const { id, createdAt } = account
+  await tx.identities.setPassword(id, passwordHash)
+  await tx.events.append({
+    accountId: id,
+    at: createdAt,
+    type: 'account-created',
+    subject: id,
+    actor: id,
+    data: { login },
   })
+  return account
 }

@@ -26,6 +26,7 @@ export async function issueApiToken(
   accountId: string,
   input: TokenSpec,
 ): Promise<IssuedToken> {
+  if (await tx.accounts.isSuspended(accountId)) throw new ApiError('account-suspended')
   if ((await tx.apiTokens.count(accountId)) >= parts.limits.tokensPerAccount) throw new ApiError('too-many')
   const now = parts.clock.now()
   const token = issueToken('mst', parts.random)

@@ -14,8 +14,9 @@ export interface Change {
 /** The new operator status of an account. */
 type Outcome = StoredOperator | { readonly accountId: string; readonly basis: 'none' }
 
-/** Grants the operator role, on behalf of another operator or the coordinator's CLI. */
+/** Grants the operator role, on behalf of another operator or the coordinator's CLI. @throws {ApiError} account-suspended */
 export async function appointOperator(tx: Repositories, accountId: string, change: Change): Promise<void> {
+  if (await tx.accounts.isSuspended(accountId)) throw new ApiError('account-suspended')
   const former = (await tx.operators.all()).find((one) => one.accountId === accountId)
   if (former?.basis === 'appointed') return
   await settle(tx, { accountId, basis: 'appointed', provenAt: former?.provenAt ?? null }, change)

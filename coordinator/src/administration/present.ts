@@ -16,10 +16,11 @@ export function presentAccounts(
   accounts: readonly CountedAccount[],
 ): Promise<AdministeredAccount[]> {
   return Promise.all(
-    accounts.map(async ({ createdAt, lastSeenAt, operator, issuers, ...account }) => ({
+    accounts.map(async ({ createdAt, lastSeenAt, suspendedAt, operator, issuers, ...account }) => ({
       ...account,
       createdAt: wireTime(createdAt),
       ...(lastSeenAt === null ? {} : { lastSeenAt: wireTime(lastSeenAt) }),
+      ...(suspendedAt === null ? {} : { suspendedAt: wireTime(suspendedAt) }),
       ...(operator === null ? {} : { operator }),
       signsInBy: issuers.map(
         (issuer) => providers.find(({ config }) => config.issuer === issuer)?.config.name ?? issuer,

@@ -1,11 +1,12 @@
 import { API_BASE } from '@muster/protocol/wire/common.ts'
 import { Meta } from '@muster/protocol/wire/coordinator/meta.ts'
 import { Type } from 'typebox'
+import { isRegistrationOpen } from '../accounts/sign-in.ts'
 import { renderMeshMetrics } from '../clusters/mesh/metrics.ts'
 import { notFound } from '../http/errors/api-error.ts'
 import { isApiErrorCode } from '../http/errors/error-table.ts'
 import { renderProblemIndex, renderProblemPage } from '../http/errors/problem-page.ts'
-import { success } from '../http/route-schemas.ts'
+import { problems, success } from '../http/route-schemas.ts'
 import type { CheckHealth } from '../operator/health.ts'
 import type { App, Parts } from '../parts.ts'
 import { VERSION } from '../version.ts'
@@ -39,12 +40,15 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
     },
   })
 
+  // The client's address proves nothing: behind a proxy that adds no headers, every request comes from loopback.
   app.get('/metrics', {
+    ...(parts.areMetricsOpen ? {} : { onRequest: parts.guards.operator('administration:read') }),
     schema: {
       tags,
       summary: 'Prometheus metrics',
       response: {
         200: { description: 'Exposition format.', content: { 'text/plain': { schema: Type.String() } } },
+        ...problems('not-signed-in', 'scope-missing', 'not-operator'),
       },
     },
     handler: async (_request, reply) => {
@@ -69,7 +73,7 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
       apiVersions: ['v2'],
       apiBase: API_BASE,
       url: parts.publicUrl(),
-      isRegistrationOpen: parts.isRegistrationOpen,
+      isRegistrationOpen: await isRegistrationOpen(parts, parts.store.read),
       ...(parts.providers.length === 0
         ? {}
         : { providers: parts.providers.map(({ config: { name, title } }) => ({ name, title })) }),

@@ -44,6 +44,7 @@ import { approvedVersions } from './migrations/0041-approved-versions.ts'
 import { standardNames } from './migrations/0042-standard-names.ts'
 import { signedClusters } from './migrations/0043-signed-clusters.ts'
 import { nameBindings } from './migrations/0046-name-bindings.ts'
+import { suspendedAccounts } from './migrations/0047-suspended-accounts.ts'
 import type { Tables } from './schema/tables.ts'
 import { StoreError } from './store-error.ts'
 
@@ -93,6 +94,7 @@ export const MIGRATIONS: Readonly<Record<string, Migration>> = {
   '0042-standard-names': standardNames,
   '0043-signed-clusters': signedClusters,
   '0046-name-bindings': nameBindings,
+  '0047-suspended-accounts': suspendedAccounts,
 }
 
 /** The applied and pending migrations of a store. */

@@ -151,6 +151,9 @@ export const RULES: Readonly<Record<string, Rule>> = {
   'PUT /administration/market/{id}': 'operator',
   'PUT /administration/operators/{login}': 'operator',
   'DELETE /administration/operators/{login}': 'operator',
+  'PUT /administration/accounts/{login}/suspension': 'operator',
+  'DELETE /administration/accounts/{login}/suspension': 'operator',
+  'DELETE /administration/accounts/{login}': 'operator',
 }
 
 /**
@@ -171,6 +174,9 @@ export const SESSION_ONLY: readonly string[] = [
   'DELETE /clouds/{id}',
   'PUT /administration/operators/{login}',
   'DELETE /administration/operators/{login}',
+  'PUT /administration/accounts/{login}/suspension',
+  'DELETE /administration/accounts/{login}/suspension',
+  'DELETE /administration/accounts/{login}',
 ]
 
 /**

@@ -1,4 +1,5 @@
 import type { Static, TSchema } from 'typebox'
+import type { NewAccount } from '../wire/accounts/accounts.ts'
 import {
   type AccountDeletion,
   ApiToken,
@@ -18,7 +19,7 @@ import type { CallOptions, Requester } from './requester.ts'
 
 /** Accounts, sessions, tokens and device sign-in. */
 export interface AccountsApi {
-  signUp(credentials: Credentials, options?: CallOptions): Promise<Session>
+  signUp(credentials: NewAccount, options?: CallOptions): Promise<Session>
   signIn(credentials: Credentials, options?: CallOptions): Promise<Session>
   /** The signed-in account. @throws {ApiError} status 401 - not signed in */
   session(options?: CallOptions): Promise<Session>

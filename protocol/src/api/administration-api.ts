@@ -27,6 +27,15 @@ export interface AdministrationApi {
   appoint(login: string, options?: CallOptions): Promise<void>
   /** Removes a user's operator role. @throws {ApiError} not-found, last-operator */
   dismiss(login: string, options?: CallOptions): Promise<void>
+  /** Locks a user out, without touching what they own. @throws {ApiError} not-found, last-operator */
+  suspend(login: string, options?: CallOptions): Promise<void>
+  /** Ends a suspension. @throws {ApiError} not-found */
+  resume(login: string, options?: CallOptions): Promise<void>
+  /**
+   * Deletes an account and everything it owns.
+   * @throws {ApiError} not-found, confirmation-needed, last-operator, cluster-deployed, cloud-in-use
+   */
+  deleteAccount(login: string, options?: CallOptions): Promise<void>
 }
 
 const PATH = `${API_BASE}/administration`
@@ -38,6 +47,7 @@ const ModeratedPage = pageOf(ModeratedEntry)
 /** `AdministrationApi` over a requester. */
 export function createAdministrationApi({ send, run }: Requester): AdministrationApi {
   const operatorPath = (login: string) => `${PATH}/operators/${encodeURIComponent(login)}`
+  const accountPath = (login: string) => `${PATH}/accounts/${encodeURIComponent(login)}`
   return {
     async accounts({ signal, ...query } = {}) {
       return (await send({ signal, method: 'GET', path: `${PATH}/accounts`, query, response: AccountPage })).value
@@ -60,5 +70,8 @@ export function createAdministrationApi({ send, run }: Requester): Administratio
       run({ ...options, method: 'PUT', path: `${PATH}/market/${encodeURIComponent(contextId)}`, body }),
     appoint: (login, options) => run({ ...options, method: 'PUT', path: operatorPath(login) }),
     dismiss: (login, options) => run({ ...options, method: 'DELETE', path: operatorPath(login) }),
+    suspend: (login, options) => run({ ...options, method: 'PUT', path: `${accountPath(login)}/suspension` }),
+    resume: (login, options) => run({ ...options, method: 'DELETE', path: `${accountPath(login)}/suspension` }),
+    deleteAccount: (login, options) => run({ ...options, method: 'DELETE', path: accountPath(login) }),
   }
 }

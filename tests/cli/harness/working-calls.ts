@@ -132,6 +132,9 @@ export const CALLS: Readonly<Record<string, readonly string[]>> = {
   'admin providers': [],
   'admin appoint': ['bob', '--password-stdin'],
   'admin dismiss': ['bob', '--password-stdin'],
+  'admin suspend': ['SOMEBODY', '--password-stdin'],
+  'admin resume': ['SOMEBODY', '--password-stdin'],
+  'admin delete': ['SOMEBODY', '--yes', '--password-stdin'],
   completion: ['bash'],
   logout: [],
 }

@@ -123,6 +123,7 @@ export function createGuards(deps: GuardDeps): Guards {
       const find = (right: string) => deps.store.read.clouds.byEnrollment(hashToken(right), deps.clock.now())
       const cloud = token === undefined ? undefined : await find(token)
       if (cloud === undefined) throw new ApiError('not-signed-in')
+      if (await deps.store.read.accounts.isSuspended(cloud.ownerId)) throw new ApiError('account-suspended')
       request.principal = { kind: 'enrollment', cloud }
     },
     agent: (request) => agent(request, bearerOf(request, 'msa')),
@@ -154,6 +155,7 @@ async function findByToken(token: string | undefined, { store, clock, limits }: 
   const now = clock.now()
   const found = token === undefined ? undefined : await store.read.apiTokens.find(hashToken(token), now)
   if (found === undefined) throw new ApiError('not-signed-in')
+  if (await store.read.accounts.isSuspended(found.accountId)) throw new ApiError('account-suspended')
   if ((found.accountProvenAt ?? now) < now - limits.tokenProofMs) throw new ApiError('sign-in-too-old')
   if (found.lastUsedAt === null || now - found.lastUsedAt >= TOUCH_INTERVAL_MS) {
     await store.write((tx) => tx.apiTokens.touch(found.id, now))

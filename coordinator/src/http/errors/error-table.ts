@@ -80,7 +80,7 @@ export const ERROR_TABLE = {
     status: 409,
     title: 'This is the only operator',
     hint: 'Make someone else an operator first.',
-    explanation: 'The last operator of a coordinator cannot be removed.',
+    explanation: 'The last operator of a coordinator cannot be removed, suspended or deleted.',
   },
   'cross-site': {
     status: 403,
@@ -89,11 +89,17 @@ export const ERROR_TABLE = {
     explanation:
       'A write request authenticated by cookie must carry Sec-Fetch-Site: same-origin, or an Origin header that matches the coordinator.',
   },
+  'account-suspended': {
+    status: 403,
+    title: 'This account is suspended',
+    hint: 'Contact the operator of this coordinator.',
+    explanation: 'An operator has suspended the account. Its data is kept, and its machines and clusters keep running.',
+  },
   'registration-closed': {
     status: 403,
     title: 'Registration is closed',
-    hint: 'Ask the operator for an account.',
-    explanation: 'Only the operator of this coordinator can create accounts.',
+    hint: 'Ask the operator for an account or an invitation link. Operators: run "muster-coordinator user add LOGIN".',
+    explanation: 'Only an operator of this coordinator can create accounts, or invite people to create one.',
   },
   'unknown-route': {
     status: 404,

@@ -1,7 +1,7 @@
 import {
   AccountDeletion,
   Confirmation,
-  Credentials,
+  NewAccount,
   PasswordChange,
   Session,
 } from '@muster/protocol/wire/accounts/accounts.ts'
@@ -37,10 +37,10 @@ export function registerAccountRoutes(app: App, parts: Parts): void {
     schema: {
       tags,
       summary: 'Create an account and sign in',
-      body: Credentials,
+      body: NewAccount,
       response: {
         201: success(Session, 'Signed in; the cookie is set.'),
-        ...problems('login-taken', 'registration-closed', 'cross-site'),
+        ...problems('login-taken', 'registration-closed', 'too-many', 'cross-site'),
       },
     },
     handler: async (request, reply) => {

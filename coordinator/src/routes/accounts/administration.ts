@@ -8,6 +8,8 @@ import {
 } from '@muster/protocol/wire/coordinator/administration.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
+import { deleteAccount } from '../../accounts/own-account.ts'
+import { requireConfirmed } from '../../accounts/sessions.ts'
 import { appointOperator, type Change, dismissOperator } from '../../administration/operators.ts'
 import {
   presentAccounts,
@@ -15,6 +17,7 @@ import {
   presentAdminMachine,
   presentProviders,
 } from '../../administration/present.ts'
+import { resumeAccount, suspendAccount } from '../../administration/suspension.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { ApiError } from '../../http/errors/api-error.ts'
 import { needsAccount, needsSession, noContent, problems, success } from '../../http/route-schemas.ts'
@@ -30,6 +33,8 @@ const MachineQuery = Type.Object({
   ...PageQuery.properties,
   hasFailed: Type.Optional(Type.Boolean({ description: 'Only machines whose last apply failed' })),
 })
+const MACHINES_RUNNING_HINT =
+  'Only their owners can delete these machines. Suspend the account until they have done so.'
 const refusals = ['not-signed-in', 'scope-missing', 'not-operator', 'cross-site'] as const
 
 /** Registers the operators' routes, which span all accounts. */
@@ -132,7 +137,7 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
       summary: 'Grant the operator role',
       ...needsSession,
       params: ByLogin,
-      response: { 204: noContent, ...problems(...refusals, 'not-found') },
+      response: { 204: noContent, ...problems(...refusals, 'not-found', 'account-suspended') },
     },
     handler: async (request, reply) => {
       await parts.store.write(async (tx) => {
@@ -154,6 +159,60 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
     handler: async (request, reply) => {
       await parts.store.write(async (tx) => {
         await dismissOperator(tx, await idOf(tx, request.params.login), change(request))
+      })
+      return reply.code(204).send(null)
+    },
+  })
+
+  for (const [method, summary, apply] of [
+    ['PUT', 'Suspend an account', suspendAccount],
+    ['DELETE', 'Resume a suspended account', resumeAccount],
+  ] as const) {
+    app.route({
+      method,
+      url: '/administration/accounts/:login/suspension',
+      onRequest: parts.guards.operatorSession,
+      schema: {
+        tags,
+        summary,
+        ...needsSession,
+        params: ByLogin,
+        response: { 204: noContent, ...problems(...refusals, 'not-found', 'last-operator') },
+      },
+      handler: async (request, reply) => {
+        await parts.store.write(async (tx) => apply(tx, await idOf(tx, request.params.login), change(request)))
+        return reply.code(204).send(null)
+      },
+    })
+  }
+
+  app.delete('/administration/accounts/:login', {
+    onRequest: parts.guards.operatorSession,
+    schema: {
+      tags,
+      summary: 'Delete an account and everything it owns',
+      ...needsSession,
+      params: ByLogin,
+      response: {
+        204: noContent,
+        ...problems(
+          ...refusals,
+          'not-found',
+          'confirmation-needed',
+          'last-operator',
+          'cluster-deployed',
+          'cloud-in-use',
+        ),
+      },
+    },
+    handler: async (request, reply) => {
+      const { login } = request.params
+      await parts.store.write(async (tx) => {
+        await requireConfirmed(parts, tx.sessions, accountOf(request))
+        await deleteAccount(tx, { id: await idOf(tx, login), login }, change(request)).catch((error: unknown) => {
+          if (!(error instanceof ApiError) || error.code === 'last-operator') throw error
+          throw new ApiError(error.code, error.message, { hint: MACHINES_RUNNING_HINT })
+        })
       })
       return reply.code(204).send(null)
     },

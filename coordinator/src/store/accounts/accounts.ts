@@ -28,6 +28,9 @@ export interface AccountStore {
   loginsOf(ids: readonly string[]): Promise<ReadonlyMap<string, string>>
   /** Records a sign-in at an identity provider, for accounts without a password. */
   prove(id: string, at: number): Promise<void>
+  isSuspended(id: string): Promise<boolean>
+  /** @param at - epoch ms, or null to resume the account */
+  setSuspended(id: string, at: number | null): Promise<void>
   /** Deletes the account and retires its login. Everything that it owns must be deleted first. */
   remove(id: string): Promise<void>
   count(): Promise<number>
@@ -69,6 +72,13 @@ export function createAccountStore(db: Db): AccountStore {
     },
     async prove(id, at) {
       await db.updateTable('accounts').set({ proven_at: at }).where('id', '=', id).execute()
+    },
+    async isSuspended(id) {
+      const query = db.selectFrom('accounts').select('id').where('id', '=', id).where('suspended_at', 'is not', null)
+      return (await query.executeTakeFirst()) !== undefined
+    },
+    async setSuspended(id, at) {
+      await db.updateTable('accounts').set({ suspended_at: at }).where('id', '=', id).execute()
     },
     async remove(id) {
       const row = await db.deleteFrom('accounts').where('id', '=', id).returning('login').executeTakeFirst()

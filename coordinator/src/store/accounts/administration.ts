@@ -7,6 +7,7 @@ import { PUBLISHER_ID, type StoredAccount } from './accounts.ts'
 /** An account with its resource counts. */
 export interface CountedAccount extends StoredAccount {
   readonly lastSeenAt: number | null
+  readonly suspendedAt: number | null
   /** Null unless the account is an operator. */
   readonly operator: OperatorBasis | null
   readonly issuers: readonly string[]
@@ -67,7 +68,13 @@ export function createAdministrationStore(db: Db): AdministrationStore {
         .selectFrom('accounts')
         .leftJoin('operators', 'operators.account_id', 'accounts.id')
         .where('id', '!=', PUBLISHER_ID)
-        .select(['id', 'login', 'created_at as createdAt', 'operators.basis as operator'])
+        .select([
+          'id',
+          'login',
+          'created_at as createdAt',
+          'suspended_at as suspendedAt',
+          'operators.basis as operator',
+        ])
         .select((eb) => [
           eb
             .selectFrom('sessions')
@@ -83,8 +90,9 @@ export function createAdministrationStore(db: Db): AdministrationStore {
       if (after !== undefined) query = query.where('id', '<', after)
       const rows = await query.orderBy('id', 'desc').limit(limit).execute()
       const issuers = await issuersOf(rows.map(({ id }) => id))
-      return rows.map(({ contexts, machines, clusters, lastSeenAt, ...account }) => ({
+      return rows.map(({ contexts, machines, clusters, lastSeenAt, suspendedAt, ...account }) => ({
         ...account,
+        suspendedAt: suspendedAt === null ? null : Number(suspendedAt),
         lastSeenAt: lastSeenAt === null ? null : Number(lastSeenAt),
         issuers: issuers.filter(({ accountId }) => accountId === account.id).map(({ issuer }) => issuer),
         contexts: Number(contexts),

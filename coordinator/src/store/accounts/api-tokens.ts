@@ -117,6 +117,7 @@ export function createApiTokenStore(db: Db): ApiTokenStore {
         .innerJoin('accounts', 'accounts.id', 'api_tokens.account_id')
         .select('api_tokens.id')
         .where('api_tokens.id', '=', id)
+        .where('suspended_at', 'is', null)
         .where('expires_at', '>', now)
         .where((eb) => eb.or([eb('proven_at', 'is', null), eb('proven_at', '>=', provenSince)]))
         .executeTakeFirst()

@@ -57,6 +57,8 @@ export interface AccountsTable {
   created_at: number
   /** Last sign-in at an identity provider; null for accounts that were made with a password. */
   proven_at: number | null
+  /** Null unless an operator has suspended the account. */
+  suspended_at: number | null
 }
 
 interface NameBindingsTable {

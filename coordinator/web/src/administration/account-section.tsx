@@ -7,13 +7,14 @@ import { useState } from 'react'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import type { Column } from '../shell/row-table.tsx'
 import { AgeText } from '../shell/time/age-text.tsx'
+import { AccountAccess } from './account-access.tsx'
 import { accountPages, useChangeOperator } from './administration-queries.ts'
 import { PagedTable } from './paged-table.tsx'
 
 /** Debounce delay for the search field. */
 const DEBOUNCE_MS = 250
 
-/** Lists all accounts, and lets operators grant or remove the operator role. */
+/** Lists all accounts, and lets operators change their role, suspend them or delete them. */
 export function AccountSection({ ownLogin }: { readonly ownLogin: string }) {
   const [login, setLogin] = useState('')
   const [filter] = useDebouncedValue(login.trim().toLowerCase(), DEBOUNCE_MS)
@@ -22,6 +23,11 @@ export function AccountSection({ ownLogin }: { readonly ownLogin: string }) {
   const columns: readonly Column<AdministeredAccount>[] = [
     ...FACTS,
     { label: 'Role', cell: (account) => <Role account={account} change={change} /> },
+    {
+      label: 'Access',
+      cell: (account) =>
+        account.login === ownLogin ? <Text size="sm">you</Text> : <AccountAccess account={account} />,
+    },
   ]
   return (
     <Stack component="section" aria-labelledby="accounts">
@@ -77,7 +83,7 @@ interface RoleProps {
   readonly change: ReturnType<typeof useChangeOperator>
 }
 
-function Role({ account: { login, operator }, change }: RoleProps) {
+function Role({ account: { login, operator, suspendedAt }, change }: RoleProps) {
   const isOperator = operator !== undefined
   return (
     <Group gap="xs" wrap="nowrap">
@@ -86,7 +92,7 @@ function Role({ account: { login, operator }, change }: RoleProps) {
           operator
         </Badge>
       )}
-      {operator !== 'proven' && (
+      {operator !== 'proven' && suspendedAt === undefined && (
         <Button
           size="compact-xs"
           variant="default"

@@ -60,3 +60,12 @@ export function useChangeOperator() {
     },
   })
 }
+
+/** Runs a change to another user's account, and reloads the list of accounts. */
+export function useAccountChange(change: () => Promise<void>) {
+  const client = useQueryClient()
+  return useMutation({
+    mutationFn: change,
+    onSuccess: () => client.invalidateQueries({ queryKey: ['administration'] }),
+  })
+}

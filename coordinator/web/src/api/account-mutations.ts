@@ -1,5 +1,11 @@
 import { untilApproved } from '@muster/protocol/api/until-approved.ts'
-import type { DeviceAuthorization, NewToken, PasswordChange, Session } from '@muster/protocol/wire/accounts/accounts.ts'
+import type {
+  DeviceAuthorization,
+  NewAccount,
+  NewToken,
+  PasswordChange,
+  Session,
+} from '@muster/protocol/wire/accounts/accounts.ts'
 import { type QueryClient, useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from './api.ts'
 import { browserClock } from './browser-clock.ts'
@@ -32,7 +38,7 @@ export function useSignInByCode() {
 export function useSignUp() {
   const client = useQueryClient()
   return useMutation({
-    mutationFn: (credentials: { login: string; password: string }) => api.accounts.signUp(credentials),
+    mutationFn: (credentials: NewAccount) => api.accounts.signUp(credentials),
     onSuccess: (session) => startSession(client, session),
   })
 }

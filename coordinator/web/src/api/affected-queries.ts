@@ -18,6 +18,8 @@ export const AFFECTED_BY_EVENT: Readonly<Record<EventType, readonly QuerySubject
   'account-created': [],
   'password-changed': ['session', 'sessions'],
   'account-deleted': ['session'],
+  'account-suspended': ['session'],
+  'account-resumed': ['session'],
   'operator-changed': ['session'],
   'identity-linked': ['identities'],
   'identity-removed': ['identities'],

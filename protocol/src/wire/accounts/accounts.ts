@@ -19,6 +19,14 @@ export type Account = Static<typeof Account>
 export const Credentials = Type.Object({ login: Login, password: Password })
 export type Credentials = Static<typeof Credentials>
 
+/** `POST /accounts` */
+export const NewAccount = Type.Object({
+  ...Credentials.properties,
+  /** Token of an invitation to an operator's group. If registration is closed, it admits the account, which joins the group. */
+  invitation: Type.Optional(Type.String({ maxLength: 100 })),
+})
+export type NewAccount = Static<typeof NewAccount>
+
 /** `GET /session`: the caller's account and scopes. 401 if not signed in. */
 export const Session = Type.Object({
   account: Account,

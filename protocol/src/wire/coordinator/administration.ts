@@ -18,6 +18,8 @@ export const AdministeredAccount = Type.Object({
   createdAt: Timestamp,
   /** Last use of a browser session that still exists. */
   lastSeenAt: Type.Optional(Timestamp),
+  /** Absent unless the account is suspended. */
+  suspendedAt: Type.Optional(Timestamp),
   /** Absent unless the account is an operator. */
   operator: Type.Optional(OperatorBasis),
   /** Sign-in methods: `password`, or names of identity providers. */

@@ -10,6 +10,9 @@ export const EventType = Type.Union([
   Type.Literal('account-created'),
   Type.Literal('password-changed'),
   Type.Literal('account-deleted'),
+  /** An operator suspended or resumed the account. */
+  Type.Literal('account-suspended'),
+  Type.Literal('account-resumed'),
   /** The account became or stopped being an operator. `data` has `isOperator` and `reason`. */
   Type.Literal('operator-changed'),
   /** An external identity was linked to the account, or removed from it. */

@@ -1,0 +1,137 @@
+import { describe, expect, test } from 'vitest'
+import { appointOperator } from '../../../src/administration/operators.ts'
+import { readConfig } from '../../../src/config.ts'
+import { openStream } from '../../sse-client.ts'
+import {
+  bearer,
+  createTestApp,
+  listAt,
+  PASSWORD,
+  type TestApp,
+  type TestAppOptions,
+  type TestPerson,
+  textAt,
+} from '../../test-app.ts'
+import { pairMachine } from '../../test-pairing.ts'
+
+const ACCOUNTS = '/api/v2/administration/accounts'
+
+async function start(options: TestAppOptions = {}) {
+  const testApp = await createTestApp(options)
+  const origin = await testApp.app.listen({ host: '127.0.0.1', port: 0 })
+  const [alice, bob] = [await testApp.signUp('alice'), await testApp.signUp('bob')]
+  const appoint = ({ id }: TestPerson) =>
+    testApp.store.write((tx) => appointOperator(tx, id, { actor: 'operator', at: 0 }))
+  await appoint(alice)
+  return { testApp, origin, alice, bob, appoint }
+}
+
+const send = ({ call }: Pick<TestApp, 'call'>, path: string, login: string, more = {}) =>
+  call('POST', `/api/v2/${path}`, { body: { login, password: PASSWORD, ...more } })
+const confirm = ({ call }: TestPerson) => call('PUT', '/api/v2/session/confirmation', { body: { password: PASSWORD } })
+
+describe('suspension', () => {
+  test('locks the user out everywhere until it ends, and keeps what they own', async () => {
+    const { testApp, origin, alice, bob } = await start()
+    await pairMachine(testApp, bob)
+    const headers = { authorization: `Bearer ${await bob.token('account:read', 'events:read')}` }
+    const withToken = () => testApp.call('GET', '/api/v2/session', { headers })
+    const streams = [
+      await openStream(`${origin}/api/v2/events`, headers),
+      await openStream(`${origin}/api/v2/events`, { cookie: bob.cookie }),
+    ]
+    expect(streams.map(({ response }) => response.statusCode)).toEqual([200, 200])
+
+    expect((await alice.call('PUT', `${ACCOUNTS}/bob/suspension`)).status).toBe(204)
+    for (const stream of streams) while ((await stream.next()) !== undefined);
+    expect((await bob.call('GET', '/api/v2/session')).status).toBe(401)
+    expect((await withToken()).json['code']).toBe('account-suspended')
+    expect((await send(testApp, 'sessions', 'bob')).json['code']).toBe('account-suspended')
+    expect((await alice.call('PUT', '/api/v2/administration/operators/bob')).json['code']).toBe('account-suspended')
+    expect(listAt(await alice.call('GET', ACCOUNTS), 'items')[0]).toMatchObject({
+      login: 'bob',
+      suspendedAt: expect.any(String),
+      machines: 1,
+    })
+
+    expect((await alice.call('DELETE', `${ACCOUNTS}/bob/suspension`)).status).toBe(204)
+    expect((await withToken()).status).toBe(200)
+    expect((await send(testApp, 'sessions', 'bob')).status).toBe(201)
+  })
+
+  test('cannot lock out the last operator, and neither can deletion', async () => {
+    const { alice, bob, appoint } = await start()
+    await appoint(bob)
+    expect((await alice.call('PUT', `${ACCOUNTS}/bob/suspension`)).status).toBe(204)
+    await confirm(alice)
+    for (const [method, path] of [
+      ['PUT', `${ACCOUNTS}/alice/suspension`],
+      ['DELETE', `${ACCOUNTS}/alice`],
+      ['DELETE', '/api/v2/administration/operators/alice'],
+    ] as const) {
+      expect((await alice.call(method, path)).json['code'], path).toBe('last-operator')
+    }
+  })
+})
+
+test('an operator deletes an account after reauthenticating, and its login is retired', async () => {
+  const { testApp, alice, bob } = await start()
+  expect((await alice.call('DELETE', `${ACCOUNTS}/bob`)).json['code']).toBe('confirmation-needed')
+  await confirm(alice)
+  expect((await alice.call('DELETE', `${ACCOUNTS}/bob`)).status).toBe(204)
+  expect((await bob.call('GET', '/api/v2/session')).status).toBe(401)
+  expect((await send(testApp, 'accounts', 'bob')).json['code']).toBe('login-taken')
+  expect((await testApp.store.read.events.after(bob.id, 0, 100)).at(-1)).toMatchObject({
+    type: 'account-deleted',
+    actor: alice.id,
+  })
+})
+
+describe('by default', () => {
+  const facts = {
+    databaseUrl: undefined,
+    meshKeyFile: undefined,
+    isRoot: false,
+    folder: '/',
+    builtPages: '',
+    readyTexts: '',
+  }
+  const startWithDefaults = async (options = {}) => {
+    const { isRegistrationOpen, isFirstAccountOpen, areMetricsOpen } = await readConfig(options, facts)
+    return await createTestApp({ isRegistrationOpen, isFirstAccountOpen, areMetricsOpen })
+  }
+
+  test('only the first account can register, and not even that one at a public URL', async () => {
+    const testApp = await startWithDefaults()
+    const responses = await Promise.all(['alice', 'bob'].map((login) => send(testApp, 'accounts', login)))
+    expect(responses.map(({ status }) => status).sort()).toEqual([201, 403])
+    const published = await startWithDefaults({ publicUrl: 'https://muster.example' })
+    expect((await send(published, 'accounts', 'alice')).json['code']).toBe('registration-closed')
+  })
+
+  test("an invitation admits as many accounts as it has uses, if it is an operator's", async () => {
+    const testApp = await startWithDefaults()
+    const alice = await testApp.signUp('alice')
+    const headers = { 'idempotency-key': 'one' }
+    const group = textAt(await alice.call('POST', '/api/v2/groups', { body: { name: 'lab' }, headers }), 'id')
+    const invited = await alice.call('POST', `/api/v2/groups/${group}/invitations`, {
+      body: { uses: 1, expiresInDays: 1 },
+    })
+    const register = async (login: string) =>
+      (await send(testApp, 'accounts', login, { invitation: textAt(invited, 'token') })).status
+    expect(await register('bob')).toBe(403)
+    await testApp.store.write((tx) => appointOperator(tx, alice.id, { actor: 'operator', at: 0 }))
+    expect([await register('bob'), await register('carol')]).toEqual([201, 403])
+    expect((await alice.call('GET', `/api/v2/groups/${group}`)).json['memberCount']).toBe(2)
+  })
+
+  test("metrics need an operator's token, even from loopback", async () => {
+    const testApp = await startWithDefaults()
+    const alice = await testApp.signUp('alice')
+    const token = await alice.token('administration:read')
+    expect((await testApp.call('GET', '/metrics', { from: '127.0.0.1' })).status).toBe(401)
+    expect((await bearer(testApp.app, token)('GET', '/metrics')).status).toBe(403)
+    await testApp.store.write((tx) => appointOperator(tx, alice.id, { actor: 'operator', at: 0 }))
+    expect((await bearer(testApp.app, token)('GET', '/metrics')).text).toContain('muster_coordinator_')
+  })
+})
