@@ -23,7 +23,9 @@ interface ProblemReply {
 /** Documents a route's error responses, in addition to the universal ones. */
 export function problems(...codes: readonly ApiErrorCode[]): Record<number, ProblemReply> {
   const byStatus = new Map<number, string[]>()
-  for (const code of [...codes, ...UNIVERSAL]) {
+  // Wherever a credential or a password is checked, its account may be suspended.
+  const isChecked = codes.includes('not-signed-in') || codes.includes('wrong-credentials')
+  for (const code of new Set([...codes, ...(isChecked ? (['account-suspended'] as const) : []), ...UNIVERSAL])) {
     const { status, title } = ERROR_TABLE[code]
     byStatus.set(status, [...(byStatus.get(status) ?? []), `\`${code}\` ${title}`])
   }

@@ -125,7 +125,10 @@ export function registerAccountRoutes(app: App, parts: Parts): void {
       summary: 'Delete the account with its sessions, tokens, contexts and machines',
       ...needsSession,
       body: AccountDeletion,
-      response: { 204: noContent, ...problems(...needed, 'confirmation-needed', 'cluster-deployed', 'cloud-in-use') },
+      response: {
+        204: noContent,
+        ...problems(...needed, 'confirmation-needed', 'cluster-deployed', 'cloud-in-use', 'last-operator'),
+      },
     },
     handler: async (request, reply) => {
       await ownAccount.remove(request.body.password, accountOf(request), visitorOf(request))

@@ -49,7 +49,7 @@ export function registerDeviceRoutes(app: App, parts: Parts): void {
       body: DeviceTokenRequest,
       response: {
         200: success(IssuedToken, 'Approved; the token is shown only once.'),
-        ...problems('authorization-pending', 'device-code-expired', 'too-many'),
+        ...problems('authorization-pending', 'device-code-expired', 'too-many', 'account-suspended'),
       },
     },
     handler: (request) => devices.fetchToken(request.body.deviceCode),
@@ -64,7 +64,7 @@ export function registerDeviceRoutes(app: App, parts: Parts): void {
       body: DeviceTokenRequest,
       response: {
         201: success(Session, 'Signed in; the cookie is set.'),
-        ...problems('authorization-pending', 'device-code-expired', 'too-many', 'cross-site'),
+        ...problems('authorization-pending', 'device-code-expired', 'too-many', 'cross-site', 'account-suspended'),
       },
     },
     handler: async (request, reply) => {

@@ -66,7 +66,14 @@ export function registerProviderRoutes(app: App, parts: Parts): void {
       response: {
         200: success(AcceptedReply, 'Signed in (the cookie is set), linked or confirmed.'),
         ...problems(
-          ...(['cross-site', 'foreign-reply', 'used-reply', 'provider-denied', 'registration-closed'] as const),
+          ...([
+            'cross-site',
+            'foreign-reply',
+            'used-reply',
+            'provider-denied',
+            'registration-closed',
+            'account-suspended',
+          ] as const),
           ...([
             'unknown-provider',
             'not-signed-in',

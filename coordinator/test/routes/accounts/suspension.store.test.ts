@@ -122,7 +122,7 @@ describe('by default', () => {
     expect(await register('bob')).toBe(403)
     await testApp.store.write((tx) => appointOperator(tx, alice.id, { actor: 'operator', at: 0 }))
     expect([await register('bob'), await register('carol')]).toEqual([201, 403])
-    expect((await alice.call('GET', `/api/v2/groups/${group}`)).json['memberCount']).toBe(2)
+    expect((await testApp.store.read.groups.byId(group))?.memberCount).toBe(2)
   })
 
   test("metrics need an operator's token, even from loopback", async () => {

@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest'
+import { hasChromium } from '../../capabilities.ts'
+import { runMuster } from '../../program.ts'
+import { signUp } from '../../running/account.ts'
+import { startCoordinator } from '../../running/coordinator.ts'
+import { launchChromium, openPage } from '../chromium.ts'
+
+test.runIf(hasChromium())('an operator suspends, resumes and deletes an account', async () => {
+  await using stack = new AsyncDisposableStack()
+  const coordinator = await startCoordinator({ hasMesh: false })
+  stack.defer(() => coordinator.stop())
+  const [alice, bob] = [await signUp(coordinator.url, 'alice'), await signUp(coordinator.url, 'bob')]
+  await runMuster('muster-coordinator', ['user', 'role', 'alice', 'operator', '--data', coordinator.dataFolder])
+  const browser = await launchChromium()
+  stack.defer(() => browser.close())
+  const { page } = await openPage(browser, coordinator.url)
+  const press = (name: string) => page.getByRole('button', { name, exact: true }).click()
+  await page.goto('/signin?next=/administration')
+  await page.getByLabel('Username').fill('alice')
+  await page.getByLabel('Password', { exact: true }).fill(alice.password)
+  await press('Sign in')
+
+  await press('Suspend bob')
+  await press('Suspend account')
+  await page.getByText('suspended', { exact: true }).waitFor()
+  await expect(bob.api.accounts.session()).rejects.toMatchObject({ code: 'not-signed-in' })
+  await page.getByRole('dialog').waitFor({ state: 'hidden' })
+  await press('Resume bob')
+  await press('Resume account')
+
+  await press('Delete bob')
+  await page.getByLabel('Your Muster password').fill(alice.password)
+  await press('Continue')
+  await page.getByLabel('Type bob to confirm').fill('bob')
+  await press('Permanently delete the account')
+  await page.getByRole('button', { name: 'Delete bob' }).waitFor({ state: 'detached' })
+  expect((await alice.api.administration.accounts()).items.map(({ login }) => login)).toEqual(['alice'])
+})
