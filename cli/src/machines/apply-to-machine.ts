@@ -1,3 +1,4 @@
+import { formatReview } from '@muster/contexts/review/format-review.ts'
 import { reviewContext, withoutCode } from '@muster/contexts/review/review-context.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -8,7 +9,6 @@ import type { Planned, Refused } from '@muster/protocol/wire/machines/order-mess
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError } from '../cli-error.ts'
 import { DEFAULT_FACTS } from '../contexts/default-facts.ts'
-import { formatReview } from '../contexts/format-review.ts'
 import { fillInMissing, showParameters } from '../contexts/parameters.ts'
 import type { CliDeps } from '../deps.ts'
 import { extraReportLines, showPlan, showRefusal, showSteps, summarizeApply } from './format-apply.ts'

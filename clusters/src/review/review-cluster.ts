@@ -1,4 +1,3 @@
-import type { InstanceFacts } from '@muster/contexts/resources/facts.ts'
 import {
   type ContextReview,
   type ReviewItem,
@@ -25,12 +24,6 @@ export interface ReviewedText {
   readonly text: string | undefined
   /** Whether it is stored sealed. Its code is then not shown, because plans end up in logs. */
   readonly isSealed: boolean
-}
-
-/** Stands in for machines that do not exist yet. */
-const FACTS: InstanceFacts = {
-  ...{ hostname: 'machine', fqdn: 'machine', address: '192.0.2.1', architecture: 'x64', cpus: 1, memoryMiB: 2048 },
-  ...{ os: { id: 'debian', version: '12', name: 'Debian' }, metadata: { publicKeys: [] } },
 }
 
 /**
@@ -75,6 +68,6 @@ function reviewServiceContext(
       warnings: [isSealed ? SEALED_WARNING : 'The context cannot be read, so what it runs as root is not shown.'],
     }
   const values = new Map(Object.entries(parameters).map(([name, value]) => [name, formatValue(value)]))
-  const review = reviewContext(decodeContext(text), { facts: FACTS, values })
+  const review = reviewContext(decodeContext(text), { values })
   return isSealed ? withoutCode(review.items) : review
 }

@@ -33,7 +33,8 @@ export interface ContextReview {
 
 /** Options for `reviewContext`. */
 export interface ReviewOptions {
-  readonly facts: InstanceFacts
+  /** @default an example machine */
+  readonly facts?: InstanceFacts
   /** Parameter values. The others are shown with their default, or as placeholders. @default none */
   readonly values?: ParameterValues
   /** Whether the text is public, so that it has no secrets to mask. @default false */
@@ -43,6 +44,12 @@ export interface ReviewOptions {
 /** Explains why a review lacks the code of a context. */
 export const SEALED_WARNING =
   'The context is sealed or no longer stored, so the code that it runs as root is not shown. Read it with "muster context show --text".'
+
+/** Stands in for machines that do not exist yet. */
+const EXAMPLE_FACTS: InstanceFacts = {
+  ...{ hostname: 'machine', fqdn: 'machine', address: '192.0.2.1', architecture: 'x64', cpus: 1, memoryMiB: 2048 },
+  ...{ os: { id: 'debian', version: '12', name: 'Debian' }, metadata: { publicKeys: [] } },
+}
 
 const MASK = '••••••'
 const MAX_WARNINGS = 5
@@ -58,7 +65,7 @@ const OWN_HEAD = /^\{\{service\.[a-z0-9-]+\.\w+\}\}$/
  * and the author chooses those.
  */
 export function reviewContext(document: ContextDocument, options: ReviewOptions): ContextReview {
-  const { facts, values = NO_VALUES, isPublic = false } = options
+  const { facts = EXAMPLE_FACTS, values = NO_VALUES, isPublic = false } = options
   const { parameters } = readParameters(document)
   const byName = new Map(parameters.map((parameter) => [parameter.key, parameter]))
   const shownValue = (name: string) => {
@@ -76,7 +83,7 @@ export function reviewContext(document: ContextDocument, options: ReviewOptions)
     ...(plan?.resources ?? []).flatMap((one) =>
       one.kind === 'command' && one.origin.span === undefined
         ? {
-            title: `Command of the ${one.origin.plugin} plugin, run as ${one.runAs ?? 'root'}`,
+            title: `Command of the ${one.origin.plugin} plugin on an example machine, run as ${one.runAs ?? 'root'}`,
             text: formatArgv(one.argv),
           }
         : [],

@@ -1,3 +1,4 @@
+import { formatReview } from '@muster/contexts/review/format-review.ts'
 import type { ContextHeading } from '@muster/contexts/userdata/heading.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -11,7 +12,6 @@ import {
   reportDiagnostics,
 } from '../../contexts/check-context.ts'
 import { resourceJson, showPlan } from '../../contexts/format-plan.ts'
-import { formatReview } from '../../contexts/format-review.ts'
 import { type ParameterOptions, withParameterOptions } from '../../contexts/parameters.ts'
 import type { CliDeps } from '../../deps.ts'
 

@@ -1,3 +1,6 @@
+import { formatReview } from '@muster/contexts/review/format-review.ts'
+import { reviewContext } from '@muster/contexts/review/review-context.ts'
+import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import { annotate } from '@muster/contexts/userdata/diagnostics/annotate.ts'
 import { type Diagnostic, isError } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 import { type CommandIo, print, printJson } from '@muster/runtime/commands/command-io.ts'
@@ -42,12 +45,16 @@ async function plan(io: CommandIo, file: string, flags: PlanFlags) {
   const request = { text: given.text, found: given.diagnostics, parameters, isStrict, signal: io.signal }
   const { diagnostics, resources, isUsable, waitingFor } = await applier.plan(request)
   const hasErrors = diagnostics.some(isError)
+  const { items } = reviewContext(decodeContext(given.text), { values: new Map(Object.entries(parameters ?? {})) })
+  const review = { items, warnings: [] }
   if (isJson) {
     const { digest } = given.reference
-    printJson(io, { digest, isUsable, diagnostics: diagnostics.map(diagnosticFacts), resources, waitingFor })
+    printJson(io, { digest, isUsable, diagnostics: diagnostics.map(diagnosticFacts), resources, waitingFor, review })
   } else {
     io.errors.write(annotate(diagnostics, given.text, { file }))
     for (const { summary } of resources) print(io, summary)
+    const code = formatReview(review)
+    if (code !== undefined) io.output.write(`${code}\n\n`)
     for (const missing of waitingFor) print(io, `waiting for ${missing}`)
     const rest = hasErrors ? '; parts with errors are skipped' : ''
     print(io, isUsable ? `${resources.length} resources${rest}.` : 'This context cannot be used.')
