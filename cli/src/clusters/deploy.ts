@@ -5,6 +5,8 @@ import {
   requireAcceptedAgents,
   startDeployment,
 } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { formatClusterReview } from '@muster/clusters/review/format-review.ts'
+import { readClusterReview } from '@muster/clusters/review/read-review.ts'
 import { recordFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -55,6 +57,9 @@ export async function deploy(
   const { acceptedAgents } = options
   requireAcceptedAgents(draft, acceptedAgents)
   const contents = options.keepsBundle === true ? undefined : await packContents(deps, client, draft, options)
+  const review = contents && (await readClusterReview(api, draft.definition, { packed: contents.contexts, signal }))
+  const code = formatClusterReview(review ?? [])
+  if (code !== undefined) terminal.note(code)
   const deleteData = await confirmDataLoss(deps, draft.dataLoss, options)
   if (options.prompt !== undefined && !(await terminal.confirm(options.prompt, signal))) {
     throw new CliError('declined', 'Nothing was changed')
@@ -65,7 +70,7 @@ export async function deploy(
   const { cluster, deployment } = await startDeployment(client, draft, approval, call)
   await rememberAgents(deps, api.baseUrl, cluster)
   await recordFileOrigin(api, cluster.id, options.origin, { signal })
-  const result = { cluster, revision: deployment.revision, ...draftJson(draft), notices: options.notices }
+  const result = { cluster, revision: deployment.revision, ...draftJson(draft), notices: options.notices, review }
   if (!options.isWaiting) {
     terminal.print(`Deploying ${cluster.name}. Check progress with "muster cluster show ${cluster.name}".`)
     terminal.printJson({ ...result, isReady: false })

@@ -312,9 +312,7 @@ export async function findDeployment(
   try {
     return await api.clusters.deployment(clusterId, options)
   } catch (error) {
-    // Check the HTTP status rather than the error code: a coordinator without deployment support lacks this route and
-    // returns a generic 404.
-    if (error instanceof ApiError && error.status === 404) return undefined
+    if (error instanceof ApiError && (error.code === 'not-deployed' || error.code === 'not-found')) return undefined
     throw error
   }
 }

@@ -6,9 +6,9 @@ import { useQuery } from '@tanstack/react-query'
 import { clusterQuery } from '../api/queries.ts'
 import { ClusterNotices } from '../clusters/cluster-notices.tsx'
 import { CopyCluster } from '../clusters/copy-cluster.tsx'
-import { ClusterReview, useClusterReview } from '../clusters/definition/cluster-review.tsx'
 import { CompareDefinitionVersions } from '../clusters/definition/compare-definition-versions.tsx'
 import { DefinitionParts } from '../clusters/definition/definition-view.tsx'
+import { ClusterReview, useClusterReview } from '../plan/cluster-review.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 
 /** Actions for a cluster listing. */

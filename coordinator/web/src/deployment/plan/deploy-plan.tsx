@@ -12,6 +12,7 @@ import { useState } from 'react'
 import { cloudsQuery } from '../../api/cloud-queries.ts'
 import { useStartDeployment } from '../../api/deployment-mutations.ts'
 import { StepTitle } from '../../applying/step-title.tsx'
+import { ClusterReview, useClusterReview } from '../../plan/cluster-review.tsx'
 import { UnsealForm } from '../../sealing/unseal-form.tsx'
 import { ActionBar } from '../../shell/action-bar.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
@@ -77,6 +78,7 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
   const [hasNewSecrets, setNewSecrets] = useState(false)
   const [acceptedAgents, setAcceptedAgents] = useState<readonly string[]>([])
   const { query: contents, sealed } = useContents(draft, hasNewSecrets)
+  const review = useClusterReview(draft.definition, contents.data?.contents?.contexts)
   const isRunning = draft.deployment?.state === 'running'
   const data = useDataConfirmation(draft.dataLoss)
   const { endsAt, services } = draft.definition
@@ -87,7 +89,7 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
   const isSame = isAsPlanned(draft) && !hasNewSecrets && deleteDataAtEnd === deletesDataAtEnd(draft)
   const isAccepted = draft.agentChanges.every(({ cloud }) => acceptedAgents.includes(cloud))
   const canStart =
-    draft.plan.missing.length === 0 && contents.data !== undefined && isAccepted && data.isGiven && !isSame
+    draft.plan.missing.length === 0 && contents.data !== undefined && review.isSuccess && isAccepted && data.isGiven && !isSame
   const begin = () => {
     if (canStart)
       start.mutate(
@@ -108,6 +110,7 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
       )}
       <DefinitionChanges changes={definitionChanges(draft)} />
       <PlanView plan={draft.plan} />
+      {!isSame && <ClusterReview review={review} />}
       {endsAt !== undefined && services.some(isStateful) && (
         <Checkbox
           label="Delete the data at the end time"

@@ -1,15 +1,16 @@
 import { Stack, Text, Title } from '@mantine/core'
 import { type ReadReviewOptions, readClusterReview } from '@muster/clusters/review/read-review.ts'
+import { digestText } from '@muster/contexts/context/digest.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
-import { api } from '../../api/api.ts'
-import { ReviewView } from '../../plan/review-view.tsx'
-import { QueryView } from '../../shell/query-view.tsx'
+import { api } from '../api/api.ts'
+import { QueryView } from '../shell/query-view.tsx'
+import { ReviewView } from './review-view.tsx'
 
 /** Lists what a definition's machines run. @param packed - the texts that are about to be deployed */
 export function useClusterReview({ services }: ClusterDefinition, packed?: ReadReviewOptions['packed']) {
   return useQuery({
-    queryKey: ['cluster-review', services, packed?.map(({ reference }) => reference)],
+    queryKey: ['cluster-review', services, packed?.map(({ text }) => digestText(text))],
     queryFn: ({ signal }) => readClusterReview(api, { services }, { packed, signal }),
     staleTime: Number.POSITIVE_INFINITY,
     gcTime: 0,
