@@ -54,6 +54,7 @@ describe('the fake clouds work with clients written for the real ones', LIMIT, (
   test.skipIf(!existsSync(CS_PACKAGE))('python3-cs creates, lists and deletes a machine on CloudStack', async () => {
     const cloudstack = await startCloudstackServer()
     server = cloudstack
+    cloudstack.allowExpunge()
     const { apikey, secretkey } = CLOUDSTACK_KEYS
     const program = `
 import json, sys
