@@ -1,4 +1,5 @@
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
+import { MAX_GUEST_CLUSTERS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 
 /** At most `count` within `windowMs`. */
 export interface Limit {
@@ -145,7 +146,7 @@ export const DEFAULT_LIMITS: Limits = {
   tokenProofMs: 30 * 24 * 60 * MINUTE_MS,
   machinesPerAccount: 20_000,
   clustersPerAccount: 100,
-  clustersPerGuest: 50,
+  clustersPerGuest: MAX_GUEST_CLUSTERS.each,
   cloudsPerAccount: 100,
   awaitedPerCluster: 1000,
   streams: 2000,

@@ -1,4 +1,8 @@
-import { type GuestNotice, MAX_REPORTED_USERS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import {
+  type GuestNotice,
+  MAX_GUEST_CLUSTERS,
+  MAX_REPORTED_USERS,
+} from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { CloudUser, Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { AllowedAccount } from '../config/user-settings.ts'
@@ -12,7 +16,7 @@ import { usageOf, ZERO_USAGE } from '../lifecycle/usage.ts'
 export interface ClusterOwner {
   readonly owner: string
   readonly login: string
-  /** Groups through which the account has access to clouds. */
+  /** The IDs and names of the groups through which the account has access. */
   readonly groups: readonly string[]
 }
 
@@ -68,7 +72,8 @@ export function openCloudUsers(
     const own = allowedAccounts.find((item) => idOf(item) === owner)
     if (own !== undefined) return own
     const named = allowedAccounts.find((item) => item.account === login && idOf(item) === undefined)
-    if (named === undefined) return allowedAccounts.find((item) => isGroup(item) && groups.includes(item.account))
+    if (named === undefined)
+      return allowedAccounts.find((item) => isGroup(item) && groups.includes(item.id ?? item.account))
     journal.setEntry(KEY_PREFIX + login, owner)
     pins.set(login, owner)
     return named
@@ -117,6 +122,23 @@ export function openCloudUsers(
       return [...current, ...withMachines].slice(0, MAX_REPORTED_USERS)
     },
   }
+}
+
+/**
+ * Explains why a guest may not add another cluster, or returns undefined if they may. Each cluster costs the agent a
+ * mesh node, even without machines.
+ */
+export function whyTooManyClusters(
+  { owner }: Pick<ClusterOwner, 'owner'>,
+  deployed: Iterable<Pick<ClusterOwner, 'owner'>>,
+  cloudOwner: string,
+): string | undefined {
+  if (owner === cloudOwner) return undefined
+  const { each, total } = MAX_GUEST_CLUSTERS
+  const ofGuests = [...deployed].filter((cluster) => cluster.owner !== cloudOwner)
+  if (ofGuests.filter((cluster) => cluster.owner === owner).length >= each)
+    return `you already have ${each} clusters in this cloud`
+  return ofGuests.length >= total ? `guests already have ${total} clusters in this cloud` : undefined
 }
 
 /** Only these entries can match a cluster's groups, which the coordinator supplies. */

@@ -8,7 +8,7 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { type CloudOwner, openCloudOwner } from '../access/cloud-owner.ts'
-import { type CloudUsers, openCloudUsers } from '../access/cloud-users.ts'
+import { type CloudUsers, openCloudUsers, whyTooManyClusters } from '../access/cloud-users.ts'
 import { createGuestRateLimit, GUEST_EVENTS } from '../access/guest-rate-limit.ts'
 import { type OwnerKeyrings, openOwnerKeyrings } from '../access/owner-keyrings.ts'
 import { mergeSignedUsers, openSignedUsers, type SignedUsers } from '../access/signed-users.ts'
@@ -26,6 +26,7 @@ import { handleConsoleRequest } from '../consoles/console-handler.ts'
 import { createConsoleReader } from '../consoles/read-console.ts'
 import { createReplayGuard } from '../consoles/replay-guard.ts'
 import { buildClusterReport } from '../coordinator-sync/agent-status.ts'
+import type { DeploymentRejection } from '../coordinator-sync/apply-response.ts'
 import { createFirstSeen, type FirstSeen } from '../coordinator-sync/first-seen.ts'
 import { createStatusLookup } from '../coordinator-sync/status-lookup.ts'
 import { type Deployments, openDeployments } from '../deployments/deployments.ts'
@@ -99,8 +100,8 @@ export interface AgentComponents {
   readonly allowances: AllowanceController
   /** Handles a signed console request or order of the cloud's owner. Returns undefined if the request is malformed. */
   handleConsole(request: string, signal: AbortSignal): Promise<string | undefined>
-  /** The rejection message for each cluster whose latest deployment was rejected, by cluster ID. */
-  readonly deploymentRejections: Map<string, string>
+  /** By cluster ID. */
+  readonly deploymentRejections: Map<string, DeploymentRejection>
   readonly firstSeen: FirstSeen
   readonly sendToPeer: SendToPeer
   readonly budgets: BudgetController
@@ -142,7 +143,10 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     journal,
     recipient: { self: deps.keys.identity.peer, sealingSecret: deps.keys.sealingSecret },
     keyrings,
-    users,
+    users: {
+      whyAccessDenied: (next) =>
+        users.whyAccessDenied(next) ?? whyTooManyClusters(next, deployments.all().values(), owner.id()),
+    },
     log,
     onChange(cluster) {
       const isDeployed = deployments.all().has(cluster)

@@ -1,4 +1,5 @@
 import { openAmendment } from '@muster/clusters/revisions/verify-revision.ts'
+import { digestText } from '@muster/contexts/context/digest.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type { AgentExchangeResponse } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
@@ -12,6 +13,20 @@ import type { EventLog } from '../events/event-log.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
 import type { Reconciler } from '../reconciler/reconciler.ts'
 
+/** The rejection of a cluster's latest deployment. */
+export interface DeploymentRejection {
+  readonly text: string
+  /** Digest of the rejected request. */
+  readonly digest: string
+  /** When it was last verified, in epoch milliseconds. */
+  readonly at: number
+}
+
+/** Interval at which an unchanged, rejected deployment is verified again. */
+const RETRY_INTERVAL_MS = 30_000
+/** How long the rejection of a cluster that was never accepted is kept after its last delivery. */
+const REJECTION_RETENTION_MS = 3_600_000
+
 /** The components that a coordinator response updates. */
 export interface ResponseTargets {
   readonly deployments: Pick<Deployments, 'accept' | 'all' | 'amend' | 'failover' | 'forget'>
@@ -20,8 +35,8 @@ export interface ResponseTargets {
   readonly keyrings: Pick<OwnerKeyrings, 'apply' | 'prune' | 'adopt'>
   readonly signedUsers: Pick<SignedUsers, 'apply' | 'pendingTransfer'> | undefined
   readonly owner: Pick<CloudOwner, 'applyTransfer'>
-  /** The rejection message for each cluster whose latest deployment was rejected, by cluster ID. */
-  readonly deploymentRejections: Map<string, string>
+  /** By cluster ID. */
+  readonly deploymentRejections: Map<string, DeploymentRejection>
   readonly log: Log
   now(): number
 }
@@ -29,26 +44,17 @@ export interface ResponseTargets {
 /**
  * Applies a coordinator response: ownership, access lists, deployments, changes to them, and terminated clusters.
  *
- * @returns whether all of it was applied
+ * @returns false if the next request should be delayed, because it would fail in the same way
  */
 export async function applyResponse(response: AgentExchangeResponse, targets: ResponseTargets): Promise<boolean> {
-  const { deployments, reconciler, events, deploymentRejections, keyrings, signedUsers } = targets
+  const { deployments, reconciler, keyrings, signedUsers } = targets
   const isOwnerVerified = applyOwnership(response, targets)
   const isAccessListValid = signedUsers?.apply(response.access) ?? true
   let isApplied = isOwnerVerified && isAccessListValid
-  for (const request of response.deployments) {
-    const rejection = await deployments.accept(request)
-    isApplied &&= rejection === undefined
-    const text = rejection === undefined ? undefined : `Revision ${request.revision} was rejected: ${rejection.message}`
-    if (text === undefined) deploymentRejections.delete(request.cluster)
-    else if (deploymentRejections.get(request.cluster) !== text) {
-      deploymentRejections.set(request.cluster, text)
-      events.add({ cluster: request.cluster, at: isoTime(targets.now()), text, isProblem: true })
-    }
-  }
-  for (const signed of response.amendments ?? []) isApplied = applyAmendment(signed, targets) && isApplied
-  for (const { cluster, failover } of response.failovers ?? [])
-    isApplied = deployments.failover(cluster, failover) && isApplied
+  // A guest can provoke these rejections, so they must not delay the next request, which carries the owner's changes.
+  await acceptDeployments(response, targets)
+  for (const signed of response.amendments ?? []) applyAmendment(signed, targets)
+  for (const { cluster, failover } of response.failovers ?? []) deployments.failover(cluster, failover)
   for (const cluster of response.ended) {
     // Forgetting a cluster deletes its backups and leaks any machines, so the coordinator's message alone is not enough.
     const isOver =
@@ -60,20 +66,40 @@ export async function applyResponse(response: AgentExchangeResponse, targets: Re
   return isApplied
 }
 
-/** Applies a `--via` change that another agent received. @returns whether it, or a newer change, is in effect */
-function applyAmendment(signed: string, { deployments, log }: ResponseTargets): boolean {
+/** The coordinator includes a rejected deployment in every response, so it is verified again only now and then. */
+async function acceptDeployments(response: AgentExchangeResponse, targets: ResponseTargets): Promise<void> {
+  const { deployments, events, deploymentRejections, now } = targets
+  const hasNewTrust = (response.access ?? response.keyrings ?? response.newOwner) !== undefined
+  for (const request of response.deployments) {
+    const { cluster } = request
+    const digest = digestText(JSON.stringify(request))
+    const earlier = deploymentRejections.get(cluster)
+    if (earlier?.digest === digest && !hasNewTrust && now() - earlier.at < RETRY_INTERVAL_MS) continue
+    const rejection = await deployments.accept(request)
+    deploymentRejections.delete(cluster)
+    if (rejection === undefined) continue
+    const text = `Revision ${request.revision} was rejected: ${rejection.message}`
+    deploymentRejections.set(cluster, { text, digest, at: now() })
+    if (earlier?.text !== text) events.add({ cluster, at: isoTime(now()), text, isProblem: true })
+  }
+  for (const [cluster, { at }] of deploymentRejections) {
+    if (!deployments.all().has(cluster) && now() - at > REJECTION_RETENTION_MS) deploymentRejections.delete(cluster)
+  }
+}
+
+/** Applies a `--via` change that another agent received. */
+function applyAmendment(signed: string, { deployments, log }: ResponseTargets): void {
   try {
     const verified = openAmendment(signed)
     const { cluster, revision, number } = verified.content
     deployments.amend(verified)
     const current = deployments.all().get(cluster)
-    if (current !== undefined && (current.revision > revision || amendmentNumberOf(current) >= number)) return true
+    if (current !== undefined && (current.revision > revision || amendmentNumberOf(current) >= number)) return
     log.error({ cluster, revision }, 'rejected a --via change that the coordinator relayed')
   } catch (error) {
     if (!(error instanceof CodedError)) throw error
     log.error({ error }, 'rejected a --via change that the coordinator relayed')
   }
-  return false
 }
 
 /** Applies newer keyrings and any ownership transfer. @returns false if the transfer could not be verified */

@@ -1,7 +1,7 @@
 import { CloudUser } from '@muster/protocol/wire/clusters/clouds.ts'
 import { Value } from 'typebox/value'
 import { expect, test } from 'vitest'
-import { openCloudUsers } from '../../src/access/cloud-users.ts'
+import { openCloudUsers, whyTooManyClusters } from '../../src/access/cloud-users.ts'
 import { mergeSignedUsers } from '../../src/access/signed-users.ts'
 import { decodeAgentSettings } from '../../src/config/agent-settings.ts'
 import type { AllowedAccount } from '../../src/config/user-settings.ts'
@@ -146,4 +146,21 @@ test('the process driver refuses guests unless its settings allow them', () => {
   expect(refusing.userOf(ALICE).allowance).toBeUndefined()
   expect(refusing.whyAccessDenied(OWNER)).toBeUndefined()
   expect(open(`${text}[process]\nallow_guests = on`).whyAccessDenied(ALICE)).toBeUndefined()
+})
+
+test('a signed grant to a group does not extend to another group with the same name', () => {
+  const users = open('', new Map(), [{ account: 'carol/pool', id: 'grp_first', allowance: NO_LIMIT, isSigned: true }])
+  expect(users.whyAccessDenied({ ...CAROL, groups: ['grp_first', 'carol/pool'] })).toBeUndefined()
+  expect(users.whyAccessDenied({ ...CAROL, groups: ['grp_second', 'carol/pool'] })).toBeDefined()
+})
+
+test('guests cannot take all the clusters that an agent can serve', () => {
+  const fiftyOf = (owner: string) => Array.from({ length: 50 }, () => ({ owner }))
+  const ofThreeGuests = ['acc_1', 'acc_2', 'acc_3'].flatMap(fiftyOf)
+  expect(
+    whyTooManyClusters(ALICE, [...fiftyOf(ALICE.owner).slice(1), ...fiftyOf(OWNER.owner)], OWNER.owner),
+  ).toBeUndefined()
+  expect(whyTooManyClusters(ALICE, fiftyOf(ALICE.owner), OWNER.owner)).toContain('you already have 50')
+  expect(whyTooManyClusters(ALICE, ofThreeGuests, OWNER.owner)).toContain('guests already have 150')
+  expect(whyTooManyClusters(OWNER, ofThreeGuests, OWNER.owner)).toBeUndefined()
 })

@@ -37,3 +37,34 @@ test('an unsigned "ended" message has no effect until the owner has ended the cl
   records = []
   expect([await applyResponse(ended, targets), deployments.all().size]).toEqual([true, 0])
 })
+
+test('a rejected deployment delays no further request, and is verified again only after a while', async () => {
+  const parties = await drawParties()
+  const world = { now: 0, checks: 0, denial: 'no access' as string | undefined }
+  const whyAccessDenied = () => {
+    world.checks += 1
+    return world.denial
+  }
+  const deployments = await openDeployments({ ...deploymentsDeps(parties), users: { whyAccessDenied } })
+  const events: unknown[] = []
+  const targets = {
+    deployments,
+    reconciler: { state: () => EMPTY_STATE },
+    events: { add: (event: unknown) => void events.push(event) },
+    keyrings: { apply: () => undefined, prune: () => undefined, adopt: () => undefined },
+    owner: { applyTransfer: () => false },
+    signedUsers: undefined,
+    deploymentRejections: new Map(),
+    log: silentLog,
+    now: () => world.now,
+  }
+  const response = { isEnabled: true, deployments: [await signOrder(parties)], ended: [] }
+  for (const now of [0, 1000, 29_000, 30_000]) {
+    world.now = now
+    expect(await applyResponse(response, targets)).toBe(true)
+  }
+  expect([world.checks, events]).toMatchObject([2, [{ text: 'Revision 1 was rejected: no access' }]])
+  world.denial = undefined
+  await applyResponse({ ...response, access: 'a new access list' }, targets)
+  expect([deployments.all().size, targets.deploymentRejections.size]).toEqual([1, 0])
+})

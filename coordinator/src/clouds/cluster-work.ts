@@ -147,7 +147,7 @@ async function readRequest(read: Repositories, cluster: string): Promise<Deploym
   return { cluster, revision: deployment.revision, ...texts, ...(bundle === null || isSignedEnding ? {} : { bundle }) }
 }
 
-/** An account's login, and its group that the cloud is shared with. Agents know groups by name only, not their members. */
+/** An account's login, and the id and name of its group that the cloud is shared with. Agents do not know the members. */
 async function describeUser(
   read: Repositories,
   accountId: string,
@@ -163,7 +163,7 @@ async function describeUser(
     read,
     shares.map(({ audience }) => audience),
   )
-  return { login: account.login, groups: [...names.values()] }
+  return { login: account.login, groups: [...new Set([...names].flat())] }
 }
 
 /** Deletes the rows that only mattered while the agent had a cluster, or a different copy of it. */

@@ -4,7 +4,7 @@ import { isFailoverSettled } from '@muster/clusters/failover/failovers.ts'
 import { effectiveState } from '@muster/clusters/revisions/effective-state.ts'
 import type { SignedDeployment } from '@muster/clusters/revisions/verify-revision.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
-import { MAX_AGENT_CLUSTERS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { MAX_AGENT_CLUSTERS, MAX_GUEST_CLUSTERS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { ApiError } from '../../http/errors/api-error.ts'
 import type { Parts } from '../../parts.ts'
 import { emitResourceEvent } from '../../sharing/events.ts'
@@ -179,6 +179,11 @@ export async function assignCloud(
   const own = served.filter((one) => one.ownerId === ownerId)
   if (part.isGuest && own.length > limits.clustersPerGuest) {
     throw new ApiError('too-many', `You already have ${limits.clustersPerGuest} clusters in ${part.name}.`)
+  }
+  if (!part.isGuest || served.length <= MAX_GUEST_CLUSTERS.total) return
+  const cloud = (await tx.clouds.ofCluster(part.clusterId)).find(({ id }) => id === part.cloudId)
+  if (served.filter((one) => one.ownerId !== cloud?.ownerId).length > MAX_GUEST_CLUSTERS.total) {
+    throw new ApiError('too-many', `Guests already have ${MAX_GUEST_CLUSTERS.total} clusters in ${part.name}.`)
   }
 }
 

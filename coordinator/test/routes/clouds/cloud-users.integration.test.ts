@@ -146,7 +146,7 @@ test('a cloud is open to the members of a group, and its agent learns through wh
   const cluster = await createCluster(alice, [named])
   expect((await deploy(alice, cluster, { machines: [workers(1, 'desy')] })).status).toBe(200)
   const order = ordersOf(await sendReport(cloud, { report: { ...REPORT, users: [userOf('bob/pool')] } })).get(cluster)
-  expect(order).toMatchObject({ user: { groups: ['bob/pool'] } })
+  expect(order).toMatchObject({ user: { groups: [textAt(made, 'id'), 'bob/pool'] } })
   await alice.call('DELETE', `${group}/members/alice`)
   expect(await namesFor(alice)).toEqual([])
   expect((await deploy(alice, cluster, { machines: [workers(2, 'desy')] })).json['code']).toBe('cloud-not-yours')
