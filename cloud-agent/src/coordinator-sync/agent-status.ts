@@ -62,7 +62,7 @@ export interface StatusSources {
   /** The deployment that the coordinator has requested, if any. */
   upload(): DeploymentRequest | undefined
   /** Why a cluster's latest deployment was rejected, by cluster ID. */
-  readonly deploymentRejections: ReadonlyMap<string, string>
+  readonly deploymentRejections: ReadonlyMap<string, { readonly text: string }>
   /** Whether the owner has enabled launches in this cloud, and the owner's limits. */
   readonly launchPolicy: { isEnabled(): boolean; limits(): CloudLimits }
   readonly allowances: Pick<AllowanceController, 'conditionsOf'>
@@ -141,7 +141,7 @@ export function rejectedClusters({
   return [...deploymentRejections]
     .filter(([cluster]) => !deployments().has(cluster))
     .reverse()
-    .map(([cluster, problem]) => ({
+    .map(([cluster, { text: problem }]) => ({
       cluster,
       revision: 0,
       machines: [],
@@ -219,7 +219,7 @@ export function buildClusterReport(
     ],
   }
   const problem =
-    sources.deploymentRejections.get(cluster) ??
+    sources.deploymentRejections.get(cluster)?.text ??
     clusterNodes.problemOf(cluster) ??
     whyOverSpendingLimit(limits, usage, cluster)
   const latestTargets = isAutoscaled(deployment) ? scaling.of(cluster) : undefined

@@ -99,7 +99,7 @@ test('problems are reported with their start time and a hint, oldest first', () 
 test('a cluster is reported even if its first revision was rejected', () => {
   const problem = 'Revision 1 was rejected: it is not signed'
   const [report] = rejectedClusters({
-    deploymentRejections: new Map([[CLUSTER, problem]]),
+    deploymentRejections: new Map([[CLUSTER, { text: problem }]]),
     deployments: () => new Map(),
   })
   expect([report, Value.Check(ClusterReport, report)]).toMatchObject([{ cluster: CLUSTER, problem }, true])
