@@ -1,3 +1,4 @@
+import { systemClock } from '@muster/runtime/time/clock.ts'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { endDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
@@ -195,7 +196,7 @@ async function deleteCluster(tour: TourState): Promise<void> {
   write('\nCluster: delete the cluster, and the data on its head')
   const losses = dataLossOfDeletion(await api.clusters.deployment(running.cluster.id, { signal }))
   const deleteData = losses.map(({ machine }) => machine)
-  await endDeployment(running.client, running.cluster, { signal, deleteData, now: Date.now() })
+  await endDeployment(running.client, running.cluster, { signal, deleteData, now: systemClock.now() })
   const isEnded = async () => (await api.clusters.deployment(running.cluster.id, { signal })).state === 'ended'
   const ended = await pollUntil(async () => ((await isEnded()) ? true : undefined), signal)
   check(`both clouds report no remaining machines${after(ended?.afterMs)}`, ended !== undefined)

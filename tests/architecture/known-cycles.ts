@@ -48,7 +48,6 @@ export const KNOWN_CYCLES: Readonly<Record<string, Cycles>> = {
       'accounts <-> api',
       'api <-> drafts',
       'api <-> orders',
-      'clusters <-> deployment',
       'clusters <-> market',
       'context-form <-> editor',
       'contexts <-> machines',

@@ -7,7 +7,7 @@ export interface Observation {
    */
   since(key: string, earlier?: number): number
   /** Whether a fact held in the previous report. Undefined in the first report after the agent started. */
-  held(key: string): boolean | undefined
+  wasSeen(key: string): boolean | undefined
 }
 
 /** Remembers when facts began that have no time of their own, so that their `since` is the same in every report. */
@@ -31,7 +31,7 @@ export function createFirstSeen(): FirstSeen {
           current.set(key, since)
           return since
         },
-        held: (key) => previous?.has(key),
+        wasSeen: (key) => previous?.has(key),
       }
     },
     retain(clusters) {

@@ -76,7 +76,7 @@ export function machineConditions(inputs: ConditionInputs): (record: InstanceRec
     // While a context is being applied, its service may be down.
     if (assignments.statusOf(record.name)?.context?.state === 'applying') return []
     const passedKey = `${record.name} passed`
-    const hasPassed = health === 'passing' || (observation.held(passedKey) ?? true)
+    const hasPassed = health === 'passing' || (observation.wasSeen(passedKey) ?? true)
     if (hasPassed) observation.since(passedKey)
     if (health === 'passing') return []
     const { provides = [] } = services.find(({ name }) => name === record.slot.service) ?? {}

@@ -13,7 +13,7 @@ import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createBackupHandler } from '../../src/backups/backup-handler.ts'
 import type { Deployment } from '../../src/deployments/open-deployment.ts'
-import { sampleDeployment } from '../deployments/sample-deployment.ts'
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 
 const signal = new AbortController().signal
 const slotOf = (generation: number, cloud = 'north', service = 'head'): ClusterSlot => {

@@ -8,7 +8,7 @@ import { createBudgetController } from '../../src/budget/budget-controller.ts'
 import type { Deployment } from '../../src/deployments/open-deployment.ts'
 import { EMPTY_STATE } from '../../src/lifecycle/agent-state.ts'
 import type { SendToPeer } from '../../src/mesh/peer-agents.ts'
-import { sampleDeployment } from '../deployments/sample-deployment.ts'
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 import { createMemoryEntries } from '../scaling/memory-entries.ts'
 

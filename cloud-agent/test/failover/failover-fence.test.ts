@@ -12,7 +12,7 @@ import { createFailoverFence } from '../../src/failover/failover-fence.ts'
 import type { Orphan } from '../../src/lifecycle/garbage-collection.ts'
 import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
 import type { SendToPeer } from '../../src/mesh/peer-agents.ts'
-import { sampleDeployment } from '../deployments/sample-deployment.ts'
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 
 const CLOUDS = ['a', 'b', 'c']

@@ -18,7 +18,7 @@ import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
 import { createClusterController } from '../../src/provisioning/cluster-controller.ts'
 import { createReconciler } from '../../src/reconciler/reconciler.ts'
 import { openScalingTargets } from '../../src/scaling/scaling-targets.ts'
-import { sampleDeployment } from '../deployments/sample-deployment.ts'
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { machines } from '../deployments/signed-deployment.ts'
 import { SAMPLE_SIZE } from '../lifecycle/sample-record.ts'
 

@@ -8,7 +8,7 @@ import { EMPTY_STATE } from '../../src/lifecycle/agent-state.ts'
 import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
 import { createScaleRequestHandler } from '../../src/scaling/scale-request-handler.ts'
 import { openScalingTargets } from '../../src/scaling/scaling-targets.ts'
-import { sampleDeployment } from '../deployments/sample-deployment.ts'
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { createMemoryEntries } from './memory-entries.ts'
 
 const DEPLOYMENT = sampleDeployment({

@@ -4,7 +4,7 @@ import { type AgentState, EMPTY_STATE, type StateEvent } from '../../src/lifecyc
 import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { openScalingTargets } from '../../src/scaling/scaling-targets.ts'
 import { scaleVacuumServices, shareOf } from '../../src/scaling/vacuum-controller.ts'
-import { sampleDeployment } from '../deployments/sample-deployment.ts'
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 import { createMemoryEntries } from './memory-entries.ts'
 

@@ -19,7 +19,7 @@ import {
   type DataLoss,
   dataLossOfChange,
   hasOnlyKeptMachines,
-  holdsData,
+  hasDataOnDisk,
   requireConfirmed,
 } from '../operations/data-loss.ts'
 import { DeployError } from '../planning/deploy-error.ts'
@@ -151,7 +151,7 @@ function asRevivable(view: Deployment, current: VerifiedCluster | undefined): De
 }
 
 function hasDataLeft({ clouds }: Deployment): boolean {
-  return clouds.some(({ machines }) => machines.some(holdsData))
+  return clouds.some(({ machines }) => machines.some(hasDataOnDisk))
 }
 
 /** Checks that a draft can be deployed. @throws {DeployError} machines-missing, no-agent */

@@ -53,20 +53,20 @@ export function findMachines(
 }
 
 /** Whether a machine holds data, and is not being deleted already. */
-export function holdsData({ hasData, phase }: MachineReport): boolean {
+export function hasDataOnDisk({ hasData, phase }: MachineReport): boolean {
   return hasData === true && phase !== 'draining' && phase !== 'deleting'
 }
 
 /** Whether all that is left of a cluster is stopped machines, which stay until their owner decides about their data. */
 export function hasOnlyKeptMachines({ clouds }: ReportedMachines): boolean {
   const machines = clouds.flatMap((cloud) => cloud.machines)
-  const isKept = (machine: MachineReport) => holdsData(machine) && machine.condition?.type === 'stopped'
+  const isKept = (machine: MachineReport) => hasDataOnDisk(machine) && machine.condition?.type === 'stopped'
   return machines.length > 0 && machines.every(isKept)
 }
 
 /** The data that deleting a cluster destroys. */
 export function dataLossOfDeletion(reported: ReportedMachines): readonly DataLoss[] {
-  return findMachines(reported, holdsData).map((machine) => ({ machine, cause: 'deleted', kept: [] }))
+  return findMachines(reported, hasDataOnDisk).map((machine) => ({ machine, cause: 'deleted', kept: [] }))
 }
 
 /** The data that deleting a cluster destroys, except what is confirmed already or in a cloud that was written off. */
@@ -86,7 +86,7 @@ export function dataLossOfReplacement(
   deployed: DeployedCluster,
   isReplaced: (machine: ClusterSlot) => boolean,
 ): readonly DataLoss[] {
-  return findMachines(reported, holdsData)
+  return findMachines(reported, hasDataOnDisk)
     .filter(isReplaced)
     .map((machine) =>
       hasSlot(deployed, machine)
@@ -106,7 +106,7 @@ export function dataLossOfLostMachine(
   replaced: ReplacedMachine,
 ): readonly DataLoss[] {
   const after = { definition, machines: replaceLostMachine({ ...deployment, definition }, replaced) }
-  return findMachines(deployment, (machine) => machine.service === replaced.service && holdsData(machine))
+  return findMachines(deployment, (machine) => machine.service === replaced.service && hasDataOnDisk(machine))
     .filter((machine) => !hasSlot(after, machine))
     .map((machine) => ({ machine, cause: 'moved', kept: serviceOf(after, machine)?.keep ?? [] }))
 }
@@ -121,7 +121,7 @@ export function dataLossOfChange(
   after: DeployedCluster,
 ): readonly DataLoss[] {
   const outdated = findMachines(reported, ({ isOutdated }) => isOutdated === true)
-  return findMachines(reported, holdsData).flatMap((machine): readonly DataLoss[] => {
+  return findMachines(reported, hasDataOnDisk).flatMap((machine): readonly DataLoss[] => {
     if (!hasSlot(before, machine)) return []
     const cause = causeOf(machine, before, after)
     if (cause === undefined || (cause === 'replaced' && outdated.some((other) => isSameMachine(machine, other))))

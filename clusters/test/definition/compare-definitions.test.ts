@@ -70,6 +70,7 @@ const SERVICE_VALUES: Readonly<Record<string, readonly [unknown, unknown]>> = {
   dependsOn: [['head'], ['proxy']],
   demand: [{ source: 'slurm' }, { source: 'command', command: ['jobs', '--json'] }],
   keep: [['/srv/a'], ['/srv/b']],
+  stateful: [undefined, false],
 }
 const CLOUD_VALUES: Readonly<Record<string, readonly [unknown, unknown]>> = {
   cloud: ['bob/north', 'carol/north'],

@@ -17,7 +17,7 @@ const facts = {
   metadata: { publicKeys: [] },
 }
 const PEER = '12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA'
-const JOIN = `[muster]\ncluster=theirs\ncoordinator=${PEER}\nissuer=${PEER}\naddresses=/ip4/192.0.2.7/tcp/4001\ntoken=sesame-sesame-sesame\n`
+const JOIN = `[muster]\ncluster=theirs\nowner=${'A'.repeat(43)}\nissuer=${PEER}\naddresses=/ip4/192.0.2.7/tcp/4001\ntoken=sesame-sesame-sesame\n`
 const script = (body: string) => `#!/bin/sh\n${body}\nexit 0\n`
 const multipart = (type: string, body: string) =>
   `Content-Type: multipart/mixed; boundary="b"\nMIME-Version: 1.0\n\n--b\nContent-Type: ${type}\nContent-Transfer-Encoding: base64\n\n${btoa(body)}\n--b--\n`

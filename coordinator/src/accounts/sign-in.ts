@@ -1,7 +1,8 @@
 import type { Credentials, NewAccount } from '@muster/protocol/wire/accounts/accounts.ts'
 import { networkOf } from '../address.ts'
 import { groupsOf } from '../fairness/groups.ts'
-import { joinGroup } from '../groups/groups.ts'
+import type { AccountPrincipal } from '../http/auth/principal.ts'
+import type { Transaction } from '../store/store.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
 import type { StoredAccount } from '../store/accounts/accounts.ts'
@@ -19,8 +20,11 @@ export interface SignIn {
   signIn(credentials: Credentials, from: Visitor): Promise<StartedSession>
 }
 
+/** Adds a new account to the group that invited it. */
+type JoinGroup = (parts: Parts, tx: Transaction, invitation: string, by: AccountPrincipal) => Promise<unknown>
+
 /** Creates the registration and sign-in service. */
-export function createSignIn(parts: Parts, checkPassword: CheckPassword): SignIn {
+export function createSignIn(parts: Parts, checkPassword: CheckPassword, joinGroup: JoinGroup): SignIn {
   const { store, limits, rateLimits, metrics } = parts
 
   return {

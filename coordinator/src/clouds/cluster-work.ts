@@ -65,7 +65,7 @@ export function findClusterWork(
   }
   const isRefused = ({ cluster, digest }: ReceivedDeployment) =>
     refused.some((one) => one.clusterId === cluster && one.digest === digest && (one.retryAt ?? Infinity) > now)
-  const held = [...received.values()]
+  const agentCopy = [...received.values()]
   const live = stored.filter((one) => !isGone(one) && !isWrittenOffRunning(one))
   const fresh = live.filter(
     (one) => (one.farewellRevision ?? one.revision) > (received.get(one.clusterId)?.revision ?? 0),
@@ -87,8 +87,8 @@ export function findClusterWork(
         .filter((failover) => !failovers.includes(failoverKeyOf(failover)))
         .map((failover) => ({ cluster: one.clusterId, failover })),
     ),
-    ended: held.filter(isEnded).map(({ cluster }) => cluster),
-    missing: held
+    ended: agentCopy.filter(isEnded).map(({ cluster }) => cluster),
+    missing: agentCopy
       .filter((one) => isOutOfSync(one, byId.get(one.cluster)) && !isEnded(one) && !isRefused(one))
       .map(({ cluster }) => cluster),
   }
@@ -175,9 +175,9 @@ export async function forgetObsolete(
   const findObsolete = async (read: Repositories) => {
     const stored = await read.deployedClouds.clustersOf(cloudId, agent.peer)
     const refusals = (await read.refusedUploads.ofCloud(cloudId)).filter(({ clusterId, digest }) => {
-      const held = received.get(clusterId)
+      const agentCopy = received.get(clusterId)
       const served = stored.find((one) => one.clusterId === clusterId)
-      return held?.digest !== digest || !isOutOfSync(held, served)
+      return agentCopy?.digest !== digest || !isOutOfSync(agentCopy, served)
     })
     const dropped = stored.filter((one) => (isGone(one) || isWrittenOffRunning(one)) && !received.has(one.clusterId))
     return { refusals, dropped }

@@ -198,7 +198,7 @@ interface PendingWork {
 async function readPendingWork(
   { store: { read }, clock }: Parts,
   { id, agent }: EnrolledCloud,
-  { clusters: held, keyrings, access, owner }: KnownToAgent,
+  { clusters: agentCopy, keyrings, access, owner }: KnownToAgent,
 ): Promise<PendingWork> {
   const cloud = await read.clouds.byToken(agent.tokenHash)
   if (cloud === undefined) throw new ApiError('not-signed-in')
@@ -209,7 +209,7 @@ async function readPendingWork(
   const owners = [cloud.ownerId, ...clusters.map(({ ownerId }) => ownerId), ...(transfer ? [transfer.from] : [])]
   return {
     isEnabled: cloud.disabledAt === null,
-    clusters: findClusterWork(held, clusters, await read.refusedUploads.ofCloud(id), clock.now()),
+    clusters: findClusterWork(agentCopy, clusters, await read.refusedUploads.ofCloud(id), clock.now()),
     keyrings: await readKeyrings(read, keyrings, new Set(owners)),
     newOwner: transfer ? { accessList: transfer.accessList, takeOver: transfer.takeOver } : undefined,
     access: access === undefined ? undefined : await read.cloudAccess.after(id, access),

@@ -144,10 +144,10 @@ async function request(
   if (right === undefined || issuer === undefined) return { type: 'refused', cause: 'no-certificate' }
   const isNewSection = right.kind === 'join' && !deps.storage.isTokenUsed(right.token)
   const verify = (text: string) => {
-    const held = progress.definition
+    const current = progress.definition
     // Whoever can give the machine a new `[muster]` section can also give it a new owner.
-    if (held === undefined || isNewSection) return verifyDefinition(text, deps.trust)
-    return verifySuccessor(held, text, isOwnAgent(issuer.peer, { issuer: deps.issuer.peer, key: deps.key }, held))
+    if (current === undefined || isNewSection) return verifyDefinition(text, deps.trust)
+    return verifySuccessor(current, text, isOwnAgent(issuer.peer, { issuer: deps.issuer.peer, key: deps.key }, current))
   }
   const result = await requestCertificate(issuer, right, { ...deps, verifyDefinition: verify }, signal)
   progress.tries = result.type === 'failed' ? progress.tries + 1 : 0
@@ -161,10 +161,10 @@ async function request(
 export function isOwnAgent(
   peer: PeerId,
   configured: { readonly issuer: PeerId; readonly key?: Secret | undefined },
-  held: SignedDefinition,
+  current: SignedDefinition,
 ): boolean {
   return (
-    configured.key === undefined && peer === configured.issuer && namedMembership(held, peer)?.role === 'cloud-agent'
+    configured.key === undefined && peer === configured.issuer && namedMembership(current, peer)?.role === 'cloud-agent'
   )
 }
 

@@ -69,9 +69,9 @@ export function openDefinition(token: string, cluster: string): SignedDefinition
  * @param isVouched - its source may replace the owner's keys; see `openDefinition`
  * @throws as `verifyDefinition`
  */
-export function verifySuccessor(held: SignedDefinition, token: string, isVouched = false): SignedDefinition {
-  if (token === held.token) return held
-  return isVouched ? openDefinition(token, held.cluster) : verifyDefinition(token, trustAfter(held))
+export function verifySuccessor(current: SignedDefinition, token: string, isVouched = false): SignedDefinition {
+  if (token === current.token) return current
+  return isVouched ? openDefinition(token, current.cluster) : verifyDefinition(token, trustAfter(current))
 }
 
 /**

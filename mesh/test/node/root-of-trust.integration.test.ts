@@ -60,7 +60,7 @@ async function sendAs(world: NodeWorld, sender: Identity, to: Machine, messages:
 }
 
 const ANNOUNCEMENT = { type: 'announcement', definitionSerial: 99, revocations: [], records: [] } as const
-const offer = (token: string): readonly SyncMessage[] => [ANNOUNCEMENT, { type: 'document', kind: 'definition', token }]
+const syncOf = (token: string): readonly SyncMessage[] => [ANNOUNCEMENT, { type: 'document', kind: 'definition', token }]
 
 async function withWorker() {
   const world = await createNodeWorld()
@@ -77,11 +77,11 @@ describe('a definition', () => {
       { name: 'worker', kind: 'per-cloud' as const, ownsDemand: false, provides: [{ name: 'x', port: 1, probe }] },
     ]
     for (const keyrings of [[FIRST], [UNRELATED], [FIRST, UNRELATED]]) {
-      await sendAs(world, coordinator, worker, offer(signDefinitionText(contentOf(2, { services, keyrings }), THIEF)))
+      await sendAs(world, coordinator, worker, syncOf(signDefinitionText(contentOf(2, { services, keyrings }), THIEF)))
     }
     expect([versionOf(worker), worker.node.mesh.phase().phase]).toEqual([1, 'member'])
     expect(refusalsOf(worker).get('definition-forged')).toBe(3)
-    await sendAs(world, coordinator, worker, offer(signDefinitionText(contentOf(2))))
+    await sendAs(world, coordinator, worker, syncOf(signDefinitionText(contentOf(2))))
     expect(versionOf(worker)).toBe(2)
   })
 
@@ -91,23 +91,23 @@ describe('a definition', () => {
       world,
       coordinator,
       worker,
-      offer(signDefinitionText(contentOf(2, { keyrings: [LINKED, REMOVED] }), LAPTOP)),
+      syncOf(signDefinitionText(contentOf(2, { keyrings: [LINKED, REMOVED] }), LAPTOP)),
     )
     expect(versionOf(worker)).toBe(2)
     world.hosts.kill(worker.identity.peer)
     const again = await world.machine(30, slotOf('worker'), { storage: worker.storage, token: FORGED })
     await world.pass(1_000)
     expect([versionOf(again), again.node.mesh.phase().phase]).toEqual([2, 'member'])
-    await sendAs(world, coordinator, again, offer(signDefinitionText(contentOf(3), OWNER_CLIENT)))
+    await sendAs(world, coordinator, again, syncOf(signDefinitionText(contentOf(3), OWNER_CLIENT)))
     // A current client that had not seen the removal would bring the removed one back at the next restart.
-    await sendAs(world, coordinator, again, offer(signDefinitionText(contentOf(3, { keyrings: [LINKED] }), LAPTOP)))
+    await sendAs(world, coordinator, again, syncOf(signDefinitionText(contentOf(3, { keyrings: [LINKED] }), LAPTOP)))
     expect([versionOf(again), refusalsOf(again).get('definition-forged')]).toEqual([2, 2])
   })
 
   test('is ordered by its serial, and not by its version', async () => {
     const { world, worker } = await withWorker()
-    await sendAs(world, coordinator, worker, offer(signDefinitionText(contentOf(3, { serial: 1_800_000_000 }))))
-    await sendAs(world, coordinator, worker, offer(signDefinitionText(contentOf(7, { serial: 1_700_000_000 }))))
+    await sendAs(world, coordinator, worker, syncOf(signDefinitionText(contentOf(3, { serial: 1_800_000_000 }))))
+    await sendAs(world, coordinator, worker, syncOf(signDefinitionText(contentOf(7, { serial: 1_700_000_000 }))))
     expect(versionOf(worker)).toBe(3)
   })
 
@@ -139,7 +139,7 @@ describe("new owner's keys", () => {
   test('do not reach a machine that was joined by hand from any agent', async () => {
     const world = await createNodeWorld()
     const head = await joinByHand(world, slotOf('head'))
-    await sendAs(world, agentA, head, offer(signAsOwner(contentOf(3, { keyrings: [UNRELATED] }), THIEF).token))
+    await sendAs(world, agentA, head, syncOf(signAsOwner(contentOf(3, { keyrings: [UNRELATED] }), THIEF).token))
     expect([versionOf(head), refusalsOf(head).get('definition-forged')]).toEqual([2, 1])
   })
 })

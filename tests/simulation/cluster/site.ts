@@ -32,7 +32,7 @@ import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { sampleDeployment } from '../../../cloud-agent/test/deployments/sample-deployment.ts'
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { createSameItems } from './same-list.ts'
 
 const SIZE = { flavor: 'small', cpus: 4, memoryMiB: 4096 }

@@ -1,6 +1,6 @@
 import { isSameMachine, machineName } from '@muster/clusters/definition/slots.ts'
 import { isStateful } from '@muster/clusters/definition/stateful.ts'
-import { dataLossOfLostMachine, dataLossOfReplacement, holdsData } from '@muster/clusters/operations/data-loss.ts'
+import { dataLossOfLostMachine, dataLossOfReplacement, hasDataOnDisk } from '@muster/clusters/operations/data-loss.ts'
 import { findMachine } from '@muster/clusters/operations/drain-machines.ts'
 import type { ReplacedMachine } from '@muster/protocol/wire/clusters/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -57,7 +57,7 @@ async function replaceInCloud(
   const { cloud, machine } = findMachine(deployment, isService ? `${reference}-0` : reference)
   const { service, slot, generation } = machine
   if (!cloud.isOnline) throw unverified(service)
-  if (!holdsData(machine)) {
+  if (!hasDataOnDisk(machine)) {
     throw new CliError(
       'usage',
       `${machineName(machine)} holds no data, so Muster replaces it automatically if it fails`,

@@ -43,9 +43,9 @@ export function isWrittenOffRunning({ state, isFinal, farewellRevision }: CloudC
 }
 
 /** Whether an agent has something of a cluster that the store lacks. @param stored - what is stored for that agent */
-export function isOutOfSync(held: ReceivedDeployment, stored: CloudCluster | undefined): boolean {
+export function isOutOfSync(agentCopy: ReceivedDeployment, stored: CloudCluster | undefined): boolean {
   if (stored === undefined || isWrittenOffRunning(stored)) return true
-  return held.revision > stored.revision || (held.revision === stored.revision && held.digest !== stored.digest)
+  return agentCopy.revision > stored.revision || (agentCopy.revision === stored.revision && agentCopy.digest !== stored.digest)
 }
 
 /** Explains a refused upload to the cluster's owner. */
@@ -59,18 +59,18 @@ export async function restoreCluster(
   cloud: EnrolledCloud,
   { upload, received }: Pick<AgentExchange, 'upload' | 'received'>,
 ): Promise<void> {
-  const held = received.find(({ cluster }) => cluster === upload?.cluster)
-  if (upload === undefined || held === undefined) return
+  const agentCopy = received.find(({ cluster }) => cluster === upload?.cluster)
+  if (upload === undefined || agentCopy === undefined) return
   try {
     await parts.store.write(async (tx) => {
       if ((await tx.clouds.byToken(cloud.agent.tokenHash)) === undefined) return
       const served = await tx.deployedClouds.clustersOf(cloud.id, cloud.agent.peer)
-      const stored = served.find(({ clusterId }) => clusterId === held.cluster)
-      if (isOutOfSync(held, stored)) await adopt(parts, tx, cloud, upload, held)
+      const stored = served.find(({ clusterId }) => clusterId === agentCopy.cluster)
+      if (isOutOfSync(agentCopy, stored)) await adopt(parts, tx, cloud, upload, agentCopy)
     })
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
-    await recordRefusal(parts, cloud, upload, held, error)
+    await recordRefusal(parts, cloud, upload, agentCopy, error)
   }
 }
 
@@ -80,12 +80,12 @@ async function adopt(
   tx: Transaction,
   cloud: EnrolledCloud,
   request: DeploymentRequest,
-  held: ReceivedDeployment,
+  agentCopy: ReceivedDeployment,
 ): Promise<void> {
   const { upload, ownerId } = await verifyUpload(parts, tx, cloud, request)
   const { signed, deployment } = upload
   const digest = digestText(deployment.token)
-  if (deployment.revision !== held.revision || digest !== held.digest) {
+  if (deployment.revision !== agentCopy.revision || digest !== agentCopy.digest) {
     throw refusal('The agent uploaded another revision than it reported.')
   }
   const clouds = await findClouds(tx, cloud, ownerId, deployment)

@@ -1,3 +1,4 @@
+import { joinGroup } from '../../groups/groups.ts'
 import {
   AccountDeletion,
   Confirmation,
@@ -28,7 +29,7 @@ export function registerAccountRoutes(app: App, parts: Parts): void {
   const checkPassword = createPasswordCheck(parts)
   const fromOwnPages = async (request: Parameters<typeof refuseCrossSite>[0]) => refuseCrossSite(request)
   const needed = ['not-signed-in', 'scope-missing', 'wrong-password', 'cross-site'] as const
-  const signIn = createSignIn(parts, checkPassword)
+  const signIn = createSignIn(parts, checkPassword, joinGroup)
   const ownAccount = createOwnAccount(parts, checkPassword)
 
   app.post('/accounts', {

@@ -328,9 +328,9 @@ describe('an upload', () => {
       [north, request, { ...request, bundle: 'b3RoZXI' }, 'bundle does not match'],
       [north, { ...request, ...forged, revision: 2 }, undefined, 'not signed by a current client'],
     ] as const
-    for (const [cloud, held, upload, reason] of attempts) {
-      expect((await connect(cloud, held, upload)).isRequested, reason).toBe(true)
-      expect((await connect(cloud, held, upload)).isRequested, reason).toBe(false)
+    for (const [cloud, agentCopy, upload, reason] of attempts) {
+      expect((await connect(cloud, agentCopy, upload)).isRequested, reason).toBe(true)
+      expect((await connect(cloud, agentCopy, upload)).isRequested, reason).toBe(false)
       if (cloud === north) expect(JSON.stringify(await problemsOf(alice, north))).toContain(reason)
     }
     expect([await namesOf(alice), (await alice.call('GET', '/api/v2/keyring?after=0')).json['version']]).toEqual([

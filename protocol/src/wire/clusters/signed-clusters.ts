@@ -17,7 +17,7 @@ import { DesiredState, Failover, MAX_FAILOVERS } from './deployments.ts'
  */
 
 /** SHA-256 as lowercase hex. */
-export const Digest = Type.String({ pattern: '^[0-9a-f]{64}$' })
+export const Digest = Type.String({ pattern: '^[0-9a-f]{64}$', description: 'a SHA-256 hash in hex' })
 
 const Version = Type.Integer({ minimum: 1, maximum: 2 ** 31 - 1 })
 

@@ -1,7 +1,7 @@
 import { Button, Group, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { machineName } from '@muster/clusters/definition/slots.ts'
-import { holdsData } from '@muster/clusters/operations/data-loss.ts'
+import { hasDataOnDisk } from '@muster/clusters/operations/data-loss.ts'
 import type { PowerCommand } from '@muster/clusters/operations/power-machines.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
@@ -53,7 +53,7 @@ export function PowerActions(props: PowerActionsProps) {
           {COMMANDS[command].label}
         </Button>
       ))}
-      {holdsData(machine) && <ReplaceMachine {...props} />}
+      {hasDataOnDisk(machine) && <ReplaceMachine {...props} />}
       {chosen !== undefined && (
         <Dialog isOpen onClose={close} title={`${COMMANDS[chosen].label} ${name} in ${cloud}?`}>
           <Stack>

@@ -1,4 +1,4 @@
-import type { Deployment } from '@muster/cloud-agent/deployments/open-deployment.ts'
+import type { Deployment } from '../src/deployments/open-deployment.ts'
 
 /** An opened deployment to the cloud `here`. It has no services by default. */
 export function sampleDeployment(change: Partial<Deployment>): Deployment {
