@@ -20,3 +20,10 @@ export function cloudNames(text: string): readonly string[] {
 export function collect(value: string, previous: readonly string[]): readonly string[] {
   return [...previous, value]
 }
+
+/** Parses `OWNER/NAME`. */
+export function ownedName(text: string): { readonly owner: string; readonly name: string } {
+  const [, owner, name] = /^([^/]+)\/([^/]+)$/.exec(text) ?? []
+  if (owner === undefined || name === undefined) throw new InvalidArgumentError('Expected OWNER/NAME.')
+  return { owner, name }
+}

@@ -44,6 +44,7 @@ import { registerSessionRoutes } from './routes/accounts/sessions.ts'
 import { registerTokenRoutes } from './routes/accounts/tokens.ts'
 import { registerCloudAccessRoutes } from './routes/clouds/cloud-access.ts'
 import { registerCloudRoutes } from './routes/clouds/clouds.ts'
+import { registerAdministratorRoutes } from './routes/clusters/administrators.ts'
 import { registerClusterMachineRoutes } from './routes/clusters/cluster-machines.ts'
 import { registerClusterVersionRoutes } from './routes/clusters/cluster-versions.ts'
 import { registerClusterRoutes } from './routes/clusters/clusters.ts'
@@ -190,6 +191,7 @@ function registerApi(api: App, parts: Parts): void {
   registerClusterVersionRoutes(api, parts)
   registerClusterMachineRoutes(api, parts)
   registerDeploymentRoutes(api, parts)
+  registerAdministratorRoutes(api, parts)
   registerUsageRoutes(api, parts)
   registerCloudRoutes(api, parts)
   registerCloudAccessRoutes(api, parts)

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { type Static, Type } from 'typebox'
 import type { CliDeps } from '../deps.ts'
@@ -30,7 +31,8 @@ async function read(deps: CliDeps): Promise<readonly Static<typeof KnownCluster>
 
 /** Caches a cluster's agent addresses so that `--via` works during a coordinator outage. */
 export async function rememberAgents(deps: CliDeps, server: string, cluster: Cluster): Promise<void> {
-  const { id, name, definition } = cluster
+  const { id, definition } = cluster
+  const name = referenceOf(cluster)
   const agents = definition.clouds.flatMap((cloud) =>
     (cloud.agents ?? []).map(({ peer, addresses }) => ({ cloud: cloud.name, peer, addresses })),
   )

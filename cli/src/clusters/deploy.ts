@@ -1,3 +1,4 @@
+import { ConcurrentChangeError } from '@muster/clusters/deploy/concurrent-change.ts'
 import type { BundleContents } from '@muster/clusters/deploy/context-bundle.ts'
 import {
   type DeploymentDraft,
@@ -10,6 +11,7 @@ import { readClusterReview } from '@muster/clusters/review/read-review.ts'
 import { recordFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { ContextNotice } from '@muster/protocol/wire/contexts/market.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError, isAbort } from '../cli-error.ts'
@@ -18,6 +20,7 @@ import type { CliDeps } from '../deps.ts'
 import { rememberAgents } from './agent-addresses.ts'
 import { confirmDataLoss, type DataFlags } from './confirm-data-loss.ts'
 import { draftJson } from './format-deployment.ts'
+import { differenceText } from './format-difference.ts'
 import { coordinatorSource, readLog, waitUntilReady } from './watch-deployment.ts'
 
 /** Options for `deploy`. */
@@ -57,7 +60,9 @@ export async function deploy(
   const { acceptedAgents } = options
   requireAcceptedAgents(draft, acceptedAgents)
   const contents = options.keepsBundle === true ? undefined : await packContents(deps, client, draft, options)
-  const review = contents && (await readClusterReview(api, draft.definition, { packed: contents.contexts, signal }))
+  const review =
+    contents &&
+    (await readClusterReview(api, draft.definition, { packed: contents.contexts, owner: draft.owner, signal }))
   const code = formatClusterReview(review ?? [])
   if (code !== undefined) terminal.note(code)
   const deleteData = await confirmDataLoss(deps, draft.dataLoss, options)
@@ -67,12 +72,12 @@ export async function deploy(
   const known = draft.existingCluster === undefined ? [] : await readLog(deps, api, draft.existingCluster.id, 0)
   const call = { signal, now: deps.clock.now() }
   const approval = { contents, acceptedAgents, deleteData, deleteDataAtEnd: options.deleteDataAtEnd }
-  const { cluster, deployment } = await startDeployment(client, draft, approval, call)
+  const { cluster, deployment } = await startOrExplain(deps, client, draft, approval, call)
   await rememberAgents(deps, api.baseUrl, cluster)
-  await recordFileOrigin(api, cluster.id, options.origin, { signal })
+  if (draft.owner === undefined) await recordFileOrigin(api, cluster.id, options.origin, { signal })
   const result = { cluster, revision: deployment.revision, ...draftJson(draft), notices: options.notices, review }
   if (!options.isWaiting) {
-    terminal.print(`Deploying ${cluster.name}. Check progress with "muster cluster show ${cluster.name}".`)
+    terminal.print(`Deploying ${cluster.name}. Check progress with "muster cluster show ${referenceOf(draft)}".`)
     terminal.printJson({ ...result, isReady: false })
     return EXIT.done
   }
@@ -81,7 +86,20 @@ export async function deploy(
     return await waitUntilReady(deps, source, cluster.name, result)
   } catch (error) {
     if (isAbort(error) || (error instanceof ApiError && error.isTransient))
-      terminal.note(formatResumeHint(cluster.name))
+      terminal.note(formatResumeHint(referenceOf(draft)))
+    throw error
+  }
+}
+
+/** Like `startDeployment`. If someone else was faster, it prints what they changed before it throws. */
+async function startOrExplain({ terminal }: CliDeps, ...deployment: Parameters<typeof startDeployment>) {
+  try {
+    return await startDeployment(...deployment)
+  } catch (error) {
+    if (error instanceof ConcurrentChangeError && error.differences.length > 0) {
+      const lines = error.differences.map((difference) => differenceText(terminal, difference))
+      terminal.note(['Changed in the meantime:', ...lines].join('\n'))
+    }
     throw error
   }
 }

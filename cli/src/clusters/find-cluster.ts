@@ -15,7 +15,7 @@ import { rememberAgents, rememberedAgents } from './agent-addresses.ts'
 export async function findCluster(deps: CliDeps, api: ApiClient, reference: string): Promise<Cluster> {
   try {
     const cluster = await fetchCluster(deps, api, reference)
-    if (cluster.owner === undefined) await rememberAgents(deps, api.baseUrl, cluster)
+    if (cluster.owner === undefined || cluster.isAdministered) await rememberAgents(deps, api.baseUrl, cluster)
     return cluster
   } catch (error) {
     const isAway = error instanceof ApiError && (error.code === 'unreachable' || error.status >= 502)
@@ -30,7 +30,11 @@ export async function findCluster(deps: CliDeps, api: ApiClient, reference: stri
 
 async function fetchCluster(deps: CliDeps, api: ApiClient, reference: string): Promise<Cluster> {
   const call = { signal: deps.signal }
-  if (/^clu_[0-9a-z]{26}$/.test(reference)) return (await api.clusters.get(reference, call)).value
+  if (/^clu_[0-9a-z]{26}$/.test(reference)) {
+    // An id names no owner, so the coordinator could pass off one of the user's own clusters as someone else's.
+    const { isAdministered: _isAdministered, ...cluster } = (await api.clusters.get(reference, call)).value
+    return cluster
+  }
   const [owner, name = reference] = reference.includes('/') ? reference.split('/') : []
   const found = await findStored(api, { owner, name }, call)
   if (found !== undefined) return found

@@ -2,6 +2,7 @@ import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
 import type { DefinitionDifference } from '@muster/clusters/definition/compare-definitions.ts'
 import { isStateful } from '@muster/clusters/definition/stateful.ts'
 import { formatAgentChange } from '@muster/clusters/deploy/agent-pins.ts'
+import { lastSignerOf } from '@muster/clusters/deploy/concurrent-change.ts'
 import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { formatEnd } from '@muster/clusters/operations/data-loss.ts'
 import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deployment-steps.ts'
@@ -112,4 +113,11 @@ export function draftJson({
   }))
   const { machines: _planned, ...rest } = plan
   return { name, isPossible: plan.missing.length === 0, machines, steps, dataLoss, agentChanges, ...rest, definition }
+}
+
+/** Says who made the last change if it was another administrator, because the plan may undo it. */
+export function noteOtherSigner(terminal: Terminal, { name, current }: DeploymentDraft, accountId: string): void {
+  const signer = current && lastSignerOf(current)
+  if (signer === undefined || signer.accountId === accountId) return
+  terminal.note(`${name} was last changed by ${printable(signer.label)}.`)
 }

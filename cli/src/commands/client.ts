@@ -1,4 +1,5 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { keysFingerprint } from '@muster/protocol/orders/keys-fingerprint.ts'
 import { decodeLink } from '@muster/protocol/orders/link.ts'
 import type { Client } from '@muster/protocol/wire/accounts/keyring.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -52,7 +53,9 @@ async function showClients(deps: CliDeps): Promise<ExitCode> {
     timeAgo(deps, addedAt),
   ])
   deps.terminal.print(formatTable(deps.terminal, ['NAME', 'KEY', 'ADDED'], rows))
-  deps.terminal.printJson({ clients: clients.map((one) => ({ ...one, isThis: one.signing === self })) })
+  const fingerprint = keysFingerprint(clients)
+  deps.terminal.print(`Fingerprint of these keys: ${fingerprint}`)
+  deps.terminal.printJson({ fingerprint, clients: clients.map((one) => ({ ...one, isThis: one.signing === self })) })
   return EXIT.done
 }
 

@@ -23,6 +23,8 @@ export interface Shareable {
   /** Set for contexts. Recipients of a sealed context also need its passphrase. */
   readonly latest?: { readonly format: ContextFormat }
   readonly right?: Right
+  /** Set for a cluster that the account co-administers. */
+  readonly isAdministered?: true
 }
 
 /** @throws {CliError} not-allowed */
@@ -37,11 +39,26 @@ export function requireRight(resource: Omit<Shareable, 'id'>, right: Right): voi
   )
 }
 
+/** A right that the owner has signed for a user's keys. */
+export interface SignedShare {
+  readonly with: string
+  readonly right: string
+  readonly fingerprint: string
+}
+
 /** Prints who has access to a resource. */
-export async function printShares(deps: CliDeps, api: SharesApi, resource: Shareable): Promise<void> {
+export async function printShares(
+  deps: CliDeps,
+  api: SharesApi,
+  resource: Shareable,
+  signed: readonly SignedShare[] = [],
+): Promise<void> {
   const shares = await api.list(resource.id, { signal: deps.signal })
-  const rows = shares.map((share) => [share.with, RIGHT_LABELS[share.right], timeAgo(deps, share.sharedAt)])
+  const rows = [
+    ...signed.map((share) => [share.with, `${share.right} it (keys ${share.fingerprint})`, '']),
+    ...shares.map((share) => [share.with, RIGHT_LABELS[share.right], timeAgo(deps, share.sharedAt)]),
+  ]
   const none = `${printable(resource.name)} is not shared with anyone.`
-  deps.terminal.print(shares.length === 0 ? none : formatTable(deps.terminal, ['SHARED WITH', 'CAN', 'SINCE'], rows))
-  deps.terminal.printJson({ shares })
+  deps.terminal.print(rows.length === 0 ? none : formatTable(deps.terminal, ['SHARED WITH', 'CAN', 'SINCE'], rows))
+  deps.terminal.printJson({ shares: [...signed, ...shares] })
 }

@@ -8,13 +8,15 @@ import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
 import type { CliDeps } from '../deps.ts'
-import { printShares, RIGHT_LABELS, type Shareable } from './permissions.ts'
+import { printShares, RIGHT_LABELS, type Shareable, type SignedShare } from './permissions.ts'
 
 /** A resource type that can be shared. */
 export interface ShareableKind {
   readonly noun: 'context' | 'cluster' | 'machine'
   /** Permissions that can be granted. */
   readonly rights: readonly Right[]
+  /** A further permission that is granted with a signature instead of a share. */
+  readonly signedRight?: SignedRight
   /** Default permission. */
   readonly defaultRight: Right
   /** Text appended to the help. */
@@ -25,6 +27,22 @@ export interface ShareableKind {
   afterChange?(deps: CliDeps, api: ApiClient, change: ShareChange): Promise<object>
   /** Runs after the shares are listed, to print any actions required of the owner. */
   afterList?(deps: CliDeps, api: ApiClient, resource: Shareable): Promise<void>
+}
+
+/** A permission that the owner grants by signing a user's keys. Each method prints its own output. */
+export interface SignedRight {
+  /** Value of `--to`. */
+  readonly name: string
+  /** @param isConfirmed - skips the prompt @returns extra fields for `--json` */
+  grant(deps: CliDeps, api: ApiClient, resource: Shareable, person: string, isConfirmed: boolean): Promise<object>
+  /** @returns false if the person did not have it */
+  revoke(deps: CliDeps, api: ApiClient, resource: Shareable, person: string): Promise<boolean>
+  list(deps: CliDeps, api: ApiClient, resource: Shareable): Promise<readonly SignedShare[]>
+}
+
+interface ShareFlags {
+  readonly to: string
+  readonly yes?: boolean
 }
 
 /** A share after a change. */
@@ -44,12 +62,14 @@ export function addShareCommands(parent: Command, host: CommandHost, noun: Share
     .argument('[person]', 'Username or group (OWNER/NAME)')
     .addOption(
       new Option('--to <right>', 'Permission level; each level includes the previous ones')
-        .choices(noun.rights)
+        .choices([...noun.rights, ...(noun.signedRight === undefined ? [] : [noun.signedRight.name])])
         .default(noun.defaultRight),
     )
     .addHelpText('after', noun.examples)
-  share.action((name: string, person: string | undefined, { to }: { readonly to: Right }) =>
-    host.run(share, (deps) => shareResource(deps, noun, name, person, to)),
+  if (noun.signedRight !== undefined)
+    share.option('-y, --yes', `Skip the confirmation prompt of --to ${noun.signedRight.name}`)
+  share.action((name: string, person: string | undefined, flags: ShareFlags) =>
+    host.run(share, (deps) => shareResource(deps, noun, name, person, flags)),
   )
 
   const unshare = parent
@@ -67,13 +87,20 @@ async function shareResource(
   noun: ShareableKind,
   name: string,
   person: string | undefined,
-  right: Right,
+  { to, yes = false }: ShareFlags,
 ): Promise<ExitCode> {
   const api = await openServer(deps)
   const resource = await noun.find(deps, api, name)
   if (person === undefined) {
-    await printShares(deps, noun.sharesOf(api), resource)
+    const signed = resource.owner === undefined ? await noun.signedRight?.list(deps, api, resource) : []
+    await printShares(deps, noun.sharesOf(api), resource, signed)
     await noun.afterList?.(deps, api, resource)
+    return EXIT.done
+  }
+  const right = noun.rights.find((one) => one === to)
+  if (right === undefined) {
+    const signed = await noun.signedRight?.grant(deps, api, resource, person, yes)
+    deps.terminal.printJson({ [`${noun.noun}Id`]: resource.id, with: person, right: to, ...signed })
     return EXIT.done
   }
   await noun.sharesOf(api).set(resource.id, { with: person, right }, { signal: deps.signal })
@@ -103,7 +130,10 @@ async function unshareResource(
     })
   }
   const target = person ?? (await api.accounts.session(call)).account.login
-  await noun.sharesOf(api).end(resource.id, target, call)
+  const wasSigned = (await noun.signedRight?.revoke(deps, api, resource, target)) === true
+  const hasShare =
+    !wasSigned || (await noun.sharesOf(api).list(resource.id, call)).some((share) => share.with === target)
+  if (hasShare) await noun.sharesOf(api).end(resource.id, target, call)
   deps.terminal.print(`${printable(referenceOf(resource))} is no longer shared with ${printable(target)}.`)
   const change = { thing: resource, with: target, right: undefined }
   const more = resource.owner === undefined ? await noun.afterChange?.(deps, api, change) : {}

@@ -176,8 +176,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const clusterNodes = openClusterNodes(deps, { ...shared, reconciler, assignments }, () => components)
   const catalogPoller = openCatalogPoller(deps, { changeNotifier, instanceCache, launchPolicy, reconciler })
   const readConsole = createConsoleReader({ ...deps, cloud: instanceCache.cloud, state: reconciler.state })
-  const keyringOf = (cluster: string) => keyrings.of(deployments.all().get(cluster)?.owner ?? '')
-  const consoleDeps = { readConsole, keyringOf, requireFresh: createReplayGuard(clock) }
+  const consoleDeps = { readConsole, authorityOf: deployments.authorityOf, requireFresh: createReplayGuard(clock) }
   const deploymentOf = (cluster: string) => deployments.all().get(cluster)
   const machineStatuses = (): StatusLookup =>
     createStatusLookup({ ...components, now: () => clock.now() }, deploymentOf)

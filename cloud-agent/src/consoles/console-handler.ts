@@ -2,10 +2,9 @@ import { ConsoleError } from '@muster/clusters/operations/read-console.ts'
 import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { encodeJson } from '@muster/protocol/encoding/json.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
-import { knowsClient } from '@muster/protocol/orders/keyring.ts'
 import { sealFor } from '@muster/protocol/orders/sealed.ts'
+import { type Authority, mayDeploy } from '@muster/protocol/orders/signed-definition.ts'
 import { readStatement, type Statement } from '@muster/protocol/orders/statement.ts'
-import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import { ConsoleQuery, type ConsoleResponse } from '@muster/protocol/wire/clusters/consoles.ts'
 import type { ReadConsole } from './read-console.ts'
 import type { RequireFresh } from './replay-guard.ts'
@@ -13,8 +12,8 @@ import type { RequireFresh } from './replay-guard.ts'
 /** Dependencies of `handleConsoleRequest`. */
 export interface ConsoleHandlerDeps {
   readonly readConsole: ReadConsole
-  /** The keyring of a cluster's owner, or undefined if the cluster or the keyring is unknown. */
-  keyringOf(cluster: string): Keyring | undefined
+  /** Who may sign for a cluster, or undefined if the cluster is unknown. */
+  authorityOf(cluster: string): Authority | undefined
   readonly requireFresh: RequireFresh
 }
 
@@ -50,11 +49,12 @@ function decodeRequest(request: string): Statement<ConsoleQuery> | undefined {
 
 async function responseFor(
   statement: Statement<ConsoleQuery>,
-  { readConsole, keyringOf, requireFresh }: ConsoleHandlerDeps,
+  { readConsole, authorityOf, requireFresh }: ConsoleHandlerDeps,
   signal: AbortSignal,
 ): Promise<ConsoleResponse> {
   const { by, value } = statement
-  if (!knowsClient(keyringOf(value.cluster), by)) {
+  const authority = authorityOf(value.cluster)
+  if (authority === undefined || !mayDeploy(authority, by)) {
     throw new ConsoleError('unknown-client', "This cloud's agent does not recognize this browser or CLI", {
       hint: 'Authorize it with "muster client link" in the CLI, or on the settings page in a browser.',
     })

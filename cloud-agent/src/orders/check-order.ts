@@ -1,5 +1,8 @@
+import { findSigner } from '@muster/clusters/revisions/find-signer.ts'
+import { isListedAs } from '@muster/clusters/revisions/restored-name.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { knowsClient } from '@muster/protocol/orders/keyring.ts'
+import type { Authority } from '@muster/protocol/orders/signed-definition.ts'
 import { readStatement, type Statement } from '@muster/protocol/orders/statement.ts'
 import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import { ClusterOrder, MAX_ORDER_TTL_MS, type OrderRefusal } from '@muster/protocol/wire/clusters/cluster-orders.ts'
@@ -16,6 +19,8 @@ export interface CheckOrderInputs {
   /** The keyring of an account, or undefined if the agent has none. */
   keyringOf(account: string): Keyring | undefined
   readonly deployments: Iterable<Deployment>
+  /** Who may sign for a cluster. */
+  authorityOf(cluster: string): Authority | undefined
   /** Sequence number of a client's last order, or 0 if there was none. */
   lastSequenceOf(client: string): number
   /** Epoch milliseconds. */
@@ -28,7 +33,7 @@ export interface CheckedOrder extends Statement<ClusterOrder> {
 }
 
 /**
- * Verifies an order's signature, signer, expiry and sequence number. Only the owner's clients get details about a
+ * Verifies an order's signature, signer, expiry and sequence number. Only clients that the agent knows get details about a
  * rejection.
  *
  * @throws {RefusedOrder} protocol, forged, unknown-client, expired, repeated, unknown-cluster
@@ -37,7 +42,11 @@ export function checkOrder(bytes: Uint8Array, inputs: CheckOrderInputs): Checked
   const order = decodeOrder(bytes)
   const { agent, account, cluster, number } = order.value
   if (agent !== inputs.self) throw new RefusedOrder('forged', 'The order is addressed to a different agent')
-  if (!knowsClient(inputs.keyringOf(account), order.by)) {
+  const authorized = [...inputs.deployments].filter((item) => {
+    const authority = inputs.authorityOf(item.cluster)
+    return authority !== undefined && findSigner(authority, order.by)?.accountId === account
+  })
+  if (authorized.length === 0 && !knowsClient(inputs.keyringOf(account), order.by)) {
     throw new RefusedOrder('unknown-client', 'The agent does not recognize this browser or CLI', {
       hint: 'Use a client that you have deployed with. Or authorize this one ("muster client link") while the coordinator is reachable.',
     })
@@ -48,8 +57,12 @@ export function checkOrder(bytes: Uint8Array, inputs: CheckOrderInputs): Checked
       hint: 'Try again.',
     })
   }
-  const matches = (item: Deployment) => item.cluster === cluster || item.name === cluster
-  const deployment = [...inputs.deployments].find((item) => matches(item) && item.owner === account)
+  // A bare name never means someone else's cluster.
+  const matches = (item: Deployment) => {
+    const prefix = item.owner === account ? '' : `${item.login}/`
+    return item.cluster === cluster || (cluster.startsWith(prefix) && isListedAs(item, cluster.slice(prefix.length)))
+  }
+  const deployment = authorized.find(matches)
   if (deployment !== undefined) return { ...order, deployment }
   throw new RefusedOrder('unknown-cluster', `You have no cluster "${cluster}" on this agent`, {
     hint: 'Check the name, or try the agent of another cloud.',

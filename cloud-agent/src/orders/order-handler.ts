@@ -1,4 +1,5 @@
 import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
+import { findSigner } from '@muster/clusters/revisions/find-signer.ts'
 import { openAmendment } from '@muster/clusters/revisions/verify-revision.ts'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
@@ -87,6 +88,7 @@ export function createOrderHandler(deps: OrderHandlerDeps): OrderHandler {
       const inputs = {
         self: deps.self,
         keyringOf: deps.keyrings.of,
+        authorityOf: deployments.authorityOf,
         deployments: deployments.all().values(),
         lastSequenceOf: sequenceNumbers.lastOf,
         now: clock.now(),
@@ -182,7 +184,8 @@ function amend(
     })
   }
   const latestDeployment = deps.deployments.all().get(cluster) ?? before
-  const clientName = deps.keyrings.of(before.owner)?.clients.find(({ signing }) => signing === by)?.name ?? 'The owner'
+  const authority = deps.deployments.authorityOf(cluster)
+  const clientName = (authority && findSigner(authority, by)?.name) ?? 'The owner'
   const at = isoTime(deps.clock.now())
   deps.events.add({ cluster, at, text: formatChange(clientName, before, latestDeployment), isProblem: false })
 }
@@ -203,14 +206,20 @@ const JOURNAL_KEY = 'order numbers'
 /**
  * Tracks each client's last sequence number. Read-only orders are not persisted, because replaying them is harmless.
  */
-function openSequenceNumbers({ journal, keyrings }: Pick<OrderHandlerDeps, 'journal' | 'keyrings'>) {
+function openSequenceNumbers({ journal, keyrings, deployments }: OrderHandlerDeps) {
+  const isKnown = (client: string) =>
+    keyrings.knows(client) ||
+    [...deployments.all().keys()].some((cluster) => {
+      const authority = deployments.authorityOf(cluster)
+      return authority !== undefined && findSigner(authority, client) !== undefined
+    })
   const stored = journal.getEntry(JOURNAL_KEY)
   const sequenceNumbers = new Map(Object.entries((stored ?? {}) as Readonly<Record<string, number>>))
   return {
     lastOf: (client: string) => sequenceNumbers.get(client) ?? 0,
     record(client: string, number: number, shouldPersist: boolean) {
       // Drop removed clients, or the map would grow without bound.
-      for (const previous of [...sequenceNumbers.keys()].filter((item) => !keyrings.knows(item)))
+      for (const previous of [...sequenceNumbers.keys()].filter((item) => !isKnown(item)))
         sequenceNumbers.delete(previous)
       if (shouldPersist) journal.setEntry(JOURNAL_KEY, Object.fromEntries([...sequenceNumbers, [client, number]]))
       sequenceNumbers.set(client, number)

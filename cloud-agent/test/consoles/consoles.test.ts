@@ -83,7 +83,7 @@ describe('a console request through the coordinator', async () => {
   const keyring: Keyring = { accountId: 'acc_01jd0000000000000000000000', version: 1, clients: [client] }
   const deps = {
     readConsole: login,
-    keyringOf: (cluster: string) => (cluster === SAMPLE_CLUSTER ? keyring : undefined),
+    authorityOf: (cluster: string) => (cluster === SAMPLE_CLUSTER ? { keyring, access: undefined } : undefined),
     requireFresh: createReplayGuard(createVirtualClock(NOW)),
   }
   const send = async (signer: Party, change: Partial<ConsoleQuery> = {}, known: Partial<typeof deps> = {}) => {
@@ -103,8 +103,10 @@ describe('a console request through the coordinator', async () => {
   test('is refused unless it comes from a known client of the owner', async () => {
     const refused = { response: { type: 'refused', code: 'unknown-client' } }
     expect(await send(coordinator)).toMatchObject(refused)
-    expect(await send(owner, {}, { keyringOf: () => undefined })).toMatchObject(refused)
-    expect(await send(owner, {}, { keyringOf: () => ({ ...keyring, clients: [] }) })).toMatchObject(refused)
+    expect(await send(owner, {}, { authorityOf: () => undefined })).toMatchObject(refused)
+    expect(
+      await send(owner, {}, { authorityOf: () => ({ keyring: { ...keyring, clients: [] }, access: undefined }) }),
+    ).toMatchObject(refused)
   })
 
   // Client requests expire after 45 seconds.

@@ -38,8 +38,15 @@ export async function pinContexts(
 ): Promise<ClusterDefinition> {
   const pins = new Map<string, string>()
   for (const reference of newContexts(definition, running)) {
-    const context = await findByReference(api, reference, options)
-    pins.set(reference, `${referenceOf(context)}@${context.version}`)
+    try {
+      const context = await findByReference(api, reference, options)
+      pins.set(reference, `${referenceOf(context)}@${context.version}`)
+    } catch (error) {
+      // A co-administrator may not see the owner's context, and then keeps the version that she has deployed.
+      const deployed = running?.services.find(({ context }) => context?.startsWith(`${reference}@`))?.context
+      if (!(error instanceof DeployError) || options.owner === undefined || deployed === undefined) throw error
+      pins.set(reference, deployed)
+    }
   }
   const services = definition.services.map((service) => {
     const context = pins.get(service.context ?? '')
@@ -48,8 +55,14 @@ export async function pinContexts(
   return { ...definition, services }
 }
 
+/** Options for resolving a definition's context references. */
+interface ReferenceOptions extends CallOptions {
+  /** The cluster's owner, if that is another account. A reference without an owner then means that account's context. */
+  readonly owner?: string | undefined
+}
+
 /** Options for looking up a definition's contexts. */
-export interface ContextLookupOptions extends CallOptions {
+export interface ContextLookupOptions extends ReferenceOptions {
   /**
    * The deployed definition. Its contexts are not looked up again, because the agents already have them and they may
    * have been withdrawn or deleted in the meantime.
@@ -65,7 +78,7 @@ function newContexts({ services }: ClusterDefinition, running: ClusterDefinition
 }
 
 /** Options for `packBundle`. */
-export interface PackOptions extends CallOptions {
+export interface PackOptions extends ReferenceOptions {
   /** The definition, with pinned contexts. */
   readonly definition: ClusterDefinition
   /** The previous bundle. Its seed and the context texts it contains are reused. */
@@ -87,7 +100,7 @@ export interface PackOptions extends CallOptions {
  * @throws {DeployError} unknown-context, context-changed, unknown-service, parameters-missing; or whatever `open` throws
  */
 export async function packBundle(api: ApiClient, options: PackOptions): Promise<BundleContents> {
-  const { definition, previous, hasNewSecrets, pins, open, random, signal } = options
+  const { definition, previous, hasNewSecrets, pins, open, random, owner, signal } = options
   const contexts: BundleContents['contexts'] = []
   for (const reference of new Set(definition.services.flatMap(({ context }) => context ?? []))) {
     const cached = previous?.contexts.find((context) => context.reference === reference)
@@ -95,9 +108,9 @@ export async function packBundle(api: ApiClient, options: PackOptions): Promise<
       contexts.push(cached)
       continue
     }
-    const { stored, ...found } = await loadContext(api, reference, { signal })
+    const { stored, ...found } = await loadContext(api, reference, { owner, signal })
     const text = isPlain(stored) ? stored.body : await open(stored)
-    if ((pins[pinOf(reference)] ?? digestText(text)) !== digestText(text)) {
+    if ((pins[pinOf(reference, owner)] ?? digestText(text)) !== digestText(text)) {
       throw new DeployError('context-changed', `The text of ${reference} has changed since you last deployed it`, {
         hint: `A version never changes, unless the context was deleted and created again. Read it with "muster context show ${reference}". If it is what you expect, deploy with --force.`,
       })
@@ -135,12 +148,16 @@ function givenSecrets(contexts: BundleContents['contexts'], { definition, previo
 }
 
 /** The pins to store once these contexts have been deployed, so that the client notices if a version's text changes. */
-export function contextPins({ contexts }: BundleContents): Readonly<Record<string, string>> {
-  return Object.fromEntries(contexts.map(({ reference, text }) => [pinOf(reference), digestText(text)]))
+export function contextPins({ contexts }: BundleContents, owner?: string): Readonly<Record<string, string>> {
+  return Object.fromEntries(contexts.map(({ reference, text }) => [pinOf(reference, owner), digestText(text)]))
 }
 
-function pinOf(reference: string): string {
-  return `text of ${reference}`
+function pinOf(reference: string, owner: string | undefined): string {
+  return `text of ${qualify(reference, owner)}`
+}
+
+function qualify(reference: string, owner: string | undefined): string {
+  return owner === undefined || reference.includes('/') ? reference : `${owner}/${reference}`
 }
 
 /**
@@ -185,9 +202,9 @@ export async function openBundle(identity: Secret, sealed: string): Promise<Cont
   })
 }
 
-async function loadContext(api: ApiClient, reference: string, options: CallOptions) {
+async function loadContext(api: ApiClient, reference: string, options: ReferenceOptions) {
   const { id, name, version } = await findByReference(api, reference, options)
-  return { id, name, version, stored: await api.contexts.version(id, version, options) }
+  return { id, name, version, stored: await api.contexts.version(id, version, { signal: options.signal }) }
 }
 
 function isPlain({ format, body }: ContextVersion): boolean {
@@ -195,10 +212,16 @@ function isPlain({ format, body }: ContextVersion): boolean {
 }
 
 /** @throws {DeployError} unknown-context */
-async function findByReference(api: ApiClient, reference: string, options: CallOptions) {
+async function findByReference(api: ApiClient, reference: string, options: ReferenceOptions) {
   const parsed = readContextName(reference)
-  const found = parsed === undefined ? undefined : await findContext(api, parsed, options)
-  const hint = 'Save it first, or change the definition.'
+  const found =
+    parsed === undefined
+      ? undefined
+      : await findContext(api, { ...parsed, owner: parsed.owner ?? options.owner }, options)
+  const hint =
+    options.owner === undefined
+      ? 'Save it first, or change the definition.'
+      : `Ask its owner to share it with you. In this cluster, a context of your own is written as YOU/NAME.`
   if (parsed === undefined || found === undefined) {
     const message = `A service uses the context "${reference}", which was not found`
     throw new DeployError('unknown-context', message, { hint })

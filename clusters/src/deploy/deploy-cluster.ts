@@ -1,6 +1,7 @@
 import { renderAdmission } from '@muster/contexts/join/join-section.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
+import type { CloudsApi } from '@muster/protocol/api/clouds-api.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -28,7 +29,9 @@ import { fetchCatalogs } from '../planning/fetch-catalogs.ts'
 import { applyCountOverrides, type CountOverride } from '../planning/machine-targets.ts'
 import { type DeploymentPlan, planDeployment, type RunningCluster } from '../planning/plan-deployment.ts'
 import { recipientsOf } from '../revisions/sign-revision.ts'
+import { findCluster } from '../sharing/find-cluster.ts'
 import { type AgentChange, agentPins, deployedAgents, findAgentChanges, formatAgentChange } from './agent-pins.ts'
+import { ConcurrentChangeError, isLostRace } from './concurrent-change.ts'
 import {
   type BundleContents,
   contextPins,
@@ -49,6 +52,8 @@ const MAX_REASONS = 5
 /** A cluster to deploy or update. */
 export interface DeploymentInput {
   readonly name: string
+  /** The owner of a cluster that the account co-administers. The names in the definition are that account's. */
+  readonly owner?: string | undefined
   readonly definition: ClusterDefinition
   /** Overrides the definition's clouds. Each is `NAME` or `OWNER/NAME`. */
   readonly on?: readonly string[] | undefined
@@ -58,6 +63,8 @@ export interface DeploymentInput {
 /** A planned deployment that has not been applied yet. */
 export interface DeploymentDraft {
   readonly name: string
+  /** Set if the account co-administers the cluster. */
+  readonly owner?: string | undefined
   /** The definition with its agents filled in and its contexts pinned to versions. */
   readonly definition: ClusterDefinition
   readonly plan: DeploymentPlan
@@ -93,16 +100,20 @@ export interface DraftOptions extends ReadOptions {
  */
 export async function draftDeployment(
   client: OwnerClient,
-  { name, definition: inputDefinition, on, counts = [] }: DeploymentInput,
+  { name, owner: namedOwner, definition: inputDefinition, on, counts = [] }: DeploymentInput,
   { now, force, ...options }: DraftOptions,
 ): Promise<DeploymentDraft> {
   const { api } = client
   requireFutureEnd(inputDefinition, now)
-  const clouds = await allItems((page) => api.clouds.list(page), options)
+  const existingCluster = await findCluster(api, { owner: namedOwner, name }, options)
+  if (existingCluster === undefined && namedOwner !== undefined) {
+    throw new DeployError('not-administrator', `${namedOwner} has not shared a cluster named ${name} with you`)
+  }
+  const current = existingCluster && (await readCluster(client, { ...existingCluster, name }, { ...options, force }))
+  const owner = current?.owner
+  const withRequestedClouds = on === undefined ? inputDefinition : replaceClouds(inputDefinition, on)
+  const clouds = await findUsableClouds(api, current, withRequestedClouds, options)
   requireClouds(on ?? [], clouds)
-  const [existingCluster] = (await api.clusters.list({ ...options, name })).items
-  const current =
-    existingCluster && (await readCluster(client, { id: existingCluster.id, name }, { ...options, force }))
   const found = existingCluster && (await findDeployment(api, existingCluster.id, options))
   const view = found && asRevivable(found, current)
   const deployment =
@@ -113,19 +124,22 @@ export async function draftDeployment(
     })
   }
   const running = runningCluster(current, deployment)
-  const withRequestedClouds = on === undefined ? inputDefinition : replaceClouds(inputDefinition, on)
   const previousClouds = current?.active?.definition.clouds ?? []
   const withOverrides = withRemovedClouds(
     applyCountOverrides(withRequestedClouds, counts),
     running?.machines ?? [],
     previousClouds,
   )
-  const definition = await pinContexts(api, withAgents(withOverrides, clouds), {
+  const definition = await pinContexts(api, withAgents(inOwnersTerms(withOverrides, owner), clouds), {
     ...options,
+    owner,
     running: running?.definition,
   })
   const userDataBytes = joinSectionBytes(definition)
-  const catalogs = await fetchCatalogs(api.clouds, definition.clouds, clouds, { ...options, userDataBytes })
+  const catalogs = await fetchCatalogs(catalogsFor(api, current), definition.clouds, clouds, {
+    ...options,
+    userDataBytes,
+  })
   const plan = planDeployment(definition, catalogs, { running, counts })
   const machines = deployedMachines(plan)
   const steps = deploymentSteps(running, { definition, machines }, deployment?.clouds)
@@ -136,9 +150,9 @@ export async function draftDeployment(
     agents: current.deployment?.signed.agents ?? [],
   }
   const agents = deployedAgents(definition, clouds, signed)
-  const agentChanges = findAgentChanges({ definition, agents }, signed, await client.pins())
+  const agentChanges = findAgentChanges({ definition, agents }, signed, owner === undefined ? await client.pins() : {})
   const state = { running: running?.definition, existingCluster, deployment, current }
-  return { name, definition, plan, machines, steps, dataLoss, ...state, agents, agentChanges }
+  return { name, owner, definition, plan, machines, steps, dataLoss, ...state, agents, agentChanges }
 }
 
 /**
@@ -152,6 +166,42 @@ function asRevivable(view: Deployment, current: VerifiedCluster | undefined): De
 
 function hasDataLeft({ clouds }: Deployment): boolean {
   return clouds.some(({ machines }) => machines.some(hasDataOnDisk))
+}
+
+/** The account's clouds, or for a co-administrator those that the owner has signed. @throws {DeployError} not-administrator */
+async function findUsableClouds(
+  api: ApiClient,
+  current: VerifiedCluster | undefined,
+  { clouds }: ClusterDefinition,
+  options: CallOptions,
+): Promise<readonly Cloud[]> {
+  if (current?.owner === undefined) return await allItems((page) => api.clouds.list(page), options)
+  const signed = (current.active?.definition.clouds ?? []).map(({ name, cloud = name }) => cloud)
+  const added = clouds.find(({ name, cloud = name }) => !signed.includes(cloud))
+  if (added === undefined) return await api.clusters.clouds(current.id, options)
+  throw new DeployError(
+    'not-administrator',
+    `Only ${current.owner} can add a cloud to ${current.name}, such as ${added.name}`,
+    {
+      hint: `Its clouds are ${signed.join(', ')}.`,
+    },
+  )
+}
+
+function catalogsFor({ clouds }: ApiClient, current: VerifiedCluster | undefined): Pick<CloudsApi, 'catalog'> {
+  if (current?.owner === undefined) return clouds
+  return { catalog: (cloudId, options) => clouds.catalog(cloudId, { ...options, cluster: current.id }) }
+}
+
+/** Drops the owner's name from references to her contexts, which a co-administrator's copy of the definition has. */
+function inOwnersTerms(definition: ClusterDefinition, owner: string | undefined): ClusterDefinition {
+  if (owner === undefined) return definition
+  const services = definition.services.map((service) =>
+    service.context?.startsWith(`${owner}/`)
+      ? { ...service, context: service.context.slice(owner.length + 1) }
+      : service,
+  )
+  return { ...definition, services }
 }
 
 /** Checks that a draft can be deployed. @throws {DeployError} machines-missing, no-agent */
@@ -190,7 +240,7 @@ export interface PackDraftOptions
  */
 export async function packDraft(
   client: OwnerClient,
-  { definition, current }: DeploymentDraft,
+  { definition, current, owner }: DeploymentDraft,
   { force, ...options }: PackDraftOptions,
 ): Promise<BundleContents> {
   const sealed = current?.deployment?.bundle
@@ -201,7 +251,7 @@ export async function packDraft(
   const previous =
     sealed === undefined ? undefined : await openBundle(client.party.identity, sealed).catch(ignoreIfReplaced)
   const pins = force === true ? {} : await client.pins()
-  return await packBundle(client.api, { ...options, definition, previous, pins })
+  return await packBundle(client.api, { ...options, definition, previous, pins, owner })
 }
 
 /** What the user has approved along with a draft. */
@@ -222,10 +272,10 @@ export function requireAcceptedAgents({ agentChanges }: DeploymentDraft, accepte
 }
 
 /**
- * Applies a draft: saves the definition if it changed, then signs and submits the deployment. The cloud agents then
+ * Applies a draft: signs and submits the definition and the deployment. The cloud agents then
  * create and delete machines to match.
  *
- * @throws {ApiError} deployment-changed, precondition-failed - the cluster was changed concurrently
+ * @throws {ConcurrentChangeError} someone else has changed the cluster since the draft was made
  * @throws {OrderError} unknown-client, too-large; {DeployError} agent-changed, data-loss - thrown before anything is changed
  */
 export async function startDeployment(
@@ -244,17 +294,26 @@ export async function startDeployment(
   // Seal once up front to check the size. A new cluster has no id yet, so use a dummy of the same length.
   if (contents !== undefined)
     await sealBundle({ ...contents, owner: '0'.repeat(43), cluster: `clu_${'0'.repeat(26)}` }, recipients)
-  const cluster = await saveDefinition(api, draft, call)
-  const current = draft.current ?? (await readCluster(client, { id: cluster.id, name }, call))
-  // The plan assumed a new cluster, so it must not be signed over one that exists.
-  if (draft.current === undefined && current.active !== undefined) {
-    throw new DeployError('unverified', `The coordinator returned an existing cluster for the new cluster ${name}`)
+  try {
+    const { id, version } = await chooseVersion(api, draft, call)
+    const current = draft.current ?? (await readCluster(client, { id, name }, call))
+    // The plan assumed a new cluster, so it must not be signed over one that exists.
+    if (draft.current === undefined && current.active !== undefined) throw new ConcurrentChangeError(undefined, current)
+    const state = nextState(draft, current, confirmations)
+    await signCluster(client, current, { definition: { version, definition }, state, agents, contents }, options)
+    await client.pin({
+      ...(draft.owner === undefined && agentPins(draft)),
+      ...(contents && contextPins(contents, draft.owner)),
+    })
+    return { cluster: (await api.clusters.get(id, call)).value, deployment: await api.clusters.deployment(id, call) }
+  } catch (error) {
+    const winner = isLostRace(error) ? await findCluster(api, { owner: draft.owner, name }, call) : undefined
+    if (winner === undefined) throw error
+    throw new ConcurrentChangeError(
+      draft.current,
+      await readCluster(client, { ...winner, name }, { ...call, force: true }),
+    )
   }
-  const state = nextState(draft, current, confirmations)
-  const version = { version: cluster.version, definition }
-  await signCluster(client, current, { definition: version, state, agents, contents }, options)
-  await client.pin({ ...agentPins(draft), ...(contents && contextPins(contents)) })
-  return { cluster, deployment: await api.clusters.deployment(cluster.id, call) }
 }
 
 /** A deployment keeps what the owner has set for the running cluster, such as a pause or drained machines. */
@@ -295,12 +354,18 @@ export function canReuseBundle({ running, definition, current, agents }: Deploym
   )
 }
 
-async function saveDefinition(api: ApiClient, draft: DeploymentDraft, options: CallOptions): Promise<Cluster> {
-  const { name, definition, existingCluster } = draft
+/**
+ * Creates the cluster if it is new. Otherwise the coordinator saves the definition along with the deployment, so that one
+ * that loses a race leaves no version behind.
+ */
+async function chooseVersion(
+  api: ApiClient,
+  { name, definition, existingCluster }: DeploymentDraft,
+  options: CallOptions,
+): Promise<Pick<Cluster, 'id' | 'version'>> {
   if (existingCluster === undefined) return (await api.clusters.create({ name, ...definition }, options)).value
-  if (Value.Equal(existingCluster.definition, definition)) return existingCluster
-  const { etag } = await api.clusters.get(existingCluster.id, options)
-  return (await api.clusters.define(existingCluster.id, definition, etag, options)).value
+  const { id, version } = existingCluster
+  return { id, version: Value.Equal(existingCluster.definition, definition) ? version : version + 1 }
 }
 
 /** The latest deployment of a cluster; undefined if it was never deployed. */

@@ -15,6 +15,7 @@ import { isFailoverSigned } from '@muster/protocol/orders/signed-failover.ts'
 import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DesiredState } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { SignedCluster } from '@muster/protocol/wire/clusters/signed-clusters.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { foldChanges } from '../revisions/effective-state.ts'
 import { isListedAs } from '../revisions/restored-name.ts'
@@ -26,8 +27,11 @@ import {
   verifyDocument,
 } from '../revisions/verify-revision.ts'
 
-/** Identifies a cluster. `owner` is set for one that this account co-administers. */
-export type ClusterReference = Pick<Cluster, 'id' | 'name' | 'owner'>
+/**
+ * Identifies a cluster. `owner` and `isAdministered` are set for one that this account co-administers. Its owner's keys are
+ * trusted on first use, so they must be set only if the user has named the owner, or opened a page that does.
+ */
+export type ClusterReference = Pick<Cluster, 'id' | 'name' | 'owner' | 'isAdministered'>
 
 /** What a cluster runs on, as verified by this client. Every change starts from here, and never from the stored rows. */
 export interface VerifiedCluster extends ClusterReference, Pick<SignedCluster, 'base' | 'coordinator'> {
@@ -72,10 +76,15 @@ const MAX_REVISION_SKIP = 1000
  */
 export async function readCluster(
   client: OwnerClient,
-  { id, name, owner }: ClusterReference,
+  { id, name, owner, isAdministered }: ClusterReference,
   { force = false, signal }: ReadOptions,
 ): Promise<VerifiedCluster> {
-  const cluster = { id, name, ...(owner === undefined ? {} : { owner }) }
+  if (owner !== undefined && isAdministered !== true) {
+    throw new DeployError('not-administrator', `${name} belongs to ${owner}`, {
+      hint: `If you are a co-administrator, refer to it as ${owner}/${name}. Otherwise ask ${owner} to run: muster cluster share ${name} YOU --to administer`,
+    })
+  }
+  const cluster = { id, name, ...withoutUndefined({ owner, isAdministered }) }
   // Read first: another tab or command may store a newer position while the request is under way.
   const seen = await client.seenList(id)
   const stored = await client.api.clusters.signed(id, { signal })
@@ -108,6 +117,10 @@ export async function rememberCluster(
   const position = positionOf(definition, deployment)
   if (isSamePosition(position, await client.seenList(id))) return
   if (owner !== undefined) await client.pin({ [ownerPinOf(id)]: keyringFingerprint(chainHeadOf(definition)) })
+  const { access } = definition.authority
+  if (access !== undefined && access.version > (await accessVersionOf(client, id))) {
+    await client.pin({ [accessPinOf(id)]: String(access.version) })
+  }
   await client.rememberList(id, position)
 }
 
@@ -167,7 +180,11 @@ async function openDefinition(
     return openTrustedDefinition(token)
   }
   try {
-    return verifyDefinition(token, { cluster: id, owner: owner === undefined ? client.keyring() : (pin ?? '') })
+    return verifyDefinition(token, {
+      cluster: id,
+      accessVersion: await accessVersionOf(client, id),
+      owner: owner === undefined ? client.keyring() : (pin ?? ''),
+    })
   } catch (error) {
     if (isVerified) return openTrustedDefinition(token)
     throw error
@@ -205,6 +222,15 @@ function verifyCluster(
 
 function isAdmitted(client: OwnerClient): boolean {
   return client.keyring().version > 0 && knowsClient(client.keyring(), client.party.keys.signing)
+}
+
+/** The newest list of co-administrators that this client has seen, so that a removed one cannot present an older list. */
+async function accessVersionOf(client: OwnerClient, clusterId: string): Promise<number> {
+  return Number((await client.pins())[accessPinOf(clusterId)] ?? 0)
+}
+
+function accessPinOf(clusterId: string): string {
+  return `administrators of ${clusterId}`
 }
 
 function ownerPinOf(clusterId: string): string {

@@ -14,6 +14,9 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
  * - `rolled-back`: the coordinator's copy is older than one that this client has seen
  * - `agent-changed`: a cloud has a different agent, and the user has not accepted it
  * - `context-changed`: a context version has a different text than when it was first deployed
+ * - `deployment-changed`: someone else changed the cluster after the plan was made
+ * - `not-administrator`: the account may not change this cluster, or this part of it
+ * - `no-keys`, `too-many-administrators`: the user cannot become a co-administrator
  * - `not-deployed`: the cluster has no signed deployment
  * - `cluster-ending`: the cluster's machines are being deleted
  * - `time-over`: `endsAt` is in the past
@@ -38,6 +41,10 @@ export type DeployErrorCode =
   | 'rolled-back'
   | 'agent-changed'
   | 'context-changed'
+  | 'deployment-changed'
+  | 'not-administrator'
+  | 'no-keys'
+  | 'too-many-administrators'
   | 'not-deployed'
   | 'cluster-ending'
   | 'time-over'

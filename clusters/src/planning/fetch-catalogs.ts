@@ -30,7 +30,7 @@ export interface FetchCatalogsOptions {
  * @param availableClouds - the clouds that the account may use
  */
 export async function fetchCatalogs(
-  api: CloudsApi,
+  api: Pick<CloudsApi, 'catalog'>,
   clouds: readonly ClusterCloud[],
   availableClouds: readonly Cloud[],
   { signal, timeoutMs = CATALOG_TIMEOUT_MS, userDataBytes }: FetchCatalogsOptions,

@@ -8,6 +8,8 @@ import { type ReviewedText, reviewCluster, type ServiceReview } from './review-c
 
 /** Options for `readClusterReview`. */
 export interface ReadReviewOptions extends CallOptions {
+  /** The cluster's owner, if that is another account. A reference without an owner then means that account's context. */
+  readonly owner?: string | undefined
   /** The texts that are about to be deployed. They take precedence over what the coordinator serves now. */
   readonly packed?: readonly { readonly reference: string; readonly text: string }[] | undefined
 }
@@ -16,11 +18,11 @@ export interface ReadReviewOptions extends CallOptions {
 export async function readClusterReview(
   api: ApiClient,
   definition: Pick<ClusterDefinition, 'services'>,
-  { packed = [], signal }: ReadReviewOptions,
+  { packed = [], owner, signal }: ReadReviewOptions,
 ): Promise<readonly ServiceReview[]> {
   const contexts = new Map<string, ReviewedText>()
   for (const reference of new Set(definition.services.flatMap(({ context }) => context ?? []))) {
-    const stored = await orNone(readVersion(api, reference, { signal }))
+    const stored = await orNone(readVersion(api, reference, owner, { signal }))
     const text = packed.find((one) => one.reference === reference)?.text
     // Without the stored version, it is unknown whether the text is confidential.
     const isHidden = stored === undefined ? text !== undefined : stored.format !== 'plain' || isSealed(stored.body)
@@ -29,8 +31,9 @@ export async function readClusterReview(
   return reviewCluster(definition, contexts)
 }
 
-async function readVersion(api: ApiClient, reference: string, options: CallOptions) {
+async function readVersion(api: ApiClient, reference: string, owner: string | undefined, options: CallOptions) {
   const name = readContextName(reference)
-  const found = name === undefined ? undefined : await findContext(api, name, options)
+  const found =
+    name === undefined ? undefined : await findContext(api, { ...name, owner: name.owner ?? owner }, options)
   return found && (await api.contexts.version(found.id, name?.version ?? found.latest.version, options))
 }

@@ -1,10 +1,16 @@
-import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 
 /**
  * Copies another user's definition. Context references are qualified with that user's name, so those contexts must be
  * shared too.
  */
-export function copyDefinition({ owner, definition }: Pick<Cluster, 'owner' | 'definition'>): ClusterDefinition {
+export function copyDefinition({
+  owner,
+  definition,
+}: {
+  readonly owner?: string | undefined
+  readonly definition: ClusterDefinition
+}): ClusterDefinition {
   if (owner === undefined) return definition
   const services = definition.services.map((service) => {
     const { context } = service

@@ -14,7 +14,12 @@ export async function findCluster(
 ): Promise<Cluster | undefined> {
   const { items } = await api.clusters.list({ name, ...(owner === undefined ? {} : { owner }), ...options })
   const [found] = items
-  if (found !== undefined || owner === undefined) return found
+  if (found !== undefined) {
+    // Someone else's cluster is verified against other keys, so only the user's own words can make it one.
+    const { owner: _owner, right: _right, through: _through, isAdministered: _isAdministered, ...own } = found
+    return owner === undefined ? own : { ...found, ...(found.owner === undefined ? {} : { owner }) }
+  }
+  if (owner === undefined) return undefined
   const entry = await findEntry(api, { owner, name, kind: 'cluster' }, options)
   return entry === undefined ? undefined : (await api.clusters.get(entry.id, options)).value
 }

@@ -68,7 +68,13 @@ export async function presentClouds(
     const transfer = transferVersion === undefined ? {} : { transferVersion }
     const group = through === undefined ? {} : { through }
     return [
-      { ...rest, owner, ...group, ...transfer, ...(report === undefined ? {} : { report: reportFor(names, report) }) },
+      {
+        ...rest,
+        owner,
+        ...group,
+        ...transfer,
+        ...(report === undefined ? {} : { report: redactReport(names, report) }),
+      },
     ]
   })
 }
@@ -101,7 +107,7 @@ function withProblem(cloud: Cloud, problem: CloudProblem | undefined): Cloud {
 }
 
 /** Redacts a report for a guest: provider messages can reveal the cloud account, and other users are private. */
-function reportFor(
+export function redactReport(
   names: readonly string[],
   { account: _account, access: _access, guestNotice, problems: problem, users = [], ...rest }: CloudReport,
 ): CloudReport {

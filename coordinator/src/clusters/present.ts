@@ -19,7 +19,7 @@ export function presentCluster(cluster: StoredCluster, definition: ClusterDefini
   }
 }
 
-/** Converts clusters to an account's view, in the given order. Other users' clusters omit their agents. */
+/** Converts clusters to an account's view, in the given order. Only owners and co-administrators see their agents. */
 export async function presentClusters(
   read: Repositories,
   caller: Caller,
@@ -27,8 +27,19 @@ export async function presentClusters(
 ): Promise<Cluster[]> {
   const definitions = new Map((await read.clusters.definitionsOf(clusters)).map((one) => [one.clusterId, one.content]))
   const sharing = await presentSharing(read, caller, clusters)
-  return clusters.flatMap((cluster) => {
+  const foreign = clusters.filter(({ ownerId }) => ownerId !== caller.accountId)
+  const owners = new Map<string, string | undefined>()
+  for (const { id, ownerId } of foreign) {
+    if (!(await read.clusters.administratorsOf(id)).includes(caller.accountId)) continue
+    owners.set(id, (await read.accounts.loginsOf([ownerId])).get(ownerId))
+  }
+  return clusters.flatMap((cluster): Cluster[] => {
     const [definition, shared] = [definitions.get(cluster.id), sharing.get(cluster.id)]
+    const owner = owners.get(cluster.id)
+    if (definition !== undefined && owner !== undefined) {
+      const right = shared?.right === 'own' ? 'own' : 'edit'
+      return [{ ...presentCluster(cluster, definition), owner, right, isAdministered: true }]
+    }
     // Another request may have deleted or unshared it in the meantime.
     if (definition === undefined || shared === undefined) return []
     const shown = cluster.ownerId === caller.accountId ? definition : withAgentsOf(definition, [])

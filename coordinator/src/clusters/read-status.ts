@@ -2,8 +2,10 @@ import { joinedSlots, pendingSlots } from '@muster/clusters/definition/slots.ts'
 import { clusterStatus } from '@muster/clusters/status/cluster-status.ts'
 import type { ManualMachine } from '@muster/clusters/status/machine-status.ts'
 import { TOKEN_TTL_MS } from '@muster/mesh/trust/join-token.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Caller } from '../access.ts'
 import type { Parts } from '../parts.ts'
 import type { StoredCluster } from '../store/clusters/clusters.ts'
 import { wireTime } from '../wire-time.ts'
@@ -19,6 +21,7 @@ import { readOwnRevocations } from './revoke.ts'
 export async function readStatus(
   parts: Parts,
   cluster: StoredCluster,
+  { accountId }: Pick<Caller, 'accountId'>,
   known?: Deployment,
 ): Promise<ClusterStatus | undefined> {
   const { read } = parts.store
@@ -28,8 +31,10 @@ export async function readStatus(
   const definition =
     (await read.clusters.activeDefinition(cluster.id)) ?? (await read.clusters.latestDefinition(cluster.id))
   if (definition === undefined) return undefined
+  // The next steps are commands, in which a co-administrator has to name the owner.
+  const owner = accountId === cluster.ownerId ? undefined : (await read.accounts.byId(cluster.ownerId))?.login
   return clusterStatus({
-    name: cluster.name,
+    name: referenceOf({ owner, name: cluster.name }),
     definition: definition.content,
     createdAt: wireTime(cluster.createdAt),
     deployment,

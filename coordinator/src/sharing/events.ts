@@ -16,7 +16,8 @@ export async function emitResourceEvent(
     shares.map(({ audience }) => audience),
     event.at,
   )
-  await tx.events.appendFor([ownerId, ...readers], { ...event, subject: id })
+  const administrators = id.startsWith('clu_') ? await tx.clusters.administratorsOf(id) : []
+  await tx.events.appendFor([...new Set([ownerId, ...readers, ...administrators])], { ...event, subject: id })
 }
 
 /** A share that was created, changed or ended. */

@@ -281,6 +281,7 @@ function send(call: Call, { way, route, id, claimId, machineId, guestId }: Probe
   const queries: readonly (readonly [boolean, string])[] = [
     [isPairing && method !== 'POST', `?claim=${claimId}`],
     [route === 'DELETE /clusters/{id}/deployment', '?forget=here'],
+    [route === 'GET /clusters/{id}/user-keys', '?with=spare'],
     [route === 'GET /orders/{id}', `?machine=${machineId}`],
     [method === 'DELETE' && path.endsWith('/shares'), `?with=${EXTRA[way]}`],
     [method === 'DELETE' && path.endsWith('/publication'), '?version=1'],

@@ -121,6 +121,8 @@ export const RULES: Readonly<Record<string, Rule>> = {
   'PUT /clusters/{id}/signed': 'owner',
   'DELETE /clusters/{id}/deployment': 'owner',
   'POST /clusters/{id}/console': 'owner',
+  'GET /clusters/{id}/clouds': 'owner',
+  'GET /clusters/{id}/user-keys': 'owner',
   'GET /clusters/{id}/log': 'owner',
   'GET /clusters/{id}/costs': 'owner',
   'GET /clusters/{id}/history': 'owner',

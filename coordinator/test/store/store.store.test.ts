@@ -99,6 +99,7 @@ const NAMES = [
   '0041-approved-versions',
   '0042-standard-names',
   '0043-signed-clusters',
+  '0044-cluster-administrators',
   '0046-name-bindings',
 ]
 

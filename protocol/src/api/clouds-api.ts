@@ -29,7 +29,7 @@ export interface CloudsApi {
   /** @throws {ApiError} cloud-in-use - a cluster still has machines there */
   remove(cloudId: string, options?: CallOptions): Promise<void>
   /** @throws {ApiError} no-catalog - the agent has not reported one yet */
-  catalog(cloudId: string, options?: CallOptions): Promise<StoredCatalog>
+  catalog(cloudId: string, options?: CatalogOptions): Promise<StoredCatalog>
   /**
    * Fetches the cloud's signed access list. Owner only.
    *
@@ -101,9 +101,9 @@ export function createCloudsApi({ send, run }: Requester): CloudsApi {
     async remove(cloudId, options) {
       await run({ ...options, method: 'DELETE', path: pathOf(cloudId) })
     },
-    async catalog(cloudId, options) {
-      return (await send({ ...options, method: 'GET', path: pathOf(cloudId, '/catalog'), response: StoredCatalog }))
-        .value
+    async catalog(cloudId, { signal, ...query } = {}) {
+      const path = pathOf(cloudId, '/catalog')
+      return (await send({ signal, method: 'GET', path, query, response: StoredCatalog })).value
     },
     async access(cloudId, name, options) {
       const query = { with: name }
@@ -144,4 +144,10 @@ export function createCloudsApi({ send, run }: Requester): CloudsApi {
       })
     },
   }
+}
+
+/** Options for fetching a catalog. */
+export interface CatalogOptions extends CallOptions {
+  /** Id of a cluster that the account co-administers. It gives access to the catalogs of that cluster's clouds. */
+  readonly cluster?: string
 }

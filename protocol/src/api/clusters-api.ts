@@ -1,3 +1,5 @@
+import { FoundUser } from '../wire/clusters/cloud-access.ts'
+import { Cloud } from '../wire/clusters/cloud-agents.ts'
 import { ClusterMesh } from '../wire/clusters/cluster-mesh.ts'
 import { ClusterMachines, ClusterStatus, DeploymentWithStatus } from '../wire/clusters/cluster-status.ts'
 import {
@@ -44,6 +46,10 @@ export interface ClustersApi {
   ): Promise<Tagged<Cluster>>
   listVersions(clusterId: string, options?: PageOptions): Promise<Page<ClusterVersionInfo>>
   version(clusterId: string, version: number, options?: CallOptions): Promise<ClusterVersion>
+  /** The clouds of the signed definition, named as its owner names them. Co-administrators plan with these. */
+  clouds(clusterId: string, options?: CallOptions): Promise<readonly Cloud[]>
+  /** The current keys of a user whom the owner wants to make a co-administrator. @throws {ApiError} unknown-person */
+  userKeys(clusterId: string, login: string, options?: CallOptions): Promise<FoundUser>
   /** The source that this cluster was copied from; undefined if it is not a copy. */
   origin(clusterId: string, options?: CallOptions): Promise<Origin | undefined>
   /** Records the source of a copy, or the version up to which the original has been reviewed. */
@@ -99,6 +105,7 @@ const PATH = `${API_BASE}/clusters`
 const AGENT_WAIT_MS = 10_000
 const ClusterPage = pageOf(Cluster)
 const VersionPage = pageOf(ClusterVersionInfo)
+const ClusterClouds = pageOf(Cloud)
 const ClusterCosts = pageOf(CloudDayCosts)
 const ClusterMachinesPage = pageOf(ClusterMachines)
 const ClusterHistory = pageOf(CloudHistory)
@@ -130,6 +137,14 @@ export function createClustersApi(requester: Requester): ClustersApi {
     async version(clusterId, version, options) {
       const path = pathOf(clusterId, `/versions/${version}`)
       return (await send({ ...options, method: 'GET', path, response: ClusterVersion })).value
+    },
+    async clouds(clusterId, options) {
+      const path = pathOf(clusterId, '/clouds')
+      return (await send({ ...options, method: 'GET', path, response: ClusterClouds })).value.items
+    },
+    async userKeys(clusterId, login, options) {
+      const path = pathOf(clusterId, '/user-keys')
+      return (await send({ ...options, method: 'GET', path, query: { with: login }, response: FoundUser })).value
     },
     async origin(clusterId, options) {
       const path = pathOf(clusterId, '/origin')

@@ -107,7 +107,7 @@ export async function startFakeAgent(
   }
 
   function machineOf(service: string, slot: number, reference: string | undefined): MachineReport {
-    const [name = '', version] = reference?.split('@') ?? []
+    const [name = '', version] = reference?.replace(/^.*\//, '').split('@') ?? []
     const context = { name, version: Number(version), state: agent.outcome }
     return {
       ...{ service, slot, generation: 0, phase: 'joined', since: NOW, instance: `vm-${service}-${slot}` },

@@ -51,13 +51,13 @@ export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster:
       const origin = await readOrigin(deps, api.clusters, cluster)
       const notices = await contextNotices(api, copyDefinition(cluster), call)
       // Sharing a cluster shares only its definition, not its deployment.
-      const deployment = cluster.owner === undefined ? await findDeployment(api, id, call) : undefined
+      const isVisible = cluster.owner === undefined || cluster.isAdministered === true
+      const deployment = isVisible ? await findDeployment(api, id, call) : undefined
       const { problem, active } = deployment === undefined ? {} : await verify(true)
       const isRunning = active !== undefined && deployment?.state !== 'ended'
       const deployed = isRunning ? { version: active.signed.version, definition: active.definition } : undefined
       if (problem !== undefined) terminal.warn(`${printable(problem.message)}. ${problem.hint}`)
-      const status =
-        cluster.owner === undefined ? (deployment?.status ?? (await api.clusters.status(id, call))) : undefined
+      const status = isVisible ? (deployment?.status ?? (await api.clusters.status(id, call))) : undefined
       return { deployment, deployed, status, origin, notices }
     },
 
@@ -75,7 +75,7 @@ export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster:
     async resize(request, { isWaiting, notes, promptFor, deleteData, yes }) {
       const client = await openOwnerClient(deps, api)
       client.requireAdmitted()
-      const draft = await draftDeployment(client, { name, ...request }, signing())
+      const draft = await draftDeployment(client, { name, owner: cluster.owner, ...request }, signing())
       terminal.note([...stepLines(terminal, draft.steps), ...notes].join('\n'))
       requireDeployable(draft)
       const prompt = promptFor(draft.steps)

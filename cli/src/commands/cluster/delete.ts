@@ -58,6 +58,7 @@ async function remove(deps: CliDeps, reference: string, options: DeleteOptions):
       throw new CliError('usage', `${name} was never deployed, so --forget does not apply`)
     }
     const isDeleted = deleteDefinition !== undefined && !keepDefinition
+    requireOwn(cluster, isDeleted, forget)
     const isDeployed = deployment !== undefined && deployment.state !== 'ended'
     const deleteData = isDeployed ? await confirmDeletion(deps, deployment, [], options) : []
     if (yes !== true && !(await terminal.confirm(formatPrompt(cluster, deployment, isDeleted), signal))) {
@@ -78,6 +79,14 @@ async function remove(deps: CliDeps, reference: string, options: DeleteOptions):
     for (const cloud of forget) terminal.warn(`any machines still running in ${cloud} must be deleted at the provider`)
     terminal.printJson({ clusterId: id, isDeleted, forgotten: forget })
     return EXIT.done
+  })
+}
+
+/** A co-administrator may only terminate the machines. */
+function requireOwn({ owner, name }: KnownCluster, isDeleted: boolean, forgotten: readonly string[]): void {
+  if (owner === undefined || (!isDeleted && forgotten.length === 0)) return
+  throw new CliError('not-allowed', `Only ${owner} can delete ${name} or write off its clouds`, {
+    hint: 'A co-administrator can terminate its machines with --keep-definition.',
   })
 }
 

@@ -1,6 +1,8 @@
+import { ConcurrentChangeError } from '@muster/clusters/deploy/concurrent-change.ts'
 import { definitionChanges, formatRotationAdvice } from '@muster/clusters/deploy/definition-changes.ts'
 import { type DeploymentDraft, draftDeployment, requireDeployable } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
+import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
 import { contextNotices, formatContextNotices } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
@@ -8,17 +10,18 @@ import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openOwnerClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
-import { addDeleteData } from '../../clusters/confirm-data-loss.ts'
 import { CliError } from '../../cli-error.ts'
+import { addDeleteData } from '../../clusters/confirm-data-loss.ts'
 import { requireClusterWithOrigin } from '../../clusters/definition-file.ts'
 import { deploy } from '../../clusters/deploy.ts'
-import { changeText, planText, warnAboutDraft } from '../../clusters/format-deployment.ts'
+import { changeText, noteOtherSigner, planText, warnAboutDraft } from '../../clusters/format-deployment.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { readBytes } from '../../files/text-file.ts'
-import { cloudNames, collect } from '../../option-parsers.ts'
+import { cloudNames, collect, ownedName } from '../../option-parsers.ts'
 
 interface DeployFlags {
+  readonly cluster?: ReturnType<typeof ownedName>
   readonly on?: readonly string[]
   readonly passphraseFile?: string
   readonly newSecrets?: boolean
@@ -50,6 +53,11 @@ export function addClusterDeploy(parent: Command, host: CommandHost): void {
     .command('deploy')
     .description('Deploy a cluster to your clouds, or update a running one')
     .argument('<file>', 'Cluster definition in YAML or JSON ("-" for standard input)')
+    .option(
+      '--cluster <owner/name>',
+      'A cluster that you co-administer, instead of your own with the name in the file',
+      ownedName,
+    )
     .option('--on <clouds>', 'Comma-separated list of clouds that overrides those in the file', cloudNames)
     .option('--passphrase-file <file>', 'Read the passphrase for sealed contexts from the first line of a file')
     .option('--secret <name=file>', 'Set {{cluster.secret.NAME}} to the first line of a file (repeatable)', collect, [])
@@ -67,7 +75,23 @@ export function addClusterDeploy(parent: Command, host: CommandHost): void {
 }
 
 async function run(deps: CliDeps, file: string, flags: DeployFlags): Promise<ExitCode> {
-  const { cluster, origin } = await requireClusterWithOrigin(deps, file)
+  const read = await requireClusterWithOrigin(deps, file)
+  for (;;) {
+    try {
+      return await planAndDeploy(deps, read, flags)
+    } catch (error) {
+      // Nobody would look at the new plan of a script, so it must not undo the other change.
+      if (!(error instanceof ConcurrentChangeError) || flags.yes === true) throw error
+      deps.terminal.warn(`${printable(error.message)}. Planning again.`)
+    }
+  }
+}
+
+async function planAndDeploy(
+  deps: CliDeps,
+  { cluster, origin }: Awaited<ReturnType<typeof requireClusterWithOrigin>>,
+  flags: DeployFlags,
+): Promise<ExitCode> {
   const { name, ...definition } = cluster
   const secrets = await readSecrets(deps, flags.secret)
   const api = await openServer(deps)
@@ -75,7 +99,7 @@ async function run(deps: CliDeps, file: string, flags: DeployFlags): Promise<Exi
   client.requireAdmitted()
   const draft = await draftDeployment(
     client,
-    { name, definition, on: flags.on },
+    { name, ...flags.cluster, definition, on: flags.on },
     { signal: deps.signal, now: deps.clock.now(), force: flags.force },
   )
   const changes = definitionChanges(draft)
@@ -83,8 +107,9 @@ async function run(deps: CliDeps, file: string, flags: DeployFlags): Promise<Exi
   const { deleteData, yes } = flags
   const deleteDataAtEnd = deleteData === true && definition.endsAt !== undefined
   terminal.note(planText(terminal, draft, deleteDataAtEnd))
+  noteOtherSigner(terminal, draft, client.accountId)
   if (draft.deployment?.state === 'running') terminal.note(changeText(terminal, draft.steps, changes))
-  const notices = await contextNotices(api, draft.definition, { signal: deps.signal })
+  const notices = await contextNotices(api, copyDefinition(draft), { signal: deps.signal })
   for (const notice of formatContextNotices(notices)) terminal.note(printable(notice))
   warnAboutDraft(terminal, draft)
   requireDeployable(draft)

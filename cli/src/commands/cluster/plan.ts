@@ -4,6 +4,7 @@ import { draftDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import { formatClusterReview } from '@muster/clusters/review/format-review.ts'
 import { readClusterReview } from '@muster/clusters/review/read-review.ts'
+import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
 import { contextNotices, formatContextNotices } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -12,12 +13,13 @@ import { openReadingClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
 import { dataLossLines } from '../../clusters/confirm-data-loss.ts'
 import { requireCluster } from '../../clusters/definition-file.ts'
-import { changeText, draftJson, planText, warnAboutDraft } from '../../clusters/format-deployment.ts'
+import { changeText, draftJson, noteOtherSigner, planText, warnAboutDraft } from '../../clusters/format-deployment.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
-import { cloudNames } from '../../option-parsers.ts'
+import { cloudNames, ownedName } from '../../option-parsers.ts'
 
 interface PlanOptions {
+  readonly cluster?: ReturnType<typeof ownedName>
   readonly on?: readonly string[]
 }
 
@@ -30,27 +32,37 @@ export function addClusterPlan(parent: Command, host: CommandHost): void {
     .command('plan')
     .description('Preview where a cluster would run and what it would cost')
     .argument('<file>', 'Cluster definition in YAML or JSON ("-" for standard input)')
+    .option(
+      '--cluster <owner/name>',
+      'A cluster that you co-administer, instead of your own with the name in the file',
+      ownedName,
+    )
     .option('--on <clouds>', 'Comma-separated list of clouds that overrides those in the file', cloudNames)
     .addHelpText('after', HELP)
   command.action((file: string, options: PlanOptions) => host.run(command, (deps) => plan(deps, file, options)))
 }
 
-async function plan(deps: CliDeps, file: string, { on }: PlanOptions): Promise<ExitCode> {
+async function plan(deps: CliDeps, file: string, { on, cluster }: PlanOptions): Promise<ExitCode> {
   const { name, ...definition } = await requireCluster(deps, file)
   const api = await openServer(deps)
   const client = await openReadingClient(deps, api)
-  const draft = await draftDeployment(client, { name, definition, on }, { signal: deps.signal, now: deps.clock.now() })
-  await checkContexts(api, draft.definition, { signal: deps.signal, running: draft.running })
+  const draft = await draftDeployment(
+    client,
+    { name, ...cluster, definition, on },
+    { signal: deps.signal, now: deps.clock.now() },
+  )
+  await checkContexts(api, draft.definition, { signal: deps.signal, running: draft.running, owner: draft.owner })
   const changes = definitionChanges(draft)
   const { terminal } = deps
   terminal.print(planText(terminal, draft))
+  noteOtherSigner(terminal, draft, client.accountId)
   if (draft.deployment?.state === 'running') terminal.print(changeText(terminal, draft.steps, changes))
-  const review = await readClusterReview(api, draft.definition, { signal: deps.signal })
+  const review = await readClusterReview(api, draft.definition, { owner: draft.owner, signal: deps.signal })
   const code = formatClusterReview(review)
   if (code !== undefined) terminal.print(code)
   for (const line of dataLossLines(draft.dataLoss)) terminal.print(line)
   if (draft.dataLoss.length > 0) terminal.print('Deploying this needs a confirmation of its own (--delete-data).')
-  const notices = await contextNotices(api, draft.definition, { signal: deps.signal })
+  const notices = await contextNotices(api, copyDefinition(draft), { signal: deps.signal })
   for (const notice of formatContextNotices(notices)) terminal.print(printable(notice))
   warnAboutDraft(terminal, draft)
   for (const { service, count } of draft.plan.missing)

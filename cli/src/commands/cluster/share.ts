@@ -4,6 +4,7 @@ import { RIGHTS, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openServer } from '../../auth/server.ts'
+import { ADMINISTER } from '../../clusters/administrators.ts'
 import { findCluster } from '../../clusters/find-cluster.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
@@ -13,18 +14,21 @@ import { addShareCommands } from '../../sharing/share-commands.ts'
 
 const EXAMPLES = `
 Examples:
-  muster cluster share analysis                 # List who has access to the definition
-  muster cluster share analysis alice/pool      # Let a group create its own clusters from it
-  muster cluster share analysis bob --to edit   # Also let bob save new versions
-  muster cluster share analysis bob --to own    # Transfer it to bob (only while it has no machines)
+  muster cluster share analysis                       # List who has access
+  muster cluster share analysis alice/pool            # Let a group create its own clusters from it
+  muster cluster share analysis bob --to edit         # Also let bob save new versions
+  muster cluster share analysis bob --to administer   # Let bob run the cluster with you, using his own keys
+  muster cluster share analysis bob --to own          # Transfer it to bob (only while it has no machines)
 
-Only the definition is shared; machines, members and costs stay private. Share the contexts that it references too.`
+Only co-administrators see machines, members and costs; others get just the definition. Share the contexts that it
+references too.`
 
 /** `muster cluster share` and `muster cluster unshare` */
 export function addClusterShare(parent: Command, host: CommandHost): void {
   addShareCommands(parent, host, {
     noun: 'cluster',
     rights: RIGHTS,
+    signedRight: ADMINISTER,
     defaultRight: 'use',
     examples: EXAMPLES,
     sharesOf: (api) => api.clusters.shares,

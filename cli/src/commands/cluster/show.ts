@@ -6,6 +6,7 @@ import { formatContextNotices, formatDeprecation } from '@muster/contexts/market
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Deployment, NeededMachines } from '@muster/protocol/wire/clusters/deployments.ts'
@@ -100,7 +101,7 @@ function rowOf(service: ClusterService): readonly string[] {
 /** The status comes last, where the eye is when the output ends. */
 function statusParts(
   deps: CliDeps,
-  { name, definition: { services } }: KnownCluster,
+  { owner, name, definition: { services } }: KnownCluster,
   status: ClusterStatus,
   deployment: Deployment | undefined,
 ): readonly string[] {
@@ -124,7 +125,7 @@ function statusParts(
     rows.length === 0 ? '' : formatTable(terminal, MACHINE_HEAD, rows),
     scaling.join('\n'),
     logins.map(printable).join('\n'),
-    statusText(deps, name, status),
+    statusText(deps, referenceOf({ owner, name }), status),
   ].filter((part) => part !== '')
 }
 

@@ -4,7 +4,6 @@ import type { StoredDeployment } from '../../store/clusters/deployments.ts'
 import type { Transaction } from '../../store/store.ts'
 import { cloudTopic } from '../../topics.ts'
 import { wireTime } from '../../wire-time.ts'
-import { eventOf } from '../change.ts'
 
 /** Whether an agent has confirmed that an ending cluster has no machines left in its cloud, and will get no more. */
 export function isGone({
@@ -64,8 +63,9 @@ export async function settleDeployment(parts: Parts, tx: Transaction, clusterId:
   const clouds = isEnding ? await tx.deployedClouds.ofCluster(clusterId) : []
   const isOver = isEnding && clouds.every((part) => part.state === 'forgotten' || isGone(part))
   if (isOver) await tx.deployments.setState(clusterId, 'ended')
-  await tx.events.append({
-    ...eventOf(cluster, parts.clock.now()),
+  await tx.events.appendFor([cluster.ownerId, ...(await tx.clusters.administratorsOf(clusterId))], {
+    at: parts.clock.now(),
+    subject: clusterId,
     type: isOver ? 'deployment-ended' : 'deployment-changed',
     actor,
     data: { name: cluster.name, revision },

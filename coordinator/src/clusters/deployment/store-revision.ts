@@ -14,6 +14,7 @@ import type { StoredDeployedCloud } from '../../store/clusters/deployed-clouds.t
 import type { AmendmentPosition, StoredDeployment } from '../../store/clusters/deployments.ts'
 import type { Transaction } from '../../store/store.ts'
 import { cloudTopic } from '../../topics.ts'
+import { syncAdministrators } from '../administrators.ts'
 import { isSignedByAgent } from './agent-changes.ts'
 import type { Statements } from './open-statements.ts'
 import { isGone, settleDeployment, stateWhen } from './settle.ts'
@@ -86,12 +87,13 @@ export async function activateDefinition(
   const accessVersion = Math.max(before?.accessVersion ?? 0, signed.authority.access?.version ?? 0)
   const { serial, token, coordinator } = signed
   await tx.clusters.activate(cluster.id, { serial, version, accessVersion, token, document }, coordinator)
+  await syncAdministrators(tx, cluster, signed, { at: parts.clock.now(), actor })
   return version
 }
 
 /**
- * Finds the stored version of a signed definition. After a restore from backup it may be missing, or its number may have
- * been issued again; it is then added.
+ * Finds or adds the stored version of a signed definition. A deployment saves its definition this way, so that one that
+ * loses a race leaves no version behind. After a restore from backup, the signed number may have been issued again.
  */
 async function storeVersion(
   { clock }: Parts,
@@ -102,10 +104,10 @@ async function storeVersion(
 ): Promise<number> {
   const { id: clusterId, name } = cluster
   const active = await tx.clusters.signedDefinition(clusterId)
-  for (const version of new Set([signed.version, active?.version ?? 0, cluster.version])) {
+  const isFree = signed.version > cluster.version && signed.version <= cluster.version + MAX_VERSION_SKIP
+  for (const version of new Set(isFree ? [cluster.version] : [signed.version, active?.version ?? 0, cluster.version])) {
     if (isDeepStrictEqual((await tx.clusters.definition(clusterId, version))?.content, definition)) return version
   }
-  const isFree = signed.version > cluster.version && signed.version <= cluster.version + MAX_VERSION_SKIP
   const version = isFree ? signed.version : cluster.version + 1
   const at = clock.now()
   await tx.clusters.update({ ...cluster, version, updatedAt: at }, cluster.version)

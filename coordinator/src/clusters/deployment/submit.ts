@@ -3,6 +3,7 @@ import { isListedAs } from '@muster/clusters/revisions/restored-name.ts'
 import { findForeignClouds } from '@muster/clusters/revisions/validate-machines.ts'
 import type { SignedDeployment } from '@muster/clusters/revisions/verify-revision.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
+import { knowsClient } from '@muster/protocol/orders/keyring.ts'
 import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { failoverKeyOf } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -90,6 +91,7 @@ export async function submitSignedChange(
   const trust = { cluster: cluster.id, owner: keyring, accessVersion: active?.accessVersion }
   const statements = openStatements(change, trust, texts?.bundle ?? null)
   const { signed, deployment } = statements
+  if (actor !== cluster.ownerId) await requireOwnClient(tx, actor, deployment?.by ?? signed.by)
   requireNextDefinition(parts, cluster, statements, active)
   await requireSpaceFor(parts, tx, cluster, statements, actor)
   await advanceKeyring(parts, tx, keyring, signed.proofs.keyrings)
@@ -112,6 +114,16 @@ export async function submitSignedChange(
   const included = before?.amendment ? { revision: before.revision, number: before.amendment.number } : undefined
   const settled = included ?? before?.settled ?? null
   await storeRevision(parts, tx, cluster, { ...statements, deployment }, { clouds, settled, actor })
+}
+
+/**
+ * The owner's list keeps a client that a co-administrator has since removed, until she signs the list again.
+ *
+ * @throws {ApiError} wrong-statement
+ */
+async function requireOwnClient(read: Repositories, accountId: string, signingKey: string): Promise<void> {
+  if (knowsClient(await latestKeyring(read, accountId), signingKey)) return
+  throw new ApiError('wrong-statement', 'It was not signed by one of your current clients.')
 }
 
 async function readCurrent(read: Repositories, clusterId: string): Promise<Current> {

@@ -12,6 +12,7 @@ import {
   StoredCatalog,
 } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { SignedCloudOrder } from '@muster/protocol/wire/clusters/cloud-machines.ts'
+import { ClusterId } from '@muster/protocol/wire/clusters/clusters.ts'
 import { PendingConsoleRequest, SealedConsole } from '@muster/protocol/wire/clusters/consoles.ts'
 import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
 import type { FastifyRequest } from 'fastify'
@@ -22,6 +23,7 @@ import { acceptConsoleResponse, relayCloudOrder } from '../../clouds/console-req
 import { enrollAgent } from '../../clouds/enroll.ts'
 import { createAgentExchange } from '../../clouds/exchange.ts'
 import { presentCloud, presentClouds } from '../../clouds/present.ts'
+import { findAdministered, readClusterClouds } from '../../clusters/administrators.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { closedSignal } from '../../http/closed-signal.ts'
 import { ApiError, notFound } from '../../http/errors/api-error.ts'
@@ -121,13 +123,20 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
       summary: 'Get a cloud’s catalog',
       ...needsAccount('clusters:read'),
       params: ById,
+      querystring: Type.Object({ cluster: Type.Optional(ClusterId) }),
       response: {
         200: success(StoredCatalog, 'As last reported by the agent.'),
         ...problems(...account, 'no-catalog'),
       },
     },
     handler: async (request) => {
-      const access = decideAccess(await readPerson(read, accountOf(request)), 'use')
+      const by = accountOf(request)
+      const { cluster: clusterId } = request.query
+      // A co-administrator plans with what the cluster's owner sees.
+      const cluster = clusterId === undefined ? undefined : await findAdministered(read, by, clusterId)
+      const defined = cluster && (await readClusterClouds(read, cluster, by.requestedAt))
+      if (defined?.some(({ id }) => id === request.params.id) === false) throw notFound()
+      const access = decideAccess(await readPerson(read, { ...by, accountId: cluster?.ownerId ?? by.accountId }), 'use')
       const { id, ownerId } = await findCloud(read, access, request.params.id)
       const last = await read.clouds.catalog(id)
       if (last === undefined) throw new ApiError('no-catalog')

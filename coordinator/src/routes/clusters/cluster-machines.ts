@@ -4,13 +4,13 @@ import { ClusterId } from '@muster/protocol/wire/clusters/clusters.ts'
 import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
 import { Type } from 'typebox'
 import { accessOf } from '../../access.ts'
+import { findAdministered } from '../../clusters/administrators.ts'
 import { readStatus } from '../../clusters/read-status.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { notFound } from '../../http/errors/api-error.ts'
 import { needsAccount, problems, success } from '../../http/route-schemas.ts'
 import type { App, Parts } from '../../parts.ts'
 import type { StoredCluster } from '../../store/clusters/clusters.ts'
-import { findCluster } from './clusters.ts'
 
 /** Registers the routes for the status of one cluster, and for the machines of all clusters. */
 export function registerClusterMachineRoutes(app: App, parts: Parts): void {
@@ -28,7 +28,8 @@ export function registerClusterMachineRoutes(app: App, parts: Parts): void {
       },
     },
     handler: async (request) => {
-      const status = await readStatus(parts, await findCluster(read, request, request.params.id))
+      const by = accountOf(request)
+      const status = await readStatus(parts, await findAdministered(read, by, request.params.id), by)
       if (status === undefined) throw notFound()
       return status
     },
@@ -61,7 +62,7 @@ export function registerClusterMachineRoutes(app: App, parts: Parts): void {
 
 async function presentMachines(parts: Parts, clusters: readonly StoredCluster[]): Promise<ClusterMachines[]> {
   const lists = clusters.map(async (cluster): Promise<ClusterMachines[]> => {
-    const status = await readStatus(parts, cluster)
+    const status = await readStatus(parts, cluster, { accountId: cluster.ownerId })
     if (status === undefined) return []
     return [{ clusterId: cluster.id, name: cluster.name, status: summarizeStatus(status), machines: status.machines }]
   })

@@ -14,6 +14,7 @@ import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { accessOf, type Caller, decideAccess, type Permission } from '../../access.ts'
+import { findAdministered } from '../../clusters/administrators.ts'
 import { createAuthorizeMachine } from '../../clusters/authorize.ts'
 import { createCluster, deleteCluster, requireMeshes, requireSameKey, saveDefinition } from '../../clusters/change.ts'
 import { presentEmptyMesh, presentMesh } from '../../clusters/mesh-view.ts'
@@ -123,7 +124,7 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
       },
     },
     handler: async (request) => {
-      const cluster = await findCluster(read, request, request.params.id)
+      const cluster = await findAdministered(read, accountOf(request), request.params.id)
       const meshes = requireMeshes(parts)
       const node = meshes.node(cluster.id)
       const definition = await read.clusters.activeDefinition(cluster.id)
@@ -280,17 +281,17 @@ async function matchedCluster(tx: Repositories, request: FastifyRequest, id: str
   return cluster
 }
 
-/** Adds the status to the caller's own clusters. Sharing a cluster shares only its definition. */
+/** Adds the status to the clusters that the caller owns or co-administers. Sharing a cluster shares only its definition. */
 async function withStatuses(
   parts: Parts,
-  { accountId }: Caller,
+  by: Caller,
   clusters: readonly StoredCluster[],
   presented: readonly Cluster[],
 ): Promise<Cluster[]> {
-  const own = new Map(clusters.filter(({ ownerId }) => ownerId === accountId).map((cluster) => [cluster.id, cluster]))
+  const byId = new Map(clusters.map((cluster) => [cluster.id, cluster]))
   const withStatus = async (cluster: Cluster) => {
-    const stored = own.get(cluster.id)
-    const status = stored && (await readStatus(parts, stored))
+    const stored = cluster.owner === undefined || cluster.isAdministered ? byId.get(cluster.id) : undefined
+    const status = stored && (await readStatus(parts, stored, by))
     return status === undefined ? cluster : { ...cluster, status: summarizeStatus(status) }
   }
   return await Promise.all(presented.map(withStatus))

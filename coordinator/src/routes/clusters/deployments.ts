@@ -12,6 +12,7 @@ import { pageOf } from '@muster/protocol/wire/common.ts'
 import { MAX_SEALED_CHARS } from '@muster/protocol/wire/machines/orders.ts'
 import { Type } from 'typebox'
 import { relayConsoleRequest } from '../../clouds/console-requests.ts'
+import { findAdministered } from '../../clusters/administrators.ts'
 import { readDeployment } from '../../clusters/deployment/present.ts'
 import { readSignedCluster, submitSignedChange } from '../../clusters/deployment/submit.ts'
 import { writeOffClouds } from '../../clusters/deployment/write-off.ts'
@@ -60,9 +61,9 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
       response: { 200: success(DeploymentWithStatus, 'The current state.'), ...problems(...account, 'not-deployed') },
     },
     handler: async (request) => {
-      const cluster = await findCluster(read, request, request.params.id)
+      const cluster = await findAdministered(read, accountOf(request), request.params.id)
       const deployment = await shown(parts, cluster.id)
-      const status = await readStatus(parts, cluster, deployment)
+      const status = await readStatus(parts, cluster, accountOf(request), deployment)
       if (status === undefined) throw new ApiError('not-found')
       return { ...deployment, status }
     },
@@ -82,7 +83,7 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
       },
     },
     handler: async (request) => {
-      const { id } = await findCluster(read, request, request.params.id)
+      const { id } = await findAdministered(read, accountOf(request), request.params.id)
       return { items: [...(await read.clusterLog.after(id, request.query.after, LOG_ENTRIES))] }
     },
   })
@@ -103,7 +104,7 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
       },
     },
     handler: async (request, reply) => {
-      const cluster = await findCluster(parts.store.read, request, request.params.id)
+      const cluster = await findAdministered(parts.store.read, accountOf(request), request.params.id)
       const signal = AbortSignal.any([closedSignal(reply), parts.stopping])
       return relayConsoleRequest(parts, accountOf(request).accountId, cluster, request.body, signal)
     },
@@ -118,7 +119,8 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
       params: ById,
       response: { 200: success(SignedCluster, 'The client must verify the statements.'), ...problems(...account) },
     },
-    handler: async (request) => readSignedCluster(parts, await findCluster(read, request, request.params.id)),
+    handler: async (request) =>
+      readSignedCluster(parts, await findAdministered(read, accountOf(request), request.params.id)),
   })
 
   app.put('/clusters/:id/signed', {
@@ -143,7 +145,13 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
     handler: async (request, reply) => {
       const { accountId } = accountOf(request)
       await store.write(async (tx) =>
-        submitSignedChange(parts, tx, await findCluster(tx, request, request.params.id), request.body, accountId),
+        submitSignedChange(
+          parts,
+          tx,
+          await findAdministered(tx, accountOf(request), request.params.id),
+          request.body,
+          accountId,
+        ),
       )
       await parts.meshes?.refresh()
       return reply.code(204).send(null)

@@ -4,12 +4,13 @@ import { CloudDayCosts, Day } from '@muster/protocol/wire/clusters/costs.ts'
 import { CloudHistory, MAX_HISTORY_HOURS } from '@muster/protocol/wire/clusters/usage.ts'
 import { pageOf } from '@muster/protocol/wire/common.ts'
 import { Type } from 'typebox'
+import { findAdministered } from '../../clusters/administrators.ts'
 import { readHistory } from '../../clusters/deployment/history.ts'
+import { accountOf } from '../../http/auth/guard.ts'
 import { ApiError } from '../../http/errors/api-error.ts'
 import { needsAccount, problems, success } from '../../http/route-schemas.ts'
 import type { App, Parts } from '../../parts.ts'
 import { wireTime } from '../../wire-time.ts'
-import { findCluster } from './clusters.ts'
 
 const tags = ['clusters']
 const ById = Type.Object({ id: ClusterId })
@@ -32,7 +33,7 @@ export function registerUsageRoutes(app: App, { guards, store, clock }: Parts): 
       response: { 200: success(pageOf(CloudHistory), 'One entry per cloud.'), ...problems(...account) },
     },
     handler: async (request) => {
-      const { id } = await findCluster(store.read, request, request.params.id)
+      const { id } = await findAdministered(store.read, accountOf(request), request.params.id)
       return { items: [...(await readHistory(store.read, id, request.query.hours, clock.now()))] }
     },
   })
@@ -51,7 +52,7 @@ export function registerUsageRoutes(app: App, { guards, store, clock }: Parts): 
       },
     },
     handler: async (request) => {
-      const { id } = await findCluster(store.read, request, request.params.id)
+      const { id } = await findAdministered(store.read, accountOf(request), request.params.id)
       const since = request.query.since ?? wireTime(clock.now() - COSTS_MS).slice(0, 10)
       if (!isRealTime(since)) throw new ApiError('invalid-request', `${since} is not a valid date.`)
       return { items: [...(await store.read.clusterCosts.since(id, since))] }

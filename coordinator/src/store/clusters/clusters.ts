@@ -76,6 +76,10 @@ export interface ClusterStore {
   latestDefinition(clusterId: string): Promise<StoredDefinition | undefined>
   /** Replaces the signed definition. @param coordinator - the key that it names */
   activate(clusterId: string, signed: StoredSignedDefinition, coordinator: string): Promise<void>
+  /** Returns the account ids of a cluster's co-administrators. */
+  administratorsOf(clusterId: string): Promise<readonly string[]>
+  /** Replaces them. Accounts that do not exist are left out. */
+  setAdministrators(clusterId: string, accountIds: readonly string[]): Promise<void>
   signedDefinition(clusterId: string): Promise<StoredSignedDefinition | undefined>
   /** The only definition that members may see; undefined until a client has signed one. */
   activeDefinition(clusterId: string): Promise<ActiveDefinition | undefined>
@@ -92,10 +96,16 @@ export function createClusterStore(db: Db): ClusterStore {
     ({ owner }: Access) =>
     (eb: ExpressionBuilder<Tables, 'clusters'>) =>
       eb('owner_id', '=', owner)
-  const within = (access: Access) => (eb: ExpressionBuilder<Tables, 'clusters'>) =>
-    access.audiences.length === 0
-      ? isOwn(access)(eb)
-      : eb.or([isOwn(access)(eb), eb('id', 'in', sharedResourceIds(db, access))])
+  const within = (access: Access) => (eb: ExpressionBuilder<Tables, 'clusters'>) => {
+    if (access.audiences.length === 0) return isOwn(access)(eb)
+    const administered = db
+      .selectFrom('cluster_administrators')
+      .select('cluster_id')
+      .where('account_id', '=', access.owner)
+    // A co-administrator has the rights of an editor on the definition.
+    const asEditor = access.rights.includes('edit') ? [eb('id', 'in', administered)] : []
+    return eb.or([isOwn(access)(eb), eb('id', 'in', sharedResourceIds(db, access)), ...asEditor])
+  }
   const select = () =>
     db
       .selectFrom('cluster_definitions')
@@ -204,6 +214,17 @@ export function createClusterStore(db: Db): ClusterStore {
         .onConflict((conflict) => conflict.column('cluster_id').doUpdateSet(values))
         .execute()
       await db.updateTable('clusters').set({ coordinator }).where('id', '=', clusterId).execute()
+    },
+    async administratorsOf(clusterId) {
+      const query = db.selectFrom('cluster_administrators').select('account_id').where('cluster_id', '=', clusterId)
+      return (await query.execute()).map((row) => row.account_id)
+    },
+    async setAdministrators(clusterId, accountIds) {
+      await db.deleteFrom('cluster_administrators').where('cluster_id', '=', clusterId).execute()
+      if (accountIds.length === 0) return
+      const accounts = await db.selectFrom('accounts').select('id').where('id', 'in', accountIds).execute()
+      const rows = accounts.map(({ id }) => ({ cluster_id: clusterId, account_id: id }))
+      if (rows.length > 0) await db.insertInto('cluster_administrators').values(rows).execute()
     },
     signedDefinition,
     async activeDefinition(clusterId) {

@@ -5,6 +5,8 @@ export interface ClusterTables {
   signed_definitions: SignedDefinitionsTable
   /** The ids of deleted clusters, so that an agent's old copy never brings one back. */
   deleted_clusters: { id: string }
+  /** An index of the co-administrators in `signed_definitions`. */
+  cluster_administrators: { cluster_id: string; account_id: string }
   refused_uploads: RefusedUploadsTable
   join_token_entries: JoinTokenEntriesTable
   cluster_revocations: ClusterRevocationsTable

@@ -28,6 +28,9 @@ import { ServiceList } from './members/service-list.tsx'
 /** Loaded lazily because most visits do not need its tables and charts. */
 const UsageTab = lazy(async () => ({ default: (await import('../usage/usage-tab.tsx')).UsageTab }))
 
+/** Loaded lazily because it pulls in the encryption code. */
+const Administrators = lazy(async () => ({ default: (await import('./administrators.tsx')).Administrators }))
+
 interface ClusterTabsProps {
   readonly cluster: Cluster
   readonly etag: string
@@ -36,7 +39,9 @@ interface ClusterTabsProps {
 
 /** Tabs of the cluster page. The active tab is kept in the URL. */
 export function ClusterTabs({ cluster, etag, mesh }: ClusterTabsProps) {
-  const { tab = 'picture' } = useSearch({ from: '/signed-in/clusters/$id' })
+  const { tab: requested = 'picture' } = useSearch({ from: '/signed-in/clusters/$id' })
+  const isOwn = cluster.owner === undefined
+  const tab = isOwn || (requested !== 'sharing' && requested !== 'market') ? requested : 'picture'
   const navigate = useNavigate({ from: '/clusters/$id' })
   const show = (value: string | null) => {
     const next = findTab(value)
@@ -57,12 +62,19 @@ export function ClusterTabs({ cluster, etag, mesh }: ClusterTabsProps) {
         <Tabs.Tab value="services">Services</Tabs.Tab>
         <Tabs.Tab value="usage">Usage</Tabs.Tab>
         <Tabs.Tab value="definition">Definition</Tabs.Tab>
-        <Tabs.Tab value="sharing">Sharing</Tabs.Tab>
-        <Tabs.Tab value="market">Market</Tabs.Tab>
+        {isOwn && <Tabs.Tab value="sharing">Sharing</Tabs.Tab>}
+        {isOwn && <Tabs.Tab value="market">Market</Tabs.Tab>}
       </Tabs.List>
       <Tabs.Panel value={tab}>
         {tab === 'definition' && <DefinitionView cluster={cluster} etag={etag} />}
-        {tab === 'sharing' && <ShareSection kind={SHARED_CLUSTERS} thing={cluster} />}
+        {tab === 'sharing' && (
+          <>
+            <ShareSection kind={SHARED_CLUSTERS} thing={cluster} />
+            <Suspense fallback={<Loading what="co-administrators" />}>
+              <Administrators cluster={cluster} />
+            </Suspense>
+          </>
+        )}
         {tab === 'market' && <PublishCluster key={cluster.version} cluster={cluster} />}
         {tab === 'machines' && <MachinesTab cluster={cluster} planned={planned} onPlan={setPlanned} />}
         {tab === 'usage' && (
@@ -93,7 +105,7 @@ function MeshTab({ cluster, mesh, tab, onPlan }: MeshTabProps) {
     <QueryView query={mesh} what="mesh">
       {(data) =>
         tab === 'picture' && isIdle && !hasMachines(data) ? (
-          <NotDeployed onPlan={onPlan} />
+          <NotDeployed cluster={cluster} onPlan={onPlan} />
         ) : (
           <LiveMesh cluster={cluster} mesh={data} receivedAt={mesh.dataUpdatedAt} tab={tab} />
         )

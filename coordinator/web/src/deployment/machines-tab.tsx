@@ -41,7 +41,7 @@ export function MachinesTab({ cluster, planned, onPlan }: MachinesTabProps) {
             <Stack gap="lg">
               <ManualMachines machines={current.machines} />
               {data === null ? (
-                <NotDeployed onPlan={() => onPlan([])} />
+                <NotDeployed cluster={cluster} onPlan={() => onPlan([])} />
               ) : (
                 <DeploymentView
                   cluster={cluster}

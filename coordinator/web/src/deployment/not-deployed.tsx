@@ -1,13 +1,13 @@
 import { Button, EmptyState, Text } from '@mantine/core'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { IconRocket } from '@tabler/icons-react'
-import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
-import { cloudsQuery } from '../api/cloud-queries.ts'
 import { QueryView } from '../shell/query-view.tsx'
+import { useUsableClouds } from './use-usable-clouds.ts'
 
 /** Empty state for a cluster that has not been deployed. */
-export function NotDeployed({ onPlan }: { readonly onPlan: () => void }) {
-  const clouds = useQuery(cloudsQuery)
+export function NotDeployed({ cluster, onPlan }: { readonly cluster: Cluster; readonly onPlan: () => void }) {
+  const clouds = useUsableClouds(cluster)
   return (
     <QueryView query={clouds} what="clouds">
       {(all) => (

@@ -8,10 +8,14 @@ import { QueryView } from '../shell/query-view.tsx'
 import { ReviewView } from './review-view.tsx'
 
 /** Lists what a definition's machines run. @param packed - the texts that are about to be deployed */
-export function useClusterReview({ services }: ClusterDefinition, packed?: ReadReviewOptions['packed']) {
+export function useClusterReview(
+  { services }: ClusterDefinition,
+  packed?: ReadReviewOptions['packed'],
+  owner?: string,
+) {
   return useQuery({
-    queryKey: ['cluster-review', services, packed?.map(({ text }) => digestText(text))],
-    queryFn: ({ signal }) => readClusterReview(api, { services }, { packed, signal }),
+    queryKey: ['cluster-review', owner, services, packed?.map(({ text }) => digestText(text))],
+    queryFn: ({ signal }) => readClusterReview(api, { services }, { packed, owner, signal }),
     staleTime: Number.POSITIVE_INFINITY,
     gcTime: 0,
   })

@@ -1,4 +1,5 @@
 import { Badge, Button, Group, Paper, Stack, Text, Title } from '@mantine/core'
+import { keysFingerprint } from '@muster/protocol/orders/keys-fingerprint.ts'
 import { type Owner, useOwner, useRemoveClient } from '../orders/owner-query.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { QueryView } from '../shell/query-view.tsx'
@@ -78,6 +79,9 @@ function ClientList({ owner }: { readonly owner: Owner }) {
           </Paper>
         ))}
       </Stack>
+      <Text size="xs" c="dimmed">
+        Fingerprint of these keys: {keysFingerprint(owner.client.keyring().clients)}
+      </Text>
       <Text size="sm" role="status">
         {remove.isSuccess && 'Your machines no longer trust this client.'}
       </Text>

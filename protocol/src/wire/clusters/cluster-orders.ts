@@ -96,10 +96,10 @@ export type ClusterRequest = Static<typeof ClusterRequest>
 export const ClusterOrder = Type.Object({
   /** The recipient. No other agent accepts this order. */
   agent: PeerId,
-  /** The account of the client and the cluster. Other accounts may have a cluster with the same name. */
+  /** The account of the client. Other accounts may have a cluster with the same name. */
   account: AccountId,
-  /** Name or id of the cluster. */
-  cluster: Type.String({ minLength: 1, maxLength: 63 }),
+  /** Name or id of the cluster; `OWNER/NAME` for a co-administrator. */
+  cluster: Type.String({ minLength: 1, maxLength: 104 }),
   /** Increases with each order from a client, to prevent replays. */
   number: Counter,
   expiresAt: Timestamp,

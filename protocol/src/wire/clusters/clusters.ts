@@ -265,6 +265,8 @@ export const Cluster = Type.Object({
   createdAt: Timestamp,
   updatedAt: Timestamp,
   ...SHARED_FIELDS,
+  /** True if its owner has signed the account's keys as those of a co-administrator. */
+  isAdministered: Type.Optional(Type.Literal(true)),
   /** True if the account has access only through the market, and sees only the published versions. */
   isPublished: Type.Optional(Type.Literal(true)),
   /** Set if its market entry is deprecated. */

@@ -7,9 +7,7 @@ import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
-import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
-import { cloudsQuery } from '../../api/cloud-queries.ts'
 import { useStartDeployment } from '../../api/deployment-mutations.ts'
 import { StepTitle } from '../../applying/step-title.tsx'
 import { ClusterReview, useClusterReview } from '../../plan/cluster-review.tsx'
@@ -18,8 +16,9 @@ import { ActionBar } from '../../shell/action-bar.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
 import { useDataConfirmation } from '../data-loss.tsx'
+import { useUsableClouds } from '../use-usable-clouds.ts'
 import { describeAction } from './format-step.ts'
-import { AgentChanges, DefinitionChanges } from './plan-changes.tsx'
+import { AgentChanges, DefinitionChanges, StartProblem } from './plan-changes.tsx'
 import { PlanView } from './plan-view.tsx'
 import { StepList } from './step-list.tsx'
 import { isAsPlanned, useContents, useDraft } from './use-deployment-plan.ts'
@@ -47,7 +46,11 @@ export function DeployPlan({ cluster, counts, onClose }: DeployPlanProps) {
     <Stack>
       <StepTitle>{service === undefined ? 'Deployment plan' : `Plan for ${count} ${service}`}</StepTitle>
       {service === undefined && (
-        <CloudChoice chosen={on ?? cluster.definition.clouds.map(({ name, cloud = name }) => cloud)} onChange={setOn} />
+        <CloudChoice
+          cluster={cluster}
+          chosen={on ?? cluster.definition.clouds.map(({ name, cloud = name }) => cloud)}
+          onChange={setOn}
+        />
       )}
       {on?.length === 0 ? (
         <Text size="sm">Choose at least one cloud.</Text>
@@ -78,7 +81,7 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
   const [hasNewSecrets, setNewSecrets] = useState(false)
   const [acceptedAgents, setAcceptedAgents] = useState<readonly string[]>([])
   const { query: contents, sealed } = useContents(draft, hasNewSecrets)
-  const review = useClusterReview(draft.definition, contents.data?.contents?.contexts)
+  const review = useClusterReview(draft.definition, contents.data?.contents?.contexts, draft.owner)
   const isRunning = draft.deployment?.state === 'running'
   const data = useDataConfirmation(draft.dataLoss)
   const { endsAt, services } = draft.definition
@@ -89,7 +92,12 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
   const isSame = isAsPlanned(draft) && !hasNewSecrets && deleteDataAtEnd === deletesDataAtEnd(draft)
   const isAccepted = draft.agentChanges.every(({ cloud }) => acceptedAgents.includes(cloud))
   const canStart =
-    draft.plan.missing.length === 0 && contents.data !== undefined && review.isSuccess && isAccepted && data.isGiven && !isSame
+    draft.plan.missing.length === 0 &&
+    contents.data !== undefined &&
+    review.isSuccess &&
+    isAccepted &&
+    data.isGiven &&
+    !isSame
   const begin = () => {
     if (canStart)
       start.mutate(
@@ -151,7 +159,7 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
           </Stack>
         </Alert>
       )}
-      <ActionBar notice={start.error !== null && <ProblemAlert error={start.error} onRetry={onAgain} />}>
+      <ActionBar notice={start.error !== null && <StartProblem error={start.error} onAgain={onAgain} />}>
         <Button variant="default" onClick={onClose}>
           {isSame ? 'Back' : 'Cancel'}
         </Button>
@@ -166,14 +174,15 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
 }
 
 interface CloudChoiceProps {
+  readonly cluster: Cluster
   /** Cloud names, as formatted by `referenceOf`. */
   readonly chosen: readonly string[]
   readonly onChange: (names: readonly string[]) => void
 }
 
 /** Checkboxes for selecting a cluster's clouds. The clouds in the definition are selected initially. */
-function CloudChoice({ chosen, onChange }: CloudChoiceProps) {
-  const { data: clouds = [] } = useQuery(cloudsQuery)
+function CloudChoice({ cluster, chosen, onChange }: CloudChoiceProps) {
+  const { data: clouds = [] } = useUsableClouds(cluster)
   const known = clouds.map(referenceOf)
   return (
     <Checkbox.Group

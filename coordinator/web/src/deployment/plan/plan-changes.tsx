@@ -1,8 +1,10 @@
-import { Alert, Checkbox, Paper, Stack, Text } from '@mantine/core'
+import { Alert, Button, Checkbox, Paper, Stack, Text } from '@mantine/core'
 import type { DefinitionDifference } from '@muster/clusters/definition/compare-definitions.ts'
 import { type AgentChange, formatAgentChange } from '@muster/clusters/deploy/agent-pins.ts'
+import { ConcurrentChangeError } from '@muster/clusters/deploy/concurrent-change.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
 import { DifferenceList } from '../../shell/difference-list.tsx'
+import { ProblemAlert } from '../../shell/problem-alert.tsx'
 
 /** Lists how a plan's definition differs from the one that was last signed. */
 export function DefinitionChanges({ changes }: { readonly changes: readonly DefinitionDifference[] }) {
@@ -45,4 +47,20 @@ export function AgentChanges({ changes, accepted, onChange }: AgentChangesProps)
       </Stack>
     </Alert>
   ))
+}
+
+/** Explains why a plan was not applied. If someone else was faster, it shows what they changed. */
+export function StartProblem({ error, onAgain }: { readonly error: Error; readonly onAgain: () => void }) {
+  if (!(error instanceof ConcurrentChangeError)) return <ProblemAlert error={error} onRetry={onAgain} />
+  return (
+    <Alert color="orange" variant="light" icon={<IconAlertTriangle />} role="alert" title="The cluster has changed">
+      <Stack gap="xs" align="flex-start">
+        <Text size="sm">{error.message}.</Text>
+        <DifferenceList differences={error.differences} />
+        <Button size="xs" variant="default" onClick={onAgain}>
+          Plan again
+        </Button>
+      </Stack>
+    </Alert>
+  )
 }

@@ -26,16 +26,16 @@ export interface PlanInput {
 
 /** Plans a deployment, and replans whenever a cloud changes. */
 export function useDraft(cluster: Cluster, { on, counts }: PlanInput) {
-  const { name, definition } = cluster
+  const { name, owner, definition } = cluster
   const queries = useQueryClient()
   return useQuery({
-    queryKey: ['clouds', 'draft', name, definition, on, counts],
+    queryKey: ['clouds', 'draft', owner, name, definition, on, counts],
     queryFn: async ({ signal }) => {
       // Scaling starts from the deployed version, not from one that was only saved.
       const { client } = await ensureOwner(queries)
       const current = counts.length === 0 ? undefined : await readCluster(client, cluster, { signal })
       const base = runningDefinition(current) ?? definition
-      return await draftDeployment(client, { name, definition: base, on, counts }, { signal, now: Date.now() })
+      return await draftDeployment(client, { name, owner, definition: base, on, counts }, { signal, now: Date.now() })
     },
     staleTime: Number.POSITIVE_INFINITY,
     gcTime: 0,

@@ -1,4 +1,4 @@
-import { Stack } from '@mantine/core'
+import { Alert, Stack } from '@mantine/core'
 import { includesRight } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -24,7 +24,8 @@ export function ClusterPage() {
   const cluster = useQuery(clusterQuery(id))
   const loaded = presentData(cluster)?.value
   const isOwn = loaded?.owner === undefined
-  const mesh = useQuery({ ...meshQuery(id), enabled: loaded !== undefined && isOwn })
+  const hasTabs = isOwn || loaded.isAdministered === true
+  const mesh = useQuery({ ...meshQuery(id), enabled: loaded !== undefined && hasTabs })
   return (
     <Page
       title={loaded?.name ?? 'Cluster'}
@@ -34,13 +35,20 @@ export function ClusterPage() {
     >
       <QueryView query={cluster} what="cluster">
         {({ value, etag }) =>
-          isOwn ? (
+          hasTabs ? (
             <Stack>
               <ClusterStatusPanel clusterId={id} />
-              <ClusterOrigin clusterId={id} />
+              {isOwn ? (
+                <ClusterOrigin clusterId={id} />
+              ) : (
+                <Alert color="blue" variant="light" title={`You co-administer this cluster of ${value.owner}`}>
+                  Its machines run at {value.owner}’s expense. Contexts and clouds without an owner in their name are{' '}
+                  {value.owner}’s.
+                </Alert>
+              )}
               <DeprecationNote deprecation={value.deprecation} />
               <ClusterNotices cluster={value} />
-              <UnsignedVersionNotice cluster={value} />
+              {isOwn && <UnsignedVersionNotice cluster={value} />}
               <ClusterTabs cluster={value} etag={etag} mesh={mesh} />
             </Stack>
           ) : (

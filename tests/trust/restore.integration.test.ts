@@ -1,0 +1,74 @@
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { createCloudHere } from '../clouds/cloud-agent.ts'
+import { createPersonAtTerminal } from '../clouds/person-at-terminal.ts'
+import { runMuster } from '../program.ts'
+import { startCoordinator } from '../running/coordinator.ts'
+import { until } from '../until.ts'
+
+const definitionOf = (name: string) => `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: ${name} }
+services: [{ name: worker, type: scalable, min: 0, max: 5 }]
+clouds: [{ agent: here }]
+`
+
+test('running clusters are listed again after a restore from an old backup, and none is rolled back', async () => {
+  await using stack = new AsyncDisposableStack()
+  const coordinator = await startCoordinator()
+  stack.defer(() => coordinator.stop())
+  const alice = await createPersonAtTerminal(stack, coordinator.url, 'alice')
+  const bob = await createPersonAtTerminal(stack, coordinator.url, 'bob')
+  const { api, cli, muster } = alice
+  const cloud = stack.use(await createCloudHere())
+  await cloud.enroll(coordinator.url, (await muster('cloud', 'add', 'here')).trim())
+  cloud.start()
+  await until(
+    'the catalog',
+    async () => await api.clouds.catalog((await api.clouds.list()).items[0]?.id ?? '').catch(() => undefined),
+  )
+  await muster('cluster', 'deploy', cli.file('old.yaml', definitionOf('old')), '--yes')
+  await bob.muster('client', 'list')
+  const operate = async (command: string) => {
+    const args = [command, join(cli.folder, 'backup'), '--data', coordinator.dataFolder]
+    expect(await runMuster('muster-coordinator', args)).toMatchObject({ code: 0 })
+  }
+  await operate('backup')
+
+  await muster('cluster', 'scale', 'old', 'worker=1')
+  await muster('cluster', 'deploy', cli.file('new.yaml', definitionOf('new')), '--yes')
+  await muster('cluster', 'share', 'new', 'bob', '--to', 'administer', '--yes')
+  await bob.muster('cluster', 'scale', 'alice/new', 'worker=1')
+  expect(await bob.muster('cluster', 'console', 'alice/new', 'worker-0')).toMatch(/\S/)
+  const processes = await cloud.processes()
+  expect(processes).toHaveLength(2)
+
+  await coordinator.kill()
+  await bob.muster('cluster', 'pause', 'alice/new', '--via')
+  await rm(coordinator.dataFolder, { recursive: true })
+  await operate('restore')
+  await coordinator.start()
+  const deployments = await until('both clusters with their machines', async () => {
+    const { items } = await api.clusters.list()
+    const all = await Promise.all(items.map(({ id }) => api.clusters.deployment(id)))
+    const isCurrent = all.every(({ machines, clouds }) => machines[0]?.count === 1 && clouds[0]?.machines.length === 1)
+    return all.length === 2 && isCurrent && all[0]?.isPaused === true ? all : undefined
+  })
+  expect(deployments).toMatchObject([
+    { revision: 3, state: 'running' },
+    { revision: 2, state: 'running' },
+  ])
+  expect(await cloud.processes()).toEqual(processes)
+  expect(await muster('cluster', 'events', 'new')).toContain('Recovered revision 3')
+
+  // The list of co-administrators came back too, and the agent enforces its next version.
+  await bob.muster('cluster', 'unpause', 'alice/new')
+  await muster('cluster', 'unshare', 'new', 'bob')
+  await until(
+    'the agent to refuse Bob',
+    async () => (await bob.attempt('cluster', 'show', 'alice/new', '--via')).code === 77 || undefined,
+  )
+  for (const name of ['old', 'new']) await muster('cluster', 'delete', name, '--yes')
+  expect(await cloud.processes()).toEqual([])
+}, 600_000)
