@@ -169,7 +169,7 @@ describe('muster cluster', () => {
     expect(await muster('cluster', 'deploy', definition(limited), '--yes', ...passphrase())).toMatchObject({ code: 0 })
     expect(await muster('cluster', 'plan', definition(limited))).toMatchObject({
       code: 0,
-      stdout: expect.stringContaining('\nEnds: 01 Jan 2999 00:00 UTC. Its machines'),
+      stdout: expect.stringContaining('\nEnds: 01 Jan 2999 00:00 UTC. The machines of head are then stopped'),
     })
     const file = definition((text) =>
       text.replace('max: 5', 'max: 6, idleSeconds: 60').replace(`agent: ${cloud()}`, '$&, weight: 2, max: 9'),

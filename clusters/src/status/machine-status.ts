@@ -229,14 +229,7 @@ function assessSpec(machine: MachineReport, { cloud, deployment, steps }: Machin
     { ...machine, cloud: cloud.name },
     'Or replace it, which destroys the data on its disk.',
   )
-  return assess(
-    'degraded',
-    'blocked',
-    reason,
-    deployment.changedAt,
-    { text: 'Deploy its old settings again.' },
-    replace,
-  )
+  return assess('degraded', 'fine', reason, deployment.changedAt, { text: 'Deploy its old settings again.' }, replace)
 }
 
 function assessHealth(machine: MachineReport, { service, cloud, steps, now }: MachineInputs): Assessment {
