@@ -18,7 +18,7 @@ import { QueryView } from '../shell/query-view.tsx'
 export function Administrators({ cluster }: { readonly cluster: Cluster }) {
   const [login, setLogin] = useState('')
   const { listed, find, add, remove } = useAdministrators(cluster)
-  const lookUp = (event: FormEvent) => {
+  const fetchKeys = (event: FormEvent) => {
     event.preventDefault()
     if (login.trim() !== '') find.mutate(login.trim())
   }
@@ -35,7 +35,7 @@ export function Administrators({ cluster }: { readonly cluster: Cluster }) {
         They run this cluster with you, using their own keys. They cannot add clouds or change this list.
       </Text>
       {error !== null && <ProblemAlert error={error} />}
-      <form onSubmit={lookUp}>
+      <form onSubmit={fetchKeys}>
         <Group align="flex-end">
           <TextInput
             label="Co-administrator to add"
