@@ -94,7 +94,10 @@ export function clusterStatus(input: StatusInput): ClusterStatus {
   return {
     ...toStatus(headline),
     counts: countStates(machines),
-    isSettled: input.deployment?.state !== 'ending' && (advice.has('give-up') || !advice.has('wait')),
+    isSettled:
+      input.deployment?.state === 'ending'
+        ? headline.state === 'stopped' && !advice.has('wait')
+        : advice.has('give-up') || !advice.has('wait'),
     otherProblems: otherProblems.slice(0, MAX_OTHER_PROBLEMS).map(toStatus),
     services,
     machines: machines.map(({ outlook: _outlook, ...machine }) => machine),
