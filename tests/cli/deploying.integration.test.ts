@@ -423,3 +423,19 @@ Definition changes:
     expect(forgotten).toMatchObject({ code: 0, stderr: expect.stringContaining('must be deleted at the provider') })
   })
 })
+
+test('plan and deploy show the commands of the definition and its contexts, on the first deployment too', async () => {
+  await using _agent = await addCloud()
+  await api.contexts.create({
+    name: 'tools',
+    description: '',
+    note: '',
+    format: 'plain',
+    body: '#!/bin/sh\nsetup\nexit 0\n',
+  })
+  const probe = 'port: 80, probe: { type: command, command: [check-web] }'
+  const file = definition((text) => text.replace('port: 80', probe).replace('context: head', 'context: tools'))
+  const shown = /probe of port http, run as root.*\n +\| check-web\n +Script, run as root.*\n.*\n +\| setup\n/
+  expect((await muster('cluster', 'plan', file)).stdout).toMatch(shown)
+  expect((await muster('cluster', 'deploy', file, '--yes', '--no-wait', ...passphrase())).stderr).toMatch(shown)
+})

@@ -284,23 +284,17 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool built from the 
     await untilRunning('late')
     release('late')
     await untilRunning()
+    await until(
+      'both jobs in the history',
+      async () => (await history())?.trim().split('\n').length === 2 || undefined,
+      EVERY,
+    )
     expect((await history())?.trim().split('\n')).toEqual([
       expect.stringMatching(/^\d+ 0 2$/),
       expect.stringMatching(/^\d+ 0 2$/),
     ])
     expect(await head.output(['condor_q', '-allusers', '-hold', '-autoformat', 'ProcId'])).toBe('0\n1\n2\n')
     await untilReport('both workers', ({ machines: all }) => all.length === 2)
-    await removeJobs()
-  })
-
-  test('a two-machine parallel job runs on both', async () => {
-    await head.submit(`universe = parallel\nmachine_count = 2\n${JOB}queue 1`)
-    expect((await read())?.waiting).toEqual([{ slots: 1, jobs: 2, memoryMiB: 10 }])
-    const report = await untilReport('the job', ({ waiting }) => waiting.length === 0)
-    // The scheduler of such jobs may claim more slots than they need.
-    for (const name of ['far', 'near']) expect(usedOf(report, name), name).toBeGreaterThan(0)
-    const hosts = await head.output(['condor_q', '-allusers', '-autoformat', 'RemoteHosts'])
-    expect(hosts?.match(/near|far/g)?.sort()).toEqual(['far', 'near'])
     await removeJobs()
   })
 
@@ -334,6 +328,18 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool built from the 
     expect((await read())?.waiting).toEqual([{ slots: 64, jobs: 91, memoryMiB: 10 }])
     expect(await head.output(CONDOR_JOB_COMMANDS.users)).toMatch(/^games$/m)
     expect((await head.output(CONDOR_JOB_COMMANDS.ofUser('games')))?.trim().split('\n')).toHaveLength(1)
+    await removeJobs()
+  })
+
+  // This comes late, because the scheduler of parallel jobs keeps slots that it has claimed.
+  test('a two-machine parallel job runs on both', async () => {
+    await head.submit(`universe = parallel\nmachine_count = 2\n${JOB}queue 1`)
+    expect((await read())?.waiting).toEqual([{ slots: 1, jobs: 2, memoryMiB: 10 }])
+    const report = await untilReport('the job', ({ waiting }) => waiting.length === 0)
+    // The scheduler of such jobs may claim more slots than they need.
+    for (const name of ['far', 'near']) expect(usedOf(report, name), name).toBeGreaterThan(0)
+    const hosts = await head.output(['condor_q', '-allusers', '-autoformat', 'RemoteHosts'])
+    expect(hosts?.match(/near|far/g)?.sort()).toEqual(['far', 'near'])
     await removeJobs()
   })
 

@@ -24,7 +24,7 @@ exit 1`
 const WITH_SQUID = `ip link set lo up
 for address in 10.9.0.1 10.9.0.2 198.51.100.7; do ip address add $address/32 dev lo; done
 unshare --mount sh -ec 'mount --rbind /dev "$1/dev"; mount -t tmpfs tmpfs "$1/dev/shm"
-  chroot "$1" squid -z -N; exec chroot "$1" squid -N' sh "$1" >&2 &
+  chroot "$1" install -d -o proxy /var/log/squid; chroot "$1" squid -z -N; exec chroot "$1" squid -N' sh "$1" >&2 &
 "$2" "$3"`
 const PROXY_CLIENT = join(import.meta.dirname, 'proxy-client.ts')
 

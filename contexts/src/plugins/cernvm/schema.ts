@@ -154,7 +154,7 @@ const DESKTOP: readonly KeySchema[] = [
 const MACHINE: readonly KeySchema[] = [
   {
     key: 'services',
-    reviewAs: 'Services that are started as root',
+    reviewAs: 'Services that are started, as root unless their unit names another user',
     label: 'Services',
     purpose: 'services',
     type: 'list',

@@ -19,15 +19,15 @@ interface AccountProps {
 /** Shows whether an account is suspended, and lets an operator suspend, resume or delete it. */
 export function AccountAccess({ account }: AccountProps) {
   return (
-    <Group gap="xs" wrap="nowrap">
+    <Stack gap={4} align="flex-start" miw="max-content">
       {account.suspendedAt !== undefined && (
-        <Badge color="red" variant="light" tt="none" style={{ flexShrink: 0 }}>
+        <Badge color="red" variant="light" tt="none">
           suspended
         </Badge>
       )}
       <Suspension account={account} />
       <Deletion account={account} />
-    </Group>
+    </Stack>
   )
 }
 

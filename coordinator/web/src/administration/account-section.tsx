@@ -86,7 +86,7 @@ interface RoleProps {
 function Role({ account: { login, operator, suspendedAt }, change }: RoleProps) {
   const isOperator = operator !== undefined
   return (
-    <Group gap="xs" wrap="nowrap">
+    <Stack gap={4} align="flex-start" miw="max-content">
       {isOperator && (
         <Badge variant="light" tt="none">
           operator
@@ -103,6 +103,6 @@ function Role({ account: { login, operator, suspendedAt }, change }: RoleProps) 
           {isOperator ? 'Remove role' : 'Make operator'}
         </Button>
       )}
-    </Group>
+    </Stack>
   )
 }
