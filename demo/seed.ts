@@ -8,7 +8,7 @@ import { createCookieFetch } from '@muster/protocol/api/cookie-fetch.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
-import { openDemoClient } from './client.ts'
+import { openDemoClient, readDemoKey } from './client.ts'
 import { DemoError } from './demo-error.ts'
 import { type DemoState, loadState, STATE_FILE, saveState } from './state-file.ts'
 
@@ -20,6 +20,8 @@ export interface DemoAccount {
   readonly api: ApiClient
   /** Signs the demo's deployments and orders. */
   readonly client: OwnerClient
+  /** That client as a client key. */
+  readonly clientKey: Secret
   /**
    * Runs `work` in a browser session, for operations that tokens cannot perform.
    *
@@ -58,6 +60,7 @@ export async function openAccount(baseUrl: string, folder: string, samples: stri
     password: new Secret(password),
     api,
     client: await openDemoClient(api, folder),
+    clientKey: await readDemoKey(folder),
     inSession,
     isOld: earlier !== undefined,
   }

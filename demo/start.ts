@@ -115,13 +115,16 @@ async function runMachines(stage: Stage): Promise<number> {
   }
 }
 
-function showAccount(url: string, { login, password, isOld }: DemoAccount): void {
+function showAccount(url: string, { login, password, clientKey, isOld }: DemoAccount): void {
   write('')
   write(`  Web UI    ${url}`)
   write(`  Account   ${login}`)
   write(`  Password  ${password.reveal()}${isOld ? '  (unless you have changed it)' : ''}`)
   const logins = DEMO_USERS.map((person) => person.login).join(' or ')
   write(`  Or use single sign-on ("the laboratory") as ${logins}, with any password.`)
+  write('')
+  write('  Open the web UI with this link the first time. It lets your browser change the demo cluster:')
+  write(`  ${url}/#key=${clientKey.reveal()}`)
 }
 
 function showFirstSteps({ root }: RunningMachine): void {

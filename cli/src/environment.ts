@@ -6,6 +6,9 @@ export interface Environment {
   readonly server: string | undefined
   /** MUSTER_TOKEN, for scripts that keep their token elsewhere. */
   readonly token: string | undefined
+  /** MUSTER_CLIENT_KEY and MUSTER_CLIENT_KEY_FILE: a client key to sign with, instead of this CLI's own keys. */
+  readonly clientKey?: string | undefined
+  readonly clientKeyFile?: string | undefined
   /** Folder of the stored sign-ins: `$XDG_CONFIG_HOME/muster`. */
   readonly configFolder: string
   /** Folder of virtual machines on this computer: `$XDG_STATE_HOME/muster`. */
@@ -29,6 +32,8 @@ export function readEnvironment(
     // Treat empty variables as unset.
     server: env['MUSTER_SERVER'] || undefined,
     token: env['MUSTER_TOKEN'] || undefined,
+    clientKey: env['MUSTER_CLIENT_KEY'] || undefined,
+    clientKeyFile: env['MUSTER_CLIENT_KEY_FILE'] || undefined,
     configFolder: join(folder('XDG_CONFIG_HOME', '.config'), 'muster'),
     stateFolder: join(folder('XDG_STATE_HOME', '.local/state'), 'muster'),
     childEnv: Object.fromEntries(

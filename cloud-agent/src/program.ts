@@ -12,6 +12,7 @@ export const COMMAND_LINE: CommandLine<AgentIo> = {
     ['run', async () => (await import('./commands/run.ts')).registerRun],
     ['instances', async () => (await import('./commands/instances.ts')).registerInstances],
     ['machines', async () => (await import('./commands/machines.ts')).registerMachines],
+    ['trust', async () => (await import('./commands/trust.ts')).registerTrust],
     ['doctor', async () => (await import('./commands/doctor/doctor.ts')).registerDoctor],
   ]),
 }

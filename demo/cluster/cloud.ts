@@ -2,6 +2,7 @@ import { createWriteStream } from 'node:fs'
 import { chmod, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { joinEnrollmentToken } from '@muster/protocol/orders/keyring-pin.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { DemoError } from '../demo-error.ts'
 import { freePort } from '../free-port.ts'
@@ -20,7 +21,7 @@ export interface DemoCloud {
 
 /** Options for `startCloud`. */
 export interface DemoCloudOptions {
-  readonly account: Pick<DemoAccount, 'api' | 'inSession'>
+  readonly account: Pick<DemoAccount, 'api' | 'client' | 'inSession'>
   readonly binFolder: string
   /** Holds all of the cloud's state. State from a previous run is reused. */
   readonly folder: string
@@ -112,7 +113,7 @@ async function enroll(options: DemoCloudOptions, config: string): Promise<void> 
       ? await api.clouds.create({ name }, { signal })
       : await account.inSession(({ clouds }) => clouds.renewToken(known.id, { signal }))
   const path = join(folder, 'token')
-  await writeFile(path, token, { mode: 0o600 })
+  await writeFile(path, joinEnrollmentToken(token, account.client.keyring()), { mode: 0o600 })
   const args = ['enroll', '--config', config, '--coordinator', api.baseUrl, '--token-file', path]
   const program = startAgent(options, args)
   const stop = () => void program.stop()

@@ -1,9 +1,19 @@
 import { join } from 'node:path'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
-import { ClientRecord, type ClientStore, type OwnerClient, openClient } from '@muster/protocol/orders/client.ts'
+import {
+  type ClientKeys,
+  ClientRecord,
+  type ClientStore,
+  generateClientKeys,
+  linkOfKeys,
+  type OwnerClient,
+  openClient,
+} from '@muster/protocol/orders/client.ts'
+import { decodeClientKey, openKeyClient } from '@muster/protocol/orders/client-key.ts'
 import { knowsClient } from '@muster/protocol/orders/keyring.ts'
 import { type OwnedMachine, openMachine } from '@muster/protocol/orders/owned-machine.ts'
 import { openParty, type Party } from '@muster/protocol/orders/party.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { Type } from 'typebox'
@@ -11,6 +21,7 @@ import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { withFileLock } from '../files/file-lock.ts'
 import { readPrivateFile, writePrivateFile } from '../files/private-file.ts'
+import { readSecretLine } from './read-secret.ts'
 
 /** This CLI's signing keys, by coordinator and account. Machines accept the orders that they sign. */
 const KeysFile = Type.Object({ version: Type.Literal(1), clients: Type.Record(Type.String(), ClientRecord) })
@@ -28,15 +39,58 @@ export async function openOwnerClient(deps: CliDeps, api: ApiClient): Promise<Ow
 
 /** Opens this CLI's keys to verify what it reads. Unlike `openOwnerClient`, it changes nothing at the coordinator. */
 export async function openReadingClient(deps: CliDeps, api: ApiClient): Promise<OwnerClient> {
-  const { account } = await api.accounts.session({ signal: deps.signal })
-  return await openClient({
-    api,
-    accountId: account.id,
-    name: `muster on ${deps.environment.hostname}`.replaceAll(/[@/]/g, ' ').slice(0, 100),
-    store: createStore(deps.environment.configFolder, `${api.baseUrl} ${account.id}`),
-    random: deps.random,
-    now: () => isoTime(deps.clock.now()),
-  })
+  const key = await readClientKey(deps)
+  return key === undefined ? await openStoredClient(deps, api) : await openClientOfKey(deps, api, key)
+}
+
+/** Opens the keys in this CLI's configuration folder. @param keys - used if it has none for the account */
+export async function openStoredClient(deps: CliDeps, api: ApiClient, keys?: ClientKeys): Promise<OwnerClient> {
+  const options = await optionsOf(deps, api)
+  const store = createStore(deps.environment.configFolder, `${api.baseUrl} ${options.accountId}`)
+  return await openClient({ ...options, name: nameOf(deps), store, keys })
+}
+
+/** Opens the client of a key. Nothing is stored. @throws {OrderError} unknown-client */
+export async function openClientOfKey(deps: CliDeps, api: ApiClient, key: Secret): Promise<OwnerClient> {
+  return await openKeyClient(key, await optionsOf(deps, api), deps.signal)
+}
+
+/** The client key in the environment, if any. @throws {CliError} bad-file */
+export async function readClientKey(deps: CliDeps): Promise<Secret | undefined> {
+  const { clientKey, clientKeyFile } = deps.environment
+  if (clientKey !== undefined) return new Secret(clientKey)
+  return clientKeyFile === undefined ? undefined : await readSecretLine(deps, clientKeyFile, 'client key')
+}
+
+/**
+ * The keys with which this CLI asks to be linked while it signs in, before its account is known. Undefined if it is already
+ * linked on this server.
+ */
+export async function keysToLink(deps: CliDeps, server: string) {
+  const [record] = await storedRecords(deps, server)
+  const isLinked =
+    record !== undefined &&
+    record.keyring.version > 0 &&
+    knowsClient(record.keyring, (await openParty(record.party)).keys.signing)
+  if (isLinked) return undefined
+  const keys: ClientKeys = record ?? (await generateClientKeys(deps.random))
+  return { keys, link: await linkOfKeys(keys, nameOf(deps)) }
+}
+
+async function optionsOf({ random, clock, signal }: CliDeps, api: ApiClient) {
+  const { account } = await api.accounts.session({ signal })
+  return { api, accountId: account.id, random, now: () => isoTime(clock.now()) }
+}
+
+function nameOf({ environment }: CliDeps): string {
+  return `muster on ${environment.hostname}`.replaceAll(/[@/]/g, ' ').slice(0, 100)
+}
+
+async function storedRecords({ environment }: CliDeps, server: string): Promise<readonly ClientRecord[]> {
+  const stored = await readKeys(environment.configFolder)
+  return Object.entries(stored?.clients ?? {}).flatMap(([entry, record]) =>
+    entry.startsWith(`${server} `) ? [record] : [],
+  )
 }
 
 /** Whether this client is in the account's keyring, and so trusted by machines and cloud agents. */
@@ -58,11 +112,13 @@ export interface StoredParty {
  *
  * @throws {CliError} not-signed-in - there are no keys
  */
-export async function storedParties({ environment }: CliDeps, server: string): Promise<readonly StoredParty[]> {
-  const stored = await readKeys(environment.configFolder)
-  const records = Object.entries(stored?.clients ?? {}).filter(([entry]) => entry.startsWith(`${server} `))
+export async function storedParties(deps: CliDeps, server: string): Promise<readonly StoredParty[]> {
+  const key = await readClientKey(deps)
+  const stored = async () =>
+    (await storedRecords(deps, server)).map(({ keyring, party }) => ({ accountId: keyring.accountId, party }))
+  const keys = key === undefined ? await stored() : [decodeClientKey(key)]
   const parties = await Promise.all(
-    records.map(async ([, { keyring, party }]) => ({ account: keyring.accountId, party: await openParty(party) })),
+    keys.map(async ({ accountId, party }) => ({ account: accountId, party: await openParty(party) })),
   )
   if (parties.length > 0) return parties
   throw new CliError('not-signed-in', 'No cloud agent trusts this CLI yet', {

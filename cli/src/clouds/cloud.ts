@@ -1,9 +1,10 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
+import { joinEnrollmentToken } from '@muster/protocol/orders/keyring-pin.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cloud, EnrollmentToken, StoredCatalog } from '@muster/protocol/wire/clusters/cloud-agents.ts'
-import { openOwnerClient } from '../auth/owner-client.ts'
+import { APPROVE_CLIENT_HINT, openOwnerClient } from '../auth/owner-client.ts'
 import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import { isLoopback } from '../contexts/user-data.ts'
@@ -64,10 +65,16 @@ export function stateOfCloud({ isEnabled, isEnrolled, isOnline, report }: Cloud)
 export async function printEnrollment(
   deps: CliDeps,
   api: ApiClient,
-  { cloud, token, expiresAt }: EnrollmentToken,
+  { cloud, token: issued, expiresAt }: EnrollmentToken,
   out: string | undefined,
 ): Promise<void> {
   const { terminal } = deps
+  const client = await openOwnerClient(deps, api)
+  const token = client.isLinked() ? joinEnrollmentToken(issued, client.keyring()) : issued
+  if (!client.isLinked())
+    terminal.warn(
+      `this CLI is not linked, so the agent will have to get your keys from the coordinator. ${APPROVE_CLIENT_HINT}`,
+    )
   const command = `muster-cloud-agent enroll --coordinator ${api.baseUrl}`
   if (isLoopback(api.baseUrl)) {
     terminal.note(`${api.baseUrl} only works on this machine. On other hosts, use the coordinator's public address.`)

@@ -1,5 +1,7 @@
+import { admitClient } from '@muster/clusters/deploy/sync-clusters.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
+import { decodeLink } from '@muster/protocol/orders/link.ts'
 import type { DeviceKind, PasswordChange } from '@muster/protocol/wire/accounts/accounts.ts'
 import type { Identity } from '@muster/protocol/wire/accounts/providers.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -12,7 +14,9 @@ import {
   readPassword,
 } from '../auth/confirmed-session.ts'
 import { loadCredentials, removeSignIn } from '../auth/credentials.ts'
+import { openOwnerClient } from '../auth/owner-client.ts'
 import { promptTwice, readSecretLine, readSecretLines } from '../auth/read-secret.ts'
+import { reportSync, signingOptions } from '../auth/report-sync.ts'
 import { findServer, openServer } from '../auth/server.ts'
 import { inSession, signInWithPassword } from '../auth/session.ts'
 import { issueOwnToken, storeToken, warnIfUnencrypted } from '../auth/sign-in.ts'
@@ -128,7 +132,7 @@ function addAccountApprove(parent: Command, host: CommandHost): void {
   const command = parent
     .command('approve')
     .description('Approve a sign-in from another browser or CLI')
-    .argument('<code>', 'Eight-letter code shown on the other device')
+    .argument('<code>', 'Eight-letter code shown on the other device, or its link, which also links the device')
     .option('--password-stdin', 'Read your password from standard input')
     .option('-y, --yes', 'Skip the confirmation prompt')
   command.action((code: string, options: ApproveOptions) => host.run(command, (deps) => approve(deps, code, options)))
@@ -136,16 +140,21 @@ function addAccountApprove(parent: Command, host: CommandHost): void {
 
 const KINDS: Readonly<Record<DeviceKind, string>> = { program: 'program', browser: 'browser', command: 'command' }
 
-async function approve(deps: CliDeps, code: string, { passwordStdin, yes }: ApproveOptions): Promise<ExitCode> {
+async function approve(deps: CliDeps, text: string, { passwordStdin, yes }: ApproveOptions): Promise<ExitCode> {
+  const url = URL.parse(text)
+  const code = url?.searchParams.get('code') ?? text
+  const newcomer = url?.hash ? decodeLink(url.hash.slice(url.hash.indexOf('=') + 1)) : undefined
   const { terminal, signal } = deps
   const tokenApi = await openServer(deps)
   if (passwordStdin !== true && !(await hasPassword(deps, tokenApi))) {
-    const page = `${tokenApi.baseUrl}/device?code=${encodeURIComponent(code)}`
+    const page = `${tokenApi.baseUrl}/device?code=${encodeURIComponent(code)}${url?.hash ?? ''}`
     terminal.note('Your account has no password. Approve the code in a browser where you are signed in:')
     terminal.print(page)
     terminal.printJson({ page, isApproved: false })
     return EXIT.done
   }
+  const client = newcomer && (await openOwnerClient(deps, tokenApi))
+  client?.requireAdmitted()
   const device = await inConfirmedSession(deps, { passwordStdin: passwordStdin === true }, 'approve', async (api) => {
     const pending = await api.accounts.pendingDevice(code, { signal })
     const facts = [
@@ -155,9 +164,11 @@ async function approve(deps: CliDeps, code: string, { passwordStdin, yes }: Appr
     ] as const
     terminal.note(formatFields(terminal, facts))
     terminal.note('Only approve if you just started this sign-in yourself and the codes match.')
+    if (newcomer !== undefined) terminal.note('It will also be able to change all your machines and clusters.')
     if (yes !== true && !(await terminal.confirm('Grant it access to your account?', signal))) {
       throw new CliError('declined', 'Nothing was approved')
     }
+    if (client && newcomer) reportSync(deps, await admitClient(client, newcomer, signingOptions(deps)))
     await api.accounts.approveDevice(code, { signal })
     return pending
   })

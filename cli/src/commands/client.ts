@@ -1,15 +1,39 @@
+import {
+  admitClient,
+  clustersSignedBy,
+  linkWith,
+  removeClient,
+  rotateSecrets,
+  syncClusters,
+} from '@muster/clusters/deploy/sync-clusters.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { OwnerClient } from '@muster/protocol/orders/client.ts'
+import { createClientKey } from '@muster/protocol/orders/client-key.ts'
+import { formatKeyringPin } from '@muster/protocol/orders/keyring-pin.ts'
 import { keysFingerprint } from '@muster/protocol/orders/keys-fingerprint.ts'
 import { decodeLink } from '@muster/protocol/orders/link.ts'
 import type { Client } from '@muster/protocol/wire/accounts/keyring.ts'
+import { DisplayName } from '@muster/protocol/wire/common.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Command } from 'commander'
-import { APPROVE_CLIENT_HINT, isKnownClient, openOwnerClient } from '../auth/owner-client.ts'
+import { Value } from 'typebox/value'
+import { addConfirmation, type Confirmation, inConfirmedSession } from '../auth/confirmed-session.ts'
+import {
+  APPROVE_CLIENT_HINT,
+  openClientOfKey,
+  openOwnerClient,
+  openReadingClient,
+  openStoredClient,
+  readClientKey,
+} from '../auth/owner-client.ts'
+import { readSecretLine } from '../auth/read-secret.ts'
+import { reportSync, signingOptions } from '../auth/report-sync.ts'
 import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
 import type { CliDeps } from '../deps.ts'
-import { listMachines } from '../machines/find-machine.ts'
+import { requireNewFile, writeNewFile } from '../files/new-file.ts'
 import { timeAgo } from '../terminal/format-age.ts'
 import { formatTable } from '../terminal/table.ts'
 
@@ -17,9 +41,24 @@ interface ConfirmOptions {
   readonly yes?: boolean
 }
 
-/** `muster client …`: manages the browsers and CLIs that an account's machines trust. */
+interface RemoveOptions extends ConfirmOptions {
+  readonly rotateSecrets?: boolean
+}
+
+const CREATE_HELP = `
+Examples:
+  muster client create ci --out ci.key   # Give it to the job as MUSTER_CLIENT_KEY, along with MUSTER_TOKEN
+  muster client create recovery          # Print it, and keep it offline for "muster client recover"
+
+The key is shown only once. Together with a token or your password, it can change all your machines and clusters.`
+
+const RESET_HELP = `
+Use this only if you have no linked device and no recovery key. It changes what the coordinator lists, which convinces no
+cloud agent or machine: each of them needs a command on its own host afterward.`
+
+/** `muster client …`: manages the browsers, CLIs and keys that can change an account's machines and clusters. */
 export function addClientCommands(parent: Command, host: CommandHost): void {
-  const list = parent.command('list').description('List the browsers and CLIs that your machines trust')
+  const list = parent.command('list').description('List the browsers, CLIs and keys that are linked to your account')
   list.action(() => host.run(list, showClients))
 
   const link = parent.command('link').description('Print a link for approving this CLI from a trusted client')
@@ -30,23 +69,51 @@ export function addClientCommands(parent: Command, host: CommandHost): void {
     .description('Trust another browser or CLI')
     .argument('<link>', 'Full link shown by the new client')
     .option('-y, --yes', 'Skip the confirmation prompt')
-  admit.action((text: string, options: ConfirmOptions) => host.run(admit, (deps) => admitClient(deps, text, options)))
+  admit.action((text: string, options: ConfirmOptions) => host.run(admit, (deps) => admitLink(deps, text, options)))
 
   const remove = parent
     .command('remove')
-    .description('Stop trusting a browser or CLI')
+    .description('Stop trusting a browser, CLI or key')
     .argument('<name>', 'Client name or key prefix')
+    .option('--rotate-secrets', 'Also replace the secrets of all running clusters')
+    .option('-y, --yes', 'Skip the confirmation prompts')
+  remove.action((name: string, options: RemoveOptions) => host.run(remove, (deps) => removeByName(deps, name, options)))
+
+  const sync = parent.command('sync').description('Update your clusters after a client was linked or removed')
+  sync.action(() => host.run(sync, syncAll))
+  addRecoveryCommands(parent, host)
+}
+
+function addRecoveryCommands(parent: Command, host: CommandHost): void {
+  const create = parent
+    .command('create')
+    .description('Create a client key, for a CI job or for recovery')
+    .argument('<name>', 'Name under which the key is listed')
+    .option('--out <file>', 'Write the key to a new file readable only by you')
+    .addHelpText('after', CREATE_HELP)
+  create.action((name: string, { out }: { out?: string }) => host.run(create, (deps) => createKey(deps, name, out)))
+
+  const recover = parent
+    .command('recover')
+    .description('Link this CLI with a client key, without another device')
+    .option('--key-file <file>', 'Read the key from a file ("-" for standard input) instead of prompting')
+  recover.action(({ keyFile }: { keyFile?: string }) => host.run(recover, (deps) => recoverWithKey(deps, keyFile)))
+
+  const reset = parent
+    .command('reset')
+    .description('Start a new list of clients after losing all of them')
     .option('-y, --yes', 'Skip the confirmation prompt')
-  remove.action((name: string, options: ConfirmOptions) =>
-    host.run(remove, (deps) => removeClient(deps, name, options)),
-  )
+    .addHelpText('after', RESET_HELP)
+  addConfirmation(reset)
+  reset.action((options: ConfirmOptions & Confirmation) => host.run(reset, (deps) => resetKeyring(deps, options)))
 }
 
 async function showClients(deps: CliDeps): Promise<ExitCode> {
-  const client = await openOwnerClient(deps, await openServer(deps))
+  const client = await openReadingClient(deps, await openServer(deps))
+  const isKnown = await client.synchronize(deps.signal)
   const { clients } = client.keyring()
   const self = client.party.keys.signing
-  if (!isKnownClient(client)) deps.terminal.note(`Your machines do not trust this CLI yet. ${APPROVE_CLIENT_HINT}`)
+  if (!isKnown) deps.terminal.note(`This CLI is not linked to your account yet. ${APPROVE_CLIENT_HINT}`)
   const rows = clients.map(({ name, signing, addedAt }) => [
     signing === self ? `${name} (this one)` : name,
     signing.slice(0, 8),
@@ -55,53 +122,148 @@ async function showClients(deps: CliDeps): Promise<ExitCode> {
   deps.terminal.print(formatTable(deps.terminal, ['NAME', 'KEY', 'ADDED'], rows))
   const fingerprint = keysFingerprint(clients)
   deps.terminal.print(`Fingerprint of these keys: ${fingerprint}`)
-  deps.terminal.printJson({ fingerprint, clients: clients.map((one) => ({ ...one, isThis: one.signing === self })) })
+  const pin = isKnown ? formatKeyringPin(client.keyring()) : undefined
+  if (pin !== undefined) deps.terminal.note(`For "muster-cloud-agent trust":\n${pin}`)
+  const listed = clients.map((one) => ({ ...one, isThis: one.signing === self }))
+  deps.terminal.printJson({ fingerprint, pin, clients: listed })
   return EXIT.done
 }
 
 async function showLink(deps: CliDeps): Promise<ExitCode> {
   const api = await openServer(deps)
-  const client = await openOwnerClient(deps, api)
+  const client = await openStoredClient(deps, api)
+  const isKnown = await client.synchronize(deps.signal)
   const link = `${api.baseUrl}/settings#client=${client.link()}`
-  const isKnown = isKnownClient(client)
   deps.terminal.note(
     isKnown
       ? 'Your machines and cloud agents already trust this CLI, including with --via.'
-      : 'Open this link in a browser that your machines trust. Nobody else can use it.',
+      : 'Open this link in a browser that is already linked, or pass it to "muster client admit" on a linked CLI. If you have neither, run "muster client recover".',
   )
   deps.terminal.print(link)
   deps.terminal.printJson({ link, isKnown })
   return EXIT.done
 }
 
-async function admitClient(deps: CliDeps, text: string, options: ConfirmOptions): Promise<ExitCode> {
+async function admitLink(deps: CliDeps, text: string, options: ConfirmOptions): Promise<ExitCode> {
   const newcomer = decodeLink(text.slice(text.lastIndexOf('=') + 1).trim())
   const client = await openOwnerClient(deps, await openServer(deps))
+  client.requireAdmitted()
   const name = printable(newcomer.name)
   deps.terminal.note(
-    `"${name}" will be able to change all your machines. Only continue if you created this link yourself.`,
+    `"${name}" will be able to change all your machines and clusters, and to read their secrets. Only continue if you created this link yourself.`,
   )
   await confirmOrFail(deps, options, `Trust "${name}"?`)
-  await client.admit(newcomer, deps.signal)
+  const results = await admitClient(client, newcomer, signingOptions(deps))
   deps.terminal.print(`Your machines now trust "${name}".`)
-  deps.terminal.printJson({ name: newcomer.name, signing: newcomer.signing, isKnown: true })
+  deps.terminal.printJson({
+    name: newcomer.name,
+    signing: newcomer.signing,
+    isKnown: true,
+    ...reportSync(deps, results),
+  })
   return EXIT.done
 }
 
-async function removeClient(deps: CliDeps, reference: string, options: ConfirmOptions): Promise<ExitCode> {
-  const api = await openServer(deps)
-  const client = await openOwnerClient(deps, api)
-  const found = findClient(client.keyring().clients, reference)
-  const isSelf = found.signing === client.party.keys.signing
-  if (isSelf) {
+async function removeByName(deps: CliDeps, reference: string, options: RemoveOptions): Promise<ExitCode> {
+  const { terminal, signal } = deps
+  const client = await openOwnerClient(deps, await openServer(deps))
+  const { name: listed, signing } = findClient(client.requireAdmitted().clients, reference)
+  if (signing === client.party.keys.signing) {
     throw new CliError('usage', 'This CLI cannot remove itself', {
       hint: 'Remove it under Settings in a browser that your machines trust.',
     })
   }
-  await confirmOrFail(deps, options, `Stop trusting "${printable(found.name)}"?`)
-  await client.remove(found.signing, await listMachines(deps, api), deps.signal)
-  deps.terminal.print(`Your machines no longer trust "${printable(found.name)}".`)
-  deps.terminal.printJson({ name: found.name, signing: found.signing, isKnown: false })
+  const name = printable(listed)
+  const lastChanged = await clustersSignedBy(client, signing, { signal })
+  if (lastChanged.length > 0) {
+    terminal.note(
+      `"${name}" made the latest change to ${lastChanged.join(', ')}. That change stays in effect. If it was not you, deploy your own file again.`,
+    )
+  }
+  await confirmOrFail(deps, options, `Stop trusting "${name}"?`)
+  const results = await removeClient(client, signing, signingOptions(deps))
+  terminal.print(`Your machines no longer trust "${name}".`)
+  const report = reportSync(deps, results)
+  const rotated = results.length > 0 ? await offerRotation(deps, client, options) : []
+  terminal.printJson({ name: listed, signing, isKnown: false, lastChanged, ...report, rotated })
+  return EXIT.done
+}
+
+/** @returns the names of the clusters that have new secrets */
+async function offerRotation(deps: CliDeps, client: OwnerClient, options: RemoveOptions): Promise<readonly string[]> {
+  const { terminal, signal } = deps
+  const prompt =
+    'It could read the secrets of your clusters. Replace them now? Machines will apply their contexts again.'
+  const mayPrompt = terminal.isInteractive && options.yes !== true
+  if (options.rotateSecrets !== true && !(mayPrompt && (await terminal.confirm(prompt, signal)))) {
+    terminal.note(
+      'It could read the secrets of your clusters. To replace them: muster cluster deploy FILE --new-secrets',
+    )
+    return []
+  }
+  return reportSync(deps, await rotateSecrets(client, signingOptions(deps)), 'Replaced the secrets of').updated
+}
+
+async function syncAll(deps: CliDeps): Promise<ExitCode> {
+  const client = await openOwnerClient(deps, await openServer(deps))
+  const report = reportSync(deps, await syncClusters(client, signingOptions(deps)))
+  if (report.failed.length === 0) deps.terminal.print('All your clusters are up to date with your clients.')
+  deps.terminal.printJson(report)
+  return report.failed.length === 0 ? EXIT.done : EXIT.failed
+}
+
+async function createKey(deps: CliDeps, name: string, out: string | undefined): Promise<ExitCode> {
+  if (!Value.Check(DisplayName, name)) throw new CliError('usage', `"${printable(name)}" is not a valid name`)
+  requireNewFile(out)
+  const client = await openOwnerClient(deps, await openServer(deps))
+  const key = (await createClientKey(client, { name, now: () => isoTime(deps.clock.now()) }, deps.signal)).reveal()
+  if (out === undefined) deps.terminal.print(key)
+  else await writeNewFile(out, `${key}\n`)
+  deps.terminal.note(
+    `Created the client key "${name}". ${out === undefined ? 'It is shown only once.' : `It is in ${out}.`}`,
+  )
+  const report = reportSync(deps, await syncClusters(client, signingOptions(deps)))
+  deps.terminal.printJson({ name, ...(out === undefined ? { key } : { file: out }), ...report })
+  return EXIT.done
+}
+
+async function recoverWithKey(deps: CliDeps, keyFile: string | undefined): Promise<ExitCode> {
+  const api = await openServer(deps)
+  const client = await openStoredClient(deps, api)
+  if (await client.synchronize(deps.signal)) return reportLinked(deps)
+  const key =
+    keyFile === undefined
+      ? ((await readClientKey(deps)) ?? (await deps.terminal.promptHidden('Client key: ', deps.signal)))
+      : await readSecretLine(deps, keyFile, 'client key')
+  const results = await linkWith(await openClientOfKey(deps, api, key), client, signingOptions(deps))
+  deps.terminal.print('This CLI is now linked. Remove the devices that you lost with "muster client remove".')
+  deps.terminal.printJson({ isKnown: true, ...reportSync(deps, results) })
+  return EXIT.done
+}
+
+async function resetKeyring(deps: CliDeps, options: ConfirmOptions & Confirmation): Promise<ExitCode> {
+  const { terminal, signal } = deps
+  const client = await openStoredClient(deps, await openServer(deps))
+  if (await client.synchronize(signal)) return reportLinked(deps)
+  const kept = client.isLinked() ? client.keyring().clients.map(({ name }) => printable(name)) : ['this CLI']
+  terminal.note(
+    `Only these clients will be listed: ${kept.join(', ')}. If you have a recovery key, use "muster client recover" instead.`,
+  )
+  await confirmOrFail(deps, options, 'Replace the list of clients?')
+  await inConfirmedSession(deps, options, 'replace your list of clients', (api) => client.reset(api, signal))
+  const pin = formatKeyringPin(client.keyring())
+  terminal.print(`The list was replaced. Your cloud agents and machines still trust the clients that they knew.
+
+On the host of each cloud agent:  muster-cloud-agent trust ${pin}
+Then, for each cluster:           muster cluster deploy FILE --force
+On each paired machine:           muster-agent pair --add`)
+  terminal.printJson({ isKnown: true, pin })
+  return EXIT.done
+}
+
+function reportLinked({ terminal }: CliDeps): ExitCode {
+  terminal.print('This CLI is already linked. Nothing was changed.')
+  terminal.printJson({ isKnown: true })
   return EXIT.done
 }
 

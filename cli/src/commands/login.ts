@@ -2,6 +2,7 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { runDeviceFlow } from '../auth/device-flow.ts'
+import { APPROVE_CLIENT_HINT, keysToLink, openStoredClient } from '../auth/owner-client.ts'
 import { readSecretLine } from '../auth/read-secret.ts'
 import { connect, findServer } from '../auth/server.ts'
 import { inSession } from '../auth/session.ts'
@@ -39,11 +40,26 @@ export function addLogin(parent: Command, host: CommandHost): void {
 async function login(deps: CliDeps, options: LoginOptions): Promise<ExitCode> {
   const server = await findServer(deps)
   warnIfUnencrypted(deps, server)
-  await storeToken(deps, server, await obtainToken(deps, server, options))
+  const isInBrowser = options.tokenStdin !== true && options.passwordStdin !== true
+  const newcomer = isInBrowser ? await keysToLink(deps, server) : undefined
+  const token = await obtainToken(deps, server, options, newcomer?.link)
+  await storeToken(deps, server, token)
+  if (newcomer === undefined) return EXIT.done
+  const client = await openStoredClient(deps, connect(deps, server, token), newcomer.keys)
+  deps.terminal.note(
+    (await client.synchronize(deps.signal))
+      ? 'This CLI is linked, so it can change your machines and clusters.'
+      : `This CLI cannot change your machines and clusters yet. ${APPROVE_CLIENT_HINT}`,
+  )
   return EXIT.done
 }
 
-async function obtainToken(deps: CliDeps, server: string, options: LoginOptions): Promise<Secret> {
+async function obtainToken(
+  deps: CliDeps,
+  server: string,
+  options: LoginOptions,
+  keys: string | undefined,
+): Promise<Secret> {
   if (options.tokenStdin === true && options.passwordStdin === true) {
     throw new CliError('usage', '--token-stdin and --password-stdin are mutually exclusive')
   }
@@ -52,7 +68,7 @@ async function obtainToken(deps: CliDeps, server: string, options: LoginOptions)
   if (options.login !== undefined) throw new CliError('usage', '--login requires --password-stdin')
   const api = connect(deps, server)
   const fetch = (code: string) => api.accounts.deviceToken(code, { signal: deps.signal })
-  return new Secret((await runDeviceFlow(deps, api, { kind: 'program' }, fetch)).token)
+  return new Secret((await runDeviceFlow(deps, api, { kind: 'program', keys }, fetch)).token)
 }
 
 async function tokenByPassword(deps: CliDeps, server: string, name: string | undefined): Promise<Secret> {

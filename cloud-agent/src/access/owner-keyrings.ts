@@ -1,7 +1,8 @@
 import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
-import { applyKeyrings, knowsClient } from '@muster/protocol/orders/keyring.ts'
+import { applyKeyrings, keyringFingerprint, knowsClient } from '@muster/protocol/orders/keyring.ts'
+import type { KeyringPin } from '@muster/protocol/orders/keyring-pin.ts'
 import { readStatement } from '@muster/protocol/orders/statement.ts'
 import { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import { MAX_AGENT_CLUSTERS, type SeenKeyring } from '@muster/protocol/wire/clusters/cloud-agents.ts'
@@ -24,7 +25,7 @@ export interface OwnerKeyrings {
   advance(keyring: Keyring): void
   /**
    * Imports newer keyring versions for any account, oldest first. The cloud owner's first keyring is trusted on first
-   * use.
+   * use, unless it is pinned.
    */
   apply(statements: readonly string[]): void
   /**
@@ -32,6 +33,11 @@ export interface OwnerKeyrings {
    * forged the stored keyring on first use. Later versions are then fetched again.
    */
   adopt(keyring: Keyring): void
+  /**
+   * Replaces an account's keyring with the version that was pinned on this host. Until the coordinator has sent that
+   * version, the account has a keyring without clients. A pin takes effect once, so repeating it changes nothing.
+   */
+  pin(pin: KeyringPin): void
   /**
    * Limits the number of keyrings of accounts that have no cluster here. The longest unused ones are deleted.
    *
@@ -49,6 +55,8 @@ const StoredKeyring = Type.Object({
 type StoredKeyring = Type.Static<typeof StoredKeyring>
 
 const KEY_PREFIX = 'keyring '
+/** The fingerprint of an account's last pin that took effect. */
+const PINNED_PREFIX = 'pinned keyring '
 
 /**
  * A keyring is retained after its account's last cluster is removed. This stops the coordinator from substituting its
@@ -64,6 +72,7 @@ export function openOwnerKeyrings(
 ): OwnerKeyrings {
   const stored = readStoredKeyrings(journal)
   const receivedVersions = new Map<string, number>()
+  const awaited = new Map<string, KeyringPin>()
   const save = (next: StoredKeyring) => {
     const { accountId } = next.keyring
     journal.setEntry(KEY_PREFIX + accountId, next)
@@ -78,17 +87,29 @@ export function openOwnerKeyrings(
     const keyring = applyKeyrings(existing.keyring, statements.map(decodeBase64url))
     if (keyring !== existing.keyring) save({ ...existing, keyring })
   }
+  const of = (accountId: string): Keyring | undefined =>
+    awaited.has(accountId) ? { accountId, version: 0, clients: [] } : stored.get(accountId)?.keyring
+  /** Stores the keyring that an awaited pin refers to, if it is among these. */
+  const resolvePin = (account: string, candidates: readonly (Keyring | undefined)[]) => {
+    const fingerprint = awaited.get(account)?.fingerprint
+    const keyring = candidates.find((one) => one !== undefined && keyringFingerprint(one) === fingerprint)
+    if (keyring === undefined) return
+    save({ keyring })
+    journal.setEntry(PINNED_PREFIX + account, fingerprint)
+    awaited.delete(account)
+  }
+  const knownVersion = (account: string) => (awaited.get(account)?.version ?? (of(account)?.version ?? 0) + 1) - 1
   return {
-    of: (account) => stored.get(account)?.keyring,
+    of,
     latestVersions() {
       const used = [...stored.values()].toSorted((left, right) => (left.unusedSince ?? 0) - (right.unusedSince ?? 0))
-      const accounts = new Set([cloudOwner(), ...used.map(({ keyring }) => keyring.accountId)])
+      const accounts = new Set([cloudOwner(), ...awaited.keys(), ...used.map(({ keyring }) => keyring.accountId)])
       return [...accounts].slice(0, MAX_AGENT_CLUSTERS).map((account) => ({
         account,
-        version: Math.max(stored.get(account)?.keyring.version ?? 0, receivedVersions.get(account) ?? 0),
+        version: Math.max(knownVersion(account), receivedVersions.get(account) ?? 0),
       }))
     },
-    knows: (signingKey) => [...stored.values()].some(({ keyring }) => knowsClient(keyring, signingKey)),
+    knows: (signingKey) => [...stored.keys()].some((account) => knowsClient(of(account), signingKey)),
     advance(keyring) {
       const existing = stored.get(keyring.accountId)
       if (existing === undefined || keyring.version > existing.keyring.version) save({ keyring })
@@ -100,18 +121,33 @@ export function openOwnerKeyrings(
       })
       for (const [account, versions] of Map.groupBy(decoded, ({ keyring }) => keyring.accountId)) {
         const [first] = versions
-        if (!stored.has(account) && account === cloudOwner() && first !== undefined) save({ keyring: first.keyring })
-        const existing = stored.get(account)
-        if (existing === undefined) continue
-        applyUpdates(
-          existing,
-          versions.map(({ statement }) => statement),
+        resolvePin(
+          account,
+          versions.map(({ keyring }) => keyring),
         )
+        if (of(account) === undefined && account === cloudOwner() && first !== undefined)
+          save({ keyring: first.keyring })
+        if (of(account) === undefined) continue
+        const existing = awaited.has(account) ? undefined : stored.get(account)
+        if (existing !== undefined)
+          applyUpdates(
+            existing,
+            versions.map(({ statement }) => statement),
+          )
         receivedVersions.set(
           account,
           Math.max(receivedVersions.get(account) ?? 0, ...versions.map(({ keyring }) => keyring.version)),
         )
       }
+    },
+    pin(pin) {
+      const { accountId, fingerprint } = pin
+      if (awaited.get(accountId)?.fingerprint === fingerprint) return
+      awaited.delete(accountId)
+      if (stored.has(accountId) && journal.getEntry(PINNED_PREFIX + accountId) === fingerprint) return
+      awaited.set(accountId, pin)
+      receivedVersions.delete(accountId)
+      resolvePin(accountId, [stored.get(accountId)?.keyring])
     },
     adopt(keyring) {
       receivedVersions.delete(keyring.accountId)

@@ -33,6 +33,7 @@ import { type Deployments, openDeployments } from '../deployments/deployments.ts
 import { machinesHere } from '../deployments/desired-state.ts'
 import type { AgentKeys } from '../enrollment/agent-keys.ts'
 import { agentTagOf, type Enrollment } from '../enrollment/enrollment.ts'
+import { readKeyringPins } from '../enrollment/keyring-pins.ts'
 import { type EventLog, openEventLog } from '../events/event-log.ts'
 import { eventOfStatus } from '../events/instance-events.ts'
 import { createFailoverFence, type FailoverFence } from '../failover/failover-fence.ts'
@@ -122,6 +123,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const mayEmit = createGuestRateLimit(clock, GUEST_EVENTS, (cluster) => guestAccountOf(userOf(cluster)))
   const events: EventLog = { ...eventLog, add: (event) => (mayEmit(event.cluster) ? eventLog.add(event) : undefined) }
   const { owner, keyrings, signedUsers, users } = openUsers(deps)
+  for (const pin of await readKeyringPins(deps.settings.stateFolder)) keyrings.pin(pin)
   const userOf = (cluster: string) => users.userOf(deployments.all().get(cluster))
   const suspensionOf: CloudLimits['suspensionOf'] = (cluster, service, price, record) => {
     const deployment = deployments.all().get(cluster)

@@ -52,6 +52,8 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
       stateFolder: deps.settings.stateFolder,
       machines: (requestSignal) => fetchMachineList(components, requestSignal),
       handleMachines: components.handleMachines,
+      keyrings: components.keyrings,
+      onPinned: () => changeNotifier.notify(),
       retryNow() {
         reconciler.dispatch({ type: 'retry-launches' })
         catalogPoller.refresh()

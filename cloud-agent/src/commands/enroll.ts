@@ -1,6 +1,8 @@
+import { agentFingerprint } from '@muster/clusters/deploy/agent-pins.ts'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
-import type { Secret } from '@muster/protocol/secret.ts'
+import { splitEnrollmentToken } from '@muster/protocol/orders/keyring-pin.ts'
+import { Secret } from '@muster/protocol/secret.ts'
 import type { EnrolledAgent, Enrollment } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { print } from '@muster/runtime/commands/command-io.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -10,6 +12,7 @@ import { type AgentFlags, DEFAULT_CONFIG_PATH, loadAgentSettings } from '../conf
 import { AgentError } from '../enrollment/agent-error.ts'
 import { generateAgentKeys } from '../enrollment/agent-keys.ts'
 import { writeEnrollment } from '../enrollment/enrollment.ts'
+import { requireKeyringPin, writeKeyringPin } from '../enrollment/keyring-pins.ts'
 import type { AgentIo } from './agent-io.ts'
 import { withAgentOptions } from './agent-options.ts'
 import { openApi } from './open-api.ts'
@@ -40,8 +43,20 @@ async function enroll(io: AgentIo, flags: EnrollFlags): Promise<ExitCode> {
   const { stateFolder, driver } = await loadAgentSettings(flags)
   // Generate the keys first, so that an unwritable state folder does not waste the single-use token.
   const keys = await generateAgentKeys(stateFolder, systemRandom)
-  const token = await readToken(io, flags.tokenFile)
-  const agent = await exchangeToken(flags.coordinator, token, { peer: keys.identity.peer, sealing: keys.sealing })
+  const entered = splitEnrollmentToken((await readToken(io, flags.tokenFile)).reveal())
+  const pin = entered.pin === undefined ? undefined : requireKeyringPin(entered.pin)
+  const publicKeys = { peer: keys.identity.peer, sealing: keys.sealing }
+  const agent = await exchangeToken(flags.coordinator, new Secret(entered.token), publicKeys)
+  if (pin !== undefined && pin.accountId !== agent.owner) {
+    throw new AgentError(
+      'bad-fingerprint',
+      'The coordinator names a different owner for this cloud than the token does',
+      {
+        hint: "The agent was not enrolled. Tell the coordinator's operator.",
+      },
+    )
+  }
+  if (pin !== undefined) await writeKeyringPin(stateFolder, pin)
   await writeEnrollment(stateFolder, {
     coordinatorUrl: flags.coordinator,
     agent,
@@ -50,6 +65,13 @@ async function enroll(io: AgentIo, flags: EnrollFlags): Promise<ExitCode> {
   })
   const config = flags.config ?? DEFAULT_CONFIG_PATH
   print(io, `This agent is now enrolled for cloud ${agent.name} at ${flags.coordinator}.`)
+  print(io, `Its key is ${agentFingerprint(publicKeys)}. "muster cloud show ${agent.name}" must show the same.`)
+  if (pin === undefined) {
+    print(
+      io,
+      'The token has no fingerprint of its owner\'s keys, so the agent takes them from the coordinator. To pin them, run "muster-cloud-agent trust".',
+    )
+  }
   if (driver === undefined)
     print(io, `Next, configure the driver in ${config}. See docs/guides/clouds for the settings.`)
   const options = formatAgentFlags(flags)

@@ -12,6 +12,7 @@ import type { AgentIo } from './agent-io.ts'
 
 const EXIT_BY_CODE: Readonly<Record<AgentErrorCode, ExitCode>> = {
   'no-token': EXIT.usage,
+  'bad-fingerprint': EXIT.usage,
   'token-refused': EXIT.notPermitted,
   'not-enrolled': EXIT.badConfig,
   'no-key': EXIT.badConfig,

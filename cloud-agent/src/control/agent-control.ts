@@ -9,7 +9,9 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { Type } from 'typebox'
 import { Value } from 'typebox/value'
+import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
 import { PROGRAM } from '../config/agent-version.ts'
+import { readKeyringPins } from '../enrollment/keyring-pins.ts'
 import type { ListedMachine } from './machine-list.ts'
 
 /** File name of the control socket in the state folder. */
@@ -32,9 +34,12 @@ export interface AgentControlDeps {
   handleMachines(request: CloudMachinesRequest): CloudMachinesResponse
   /** Clears the backoffs for errors that an operator has to fix, so that launches are retried now. */
   retryNow(): void
+  readonly keyrings: Pick<OwnerKeyrings, 'pin' | 'of'>
+  /** Called after the pinned keyrings were read again. */
+  onPinned(): void
 }
 
-/** Serves the local control socket: `instances` (the running agent holds the journal lock), `machines` and `try-again`. */
+/** Serves the local control socket: `instances` (the running agent holds the journal lock), `machines`, `try-again`, `trust`. */
 export function createAgentControl(deps: AgentControlDeps): Service {
   return createControlService({
     ...deps,
@@ -51,6 +56,18 @@ export function createAgentControl(deps: AgentControlDeps): Service {
       if (command === 'try-again') {
         deps.retryNow()
         await client.send({ type: 'trying' })
+        return true
+      }
+      if (command === 'trust') {
+        const pins = await readKeyringPins(deps.stateFolder)
+        for (const pin of pins) deps.keyrings.pin(pin)
+        deps.onPinned()
+        const namesOf = (account: string) => deps.keyrings.of(account)?.clients.map(({ name }) => name) ?? []
+        const trusted = {
+          type: 'trusted',
+          clients: Object.fromEntries(pins.map(({ accountId }) => [accountId, namesOf(accountId)])),
+        }
+        await client.send(trusted)
         return true
       }
       if (command !== 'instances') return false

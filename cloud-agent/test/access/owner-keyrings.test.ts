@@ -1,6 +1,7 @@
-import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import { keyringFingerprint, signKeyring } from '@muster/protocol/orders/keyring.ts'
 import type { Party } from '@muster/protocol/orders/party.ts'
 import { DAY_MS } from '@muster/protocol/time/units.ts'
+import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
 import { openOwnerKeyrings } from '../../src/access/owner-keyrings.ts'
@@ -77,4 +78,31 @@ test('a keyring outlives its clusters, until 200 others have been unused for a s
     second.advance(keyringOf(1, [laptop], `acc_${'0'.repeat(22)}${index}`))
   second.prune(new Set([OWNER]))
   expect([open().of(BOB), open().of(OWNER)?.version]).toEqual([undefined, 1])
+})
+
+const pinOf = (keyring: Keyring) => ({ ...keyring, fingerprint: keyringFingerprint(keyring) })
+
+test("a pinned owner is not trusted on first use: the coordinator's own keyring is ignored", async () => {
+  const { laptop, phone: forger, open, signed } = await start()
+  const keyrings = open()
+  keyrings.pin(pinOf(keyringOf(3, [laptop], CLOUD_OWNER)))
+  expect(keyrings.latestVersions()).toEqual([{ account: CLOUD_OWNER, version: 2 }])
+  keyrings.apply([signed(3, [forger], forger, CLOUD_OWNER)])
+  expect(keyrings.of(CLOUD_OWNER)?.clients).toEqual([])
+  keyrings.apply([signed(3, [laptop], laptop, CLOUD_OWNER), signed(4, [laptop], laptop, CLOUD_OWNER)])
+  expect([keyrings.of(CLOUD_OWNER)?.version, keyrings.knows(forger.keys.signing)]).toEqual([4, false])
+})
+
+test('a pin replaces a stored keyring at once, and only once', async () => {
+  const { laptop: lost, phone, open, signed } = await start()
+  const keyrings = open()
+  keyrings.advance(keyringOf(9, [lost]))
+  const pin = pinOf(keyringOf(2, [phone]))
+  keyrings.pin(pin)
+  keyrings.apply([signed(10, [lost], lost)])
+  expect(keyrings.knows(lost.keys.signing)).toBe(false)
+  keyrings.apply([signed(2, [phone], phone), signed(3, [phone], phone)])
+  const restarted = open()
+  restarted.pin(pin)
+  expect(restarted.of(OWNER)).toEqual(keyringOf(3, [phone]))
 })

@@ -38,6 +38,11 @@ export function agentFingerprint({ peer, sealing }: Pick<DeployedAgent, 'peer' |
     .replace(/(.{4})(?!$)/g, '$1-')
 }
 
+/** The fingerprint of the agent that the coordinator lists for a cloud; undefined if it has none. */
+export function agentKeyOf({ peer, sealing }: Pick<Cloud, 'peer' | 'sealing'>): string | undefined {
+  return peer === undefined || sealing === undefined ? undefined : agentFingerprint({ peer, sealing })
+}
+
 /** The agents of a definition's clouds. A cloud that is no longer listed keeps the agent that was signed for it. */
 export function deployedAgents(
   { clouds }: ClusterDefinition,

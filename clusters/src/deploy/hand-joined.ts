@@ -1,5 +1,4 @@
 import { renderAdmission } from '@muster/contexts/join/join-section.ts'
-import type { CallOptions } from '@muster/protocol/api/requester.ts'
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -19,7 +18,7 @@ import { compareDefinitions, type DefinitionDifference } from '../definition/com
 import { machineName } from '../definition/slots.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { findDeployment } from './deploy-cluster.ts'
-import { type ClusterReference, readCluster, type VerifiedCluster } from './read-cluster.ts'
+import { type ClusterReference, type ReadOptions, readCluster, type VerifiedCluster } from './read-cluster.ts'
 import { updateCluster } from './revise-deployment.ts'
 import { type SignOptions, signCluster } from './sign-cluster.ts'
 
@@ -51,12 +50,15 @@ export interface UnsignedVersion {
 export async function findUnsignedVersion(
   client: OwnerClient,
   saved: SavedCluster,
-  options: CallOptions,
+  options: ReadOptions,
 ): Promise<UnsignedVersion | undefined> {
   const current = await readCluster(client, saved, options)
   const signed = current.active?.definition
-  if (isSameJson(signed, saved.definition)) return undefined
-  if (current.deployment !== undefined && (await findDeployment(client.api, saved.id, options))?.state !== 'ended') {
+  if (current.problem === undefined && isSameJson(signed, saved.definition)) return undefined
+  if (
+    current.deployment !== undefined &&
+    (await findDeployment(client.api, saved.id, { signal: options.signal }))?.state !== 'ended'
+  ) {
     return undefined
   }
   const changes = signed === undefined ? listCommands(saved.definition) : compareDefinitions(signed, saved.definition)

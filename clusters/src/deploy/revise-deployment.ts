@@ -39,11 +39,18 @@ export async function updateCluster(
   options: SignOptions,
 ): Promise<SignedDefinition | undefined> {
   client.requireAdmitted()
-  for (let attempt = 1; ; attempt += 1) {
+  return await retryOnConflict(async () => {
     const current = await readCluster(client, cluster, { signal: options.signal })
     const next = await change(current)
+    return next && (await signCluster(client, current, next, options))
+  })
+}
+
+/** Repeats a read and a signed change if the cluster was changed in between. */
+export async function retryOnConflict<T>(update: () => Promise<T>): Promise<T> {
+  for (let attempt = 1; ; attempt += 1) {
     try {
-      return next && (await signCluster(client, current, next, options))
+      return await update()
     } catch (error) {
       const isConflict = error instanceof ApiError && error.code === 'deployment-changed'
       if (!isConflict || attempt >= MAX_ATTEMPTS) throw error

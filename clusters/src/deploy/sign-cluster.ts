@@ -1,6 +1,6 @@
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
-import { keyringFingerprint, signKeyring } from '@muster/protocol/orders/keyring.ts'
+import { fetchKeyrings, keyringFingerprint, signKeyring } from '@muster/protocol/orders/keyring.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import {
   chainHeadOf,
@@ -147,13 +147,17 @@ async function keyringsFor(
   }
   const chain = active?.signed.proofs.keyrings ?? []
   const head = active && chainHeadOf(active.signed)
+  // The coordinator is withholding versions that the definition has. Going back would restore removed clients.
+  if (active !== undefined && active.signed.authority.keyring.version > keyring.version) {
+    return { keyring: active.signed.authority.keyring, keyrings: chain }
+  }
   if (head !== undefined && keyringFingerprint(head) === keyringFingerprint(keyring))
     return { keyring, keyrings: chain }
   const own = signKeyring(keyring, client.party.signer)
   // A cluster that has never been signed has no members, so it needs no history.
   if (head === undefined && problem === undefined) return { keyring, keyrings: [own] }
   const after = head?.version ?? Math.max(0, keyring.version - MAX_KEYRING_VERSIONS)
-  const { statements } = await client.api.orders.keyring({ after }, { signal })
+  const { statements } = await fetchKeyrings(client.api, { after }, { signal })
   const links = statements.filter((statement) => {
     const { accountId, version } = readCheckedStatement('keyring', Keyring, decodeToken(statement))
     return accountId === keyring.accountId && version > after && version <= keyring.version

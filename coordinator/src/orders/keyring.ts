@@ -46,7 +46,8 @@ export async function latestKeyring(
 
 /**
  * Saves the next keyring version. Machines and clients accept only versions signed by a client that they know. Any
- * other version would block all later ones, so it is rejected here.
+ * other version would block all later ones, so it is rejected here, unless it is a reset. The caller authorizes
+ * that.
  *
  * @throws {ApiError} keyring-changed, wrong-statement
  */
@@ -62,7 +63,7 @@ export async function changeKeyring(
   if (latest?.version === version && latest.statement === statement) return
   requireNext(latest?.version ?? 0, change)
   const { by, value } = readSigned('keyring', Keyring, statement)
-  const before = (await latestKeyring(tx, accountId)) ?? value
+  const before = change.isReset === true ? value : ((await latestKeyring(tx, accountId)) ?? value)
   if (value.accountId !== accountId || value.version !== version || !knowsClient(before, by)) {
     throw new ApiError('wrong-statement')
   }

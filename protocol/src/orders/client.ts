@@ -8,7 +8,7 @@ import type { CloudAccess, CloudTakeOver } from '../wire/clusters/cloud-access.t
 import type { MachineAccess, TakeOver } from '../wire/machines/machine-access.ts'
 import type { Machine } from '../wire/machines/machines.ts'
 import { type KeyedMachine, keysForGuest, transferNotProposed } from './guest-keys.ts'
-import { applyKeyrings, knowsClient, signKeyring, withClient, withoutClient } from './keyring.ts'
+import { applyKeyrings, fetchKeyrings, knowsClient, signKeyring, withClient, withoutClient } from './keyring.ts'
 import { encodeLink, type NewcomerLink } from './link.ts'
 import { OrderError } from './order-error.ts'
 import { generateParty, openParty, type Party } from './party.ts'
@@ -31,6 +31,19 @@ export const ClientRecord = Type.Object({
 })
 export type ClientRecord = Static<typeof ClientRecord>
 
+/** The secrets of a client. They can be generated before its account is known. */
+export type ClientKeys = Pick<ClientRecord, 'party' | 'linkSecret'>
+
+/** Generates the secrets of a new client. */
+export async function generateClientKeys(random: RandomBytes): Promise<ClientKeys> {
+  return { party: await generateParty(random), linkSecret: encodeBase64url(random.bytes(16)) }
+}
+
+/** What `OwnerClient.link` will return for a client with these secrets. */
+export async function linkOfKeys({ party, linkSecret }: ClientKeys, name: string): Promise<string> {
+  return encodeLink({ ...(await openParty(party)).keys, name, secret: linkSecret })
+}
+
 /** Persists the record in browser storage or in a file with mode 0600. */
 export interface ClientStore {
   load(): Promise<ClientRecord | undefined>
@@ -50,6 +63,10 @@ export interface ClientOptions {
   readonly random: RandomBytes
   /** RFC 3339. */
   readonly now: () => string
+  /** Used if the store is empty. @default new ones */
+  readonly keys?: ClientKeys | undefined
+  /** Whether it starts the keyring of an account that has none. @default true */
+  readonly mayBeFirst?: boolean
 }
 
 /** An owner's browser or CLI, which signs orders for their machines. */
@@ -77,6 +94,14 @@ export interface OwnerClient {
   admit(link: NewcomerLink, signal?: AbortSignal): Promise<void>
   /** Revokes a client's right to send orders. @throws {OrderError} unknown-client, keyring-changed */
   remove(signingKey: string, machines: readonly Machine[], signal?: AbortSignal): Promise<void>
+  /**
+   * Replaces the coordinator's keyring with the one that this client knows, or with this client alone if it is not linked.
+   * Machines and agents accept the result only if they already trust this client.
+   *
+   * @param session - a session that has just signed in again
+   * @throws {ApiError} confirmation-needed, keyring-changed
+   */
+  reset(session: ApiClient, signal?: AbortSignal): Promise<void>
   /** Shares the keys of a newly paired machine with the account's other clients. */
   publishMachine(keys: MachineKeys, signal?: AbortSignal): Promise<void>
   /**
@@ -169,9 +194,10 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
 
   async function synchronizeOnce(signal?: AbortSignal): Promise<boolean> {
     const query = { after: record.keyring.version, for: party.keys.signing }
-    const stored = await api.orders.keyring(query, { signal })
+    const stored = await fetchKeyrings(api, query, { signal })
     if (query.after > stored.version) return await restore(stored.version, signal)
     if (stored.version === 0) {
+      if (options.mayBeFirst === false) return false
       await publish({ ...record.keyring, version: 1, clients: [self] }, 0, signal)
       return true
     }
@@ -203,8 +229,8 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
 
   function requireKnown(): Keyring {
     if (record.keyring.version > 0 && isListed(record, party)) return record.keyring
-    throw new OrderError('unknown-client', 'This client has not been admitted to the account yet', {
-      hint: "Open this client's link in a browser or CLI that is already admitted.",
+    throw new OrderError('unknown-client', 'This browser or CLI is not linked to your account', {
+      hint: 'Get its link with "muster client link" or from Settings, and open the link on a device that is already linked.',
     })
   }
 
@@ -248,6 +274,14 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
         await api.machines.setKeys(machine.id, signKeys(keysOf(machine)), { signal })
       }
       await publish(keyring, keyring.version - 1, signal)
+    },
+    async reset(session, signal) {
+      const { version: after } = await api.orders.keyring({ after: record.keyring.version }, { signal })
+      const clients = record.keyring.version > 0 && isListed(record, party) ? record.keyring.clients : [self]
+      const keyring = { accountId, version: Math.max(after, record.keyring.version) + 1, clients }
+      const statement = signKeyring(keyring, party.signer)
+      await session.orders.changeKeyring({ version: keyring.version, after, statement, isReset: true }, { signal })
+      await keep({ keyring })
     },
     async publishMachine(keys, signal) {
       await api.machines.setKeys(keys.machineId, signKeys(keys), { signal })
@@ -318,11 +352,11 @@ async function openRecord(options: ClientOptions): Promise<{ record: ClientRecor
   const { accountId, store, random, name } = options
   const stored = await store.load()
   if (stored?.keyring.accountId === accountId) return { record: stored, party: await openParty(stored.party) }
-  const secrets = await generateParty(random)
+  const { party: secrets, linkSecret } = options.keys ?? (await generateClientKeys(random))
   const party = await openParty(secrets)
   const self = { ...party.keys, name, addedAt: options.now() }
   const keyring = { accountId, version: 0, clients: [self] }
-  const record = { version: 1, party: secrets, keyring, linkSecret: encodeBase64url(random.bytes(16)) } as const
+  const record = { version: 1, party: secrets, keyring, linkSecret } as const
   const saved = await withLock(store, async () => {
     // Another tab or command may have generated keys in the meantime, and published them.
     const other = await store.load()

@@ -1,9 +1,20 @@
 import { sha256 } from '@noble/hashes/sha2.js'
-import { encodeBase64url } from '../encoding/bytes.ts'
+import type { ApiClient } from '../api/client.ts'
+import type { CallOptions } from '../api/requester.ts'
+import { decodeBase64url, encodeBase64url } from '../encoding/bytes.ts'
 import { encodeJson } from '../encoding/json.ts'
-import { type Client, Keyring, MAX_CLIENTS } from '../wire/accounts/keyring.ts'
+import {
+  type Client,
+  Keyring,
+  MAX_CLIENTS,
+  MAX_KEYRING_VERSIONS,
+  type StoredKeyring,
+} from '../wire/accounts/keyring.ts'
 import { OrderError } from './order-error.ts'
-import { readCheckedStatement, readStatement, type Signer, signStatement } from './statement.ts'
+import { claimedSigner, readCheckedStatement, readStatement, type Signer, signStatement } from './statement.ts'
+
+/** Maximum number of requests for the versions of a keyring. It covers all that a coordinator retains. */
+const MAX_PAGES = 200
 
 /** Whether a keyring contains the client with this signing key. */
 export function knowsClient(keyring: Keyring | undefined, signingKey: string): boolean {
@@ -33,11 +44,26 @@ function nextKeyring(known: Keyring, bytes: Uint8Array): Keyring {
     // Parsing is much cheaper than verifying, and most statements of a chain are old.
     const { accountId, version } = readCheckedStatement('keyring', Keyring, bytes)
     if (accountId !== known.accountId || version <= known.version) return known
-    const { by, value } = readStatement('keyring', Keyring, bytes)
-    return knowsClient(known, by) ? value : known
+    return knowsClient(known, claimedSigner(bytes)) ? readStatement('keyring', Keyring, bytes).value : known
   } catch (error) {
     if (!(error instanceof OrderError)) throw error
     return known
+  }
+}
+
+/** Fetches all stored versions after a given one, page by page. They are not verified. */
+export async function fetchKeyrings(
+  { orders }: Pick<ApiClient, 'orders'>,
+  query: { readonly after: number; readonly for?: string },
+  options: CallOptions,
+): Promise<StoredKeyring> {
+  const statements: string[] = []
+  for (let pages = 1, after = query.after; ; pages += 1) {
+    const page = await orders.keyring({ ...query, after }, options)
+    statements.push(...page.statements)
+    const last = page.statements[MAX_KEYRING_VERSIONS - 1]
+    after = last === undefined ? page.version : readCheckedStatement('keyring', Keyring, decodeBase64url(last)).version
+    if (after >= page.version || pages >= MAX_PAGES) return { ...page, statements }
   }
 }
 

@@ -1,6 +1,7 @@
 import { type Static, Type } from 'typebox'
 import { decodeBase64url, encodeBase64url } from '../encoding/bytes.ts'
 import { decodeJson, encodeJson } from '../encoding/json.ts'
+import type { DeviceAuthorization } from '../wire/accounts/accounts.ts'
 import { PartyKeys } from '../wire/accounts/keyring.ts'
 import { DisplayName } from '../wire/common.ts'
 import { OrderError } from './order-error.ts'
@@ -20,6 +21,14 @@ const MAX_LINK_CHARS = 2_000
 /** Encodes the link as a URL fragment. */
 export function encodeLink({ signing, sealing, name, secret }: NewcomerLink): string {
   return encodeBase64url(encodeJson({ signing, sealing, name, secret }))
+}
+
+/** Returns the link that approves a device's sign-in code and links the device in the same step. */
+export function signInLink(
+  { verificationUri, userCode }: Pick<DeviceAuthorization, 'verificationUri' | 'userCode'>,
+  keys: string,
+): string {
+  return `${verificationUri}?code=${encodeURIComponent(userCode)}#client=${keys}`
 }
 
 /** Decodes a link's fragment. @throws {OrderError} protocol - it is truncated or altered */

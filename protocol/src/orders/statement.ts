@@ -78,6 +78,11 @@ export function readCheckedStatement<S extends TSchema>(purpose: Purpose, schema
   return value
 }
 
+/** The key that a statement names as its signer, without verifying it. */
+export function claimedSigner(bytes: Uint8Array): string {
+  return encodeBase64url(bytes.subarray(1, 1 + KEY_BYTES))
+}
+
 function signedBytes(purpose: Purpose, text: Uint8Array): Uint8Array {
   return concatBytes(utf8ToBytes(`muster/${purpose}/${VERSION}\0`), text)
 }

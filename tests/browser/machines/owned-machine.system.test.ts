@@ -250,6 +250,7 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
 
     const clients = page.getByRole('list', { name: 'Authorized clients' })
     await clients.getByRole('button', { name: /^Remove/ }).click()
+    await page.getByRole('dialog').getByRole('button', { name: 'Remove', exact: true }).click()
     await page.getByText('Your machines no longer trust this client.').waitFor()
     expect(await clients.getByRole('listitem').allInnerTexts()).toEqual([expect.stringContaining('this browser')])
     await second.page.reload()

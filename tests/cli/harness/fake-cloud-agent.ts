@@ -5,6 +5,7 @@ import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { createApiClient } from '@muster/protocol/api/client.ts'
 import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
+import { splitEnrollmentToken } from '@muster/protocol/orders/keyring-pin.ts'
 import { generateParty, openParty } from '@muster/protocol/orders/party.ts'
 import { sealFor } from '@muster/protocol/orders/sealed.ts'
 import { openTrustedDefinition } from '@muster/protocol/orders/signed-definition.ts'
@@ -78,7 +79,9 @@ export async function startFakeAgent(
   const party = await openParty(await generateParty(systemRandom))
   const { peer } = createIdentity(systemRandom.bytes(32))
   const api = createApiClient({ baseUrl: url, fetch: (target, init) => fetch(target, init), random: systemRandom })
-  const enrolled = await api.withToken(new Secret(token)).clouds.enroll({ peer, sealing: party.keys.sealing })
+  const enrolled = await api
+    .withToken(new Secret(splitEnrollmentToken(token).token))
+    .clouds.enroll({ peer, sealing: party.keys.sealing })
   const { clouds } = api.withToken(new Secret(enrolled.token))
   const bundles: ContextBundle[] = []
   const stop = new AbortController()

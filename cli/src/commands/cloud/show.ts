@@ -1,4 +1,5 @@
 import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
+import { agentKeyOf } from '@muster/clusters/deploy/agent-pins.ts'
 import { formatQuota } from '@muster/clusters/planning/format-catalog.ts'
 import { quotaIn } from '@muster/clusters/planning/shared-cloud-quota.ts'
 import { guestsOf } from '@muster/clusters/sharing/cloud-guests.ts'
@@ -40,7 +41,7 @@ async function show(deps: CliDeps, reference: string): Promise<ExitCode> {
     ...(stored === undefined ? [] : catalogTables(deps, stored)),
   ]
   deps.terminal.print(parts.join('\n\n'))
-  deps.terminal.printJson({ cloud, ...stored, clusters: users })
+  deps.terminal.printJson({ cloud, agentKey: agentKeyOf(cloud), ...stored, clusters: users })
   return EXIT.done
 }
 
@@ -64,6 +65,7 @@ function fieldsOf(
     ['driver', report?.driver],
     ['account', account === undefined ? undefined : [account.id, account.region].filter(Boolean).join(', ')],
     ['agent', report?.program],
+    ['agent key', agentKeyOf(cloud)],
     ['addresses', addressesOf(cloud)],
     ['machines', report === undefined ? undefined : String(report.machines)],
     ['quota left', stored === undefined ? undefined : formatQuota(quotaIn(cloud, stored.catalog.quota))],

@@ -13,6 +13,7 @@ import type { CliDeps } from '../../deps.ts'
 
 interface CreateOptions {
   readonly update?: boolean
+  readonly force?: boolean
 }
 
 const EXAMPLES = `
@@ -30,6 +31,7 @@ export function addClusterCreate(parent: Command, host: CommandHost): void {
     .description('Create a cluster from a definition file')
     .argument('<file>', 'Cluster definition in YAML or JSON ("-" for standard input)')
     .option('--update', 'Save a new version if the cluster already exists')
+    .option('--force', 'Sign it even if the signed definition that it replaces does not verify')
     .addHelpText('after', EXAMPLES)
   command.action((file: string, options: CreateOptions) => host.run(command, (deps) => create(deps, file, options)))
 }
@@ -48,15 +50,15 @@ async function create(deps: CliDeps, file: string, options: CreateOptions): Prom
   const { name, id, version } = cluster
   const { name: _name, ...definition } = spec
   // Sign the file's content, and not the coordinator's copy of it.
-  await sign(deps, api, { id, name: spec.name, version, definition })
+  await sign(deps, api, { id, name: spec.name, version, definition }, options)
   deps.terminal.print(`${present === undefined ? 'Created' : 'Updated'} ${name} (${id}), version ${version}.`)
   deps.terminal.printJson({ cluster, isNew: present === undefined })
   return EXIT.done
 }
 
-async function sign(deps: CliDeps, api: ApiClient, saved: SavedCluster): Promise<void> {
+async function sign(deps: CliDeps, api: ApiClient, saved: SavedCluster, { force }: CreateOptions): Promise<void> {
   const client = await openOwnerClient(deps, api)
-  const unsigned = await findUnsignedVersion(client, saved, { signal: deps.signal })
+  const unsigned = await findUnsignedVersion(client, saved, { force, signal: deps.signal })
   if (unsigned === undefined) return
   if (client.isLinked()) await signVersion(client, unsigned, { now: deps.clock.now(), signal: deps.signal })
   else

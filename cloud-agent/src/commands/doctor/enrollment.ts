@@ -1,3 +1,4 @@
+import { agentFingerprint } from '@muster/clusters/deploy/agent-pins.ts'
 import type { AgentSettings } from '../../config/agent-settings.ts'
 import { requireAgentKeys } from '../../enrollment/agent-keys.ts'
 import { type Enrollment, readEnrollment, requireEnrollment } from '../../enrollment/enrollment.ts'
@@ -18,7 +19,8 @@ export async function checkEnrollment(
   let enrollment: Enrollment | undefined
   const enrollmentCheck = await tryCheck('enrollment', async () => {
     enrollment = await requireEnrollment(stateFolder)
-    return `cloud ${enrollment.agent.name} at ${enrollment.coordinatorUrl}`
+    const { identity, sealing } = await requireAgentKeys(stateFolder, enrollment)
+    return `cloud ${enrollment.agent.name} at ${enrollment.coordinatorUrl}, agent key ${agentFingerprint({ peer: identity.peer, sealing })}`
   })
   if (enrollment === undefined) return [stateFolderCheck, enrollmentCheck]
   return [stateFolderCheck, enrollmentCheck, await checkCoordinator(enrollment, signal)]

@@ -8,6 +8,7 @@ import {
   OrderView,
 } from '@muster/protocol/wire/machines/orders.ts'
 import { Type } from 'typebox'
+import { requireConfirmed } from '../../accounts/sessions.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { closedSignal } from '../../http/closed-signal.ts'
 import { createIdempotencyGuard } from '../../http/idempotency.ts'
@@ -117,11 +118,17 @@ export function registerOrderRoutes(app: App, parts: Parts): void {
       summary: 'Save the next version of the keyring',
       ...needsAccount('machines:write', 'clusters:write'),
       body: KeyringChange,
-      response: { 204: noContent, ...problems(...account, 'keyring-changed', 'wrong-statement', 'too-large') },
+      response: {
+        204: noContent,
+        ...problems(...account, 'keyring-changed', 'wrong-statement', 'too-large', 'confirmation-needed'),
+      },
     },
     handler: async (request, reply) => {
-      const { accountId } = accountOf(request)
-      await store.write((tx) => changeKeyring(parts, tx, accountId, request.body))
+      const by = accountOf(request)
+      await store.write(async (tx) => {
+        if (request.body.isReset === true) await requireConfirmed(parts, tx.sessions, by)
+        await changeKeyring(parts, tx, by.accountId, request.body)
+      })
       return reply.code(204).send(null)
     },
   })

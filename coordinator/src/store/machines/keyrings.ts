@@ -1,6 +1,13 @@
 import { MAX_KEYRING_VERSIONS } from '@muster/protocol/wire/accounts/keyring.ts'
+import { sql } from 'kysely'
 import { prepareQuery } from '../database/prepared-query.ts'
 import type { Db } from '../query.ts'
+
+/**
+ * Total size of the versions that are retained per account, besides the newest page. A recovery key follows the keyring
+ * from the version in which it was created, however long ago that was.
+ */
+const MAX_HISTORY_CHARS = 1_000_000
 
 /** One version of an account's keyring: the clients that can sign orders. */
 export interface StoredKeyring {
@@ -17,7 +24,7 @@ export interface KeyringStore {
   /** Adds a version, and deletes the oldest beyond the retention limit. */
   insert(keyring: StoredKeyring): Promise<void>
   latest(accountId: string): Promise<Pick<StoredKeyring, 'version' | 'statement'> | undefined>
-  /** Returns the statements newer than `version`, oldest first. */
+  /** Returns one page of the statements newer than `version`, oldest first. */
   after(accountId: string, version: number): Promise<readonly string[]>
   /** Returns the latest welcome message for this signing key since `since`. */
   welcome(accountId: string, signingKey: string, since: number): Promise<string | undefined>
@@ -31,7 +38,8 @@ export function createKeyringStore(db: Db): KeyringStore {
       .select('statement')
       .where('account_id', '=', accountId)
       .where('version', '>', version)
-      .orderBy('version'),
+      .orderBy('version')
+      .limit(MAX_KEYRING_VERSIONS),
   )
   return {
     async insert({ accountId, version, createdAt, statement, welcome }) {
@@ -40,10 +48,22 @@ export function createKeyringStore(db: Db): KeyringStore {
         .insertInto('keyrings')
         .values({ ...row, welcome_for: welcome?.for ?? null, welcome: welcome?.body ?? null })
         .execute()
+      const sizes = await db
+        .selectFrom('keyrings')
+        .select(['version', sql<number>`length(statement) + coalesce(length(welcome), 0)`.as('chars')])
+        .where('account_id', '=', accountId)
+        .orderBy('version', 'desc')
+        .execute()
+      let total = 0
+      const tooOld = sizes.find(({ chars }, index) => {
+        total += Number(chars)
+        return index >= MAX_KEYRING_VERSIONS && total > MAX_HISTORY_CHARS
+      })
+      if (tooOld === undefined) return
       await db
         .deleteFrom('keyrings')
         .where('account_id', '=', accountId)
-        .where('version', '<=', version - MAX_KEYRING_VERSIONS)
+        .where('version', '<=', tooOld.version)
         .execute()
     },
     latest: (accountId) =>

@@ -1,14 +1,28 @@
-import { Code, Group, List, Loader, Stack, Text } from '@mantine/core'
-import { useQuery } from '@tanstack/react-query'
+import { Button, Code, CopyButton, Group, List, Loader, Stack, Text } from '@mantine/core'
+import { browserName } from '@muster/protocol/format/browser-name.ts'
+import { linkOfKeys } from '@muster/protocol/orders/client.ts'
+import { signInLink } from '@muster/protocol/orders/link.ts'
+import { queryOptions, useQuery } from '@tanstack/react-query'
 import { useEffect, useRef } from 'react'
 import { useSignInByCode } from '../api/account-mutations.ts'
 import { signInCodeQuery } from '../api/queries.ts'
+import { prepareNewKeys } from '../orders/browser-store.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { QueryView } from '../shell/query-view.tsx'
+
+const newKeysQuery = queryOptions({
+  queryKey: ['new-client'],
+  async queryFn() {
+    const keys = await prepareNewKeys()
+    return keys === undefined ? null : await linkOfKeys(keys, browserName(navigator.userAgent).slice(0, 100))
+  },
+  gcTime: 0,
+})
 
 /** Shows a code to enter in a signed-in browser, and waits for approval. */
 export function SignInCode({ onSignedIn }: { readonly onSignedIn: () => void }) {
   const code = useQuery(signInCodeQuery)
+  const { data: keys } = useQuery(newKeysQuery)
   const { mutate, error } = useSignInByCode()
   const signedIn = useRef(onSignedIn)
   signedIn.current = onSignedIn
@@ -34,6 +48,15 @@ export function SignInCode({ onSignedIn }: { readonly onSignedIn: () => void }) 
             </List.Item>
             <List.Item>Enter this code and approve the request.</List.Item>
           </List>
+          {keys && (
+            <CopyButton value={signInLink({ userCode, verificationUri }, keys)}>
+              {({ copied, copy }) => (
+                <Button variant="default" onClick={copy}>
+                  {copied ? 'Copied' : 'Copy a link that also links this browser'}
+                </Button>
+              )}
+            </CopyButton>
+          )}
           <Group gap="xs" justify="center" role="status">
             <Loader size="xs" />
             <Text size="sm" c="dimmed">

@@ -1,10 +1,12 @@
 import { Alert, Code, CopyButton, Group, Loader, Stack, Text, UnstyledButton } from '@mantine/core'
+import { joinEnrollmentToken } from '@muster/protocol/orders/keyring-pin.ts'
 import type { EnrollmentToken } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { IconCheck } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { cloudQuery } from '../api/cloud-queries.ts'
 import { metaQuery } from '../api/queries.ts'
 import { isLocalAddress } from '../bootstrap/local-address.ts'
+import { useOwner } from '../orders/owner-query.ts'
 import { HelpLink } from '../shell/help-link.tsx'
 import { ShownOnce } from '../shell/shown-once.tsx'
 import { describeTime } from '../shell/time/format-time.ts'
@@ -16,9 +18,13 @@ interface EnrollmentViewProps {
 
 /** Shows the one-time enrollment token, the command to run on the agent's host, and the enrollment status. */
 export function EnrollmentView({ enrollment, onClose }: EnrollmentViewProps) {
-  const { cloud, token, expiresAt } = enrollment
+  const { cloud, expiresAt } = enrollment
+  const { data: owner, isLoading } = useOwner()
   const { data: meta } = useQuery(metaQuery)
   const url = meta?.url ?? window.location.origin
+  if (isLoading) return <Loader aria-label="Loading" />
+  const token =
+    owner?.isKnown === true ? joinEnrollmentToken(enrollment.token, owner.client.keyring()) : enrollment.token
   return (
     <ShownOnce
       secret={token}
@@ -31,6 +37,11 @@ export function EnrollmentView({ enrollment, onClose }: EnrollmentViewProps) {
         <HelpLink document="guides/deploying" about="cloud agents" />
       </Text>
       <Command text={`muster-cloud-agent enroll --coordinator ${url}`} />
+      {owner?.isKnown !== true && (
+        <Alert color="yellow" variant="light" title="This browser is not linked">
+          The agent will have to get your keys from the coordinator. To avoid that, add the cloud from a linked device.
+        </Alert>
+      )}
       {isLocalAddress(url) && (
         <Alert color="yellow" variant="light" title={`${url} is only reachable from this computer`}>
           To use an agent on another host, the operator must set <code>public-url</code>.

@@ -1,10 +1,12 @@
-import { Alert, Button, Group, Stack, Text } from '@mantine/core'
+import { Alert, Button, Checkbox, Group, Stack, Text } from '@mantine/core'
 import type { DeviceKind } from '@muster/protocol/wire/accounts/accounts.ts'
 import { IconShieldExclamation } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
-import type { ReactNode } from 'react'
+import { type ReactNode, useState } from 'react'
 import { useApproveDevice } from '../api/account-mutations.ts'
 import { identitiesQuery, pendingDeviceQuery } from '../api/queries.ts'
+import { forgetLinkedClient, linkedNewcomer } from '../orders/linked-client.ts'
+import { useAdmitClient, useOwner } from '../orders/owner-query.ts'
 import { ConfirmOwner } from '../settings/confirm-owner.tsx'
 import { FactList } from '../shell/fact-list.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
@@ -13,7 +15,7 @@ import { describeTime } from '../shell/time/format-time.ts'
 
 interface DeviceRequestProps {
   readonly code: string
-  readonly onApproved: (kind: DeviceKind) => void
+  readonly onApproved: (kind: DeviceKind, isLinked: boolean) => void
   readonly onCancel: () => void
 }
 
@@ -57,7 +59,12 @@ export function DeviceRequest({ code, onApproved, onCancel }: DeviceRequestProps
           <Alert color="yellow" variant="light" icon={<IconShieldExclamation />} title="Did you start this yourself?">
             <Text size="sm">{WARNINGS[kind]} If someone sent you the code or a link, cancel.</Text>
           </Alert>
-          <ApproveDevice code={code} kind={kind} onApproved={() => onApproved(kind)} onCancel={onCancel} />
+          <ApproveDevice
+            code={code}
+            kind={kind}
+            onApproved={(isLinked) => onApproved(kind, isLinked)}
+            onCancel={onCancel}
+          />
         </Stack>
       )}
     </QueryView>
@@ -67,7 +74,7 @@ export function DeviceRequest({ code, onApproved, onCancel }: DeviceRequestProps
 interface ApproveDeviceProps {
   readonly code: string
   readonly kind: DeviceKind
-  readonly onApproved: () => void
+  readonly onApproved: (isLinked: boolean) => void
   readonly onCancel: () => void
 }
 
@@ -78,10 +85,32 @@ interface ApproveDeviceProps {
 function ApproveDevice({ code, kind, onApproved, onCancel }: ApproveDeviceProps) {
   const approve = useApproveDevice()
   const { data: identities } = useQuery({ ...identitiesQuery, enabled: kind === 'command' })
-  const submit = () => approve.mutate(code, { onSuccess: onApproved })
+  const [newcomer] = useState(() => (kind === 'command' ? undefined : linkedNewcomer()))
+  const owner = useOwner(newcomer !== undefined)
+  const [shouldLink, setShouldLink] = useState(true)
+  const admit = useAdmitClient(owner.data)
+  const canLink = newcomer !== undefined && owner.data?.isKnown === true
+  const signIn = (isLinked: boolean) =>
+    approve.mutate(code, {
+      onSuccess: () => {
+        forgetLinkedClient()
+        onApproved(isLinked)
+      },
+    })
+  // Link first, so that the device is ready as soon as it is signed in.
+  const submit = () =>
+    canLink && shouldLink ? admit.mutate(newcomer, { onSuccess: () => signIn(true) }) : signIn(false)
   return (
     <Stack>
-      {approve.error !== null && <ProblemAlert error={approve.error} />}
+      {(approve.error ?? admit.error) !== null && <ProblemAlert error={approve.error ?? admit.error} />}
+      {canLink && (
+        <Checkbox
+          label={`Also link “${newcomer.name}”`}
+          description="It will be able to change all your machines and clusters, and to read their secrets."
+          checked={shouldLink}
+          onChange={(event) => setShouldLink(event.currentTarget.checked)}
+        />
+      )}
       {kind === 'command' && identities?.isConfirmed === false ? (
         <ConfirmOwner
           identities={identities}
@@ -96,7 +125,7 @@ function ApproveDevice({ code, kind, onApproved, onCancel }: ApproveDeviceProps)
             Cancel
           </Button>
           <Button
-            loading={approve.isPending}
+            loading={approve.isPending || admit.isPending || owner.isLoading}
             disabled={kind === 'command' && identities === undefined}
             onClick={submit}
           >

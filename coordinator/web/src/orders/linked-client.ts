@@ -1,15 +1,23 @@
-const HASH_PREFIX = '#client='
+import { decodeLink, type NewcomerLink } from '@muster/protocol/orders/link.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+
+const CLIENT_PREFIX = '#client='
+const KEY_PREFIX = '#key='
+const STORED_KEY = 'muster-client-key'
 
 let linked = ''
 
 /**
- * Removes a new client's keys from the `/settings` URL so that they stay out of history and bookmarks. Call once at
- * startup, before anything else reads the URL.
+ * Removes keys from the URL so that they stay out of history and bookmarks: those of a new client to approve, or a client
+ * key with which this browser links itself. Call once at startup, before anything else reads the URL.
  */
 export function takeClientFromUrl(): void {
-  if (window.location.pathname !== '/settings' || !window.location.hash.startsWith(HASH_PREFIX)) return
-  linked = window.location.hash.slice(HASH_PREFIX.length)
-  window.history.replaceState(window.history.state, '', window.location.pathname)
+  const { pathname, search, hash } = window.location
+  if (hash.startsWith(KEY_PREFIX)) sessionStorage.setItem(STORED_KEY, hash.slice(KEY_PREFIX.length))
+  else if (hash.startsWith(CLIENT_PREFIX) && ['/settings', '/device'].includes(pathname)) {
+    linked = hash.slice(CLIENT_PREFIX.length)
+  } else return
+  window.history.replaceState(window.history.state, '', pathname + search)
 }
 
 /** The client keys from the URL, or an empty string. */
@@ -17,12 +25,28 @@ export function linkedClient(): string {
   return linked
 }
 
+/** The client from the URL; undefined if there is none, or its link is incomplete. */
+export function linkedNewcomer(): NewcomerLink | undefined {
+  try {
+    return decodeLink(linked)
+  } catch {
+    return undefined
+  }
+}
+
 /** Clears the client keys after use. */
 export function forgetLinkedClient(): void {
   linked = ''
 }
 
+/** Returns the client key from the URL, once. */
+export function takeClientKey(): Secret | undefined {
+  const key = sessionStorage.getItem(STORED_KEY)
+  sessionStorage.removeItem(STORED_KEY)
+  return key === null ? undefined : new Secret(key)
+}
+
 /** Returns the link that an authorized browser opens to authorize the client with these keys. */
 export function linkOf(keys: string): string {
-  return `${window.location.origin}/settings${HASH_PREFIX}${keys}`
+  return `${window.location.origin}/settings${CLIENT_PREFIX}${keys}`
 }

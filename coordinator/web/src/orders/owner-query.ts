@@ -1,15 +1,32 @@
-import { allItems } from '@muster/protocol/api/paging.ts'
+import {
+  admitClient,
+  clustersSignedBy,
+  linkWith,
+  removeClient,
+  rotateSecrets,
+  syncClusters,
+} from '@muster/clusters/deploy/sync-clusters.ts'
 import { browserName } from '@muster/protocol/format/browser-name.ts'
 import { type OwnerClient, openClient } from '@muster/protocol/orders/client.ts'
+import { createClientKey, openKeyClient } from '@muster/protocol/orders/client-key.ts'
 import type { KeyedMachine } from '@muster/protocol/orders/guest-keys.ts'
 import type { NewcomerLink } from '@muster/protocol/orders/link.ts'
 import { type OwnedMachine, openMachine } from '@muster/protocol/orders/owned-machine.ts'
-import { type QueryClient, queryOptions, useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
+import type { Secret } from '@muster/protocol/secret.ts'
+import {
+  type QueryClient,
+  queryOptions,
+  useIsMutating,
+  useMutation,
+  useQuery,
+  useQueryClient,
+} from '@tanstack/react-query'
 import { api } from '../api/api.ts'
 import { browserClock } from '../api/browser-clock.ts'
 import { browserRandom } from '../api/browser-random.ts'
 import { sessionQuery } from '../api/queries.ts'
-import { createBrowserStore } from './browser-store.ts'
+import { createBrowserStore, takeNewKeys } from './browser-store.ts'
+import { takeClientKey } from './linked-client.ts'
 
 /** This browser as a client of the account, and whether it is on the account's keyring. */
 export interface Owner {
@@ -30,11 +47,12 @@ export function ownerQuery(accountId: string | undefined) {
         api,
         accountId: id,
         name: browserName(navigator.userAgent).slice(0, 100),
+        keys: takeNewKeys(),
         store: createBrowserStore(id),
         random: browserRandom,
-        now: () => new Date().toISOString(),
+        now,
       })
-      return { client, isKnown: await client.synchronize(signal) }
+      return { client, isKnown: (await client.synchronize(signal)) || (await linkFromUrl(client)) }
     },
     enabled: accountId !== undefined,
     // The result contains functions, which never compare equal.
@@ -44,9 +62,9 @@ export function ownerQuery(accountId: string | undefined) {
 }
 
 /** Returns this browser as a client of the signed-in account. */
-export function useOwner() {
+export function useOwner(isEnabled = true) {
   const { data: session } = useQuery(sessionQuery)
-  return useQuery(ownerQuery(session?.account.id))
+  return useQuery(ownerQuery(isEnabled ? session?.account.id : undefined))
 }
 
 /** Returns this browser as a client of the signed-in account, outside of a component. */
@@ -64,23 +82,80 @@ export function connectTo(owner: Owner, machine: KeyedMachine, signal: AbortSign
   return openMachine(owner.client, owner.client.keysOf(machine), { clock: browserClock, signal })
 }
 
-/** Authorizes another browser or CLI. */
-export function useAdmitClient(owner: Owner) {
+/** Authorizes another browser or CLI, and encrypts the secrets of all clusters to it. */
+export function useAdmitClient(owner: Owner | undefined) {
+  return useKeyringChange(
+    async (link: NewcomerLink) => owner && (await admitClient(owner.client, link, { now: Date.now() })),
+  )
+}
+
+/** Removes a client from the keyring and signs the clusters again. @returns the results of replacing secrets, if any */
+export function useRemoveClient({ client }: Owner) {
+  return useKeyringChange(async ({ signingKey, hasNewSecrets }: { signingKey: string; hasNewSecrets: boolean }) => {
+    await removeClient(client, signingKey, { now: Date.now() })
+    return hasNewSecrets ? await rotateSecrets(client, { now: Date.now() }) : []
+  })
+}
+
+/** Creates and links a client key with this name. `useClusterSync` then encrypts the secrets of all clusters to it. */
+export function useCreateClientKey({ client }: Owner) {
+  return useKeyringChange((name: string) => createClientKey(client, { name, now }))
+}
+
+/** Links this browser with a client key. */
+export function useLinkWithKey({ client }: Owner) {
+  return useKeyringChange((key: Secret) => linkWithKey(client, key))
+}
+
+/** Starts a new list of clients. The session must have signed in again. */
+export function useResetKeyring({ client }: Owner) {
+  return useKeyringChange<void, void>(() => client.reset(api))
+}
+
+/** Brings the clusters up to date with the keyring, when the page opens and whenever the keyring changes. */
+export function useClusterSync({ client }: Owner) {
+  const isChanging = useIsMutating({ mutationKey: ['keyring'] }) > 0
+  return useQuery({
+    queryKey: ['cluster-sync', client.accountId, client.keyring().version],
+    queryFn: () => syncClusters(client, { now: Date.now() }),
+    enabled: !isChanging,
+    gcTime: 0,
+    staleTime: Number.POSITIVE_INFINITY,
+  })
+}
+
+/** The names of the clusters whose latest change a client has signed. */
+export function useClustersSignedBy({ client }: Owner, signingKey: string) {
+  return useQuery({
+    queryKey: ['clusters-signed-by', signingKey],
+    queryFn: ({ signal }) => clustersSignedBy(client, signingKey, { signal }),
+    gcTime: 0,
+  })
+}
+
+function useKeyringChange<Input, Output>(mutationFn: (input: Input) => Promise<Output>) {
   const queries = useQueryClient()
   return useMutation({
-    mutationFn: (link: NewcomerLink) => owner.client.admit(link),
+    mutationKey: ['keyring'],
+    mutationFn,
+    // Input and output may be a secret key.
+    gcTime: 0,
     onSettled: () => queries.invalidateQueries({ queryKey: ['keyring'] }),
   })
 }
 
-/** Removes a browser or CLI from the keyring, so that machines stop trusting it. */
-export function useRemoveClient(owner: Owner) {
-  const queries = useQueryClient()
-  return useMutation({
-    mutationFn: async (signingKey: string) => {
-      const machines = await allItems((page) => api.machines.list(page), {})
-      await owner.client.remove(signingKey, machines)
-    },
-    onSettled: () => queries.invalidateQueries({ queryKey: ['keyring'] }),
-  })
+async function linkWithKey(client: OwnerClient, key: Secret): Promise<void> {
+  const trusted = await openKeyClient(key, { api, accountId: client.accountId, random: browserRandom, now })
+  await linkWith(trusted, client, { now: Date.now() })
+}
+
+/** Links this browser if its URL had a client key. A key that does not work leaves it unlinked. */
+async function linkFromUrl(client: OwnerClient): Promise<boolean> {
+  const key = takeClientKey()
+  if (key !== undefined) await linkWithKey(client, key).catch(() => undefined)
+  return key !== undefined && client.isLinked()
+}
+
+function now(): string {
+  return new Date().toISOString()
 }

@@ -36,7 +36,8 @@ export function AdmitClient({ owner }: { readonly owner: Owner }) {
           title={`Allow “${read.newcomer.name}” to manage your machines?`}
         >
           <Text size="sm" mb="sm">
-            It will be able to change all your machines. Only continue if you created this link yourself.
+            It will be able to change all your machines and clusters, and to read their secrets. Only continue if you
+            created this link yourself.
           </Text>
           <Group gap="xs">
             <Button

@@ -1,11 +1,19 @@
 import { Badge, Button, Group, Paper, Stack, Text, Title } from '@mantine/core'
+import { formatKeyringPin } from '@muster/protocol/orders/keyring-pin.ts'
 import { keysFingerprint } from '@muster/protocol/orders/keys-fingerprint.ts'
-import { type Owner, useOwner, useRemoveClient } from '../orders/owner-query.ts'
+import type { Client } from '@muster/protocol/wire/accounts/keyring.ts'
+import { useState } from 'react'
+import { type Owner, useClusterSync, useOwner, useRemoveClient } from '../orders/owner-query.ts'
+import { Dialog } from '../shell/dialog.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 import { AgeText } from '../shell/time/age-text.tsx'
 import { AdmitClient } from './admit-client.tsx'
+import { CreateClientKey } from './create-client-key.tsx'
 import { OwnLink } from './own-link.tsx'
+import { RecoverAccess } from './recover-access.tsx'
+import { RemoveClient } from './remove-client.tsx'
+import { SyncProblems } from './sync-problems.tsx'
 
 /** Section for the browsers and CLIs that the account's machines trust. */
 export function ClientSection() {
@@ -16,8 +24,8 @@ export function ClientSection() {
         <Stack gap={2}>
           <Title order={2}>Who can change your machines</Title>
           <Text size="sm" c="dimmed">
-            Machines accept changes only from browsers and CLIs that have one of these keys. A password alone is not
-            enough.
+            Machines and clusters accept changes only from browsers and CLIs that have one of these keys. A password
+            alone is not enough.
           </Text>
         </Stack>
         <QueryView query={owner} what="list">
@@ -26,9 +34,13 @@ export function ClientSection() {
               <>
                 <AdmitClient owner={self} />
                 <ClientList owner={self} />
+                <CreateClientKey owner={self} />
               </>
             ) : (
-              <OwnLink owner={self} />
+              <>
+                <OwnLink owner={self} />
+                <RecoverAccess owner={self} />
+              </>
             )
           }
         </QueryView>
@@ -40,10 +52,18 @@ export function ClientSection() {
 /** Lists the authorized browsers and CLIs, with a remove button for all but this one. */
 function ClientList({ owner }: { readonly owner: Owner }) {
   const remove = useRemoveClient(owner)
+  const sync = useClusterSync(owner)
+  const [leaving, setLeaving] = useState<Client>()
+  const close = () => setLeaving(undefined)
   const self = owner.client.party.keys.signing
   return (
     <Stack gap="xs">
-      {remove.error !== null && <ProblemAlert error={remove.error} />}
+      {sync.error !== null && <ProblemAlert error={sync.error} title="Your clusters were not updated" />}
+      <SyncProblems results={sync.data} />
+      <SyncProblems results={remove.data} />
+      <Dialog isOpen={leaving !== undefined} onClose={close} title={`Remove ${leaving?.name ?? 'this client'}?`}>
+        {leaving && <RemoveClient owner={owner} client={leaving} remove={remove} onClose={close} />}
+      </Dialog>
       <Stack gap="xs" component="ul" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Authorized clients">
         {owner.client.keyring().clients.map((client) => (
           <Paper component="li" key={client.signing} withBorder p="sm">
@@ -69,8 +89,7 @@ function ClientList({ owner }: { readonly owner: Owner }) {
                   variant="light"
                   color="red"
                   aria-label={`Remove ${client.name}`}
-                  loading={remove.isPending && remove.variables === client.signing}
-                  onClick={() => remove.mutate(client.signing)}
+                  onClick={() => setLeaving(client)}
                 >
                   Remove
                 </Button>
@@ -81,6 +100,9 @@ function ClientList({ owner }: { readonly owner: Owner }) {
       </Stack>
       <Text size="xs" c="dimmed">
         Fingerprint of these keys: {keysFingerprint(owner.client.keyring().clients)}
+      </Text>
+      <Text size="xs" c="dimmed" className="breakable">
+        For <code>muster-cloud-agent trust</code>: {formatKeyringPin(owner.client.keyring())}
       </Text>
       <Text size="sm" role="status">
         {remove.isSuccess && 'Your machines no longer trust this client.'}

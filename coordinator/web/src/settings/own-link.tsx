@@ -12,7 +12,7 @@ export function OwnLink({ owner }: { readonly owner: Owner }) {
     <Alert color="blue" variant="light" icon={<IconKey />} title="Your machines do not trust this browser yet">
       <Stack gap="xs">
         <Text size="sm">
-          Open this link in a browser where you have paired machines, or run <Code>muster client admit LINK</Code> in an
+          Open this link in a browser that is already linked, or run <Code>muster client admit LINK</Code> in an
           authorized CLI. The link contains no secrets, but do not share it.
         </Text>
         <Code block className="breakable" style={{ whiteSpace: 'pre-wrap' }} aria-label="Link" tabIndex={0}>
@@ -30,10 +30,6 @@ export function OwnLink({ owner }: { readonly owner: Owner }) {
             Check again
           </Button>
         </Group>
-        <Text size="sm">
-          No authorized browser or CLI left? Pair each machine again with a PIN. See the machine’s page for
-          instructions.
-        </Text>
       </Stack>
     </Alert>
   )

@@ -1,5 +1,7 @@
 import { Alert, Button, List, Stack, Text } from '@mantine/core'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
+import { Link } from '@tanstack/react-router'
 import { explainError, retryAfterSeconds } from '../api/explain-error.ts'
 import { describePause } from './time/format-time.ts'
 import { useCountdown } from './time/use-countdown.ts'
@@ -31,6 +33,11 @@ export function ProblemAlert({ error, title, onRetry }: ProblemAlertProps) {
           </List>
         )}
         {hint !== undefined && <Text size="sm">{hint}</Text>}
+        {error instanceof CodedError && error.code === 'unknown-client' && window.location.pathname !== '/settings' && (
+          <Button size="xs" renderRoot={(props) => <Link to="/settings" hash="clients" {...props} />}>
+            Link this browser
+          </Button>
+        )}
         {onRetry !== undefined && (
           <Button size="xs" variant="default" onClick={onRetry}>
             Try again

@@ -40,7 +40,7 @@ export type Keyring = Static<typeof Keyring>
 /** A signed statement on the wire, base64url; see `orders/statement.ts`. */
 export const StatementText = Type.String({ pattern: '^[A-Za-z0-9_-]+$', maxLength: 40_000, description: 'base64url' })
 
-/** Number of keyring versions that the coordinator stores and returns at once. */
+/** Number of keyring versions that the coordinator returns at once. */
 export const MAX_KEYRING_VERSIONS = 20
 
 /** `GET /keyring?after=VERSION&for=KEY`. */
@@ -71,6 +71,8 @@ export const KeyringChange = Type.Object({
   /** The base version, if it is not `version - 1`. */
   after: Type.Optional(BaseVersion),
   statement: StatementText,
+  /** Accepts a statement from a client that is not listed. It requires a session that has just signed in again. */
+  isReset: Type.Optional(Type.Boolean()),
   /** The welcome for a newly added client; stored for one day. */
   welcome: Type.Optional(Type.Object({ for: SigningKey, body: StatementText })),
 })

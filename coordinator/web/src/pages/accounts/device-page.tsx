@@ -9,9 +9,9 @@ import { Page } from '../../shell/page.tsx'
 
 const DONE: Readonly<Record<DeviceKind, string>> = {
   program:
-    'The CLI is signed in to your account. You can revoke its token in Settings. To manage machines that were paired elsewhere, run “muster client link” and open the link here.',
+    'The CLI is signed in to your account. You can revoke its token in Settings. To change machines and clusters with it, run “muster client link” and open the link here.',
   browser:
-    'The other browser is signed in to your account. You can end its session in Settings. To manage your machines from that browser, also authorize it in Settings.',
+    'The other browser is signed in to your account. You can end its session in Settings. To change machines and clusters from that browser, also authorize it in Settings.',
   command: 'The command continues in your terminal.',
 }
 
@@ -23,12 +23,14 @@ export function DevicePage() {
   const { code: linked } = useSearch({ from: '/signed-in/device' })
   const [code, setCode] = useState(() => formatPinInput(linked ?? ''))
   const [approved, setApproved] = useState<DeviceKind>()
+  const [isLinked, setIsLinked] = useState(false)
   const navigate = useNavigate()
   if (approved !== undefined) {
     return (
       <Page title={approved === 'command' ? 'Approved' : 'Signed in'} width={560}>
         <Alert color="teal" variant="light" icon={<IconCheck />} title="Done" role="status">
-          {DONE[approved]} You can close this page.
+          {isLinked ? 'The device is signed in and linked. You can remove it in Settings.' : DONE[approved]} You can
+          close this page.
         </Alert>
         <Group>
           <Button variant="default" renderRoot={(props) => <Link to="/settings" {...props} />}>
@@ -59,7 +61,10 @@ export function DevicePage() {
             <DeviceRequest
               key={code}
               code={code}
-              onApproved={setApproved}
+              onApproved={(kind, hasLinked) => {
+                setApproved(kind)
+                setIsLinked(hasLinked)
+              }}
               onCancel={() => void navigate({ to: '/' })}
             />
           )}

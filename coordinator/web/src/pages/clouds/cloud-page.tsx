@@ -1,4 +1,5 @@
 import { Alert, Anchor, Group, Paper, Stack, Text, Title } from '@mantine/core'
+import { agentKeyOf } from '@muster/clusters/deploy/agent-pins.ts'
 import { formatQuota } from '@muster/clusters/planning/format-catalog.ts'
 import { quotaIn } from '@muster/clusters/planning/shared-cloud-quota.ts'
 import { withPeer } from '@muster/contexts/join/multiaddr.ts'
@@ -128,6 +129,7 @@ function AboutCloud({ cloud, quota }: { readonly cloud: Cloud; readonly quota: s
         { label: 'Remaining quota', value: quota },
         { label: 'Clusters', value: <ClustersInCloud peer={cloud.peer} /> },
         { label: 'Agent', value: report?.program },
+        { label: 'Agent key', value: agentKeyOf(cloud) },
         { label: 'Addresses', value: report?.addresses.map((address) => withPeer(address, peer)).join(', ') },
         { label: 'Last seen', value: seenAt === undefined ? 'never' : <AgeText at={seenAt} /> },
         { label: 'Added', value: <AgeText at={cloud.createdAt} /> },

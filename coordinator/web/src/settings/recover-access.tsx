@@ -1,0 +1,74 @@
+import { Button, Code, Group, PasswordInput, Stack, Text } from '@mantine/core'
+import { useDisclosure } from '@mantine/hooks'
+import { Secret } from '@muster/protocol/secret.ts'
+import { useQuery } from '@tanstack/react-query'
+import { type FormEvent, useState } from 'react'
+import { identitiesQuery } from '../api/queries.ts'
+import { type Owner, useLinkWithKey, useResetKeyring } from '../orders/owner-query.ts'
+import { Dialog } from '../shell/dialog.tsx'
+import { ProblemAlert } from '../shell/problem-alert.tsx'
+import { ConfirmOwner } from './confirm-owner.tsx'
+
+/** The ways to link a browser without another device: a recovery key, or a new list of clients. */
+export function RecoverAccess({ owner }: { readonly owner: Owner }) {
+  const [key, setKey] = useState('')
+  const link = useLinkWithKey(owner)
+  const submit = (event: FormEvent) => {
+    event.preventDefault()
+    link.mutate(new Secret(key))
+  }
+  return (
+    <Stack gap="xs">
+      {link.error !== null && <ProblemAlert error={link.error} />}
+      <form onSubmit={submit}>
+        <Group align="flex-end">
+          <PasswordInput
+            label="Recovery key"
+            description="Use it if you have no linked browser or CLI."
+            flex="1 1 240px"
+            autoComplete="off"
+            value={key}
+            onChange={(event) => setKey(event.currentTarget.value)}
+            visibilityToggleButtonProps={{ 'aria-label': 'Show key' }}
+          />
+          <Button type="submit" variant="default" loading={link.isPending} disabled={key === ''}>
+            Use key
+          </Button>
+        </Group>
+      </form>
+      <ResetKeyring owner={owner} />
+    </Stack>
+  )
+}
+
+function ResetKeyring({ owner }: { readonly owner: Owner }) {
+  const [isOpen, dialog] = useDisclosure(false)
+  const { data: identities } = useQuery({ ...identitiesQuery, enabled: isOpen })
+  const reset = useResetKeyring(owner)
+  const action = 'Replace the list'
+  return (
+    <Group>
+      <Button size="xs" variant="default" onClick={dialog.open}>
+        I have lost all devices and keys
+      </Button>
+      <Dialog isOpen={isOpen} onClose={dialog.close} title="Replace your list of clients?">
+        <Stack>
+          {reset.error !== null && <ProblemAlert error={reset.error} />}
+          <Text size="sm">
+            Your machines and cloud agents keep running, but will not accept the new list on their own. Afterward, run{' '}
+            <Code>muster-cloud-agent trust</Code> on each agent’s host with the fingerprint from this page, deploy each
+            cluster with <Code>muster cluster deploy FILE --force</Code>, and run <Code>muster-agent pair --add</Code>{' '}
+            on each paired machine.
+          </Text>
+          {identities?.isConfirmed === false ? (
+            <ConfirmOwner identities={identities} action={action} page="/settings" onConfirmed={() => reset.mutate()} />
+          ) : (
+            <Button color="red" loading={reset.isPending || identities === undefined} onClick={() => reset.mutate()}>
+              {action}
+            </Button>
+          )}
+        </Stack>
+      </Dialog>
+    </Group>
+  )
+}

@@ -1,0 +1,204 @@
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { decodeLink } from '@muster/protocol/orders/link.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { type CommandLine, createCommandLine } from '../cli/harness/command-line.ts'
+import { type CloudHere, createCloudHere } from '../clouds/cloud-agent.ts'
+import { openTestClient } from '../owner.ts'
+import { type Person, signUp } from '../running/account.ts'
+import { type Coordinator, startCoordinator } from '../running/coordinator.ts'
+import { until } from '../until.ts'
+
+/* One owner with a real cloud agent and real machines, who links, removes and loses her devices in turn. */
+
+const DEFINITION = `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: farm }
+services:
+  - { name: worker, type: scalable, min: 1, max: 5, context: worker }
+clouds: [{ agent: here }]
+`
+const CONTEXT = '[cernvm]\nenvironment=POOL={{cluster.secret.pool}}\n'
+const PATIENT = { timeout: 240_000 }
+const WAIT = { timeoutMs: 180_000 }
+
+const stack = new AsyncDisposableStack()
+let coordinator: Coordinator
+let alice: Person
+let cloud: CloudHere
+let token = ''
+
+/** A computer with its own configuration folder and Alice's token. */
+function device(env: Readonly<Record<string, string>> = {}) {
+  const cli: CommandLine = stack.use(createCommandLine(coordinator.url))
+  const run = (args: readonly string[], stdin = '') => cli.run(args, { env: { MUSTER_TOKEN: token, ...env }, stdin })
+  const json = async (args: readonly string[], stdin = '') => {
+    const ended = await run([...args, '--json'], stdin)
+    expect(ended.code, ended.stderr).toBe(0)
+    return JSON.parse(ended.stdout)
+  }
+  const deploy = (...more: readonly string[]) => [
+    'cluster',
+    'deploy',
+    cli.file('farm.yaml', DEFINITION),
+    '--yes',
+    '--no-wait',
+    ...more,
+  ]
+  const ownKey = async () =>
+    (await json(['client', 'list'])).clients.find(({ isThis }: { isThis: boolean }) => isThis).signing
+  return { cli, run, json, deploy, ownKey }
+}
+
+/** Waits until this many machines have applied the same secret, and it is not `except`. */
+function secretOf(count: number, except = ''): Promise<string> {
+  const read = (root: string) => {
+    const path = join(root, 'etc/environment')
+    return existsSync(path) ? /POOL=['"]?([0-9a-f]{64})/.exec(readFileSync(path, 'utf8'))?.[1] : undefined
+  }
+  const poll = () => {
+    const secrets = cloud.roots().map(read)
+    return secrets.length === count && new Set(secrets).size === 1 && secrets[0] !== except ? secrets[0] : undefined
+  }
+  return until(`${count} machines with the same secret`, poll, WAIT)
+}
+
+beforeAll(async () => {
+  coordinator = await startCoordinator()
+  stack.defer(() => coordinator.stop())
+  alice = await signUp(coordinator.url)
+  token = (await alice.api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })).token
+  await alice.api.contexts.create({ name: 'worker', description: '', note: '', format: 'plain', body: CONTEXT })
+  cloud = stack.use(await createCloudHere())
+}, 120_000)
+afterAll(() => stack.disposeAsync(), 120_000)
+
+describe("an owner's devices", () => {
+  let laptop: ReturnType<typeof device>
+  let desktop: ReturnType<typeof device>
+  let recoveryKey = ''
+  let secret = ''
+
+  test("the first one enrolls an agent, which prints the same key as the cloud's description", PATIENT, async () => {
+    laptop = device()
+    const enrolled = await cloud.enroll(coordinator.url, (await laptop.json(['cloud', 'add', 'here'])).token)
+    const [key = 'none'] = /\b[0-9a-f]{4}(-[0-9a-f]{4}){5}\b/.exec(enrolled.stdout) ?? []
+    expect((await laptop.run(['cloud', 'show', 'here'])).stdout).toContain(key)
+    const { fingerprint } = await laptop.json(['client', 'list'])
+    expect(readFileSync(join(cloud.folder, 'state/keyring-pins.json'), 'utf8')).toContain(fingerprint.split('.')[2])
+    cloud.start()
+    await until('the catalog', async () => (await laptop.json(['cloud', 'show', 'here'])).catalog, WAIT)
+    await laptop.json(laptop.deploy())
+    secret = await secretOf(1)
+    recoveryKey = (await laptop.json(['client', 'create', 'recovery'])).key
+  })
+
+  test(
+    'a second one gets one next step, and once linked can change the contexts of a running cluster',
+    PATIENT,
+    async () => {
+      desktop = device()
+      const refused = await desktop.run(['cluster', 'scale', 'farm', 'worker=2', '--no-wait'])
+      expect(refused).toMatchObject({ code: 77, stderr: expect.stringContaining('muster client link') })
+      const { link } = await desktop.json(['client', 'link'])
+      expect(await laptop.json(['client', 'admit', link, '--yes'])).toMatchObject({ updated: ['farm'], failed: [] })
+      await alice.api.contexts.create({
+        name: 'other',
+        description: '',
+        note: '',
+        format: 'plain',
+        body: `${CONTEXT}\n`,
+      })
+      const file = desktop.cli.file('other.yaml', DEFINITION.replace('context: worker', 'context: other'))
+      await desktop.json(['cluster', 'deploy', file, '--yes', '--no-wait'])
+      expect(await desktop.json(['client', 'sync'])).toEqual({ updated: [], failed: [] })
+    },
+  )
+
+  test('a CI job deploys from a fresh machine with its key, until the key is removed', PATIENT, async () => {
+    const { key } = await desktop.json(['client', 'create', 'ci'])
+    const job = device({ MUSTER_CLIENT_KEY: key })
+    await job.json(job.deploy())
+    expect(existsSync(join(job.cli.folder, 'muster/keys.json'))).toBe(false)
+    const removed = await desktop.json(['client', 'remove', 'ci', '--yes', '--rotate-secrets'])
+    expect(removed).toMatchObject({ lastChanged: ['farm'], updated: ['farm'], failed: [], rotated: ['farm'] })
+    expect(await job.run(job.deploy())).toMatchObject({ code: 77, stderr: expect.stringContaining('was removed') })
+    secret = await secretOf(1, secret)
+  })
+
+  test('a cluster keeps growing after the device that created it was removed', PATIENT, async () => {
+    await laptop.json(['cluster', 'pause', 'farm'])
+    await laptop.json(['cluster', 'resume', 'farm'])
+    // A key may start with a dash.
+    expect(await desktop.run(['client', 'remove', '--yes', '--', await laptop.ownKey()])).toMatchObject({ code: 0 })
+    expect(await laptop.run(['cluster', 'pause', 'farm'])).toMatchObject({ code: 77 })
+    await desktop.json(['cluster', 'scale', 'farm', 'worker=2', '--no-wait'])
+    expect(await secretOf(2)).toBe(secret)
+  })
+
+  test('the recovery key links a new device, more versions later than one response holds', PATIENT, async () => {
+    for (let round = 0; round < 8; round += 1) {
+      await desktop.json(['client', 'create', 'short-lived'])
+      await desktop.json(['client', 'remove', 'short-lived', '--yes'])
+    }
+    const replacement = device()
+    expect(await replacement.run(['client', 'recover', '--key-file', '-'], recoveryKey.slice(0, -1))).toMatchObject({
+      code: 77,
+    })
+    expect(await replacement.json(['client', 'recover', '--key-file', '-'], recoveryKey)).toMatchObject({
+      updated: ['farm'],
+    })
+    await replacement.json(replacement.deploy('--new-secrets'))
+    secret = await secretOf(2, secret)
+  })
+
+  test("a reset convinces no agent; a command on the agent's host does, and the machines follow", PATIENT, async () => {
+    const last = device()
+    const reset = ['client', 'reset', '--yes', '--password-stdin']
+    const { fingerprint } = await last.json(reset, `${alice.password}\n`)
+    expect(await last.run(last.deploy())).toMatchObject({ stderr: expect.stringContaining('does not verify') })
+    await last.json(last.deploy('--force'))
+    await until('the rejection', () => cloud.agent().stderr().includes('rejected a deployment') || undefined, WAIT)
+    expect(await secretOf(2)).toBe(secret)
+    const trusted = await cloud.command('trust', fingerprint)
+    expect(trusted.stdout, trusted.stderr).toContain('now trusts these clients')
+    await secretOf(2, secret)
+    const [{ id } = { id: '' }] = (await alice.api.clusters.list()).items
+    const { definition } = await alice.api.clusters.signed(id)
+    const heldBy = (root: string) => readFileSync(join(root, 'var/lib/muster/mesh', id, 'definition'), 'utf8').trim()
+    await until(
+      'the new definition',
+      () => cloud.roots().every((root) => heldBy(root) === definition) || undefined,
+      WAIT,
+    )
+  })
+})
+
+test('the keyring is reset only in a session that has just signed in again, and never with a token', async () => {
+  const bob = await signUp(coordinator.url, 'bob')
+  await openTestClient(bob.api)
+  const second = await openTestClient(bob.api)
+  const issued = await bob.api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })
+  await expect(second.reset(bob.api.withToken(new Secret(issued.token)))).rejects.toMatchObject({
+    code: 'confirmation-needed',
+  })
+  await bob.api.accounts.confirm(bob.password)
+  await second.reset(bob.api)
+  expect([await second.synchronize(), second.keyring().clients.length]).toEqual([true, 1])
+})
+
+test('a CLI that signs in with a link is linked in the same step, and one that signs in with a code is not', async () => {
+  const carol = await signUp(coordinator.url, 'carol')
+  const browser = await openTestClient(carol.api)
+  for (const opensLink of [false, true]) {
+    using cli = createCommandLine(coordinator.url)
+    const login = cli.start(['login', '--server', coordinator.url, '--json'])
+    const link = new URL(await until('the link', () => /"link":"([^"]+)"/.exec(login.stderr())?.[1]))
+    if (opensLink) await browser.admit(decodeLink(link.hash.slice('#client='.length)))
+    await carol.api.accounts.approveDevice(link.searchParams.get('code') ?? '')
+    expect((await login.ended).code).toBe(0)
+    expect(JSON.parse((await cli.run(['client', 'link', '--json'])).stdout)).toMatchObject({ isKnown: opensLink })
+  }
+})
