@@ -22,7 +22,7 @@ clouds: [{ agent: here }]
 `
 const CONTEXT = '[cernvm]\nenvironment=POOL={{cluster.secret.pool}}\n'
 const PATIENT = { timeout: 240_000 }
-const WAIT = { timeoutMs: 180_000 }
+const WAIT = { timeoutMs: 100_000 }
 
 const stack = new AsyncDisposableStack()
 let coordinator: Coordinator
@@ -55,7 +55,7 @@ function device(env: Readonly<Record<string, string>> = {}) {
 /** Waits until this many machines have applied the same secret, and it is not `except`. */
 function secretOf(count: number, except = ''): Promise<string> {
   const read = (root: string) => {
-    const path = join(root, 'etc/environment')
+    const path = join(root, 'etc/cernvm/environment.conf')
     return existsSync(path) ? /POOL=['"]?([0-9a-f]{64})/.exec(readFileSync(path, 'utf8'))?.[1] : undefined
   }
   const poll = () => {
