@@ -130,7 +130,7 @@ describe("an owner's devices", () => {
 
   test('a cluster keeps growing after the device that created it was removed', PATIENT, async () => {
     await laptop.json(['cluster', 'pause', 'farm'])
-    await laptop.json(['cluster', 'resume', 'farm'])
+    await laptop.json(['cluster', 'unpause', 'farm'])
     // A key may start with a dash.
     expect(await desktop.run(['client', 'remove', '--yes', '--', await laptop.ownKey()])).toMatchObject({ code: 0 })
     expect(await laptop.run(['cluster', 'pause', 'farm'])).toMatchObject({ code: 77 })

@@ -91,11 +91,11 @@ export function rotateSecrets(client: OwnerClient, options: SignOptions): Promis
     retryOnConflict(async () => {
       const current = await readLive(client, cluster, options)
       if (current.deployment?.state.isEnding !== false) return false
-      const { contexts } = await openBundle(client.party.identity, current.deployment.bundle)
+      const bundle = await openBundle(client.party.identity, current.deployment.bundle)
       await signCluster(
         client,
         current,
-        { contents: { contexts, seed: encodeBase64url(client.random.bytes(32)) } },
+        { contents: { ...bundle, seed: encodeBase64url(client.random.bytes(32)) } },
         options,
       )
       return true
