@@ -184,13 +184,13 @@ async function removeByName(deps: CliDeps, reference: string, options: RemoveOpt
   const results = await removeClient(client, signing, signingOptions(deps))
   terminal.print(`Your machines no longer trust "${name}".`)
   const report = reportSync(deps, results)
-  const rotated = results.length > 0 ? await offerRotation(deps, client, options) : []
+  const rotated = results.length > 0 ? await rotateIfConfirmed(deps, client, options) : []
   terminal.printJson({ name: listed, signing, isKnown: false, lastChanged, ...report, rotated })
   return EXIT.done
 }
 
 /** @returns the names of the clusters that have new secrets */
-async function offerRotation(deps: CliDeps, client: OwnerClient, options: RemoveOptions): Promise<readonly string[]> {
+async function rotateIfConfirmed(deps: CliDeps, client: OwnerClient, options: RemoveOptions): Promise<readonly string[]> {
   const { terminal, signal } = deps
   const prompt =
     'It could read the secrets of your clusters. Replace them now? Machines will apply their contexts again.'

@@ -81,7 +81,7 @@ describe('the list of clients that may give orders', () => {
     expect((await alice.call('GET', PATH)).json['version']).toBe(1)
   })
 
-  test('keeps twenty versions, and keeps a welcome message for its recipient for a day', async () => {
+  test('returns twenty versions at a time, and keeps a welcome message for its recipient for a day', async () => {
     const { testApp, alice: person, laptop, phone } = await start()
     // A session would expire in the meantime.
     const alice = { ...person, call: bearer(testApp.app, await person.token('machines:read', 'machines:write')) }
@@ -95,7 +95,8 @@ describe('the list of clients that may give orders', () => {
     expect(await welcomeFor(phone)).toBeUndefined()
     const statements = Array.from({ length: 22 }, (_, index) => listOf(alice, index + 3, [laptop], laptop))
     for (const [index, statement] of statements.entries()) await publish(alice, index + 3, statement)
-    expect(listAt(await alice.call('GET', PATH), 'statements')).toEqual(statements.slice(-20))
+    const after = async (version: number) => listAt(await alice.call('GET', `${PATH}?after=${version}`), 'statements')
+    expect([await after(2), await after(22)]).toEqual([statements.slice(0, 20), statements.slice(20)])
   })
 
   test('is isolated between accounts', async () => {
