@@ -167,10 +167,10 @@ describe("an owner's devices", () => {
     await secretOf(2, secret)
     const [{ id } = { id: '' }] = (await alice.api.clusters.list()).items
     const { definition } = await alice.api.clusters.signed(id)
-    const heldBy = (root: string) => readFileSync(join(root, 'var/lib/muster/mesh', id, 'definition'), 'utf8').trim()
+    const storedBy = (root: string) => readFileSync(join(root, 'var/lib/muster/mesh', id, 'definition'), 'utf8').trim()
     await until(
       'the new definition',
-      () => cloud.roots().every((root) => heldBy(root) === definition) || undefined,
+      () => cloud.roots().every((root) => storedBy(root) === definition) || undefined,
       WAIT,
     )
   })

@@ -42,6 +42,8 @@ export interface VerifiedCluster extends ClusterReference, Pick<SignedCluster, '
   readonly lastRevision: number
   /** The highest serial of a definition that this client has seen. */
   readonly lastSerial: number
+  /** The serial of a stored definition that did not verify. Agents may have it, as after the owner lost her keys. */
+  readonly unverifiedSerial?: number
   /** What was wrong with the coordinator's copy. It is set only with `force`; otherwise it is thrown. */
   readonly problem: DeployError | undefined
 }
@@ -103,6 +105,7 @@ export async function readCluster(
     ...verified,
     lastRevision: Math.max(known, Math.min(stored.latestRevision, known + MAX_REVISION_SKIP)),
     lastSerial: seen?.version ?? 0,
+    unverifiedSerial: invalid === undefined ? 0 : claimedSerial(stored.definition),
     problem,
   }
 }
@@ -132,6 +135,15 @@ export function isLatestRevision({ deployment, lastRevision }: VerifiedCluster):
 /** The definition that the agents are running, which may not be the newest. Undefined if the cluster is not running. */
 export function runningDefinition(cluster: VerifiedCluster | undefined): ClusterDefinition | undefined {
   return cluster?.deployment?.state.isEnding === false ? cluster.active?.definition : undefined
+}
+
+function claimedSerial(token: string | undefined): number {
+  try {
+    return token === undefined ? 0 : openTrustedDefinition(token).serial
+  } catch (error) {
+    if (error instanceof OrderError) return 0
+    throw error
+  }
 }
 
 type Verified = Pick<VerifiedCluster, 'active' | 'deployment'> & { revision?: number; problem?: DeployError }

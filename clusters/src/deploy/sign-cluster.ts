@@ -27,6 +27,9 @@ import { rememberCluster, type VerifiedCluster } from './read-cluster.ts'
 /** Maximum total length of the keyring versions in a definition, which every member receives. */
 const MAX_CHAIN_CHARS = 100_000
 
+/** How far ahead of the clock an unverified definition can push the serial, in seconds: 50 years. */
+const MAX_SERIAL_SKIP = 50 * 365 * 86_400
+
 /** What to change in a cluster. Whatever is left out stays as it was signed. */
 export interface ClusterChange {
   /** A stored version of the definition. */
@@ -62,7 +65,8 @@ export async function signCluster(
   change: ClusterChange,
   { now, signal }: SignOptions,
 ): Promise<SignedDefinition> {
-  const { id, name, active, coordinator, base, lastSerial } = current
+  const { id, name, active, coordinator, base, unverifiedSerial = 0 } = current
+  const lastSerial = Math.max(current.lastSerial, Math.min(unverifiedSerial, Math.floor(now / 1000) + MAX_SERIAL_SKIP))
   const { signer } = client.party
   const content = change.definition ?? (active && { version: active.signed.version, definition: active.definition })
   if (content === undefined) throw new DeployError('not-deployed', `${name} has no signed definition`)
