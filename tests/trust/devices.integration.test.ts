@@ -86,8 +86,8 @@ describe("an owner's devices", () => {
     const enrolled = await cloud.enroll(coordinator.url, (await laptop.json(['cloud', 'add', 'here'])).token)
     const [key = 'none'] = /\b[0-9a-f]{4}(-[0-9a-f]{4}){5}\b/.exec(enrolled.stdout) ?? []
     expect((await laptop.run(['cloud', 'show', 'here'])).stdout).toContain(key)
-    const { fingerprint } = await laptop.json(['client', 'list'])
-    expect(readFileSync(join(cloud.folder, 'state/keyring-pins.json'), 'utf8')).toContain(fingerprint.split('.')[2])
+    const { pin } = await laptop.json(['client', 'list'])
+    expect(readFileSync(join(cloud.folder, 'state/keyring-pins.json'), 'utf8')).toContain(pin.split('.')[2])
     cloud.start()
     await until('the catalog', async () => (await laptop.json(['cloud', 'show', 'here'])).catalog, WAIT)
     await laptop.json(laptop.deploy())
@@ -157,12 +157,12 @@ describe("an owner's devices", () => {
   test("a reset convinces no agent; a command on the agent's host does, and the machines follow", PATIENT, async () => {
     const last = device()
     const reset = ['client', 'reset', '--yes', '--password-stdin']
-    const { fingerprint } = await last.json(reset, `${alice.password}\n`)
+    const { pin } = await last.json(reset, `${alice.password}\n`)
     expect(await last.run(last.deploy())).toMatchObject({ stderr: expect.stringContaining('does not verify') })
     await last.json(last.deploy('--force'))
     await until('the rejection', () => cloud.agent().stderr().includes('rejected a deployment') || undefined, WAIT)
     expect(await secretOf(2)).toBe(secret)
-    const trusted = await cloud.command('trust', fingerprint)
+    const trusted = await cloud.command('trust', pin)
     expect(trusted.stdout, trusted.stderr).toContain('now trusts these clients')
     await secretOf(2, secret)
     const [{ id } = { id: '' }] = (await alice.api.clusters.list()).items
