@@ -190,7 +190,11 @@ async function removeByName(deps: CliDeps, reference: string, options: RemoveOpt
 }
 
 /** @returns the names of the clusters that have new secrets */
-async function rotateIfConfirmed(deps: CliDeps, client: OwnerClient, options: RemoveOptions): Promise<readonly string[]> {
+async function rotateIfConfirmed(
+  deps: CliDeps,
+  client: OwnerClient,
+  options: RemoveOptions,
+): Promise<readonly string[]> {
   const { terminal, signal } = deps
   const prompt =
     'It could read the secrets of your clusters. Replace them now? Machines will apply their contexts again.'

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import type { MeshNode } from '@muster/mesh/mesh.ts'
 import { MeshError } from '@muster/mesh/mesh-error.ts'
 import { type BackupClient, createBackupClient } from '@muster/mesh/rpc/backup-client.ts'
@@ -13,7 +14,6 @@ import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { createBackupHandler } from '../../src/backups/backup-handler.ts'
 import type { Deployment } from '../../src/deployments/open-deployment.ts'
-import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 
 const signal = new AbortController().signal
 const slotOf = (generation: number, cloud = 'north', service = 'head'): ClusterSlot => {

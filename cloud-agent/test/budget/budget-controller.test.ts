@@ -1,3 +1,4 @@
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DayCosts } from '@muster/protocol/wire/clusters/costs.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
@@ -8,7 +9,6 @@ import { createBudgetController } from '../../src/budget/budget-controller.ts'
 import type { Deployment } from '../../src/deployments/open-deployment.ts'
 import { EMPTY_STATE } from '../../src/lifecycle/agent-state.ts'
 import type { SendToPeer } from '../../src/mesh/peer-agents.ts'
-import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 import { createMemoryEntries } from '../scaling/memory-entries.ts'
 

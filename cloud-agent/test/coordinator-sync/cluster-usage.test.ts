@@ -1,7 +1,7 @@
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { expect, test } from 'vitest'
 import { clusterUsage } from '../../src/coordinator-sync/cluster-usage.ts'
 import { terminationOf } from '../../src/lifecycle/instance-record.ts'
-import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { machines } from '../deployments/signed-deployment.ts'
 import { SAMPLE_SIZE, sampleRecord } from '../lifecycle/sample-record.ts'
 

@@ -1,7 +1,7 @@
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { budgetMismatch } from '@muster/clusters/costs/budget.ts'
 import { expect, test } from 'vitest'
 import { scalingTargetReport } from '../../src/coordinator-sync/scaling-report.ts'
-import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 
 test("reports what blocks workers, based on their flavor's price, before the head requests more", () => {
   const deployment = sampleDeployment({

@@ -1,3 +1,4 @@
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { recordVacatedClouds, replaceLostMachine } from '@muster/clusters/failover/singletons.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
@@ -12,7 +13,6 @@ import { createFailoverFence } from '../../src/failover/failover-fence.ts'
 import type { Orphan } from '../../src/lifecycle/garbage-collection.ts'
 import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
 import type { SendToPeer } from '../../src/mesh/peer-agents.ts'
-import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 
 const CLOUDS = ['a', 'b', 'c']

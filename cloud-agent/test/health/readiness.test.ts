@@ -1,9 +1,9 @@
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import type { Endpoint, MemberView } from '@muster/mesh/mesh.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { describe, expect, test } from 'vitest'
 import type { Deployment } from '../../src/deployments/open-deployment.ts'
 import { isServiceReady, type ReadinessInputs } from '../../src/health/readiness.ts'
-import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { machines } from '../deployments/signed-deployment.ts'
 
 const PROBED: Partial<ClusterService> = { provides: [{ name: 'http', port: 80, probe: { type: 'tcp' } }] }

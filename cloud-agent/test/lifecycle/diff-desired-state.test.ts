@@ -1,9 +1,9 @@
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { expect, test } from 'vitest'
 import { desiredStateOf } from '../../src/deployments/desired-state.ts'
 import { formatTermination } from '../../src/events/instance-events.ts'
 import { diffDesiredState, type ServiceSpec } from '../../src/lifecycle/diff-desired-state.ts'
 import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
-import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { SAMPLE_CLUSTER, SAMPLE_INPUTS, SAMPLE_SERVICE, sampleRecord } from './sample-record.ts'
 
 const joined = (slot: number) => sampleRecord({ slot: { slot }, phase: 'joined', peer: `peer ${slot}` })

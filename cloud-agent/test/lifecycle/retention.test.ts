@@ -1,3 +1,4 @@
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { expect, test } from 'vitest'
 import type { Instance } from '../../src/cloud/cloud.ts'
 import { desiredStateOf } from '../../src/deployments/desired-state.ts'
@@ -6,7 +7,6 @@ import { diffDesiredState } from '../../src/lifecycle/diff-desired-state.ts'
 import { isDisposable } from '../../src/lifecycle/garbage-collection.ts'
 import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { nextRecord, type RecordEvent } from '../../src/lifecycle/next-record.ts'
-import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { machines } from '../deployments/signed-deployment.ts'
 import { SAMPLE_CLUSTER, SAMPLE_INPUTS, sampleRecord } from './sample-record.ts'
 

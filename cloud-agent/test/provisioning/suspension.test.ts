@@ -1,6 +1,6 @@
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { expect, test } from 'vitest'
 import { whySuspended } from '../../src/provisioning/suspension.ts'
-import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 
 test('a pause blocks all launches, and a spent budget blocks only workers', () => {
   const definition = {

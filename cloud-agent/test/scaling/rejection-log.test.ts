@@ -1,3 +1,4 @@
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import type { MeshNode } from '@muster/mesh/mesh.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { createLog } from '@muster/runtime/logging/log.ts'
@@ -8,7 +9,6 @@ import { EMPTY_STATE } from '../../src/lifecycle/agent-state.ts'
 import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
 import { createScaleRequestHandler } from '../../src/scaling/scale-request-handler.ts'
 import { openScalingTargets } from '../../src/scaling/scaling-targets.ts'
-import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { createMemoryEntries } from './memory-entries.ts'
 
 const DEPLOYMENT = sampleDeployment({

@@ -1,10 +1,10 @@
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
 import { type AgentState, EMPTY_STATE, type StateEvent } from '../../src/lifecycle/agent-state.ts'
 import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { openScalingTargets } from '../../src/scaling/scaling-targets.ts'
 import { scaleVacuumServices, shareOf } from '../../src/scaling/vacuum-controller.ts'
-import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 import { createMemoryEntries } from './memory-entries.ts'
 

@@ -19,8 +19,8 @@ import { recordVacatedClouds } from '../failover/singletons.ts'
 import {
   type DataLoss,
   dataLossOfChange,
-  hasOnlyKeptMachines,
   hasDataOnDisk,
+  hasOnlyKeptMachines,
   requireConfirmed,
 } from '../operations/data-loss.ts'
 import { DeployError } from '../planning/deploy-error.ts'

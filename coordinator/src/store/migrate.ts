@@ -44,8 +44,8 @@ import { approvedVersions } from './migrations/0041-approved-versions.ts'
 import { standardNames } from './migrations/0042-standard-names.ts'
 import { signedClusters } from './migrations/0043-signed-clusters.ts'
 import { clusterAdministrators } from './migrations/0044-cluster-administrators.ts'
-import { nameBindings } from './migrations/0046-name-bindings.ts'
-import { suspendedAccounts } from './migrations/0047-suspended-accounts.ts'
+import { nameBindings } from './migrations/0045-name-bindings.ts'
+import { suspendedAccounts } from './migrations/0046-suspended-accounts.ts'
 import type { Tables } from './schema/tables.ts'
 import { StoreError } from './store-error.ts'
 
@@ -95,8 +95,8 @@ export const MIGRATIONS: Readonly<Record<string, Migration>> = {
   '0042-standard-names': standardNames,
   '0043-signed-clusters': signedClusters,
   '0044-cluster-administrators': clusterAdministrators,
-  '0046-name-bindings': nameBindings,
-  '0047-suspended-accounts': suspendedAccounts,
+  '0045-name-bindings': nameBindings,
+  '0046-suspended-accounts': suspendedAccounts,
 }
 
 /** The applied and pending migrations of a store. */

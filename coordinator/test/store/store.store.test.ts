@@ -100,7 +100,7 @@ const NAMES = [
   '0042-standard-names',
   '0043-signed-clusters',
   '0044-cluster-administrators',
-  '0046-name-bindings',
+  '0045-name-bindings',
 ]
 
 describe('the store', () => {

@@ -60,7 +60,10 @@ async function sendAs(world: NodeWorld, sender: Identity, to: Machine, messages:
 }
 
 const ANNOUNCEMENT = { type: 'announcement', definitionSerial: 99, revocations: [], records: [] } as const
-const syncOf = (token: string): readonly SyncMessage[] => [ANNOUNCEMENT, { type: 'document', kind: 'definition', token }]
+const syncOf = (token: string): readonly SyncMessage[] => [
+  ANNOUNCEMENT,
+  { type: 'document', kind: 'definition', token },
+]
 
 async function withWorker() {
   const world = await createNodeWorld()

@@ -21,6 +21,7 @@ import {
   scaleDesiredState,
 } from '@muster/cloud-agent/scaling/scaling-targets.ts'
 import type { DisabledSafeguard } from '@muster/cloud-agent/simulator/disabled-safeguard.ts'
+import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import type { CloudFaults } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
 import { CLUSTER, World } from '@muster/cloud-agent/simulator/world.ts'
 import type { MemberView, MeshNode } from '@muster/mesh/mesh.ts'
@@ -32,7 +33,6 @@ import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { createSameItems } from './same-list.ts'
 
 const SIZE = { flavor: 'small', cpus: 4, memoryMiB: 4096 }

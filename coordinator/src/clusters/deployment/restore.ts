@@ -45,7 +45,10 @@ export function isWrittenOffRunning({ state, isFinal, farewellRevision }: CloudC
 /** Whether an agent has something of a cluster that the store lacks. @param stored - what is stored for that agent */
 export function isOutOfSync(agentCopy: ReceivedDeployment, stored: CloudCluster | undefined): boolean {
   if (stored === undefined || isWrittenOffRunning(stored)) return true
-  return agentCopy.revision > stored.revision || (agentCopy.revision === stored.revision && agentCopy.digest !== stored.digest)
+  return (
+    agentCopy.revision > stored.revision ||
+    (agentCopy.revision === stored.revision && agentCopy.digest !== stored.digest)
+  )
 }
 
 /** Explains a refused upload to the cluster's owner. */

@@ -1,4 +1,3 @@
-import { joinGroup } from '../../groups/groups.ts'
 import {
   AccountDeletion,
   Confirmation,
@@ -13,6 +12,7 @@ import { createPasswordCheck } from '../../accounts/password-check.ts'
 import { noteSessionEnd } from '../../accounts/sessions.ts'
 import { createSignIn } from '../../accounts/sign-in.ts'
 import { revokeApiToken } from '../../accounts/tokens.ts'
+import { joinGroup } from '../../groups/groups.ts'
 import { clearSessionCookie, readSessionCookie, setBrowserCookie } from '../../http/auth/cookie.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import type { AccountPrincipal } from '../../http/auth/principal.ts'
