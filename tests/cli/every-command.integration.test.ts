@@ -38,12 +38,13 @@ clouds: [{ agent: CLOUD }]
 `
 
 /**
- * Commands that cannot succeed here: there is no release, no member, no singleton service, no second cloud and no
- * identity provider.
+ * Commands that cannot succeed here: there is no release, no member, no singleton service, no second cloud, no real
+ * instance and no identity provider.
  */
 const FAILING = new Set([
   ...['vm run', 'vm start', 'vm stop', 'vm delete'],
   ...['context user-data', 'cluster revoke', 'cluster replace', 'cluster stop', 'cluster move'],
+  ...['cloud stop', 'cloud start', 'cloud terminate'],
   ...['account link', 'account unlink'],
 ])
 
