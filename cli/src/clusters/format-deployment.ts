@@ -92,6 +92,9 @@ export function warnAboutDraft(terminal: Terminal, { current, agentChanges }: De
     terminal.warn(
       `${printable(current.problem.message)}. This deployment replaces it${current.deployment ? '' : ', and all cluster secrets'}.`,
     )
+  const administrators = current?.active?.signed.authority.access?.administrators.map(({ login }) => login) ?? []
+  if (administrators.length > 0)
+    terminal.note(`Co-administrators, who also get the secrets: ${administrators.join(', ')}.`)
   for (const change of agentChanges) terminal.warn(formatAgentChange(change))
 }
 

@@ -1,8 +1,9 @@
 import {
   admitClient,
-  clustersSignedBy,
+  formatRemainingAccess,
   linkWith,
   removeClient,
+  reviewRemoval,
   rotateSecrets,
   syncClusters,
 } from '@muster/clusters/deploy/sync-clusters.ts'
@@ -42,6 +43,7 @@ interface ConfirmOptions {
 }
 
 interface RemoveOptions extends ConfirmOptions {
+  readonly keepOthers?: boolean
   readonly rotateSecrets?: boolean
 }
 
@@ -76,6 +78,7 @@ export function addClientCommands(parent: Command, host: CommandHost): void {
     .description('Stop trusting a browser, CLI or key')
     .argument('<name>', 'Client name or key prefix')
     .option('--rotate-secrets', 'Also replace the secrets of all running clusters')
+    .option('--keep-others', 'With --yes, give the new secrets to clients that it linked and to co-administrators')
     .option('-y, --yes', 'Skip the confirmation prompts')
   remove.action((name: string, options: RemoveOptions) => host.run(remove, (deps) => removeByName(deps, name, options)))
 
@@ -174,12 +177,25 @@ async function removeByName(deps: CliDeps, reference: string, options: RemoveOpt
     })
   }
   const name = printable(listed)
-  const lastChanged = await clustersSignedBy(client, signing, { signal })
+  const review = await reviewRemoval(client, signing, { signal })
+  const { lastChanged } = review
   if (lastChanged.length > 0) {
     terminal.note(
       `"${name}" made the latest change to ${lastChanged.join(', ')}. That change stays in effect. If it was not you, deploy your own file again.`,
     )
   }
+  const remaining = formatRemainingAccess(review)
+  if (
+    remaining !== undefined &&
+    options.rotateSecrets === true &&
+    options.yes === true &&
+    options.keepOthers !== true
+  ) {
+    throw new CliError('usage', printable(remaining), {
+      hint: 'Nothing was changed. Use "muster client remove NAME" and "muster cluster unshare CLUSTER USER", or add --keep-others if you trust them all.',
+    })
+  }
+  if (remaining !== undefined) terminal.warn(printable(remaining))
   await confirmOrFail(deps, options, `Stop trusting "${name}"?`)
   const results = await removeClient(client, signing, signingOptions(deps))
   terminal.print(`Your machines no longer trust "${name}".`)

@@ -4,10 +4,11 @@ import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
+import { fetchKeyrings, knowsClient } from '@muster/protocol/orders/keyring.ts'
 import { decodeLink, type NewcomerLink } from '@muster/protocol/orders/link.ts'
 import { authorityUnder, chainHeadOf, decodeToken } from '@muster/protocol/orders/signed-definition.ts'
-import { claimedSigner } from '@muster/protocol/orders/statement.ts'
-import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import { claimedSigner, readCheckedStatement } from '@muster/protocol/orders/statement.ts'
+import { type Client, Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import { digestRecipients, recipientsOf } from '../revisions/sign-revision.ts'
 import { openBundle } from './context-bundle.ts'
 import { findDeployment } from './deploy-cluster.ts'
@@ -54,16 +55,55 @@ export async function linkWith(trusted: OwnerClient, client: OwnerClient, option
   return results
 }
 
-/** The names of the clusters whose latest change this client has signed. */
-export async function clustersSignedBy(
+/** What a client may leave behind when it is removed. If it was stolen, the thief could have arranged any of it. */
+export interface RemovalReview {
+  /** Names of the clusters whose latest change it has signed. */
+  readonly lastChanged: readonly string[]
+  /** The other clients that it linked, directly or through each other. */
+  readonly linkedClients: readonly Client[]
+  /** All co-administrators. Every client signs their list anew, so it does not show who added them. */
+  readonly administrators: readonly { readonly cluster: string; readonly login: string }[]
+}
+
+/** Finds what outlives the removal of a client, for the owner to review first. */
+export async function reviewRemoval(
   client: OwnerClient,
   signingKey: string,
   options: CallOptions,
-): Promise<readonly string[]> {
-  const results = await forEachCluster(client, options, async (cluster) =>
-    signersOf(await readCluster(client, cluster, options)).includes(signingKey),
-  )
-  return results.filter(({ isUpdated }) => isUpdated).map(({ name }) => name)
+): Promise<RemovalReview> {
+  const lastChanged: string[] = []
+  const administrators: { cluster: string; login: string }[] = []
+  await forEachCluster(client, options, async (cluster) => {
+    const current = await readCluster(client, cluster, options)
+    if (signersOf(current).includes(signingKey)) lastChanged.push(cluster.name)
+    const listed = current.active?.signed.authority.access?.administrators ?? []
+    administrators.push(...listed.map(({ login }) => ({ cluster: cluster.name, login })))
+    return false
+  })
+  const suspects = new Set([signingKey])
+  const self = client.party.keys.signing
+  let before: Keyring | undefined
+  for (const text of (await fetchKeyrings(client.api, { after: 0 }, options)).statements) {
+    const statement = decodeToken(text)
+    const keyring = readCheckedStatement('keyring', Keyring, statement)
+    const added = keyring.clients.filter(({ signing }) => signing !== self && !knowsClient(before, signing))
+    if (suspects.has(claimedSigner(statement))) for (const { signing } of added) suspects.add(signing)
+    before = keyring
+  }
+  const linkedClients = client
+    .keyring()
+    .clients.filter(({ signing }) => signing !== signingKey && suspects.has(signing))
+  return { lastChanged, linkedClients, administrators }
+}
+
+/** Names those who keep their access after a removal and may not be the owner's choice. Undefined if there are none. */
+export function formatRemainingAccess({ linkedClients, administrators }: RemovalReview): string | undefined {
+  const others = [
+    ...linkedClients.map(({ name }) => `the client "${name}", which it linked`),
+    ...administrators.map(({ cluster, login }) => `${login}, a co-administrator of ${cluster}`),
+  ]
+  if (others.length === 0) return undefined
+  return `These keep their access, and would receive new secrets: ${others.join('; ')}. Remove any that you do not recognize.`
 }
 
 /**

@@ -101,6 +101,7 @@ const NAMES = [
   '0043-signed-clusters',
   '0044-cluster-administrators',
   '0045-name-bindings',
+  '0046-suspended-accounts',
 ]
 
 describe('the store', () => {

@@ -1,8 +1,8 @@
 import {
   admitClient,
-  clustersSignedBy,
   linkWith,
   removeClient,
+  reviewRemoval,
   rotateSecrets,
   syncClusters,
 } from '@muster/clusters/deploy/sync-clusters.ts'
@@ -124,11 +124,11 @@ export function useClusterSync({ client }: Owner) {
   })
 }
 
-/** The names of the clusters whose latest change a client has signed. */
-export function useClustersSignedBy({ client }: Owner, signingKey: string) {
+/** What outlives the removal of a client. */
+export function useRemovalReview({ client }: Owner, signingKey: string) {
   return useQuery({
-    queryKey: ['clusters-signed-by', signingKey],
-    queryFn: ({ signal }) => clustersSignedBy(client, signingKey, { signal }),
+    queryKey: ['removal-review', signingKey],
+    queryFn: ({ signal }) => reviewRemoval(client, signingKey, { signal }),
     gcTime: 0,
   })
 }

@@ -1,7 +1,8 @@
-import { Button, Checkbox, Group, Stack, Text } from '@mantine/core'
+import { Alert, Button, Checkbox, Group, Stack, Text } from '@mantine/core'
+import { formatRemainingAccess } from '@muster/clusters/deploy/sync-clusters.ts'
 import type { Client } from '@muster/protocol/wire/accounts/keyring.ts'
 import { useState } from 'react'
-import { type Owner, useClustersSignedBy, type useRemoveClient } from '../orders/owner-query.ts'
+import { type Owner, useRemovalReview, type useRemoveClient } from '../orders/owner-query.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
 interface RemoveClientProps {
@@ -13,7 +14,9 @@ interface RemoveClientProps {
 
 /** Confirms the removal of a client, names the clusters that it changed last, and offers to replace their secrets. */
 export function RemoveClient({ owner, client, remove, onClose }: RemoveClientProps) {
-  const { data: lastChanged = [] } = useClustersSignedBy(owner, client.signing)
+  const { data: review, isLoading } = useRemovalReview(owner, client.signing)
+  const { lastChanged = [] } = review ?? {}
+  const remaining = review && formatRemainingAccess(review)
   const [hasNewSecrets, setHasNewSecrets] = useState(false)
   return (
     <Stack>
@@ -24,6 +27,11 @@ export function RemoveClient({ owner, client, remove, onClose }: RemoveClientPro
           It made the latest change to {lastChanged.join(', ')}. That change stays in effect. If it was not you, deploy
           your own definition again.
         </Text>
+      )}
+      {remaining !== undefined && (
+        <Alert color="orange" variant="light">
+          {remaining}
+        </Alert>
       )}
       <Checkbox
         label="Replace the secrets of my running clusters"
@@ -37,7 +45,7 @@ export function RemoveClient({ owner, client, remove, onClose }: RemoveClientPro
         </Button>
         <Button
           color="red"
-          loading={remove.isPending}
+          loading={remove.isPending || isLoading}
           onClick={() => remove.mutate({ signingKey: client.signing, hasNewSecrets }, { onSuccess: onClose })}
         >
           Remove

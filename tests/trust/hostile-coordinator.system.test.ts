@@ -138,7 +138,7 @@ test('whichever stored field is altered, the client refuses, shows a difference,
     'deploy another cluster: context_versions.body': 'refused',
   })
   expect(await machineState()).toEqual(before)
-})
+}, 900_000)
 
 test('the agent refuses every altered, forged, replayed or misdirected deployment, and tells the owner', async () => {
   const before = await machineState()

@@ -122,6 +122,13 @@ describe("an owner's devices", () => {
     const job = device({ MUSTER_CLIENT_KEY: key })
     await job.json(job.deploy())
     expect(existsSync(join(job.cli.folder, 'muster/keys.json'))).toBe(false)
+    // A thief with this key could link one of their own, which would then receive the new secrets.
+    expect(await job.run(['client', 'create', 'backdoor'])).toMatchObject({ code: 0 })
+    expect(await desktop.run(['client', 'remove', 'ci', '--yes', '--rotate-secrets'])).toMatchObject({
+      code: 64,
+      stderr: expect.stringContaining('the client "backdoor", which it linked'),
+    })
+    expect(await job.run(['client', 'remove', 'backdoor', '--yes'])).toMatchObject({ code: 0 })
     const removed = await desktop.json(['client', 'remove', 'ci', '--yes', '--rotate-secrets'])
     expect(removed).toMatchObject({ lastChanged: ['farm'], updated: ['farm'], failed: [], rotated: ['farm'] })
     expect(await job.run(job.deploy())).toMatchObject({ code: 77, stderr: expect.stringContaining('was removed') })
