@@ -33,7 +33,7 @@ export async function readOwnRevocations(
  * Permanently adds a peer to the coordinator's revocation list. Idempotent.
  *
  * @returns whether the peer was added
- * @throws {ApiError} mesh-off, key-changed, too-many-revoked
+ * @throws {ApiError} mesh-off, key-changed, not-hand-joined, too-many-revoked
  */
 export async function revokeMember(
   parts: Parts,
@@ -43,6 +43,15 @@ export async function revokeMember(
 ): Promise<boolean> {
   const meshes = requireMeshes(parts)
   requireSameKey(cluster, meshes)
+  const node = meshes.node(cluster.id)
+  const isMember = node?.mesh.members().some((member) => member.peer === peer) === true
+  const isOwn =
+    node
+      ?.issuer()
+      ?.entries()
+      .some((entry) => entry.type === 'used' && entry.peer === peer) === true
+  // Members would ignore the revocation, so it must not be reported as done.
+  if (isMember && !isOwn) throw new ApiError('not-hand-joined')
   const own = await readOwnRevocations(tx, cluster)
   if (own.peers.has(peer)) return false
   if (own.peers.size >= MAX_REVOKED) throw new ApiError('too-many-revoked')

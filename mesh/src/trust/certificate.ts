@@ -90,7 +90,7 @@ export function checkMembership(member: Membership, context: CertificateContext)
     })
   }
   checkTime(member, context)
-  if (isRevoked(context.revocations, member, context.definition)) {
+  if (isRevoked(context.revocations, member)) {
     throw refusal('certificate-revoked', 'The certificate was revoked')
   }
   checkAdmission(member, context.definition)

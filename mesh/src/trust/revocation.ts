@@ -98,11 +98,10 @@ export function currentRevocations(lists: RevocationLists, definition: SignedDef
   return new Map([...lists].filter(([issuer]) => namedMembership(definition, issuer) !== undefined))
 }
 
-/** Whether the issuer of a membership or the coordinator has revoked it. */
-export function isRevoked(
-  lists: RevocationLists,
-  member: Membership,
-  definition: Pick<SignedDefinition, 'coordinator'>,
-): boolean {
-  return [member.issuer, definition.coordinator].some((issuer) => lists.get(issuer)?.peers.has(member.peer) === true)
+/**
+ * Whether the issuer of a membership has revoked it. Nobody else can: a revocation is permanent and carries no signature
+ * of the owner, so the coordinator could otherwise cut off a head and have its workers replaced.
+ */
+export function isRevoked(lists: RevocationLists, member: Membership): boolean {
+  return lists.get(member.issuer)?.peers.has(member.peer) === true
 }

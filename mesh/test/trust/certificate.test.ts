@@ -197,11 +197,11 @@ describe('A membership certificate', () => {
 })
 
 describe('A revocation', () => {
-  it('ends a membership when it comes from the issuer or the coordinator, but not from another agent', async () => {
+  it('ends a membership when it comes from the issuer, but not from the coordinator or another agent', async () => {
     const token = await issueCertificate(seat(), agentA, { now: START })
     for (const [issuer, expected] of [
       [agentA, 'certificate-revoked'],
-      [coordinator, 'certificate-revoked'],
+      [coordinator, 'none'],
       [agentB, 'none'],
     ] as const) {
       const list = await signRevocations({ cluster: CLUSTER, version: 1, now: START, peers: [member.peer] }, issuer)
@@ -243,7 +243,7 @@ describe('The roster', () => {
     const revoking = createRoster(definition)
     await revoking.admit(certificate, START)
     await revoking.acceptRevocations(
-      await signRevocations({ cluster: CLUSTER, version: 1, now: START, peers: [member.peer] }, coordinator),
+      await signRevocations({ cluster: CLUSTER, version: 1, now: START, peers: [member.peer] }, agentA),
     )
     expect(revoking.membershipOf(member.peer, START)).toBe('certificate-revoked')
     const redefined = createRoster(definition)

@@ -20,7 +20,7 @@ const PEER_ID = /^12D3Koo[1-9A-HJ-NP-Za-km-z]{45}$/
 export function addClusterRevoke(parent: Command, host: CommandHost): void {
   const command = parent
     .command('revoke')
-    .description('Permanently remove a member and free its slot')
+    .description('Permanently remove a machine that was joined by hand, and free its slot')
     .argument('<cluster>', 'Cluster name or ID')
     .argument('<member>', 'Machine name, such as worker-0, or its PeerId if the name is ambiguous')
     .option('-y, --yes', 'Skip the confirmation prompt')

@@ -8,6 +8,12 @@ export const CLUSTER_ERRORS = {
     hint: 'Deploy it with "muster cluster deploy".',
     explanation: 'A cluster has cloud machines only after it has been deployed.',
   },
+  'not-hand-joined': {
+    status: 409,
+    title: 'This member was not joined by hand',
+    hint: 'To remove a machine that a cloud agent launched, use "muster cluster replace", or drain it and scale down. To remove an agent, deploy without its cloud.',
+    explanation: 'The coordinator can revoke only the machines that it has admitted itself.',
+  },
   'not-signed': {
     status: 409,
     title: 'The cluster has no signed definition',

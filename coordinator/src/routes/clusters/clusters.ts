@@ -237,7 +237,10 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
       summary: 'Revoke a member permanently',
       ...needsAccount('clusters:write'),
       params: ByMember,
-      response: { 204: noContent, ...problems(...account, 'mesh-off', 'key-changed', 'too-many-revoked') },
+      response: {
+        204: noContent,
+        ...problems(...account, 'mesh-off', 'key-changed', 'not-hand-joined', 'too-many-revoked'),
+      },
     },
     handler: async (request, reply) => {
       const { id, peer } = request.params

@@ -87,7 +87,7 @@ export const DefinitionClaims = Type.Object({
    */
   serial: Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER }),
   signedAt: Timestamp,
-  /** The coordinator's key in the mesh. It may observe, relay and revoke, and admit only the machines in `admissions`. */
+  /** The coordinator's key in the mesh. It may observe and relay, and admit or revoke only the machines in `admissions`. */
   coordinator: PeerId,
   clouds: Type.Array(DefinedCloud, { maxItems: 64 }),
   services: Type.Array(DefinedService, { maxItems: 64 }),
