@@ -385,6 +385,33 @@ Definition changes:
     expect(new Set(agent.bundles.map(({ seed }) => seed)).size).toBe(2)
   })
 
+  test('a context version whose text has changed is neither planned nor deployed, even with --force', async () => {
+    await using agent = await addCloud()
+    const save = (value: string) =>
+      api.contexts.create({
+        name: 'swapped',
+        description: '',
+        note: '',
+        format: 'plain',
+        body: `[cernvm]\nenvironment=V=${value}\n`,
+      })
+    const { value: first, etag } = await save('GOOD')
+    const fileOf = (name: string) =>
+      definition((text) => text.replace('worker@1', 'swapped@1').replace(clusterFile(), name))
+    expect(await muster('cluster', 'deploy', fileOf(clusterFile()), '--yes')).toMatchObject({ code: 0 })
+    await api.contexts.remove(first.id, etag)
+    await save('EVIL')
+    const { stdout } = await muster('cluster', 'plan', fileOf(clusterFile()))
+    expect([stdout.includes('V=GOOD'), stdout.includes('V=EVIL')]).toEqual([true, false])
+    for (const args of [['plan'], ['deploy', '--yes', '--force']]) {
+      const refused = await muster('cluster', ...args, fileOf('second'))
+      expect(refused, args[0]).toMatchObject({ code: 1, stderr: expect.stringContaining('--accept-context swapped@1') })
+    }
+    expect(agent.bundles).toHaveLength(1)
+    const accepted = await muster('cluster', 'deploy', fileOf('second'), '--yes', '--accept-context', 'swapped@1')
+    expect(accepted).toMatchObject({ code: 0 })
+  })
+
   test("a cloud's new agent gets no secrets until the owner accepts its key", async () => {
     const first = await addCloud()
     expect(await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })

@@ -122,6 +122,13 @@ describe("an owner's devices", () => {
     const job = device({ MUSTER_CLIENT_KEY: key })
     await job.json(job.deploy())
     expect(existsSync(join(job.cli.folder, 'muster/keys.json'))).toBe(false)
+    // It has no pins, so a coordinator could hide the cluster and substitute its own key for the agent's.
+    const [, , file = ''] = job.deploy()
+    const other = job.cli.file('other.yaml', readFileSync(file, 'utf8').replace('name: farm', 'name: other'))
+    expect(await job.run(['cluster', 'deploy', other, '--yes', '--accept-agent', 'here'])).toMatchObject({
+      code: 77,
+      stderr: expect.stringContaining('--accept-agent KEY'),
+    })
     // A thief with this key could link one of their own, which would then receive the new secrets.
     expect(await job.run(['client', 'create', 'backdoor'])).toMatchObject({ code: 0 })
     expect(await desktop.run(['client', 'remove', 'ci', '--yes', '--rotate-secrets'])).toMatchObject({

@@ -32,8 +32,8 @@ export interface DeployOptions extends DataFlags {
   readonly newSecrets?: boolean | undefined
   /** Values for cluster secrets, by name. */
   readonly secrets?: Readonly<Record<string, string>> | undefined
-  /** Accept context versions whose text has changed. */
-  readonly force?: boolean | undefined
+  /** The context versions whose changed text is accepted. */
+  readonly acceptedContexts?: readonly string[] | undefined
   /** The clouds whose changed agents are accepted. */
   readonly acceptedAgents?: readonly string[] | undefined
   /** Reuse the existing context bundle instead of sealing a new one. */
@@ -113,12 +113,12 @@ async function packContents(
   deps: CliDeps,
   client: OwnerClient,
   draft: DeploymentDraft,
-  { passphraseFile, newSecrets: hasNewSecrets, secrets, force }: DeployOptions,
+  { passphraseFile, newSecrets: hasNewSecrets, secrets, acceptedContexts }: DeployOptions,
 ): Promise<BundleContents> {
   return await packDraft(client, draft, {
     hasNewSecrets,
     secrets,
-    force,
+    acceptedContexts,
     random: deps.random,
     signal: deps.signal,
     open: (version) => {

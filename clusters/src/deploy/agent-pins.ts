@@ -12,6 +12,8 @@ import { resolveCloud } from '../definition/definition-clouds.ts'
 type Pins = Readonly<Record<string, string>>
 
 const NO_AGENT = 'none'
+/** The former agent, for a client that cannot remember one. */
+export const NOT_PINNED = 'unknown'
 
 /** A cloud whose agent is not the one that was used before. */
 export interface AgentChange {
@@ -58,13 +60,23 @@ export function deployedAgents(
   })
 }
 
-/** Finds the clouds whose agents differ from the signed or pinned ones. A cloud that was never used is not a change. */
-export function findAgentChanges(next: SignedAgents, signed: SignedAgents | undefined, pins: Pins): AgentChange[] {
+/**
+ * Finds the clouds whose agents differ from the signed or pinned ones. A cloud that was never used is not a change.
+ *
+ * @param pins - undefined for a client without memory. Every run would be its first contact, so it trusts no agent on
+ * first use.
+ */
+export function findAgentChanges(
+  next: SignedAgents,
+  signed: SignedAgents | undefined,
+  pins: Pins | undefined,
+): AgentChange[] {
   return next.definition.clouds.flatMap((cloud) => {
     const after = fingerprintOf(cloud, next)
     const former = signed?.definition.clouds.find((other) => referenceOf(other) === referenceOf(cloud))
     // The signed deployment comes first: another of the owner's clients may have accepted a new agent.
-    const known = (signed && former && fingerprintOf(former, signed)) ?? pins[pinOf(cloud)]
+    const known =
+      (signed && former && fingerprintOf(former, signed)) ?? (pins === undefined ? NOT_PINNED : pins[pinOf(cloud)])
     // An agent also needs consent if it appears in a cloud that had none, or belongs to none of the account's clouds.
     const isUnexpected = former !== undefined || !next.agents.some((agent) => agent.cloud === cloud.name)
     const before = known ?? (signed !== undefined && isUnexpected ? NO_AGENT : undefined)
@@ -81,8 +93,16 @@ export function agentPins({ definition, agents }: SignedAgents): Pins {
   return Object.fromEntries(pins)
 }
 
+/** Whether the user has accepted an agent. Without a pin to compare with, only its fingerprint counts. */
+export function isAgentAccepted({ cloud, before, after }: AgentChange, accepted: readonly string[]): boolean {
+  return accepted.includes(after) || (before !== NOT_PINNED && accepted.includes(cloud))
+}
+
 /** Explains a changed agent, for the plan. */
 export function formatAgentChange({ cloud, before, after }: AgentChange): string {
+  if (before === NOT_PINNED) {
+    return `A client key cannot tell whether the agent of ${cloud} is yours, because this cluster has not used it before. The coordinator gives its key as ${after}.`
+  }
   const change =
     before === NO_AGENT
       ? `now has a cloud agent, with the key ${after}`

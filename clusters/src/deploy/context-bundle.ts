@@ -87,6 +87,8 @@ export interface PackOptions extends ReferenceOptions {
   readonly hasNewSecrets?: boolean | undefined
   /** Values for cluster secrets, by name. They are kept for as long as a context uses them, also when rotating. */
   readonly secrets?: Readonly<Record<string, string>> | undefined
+  /** Context versions, as `NAME@VERSION`, whose changed text the user has accepted. */
+  readonly acceptedContexts?: readonly string[] | undefined
   /** The client's pins; see `contextPins`. */
   readonly pins: Readonly<Record<string, string>>
   /** Called for each sealed context that is not in the previous bundle. */
@@ -110,11 +112,7 @@ export async function packBundle(api: ApiClient, options: PackOptions): Promise<
     }
     const { stored, ...found } = await loadContext(api, reference, { owner, signal })
     const text = isPlain(stored) ? stored.body : await open(stored)
-    if ((pins[pinOf(reference, owner)] ?? digestText(text)) !== digestText(text)) {
-      throw new DeployError('context-changed', `The text of ${reference} has changed since you last deployed it`, {
-        hint: `A version never changes, unless the context was deleted and created again. Read it with "muster context show ${reference}". If it is what you expect, deploy with --force.`,
-      })
-    }
+    if (!options.acceptedContexts?.includes(reference)) requirePinnedText(pins, { reference, text }, owner)
     contexts.push({ reference, ...found, text })
   }
   requireKnownReferences(definition, contexts)
@@ -152,6 +150,18 @@ export function contextPins({ contexts }: BundleContents, owner?: string): Reado
   return Object.fromEntries(contexts.map(({ reference, text }) => [pinOf(reference, owner), digestText(text)]))
 }
 
+/** @throws {DeployError} context-changed */
+function requirePinnedText(
+  pins: PackOptions['pins'],
+  { reference, text }: { readonly reference: string; readonly text: string },
+  owner: string | undefined,
+): void {
+  if ((pins[pinOf(reference, owner)] ?? digestText(text)) === digestText(text)) return
+  throw new DeployError('context-changed', `The text of ${reference} has changed since you last deployed it`, {
+    hint: `A version never changes, unless the context was deleted and created again. Read it with "muster context show ${reference}". If it is what you expect, deploy with --accept-context ${reference}.`,
+  })
+}
+
 function pinOf(reference: string, owner: string | undefined): string {
   return `text of ${qualify(reference, owner)}`
 }
@@ -169,11 +179,12 @@ function qualify(reference: string, owner: string | undefined): string {
 export async function checkContexts(
   api: ApiClient,
   definition: ClusterDefinition,
-  { running, ...options }: ContextLookupOptions,
+  { running, pins, ...options }: ContextLookupOptions & Pick<PackOptions, 'pins'>,
 ): Promise<void> {
   for (const reference of newContexts(definition, running)) {
     const { stored, ...found } = await loadContext(api, reference, options)
     if (!isPlain(stored)) continue
+    requirePinnedText(pins, { reference, text: stored.body }, options.owner)
     const contexts = [{ reference, ...found, text: stored.body }]
     requireKnownReferences(definition, contexts)
     requireParameterValues(definition, contexts)

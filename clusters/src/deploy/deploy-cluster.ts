@@ -30,7 +30,15 @@ import { applyCountOverrides, type CountOverride } from '../planning/machine-tar
 import { type DeploymentPlan, planDeployment, type RunningCluster } from '../planning/plan-deployment.ts'
 import { recipientsOf } from '../revisions/sign-revision.ts'
 import { findCluster } from '../sharing/find-cluster.ts'
-import { type AgentChange, agentPins, deployedAgents, findAgentChanges, formatAgentChange } from './agent-pins.ts'
+import {
+  type AgentChange,
+  agentPins,
+  deployedAgents,
+  findAgentChanges,
+  formatAgentChange,
+  isAgentAccepted,
+  NOT_PINNED,
+} from './agent-pins.ts'
 import { ConcurrentChangeError, isLostRace } from './concurrent-change.ts'
 import {
   type BundleContents,
@@ -150,7 +158,7 @@ export async function draftDeployment(
     agents: current.deployment?.signed.agents ?? [],
   }
   const agents = deployedAgents(definition, clouds, signed)
-  const agentChanges = findAgentChanges({ definition, agents }, signed, owner === undefined ? await client.pins() : {})
+  const agentChanges = findAgentChanges({ definition, agents }, signed, owner === undefined ? await pinsOf(client) : {})
   const state = { running: running?.definition, existingCluster, deployment, current }
   return { name, owner, definition, plan, machines, steps, dataLoss, ...state, agents, agentChanges }
 }
@@ -204,6 +212,10 @@ function inOwnersTerms(definition: ClusterDefinition, owner: string | undefined)
   return { ...definition, services }
 }
 
+async function pinsOf(client: OwnerClient) {
+  return client.hasMemory ? await client.pins() : undefined
+}
+
 /** Checks that a draft can be deployed. @throws {DeployError} machines-missing, no-agent */
 export function requireDeployable({ plan, agents }: DeploymentDraft): void {
   if (plan.missing.length > 0) {
@@ -226,11 +238,10 @@ function formatShortfallReasons({ machines, missing }: DeploymentPlan): string {
 }
 
 /** Options for `packDraft`. */
-export interface PackDraftOptions
-  extends Pick<PackOptions, 'hasNewSecrets' | 'secrets' | 'open' | 'random' | 'signal'> {
-  /** Accepts context versions whose text has changed since this client deployed them. */
-  readonly force?: boolean | undefined
-}
+export type PackDraftOptions = Pick<
+  PackOptions,
+  'hasNewSecrets' | 'secrets' | 'acceptedContexts' | 'open' | 'random' | 'signal'
+>
 
 /**
  * Collects a draft's contexts and secrets. Those that are already deployed come from the signed bundle, not from the
@@ -241,7 +252,7 @@ export interface PackDraftOptions
 export async function packDraft(
   client: OwnerClient,
   { definition, current, owner }: DeploymentDraft,
-  { force, ...options }: PackDraftOptions,
+  options: PackDraftOptions,
 ): Promise<BundleContents> {
   const sealed = current?.deployment?.bundle
   const ignoreIfReplaced = (error: unknown) => {
@@ -250,22 +261,42 @@ export async function packDraft(
   }
   const previous =
     sealed === undefined ? undefined : await openBundle(client.party.identity, sealed).catch(ignoreIfReplaced)
-  const pins = force === true ? {} : await client.pins()
+  const pins = await client.pins()
   return await packBundle(client.api, { ...options, definition, previous, pins, owner })
+}
+
+/** The texts of the deployed contexts, which the next deployment keeps. Empty if this client cannot decrypt them. */
+export async function deployedContexts(
+  client: OwnerClient,
+  { current }: DeploymentDraft,
+): Promise<BundleContents['contexts']> {
+  try {
+    return current?.deployment === undefined
+      ? []
+      : (await openBundle(client.party.identity, current.deployment.bundle)).contexts
+  } catch (error) {
+    if (error instanceof DeployError) return []
+    throw error
+  }
 }
 
 /** What the user has approved along with a draft. */
 export interface Approval extends Pick<DesiredState, 'deleteData' | 'deleteDataAtEnd'> {
   /** If undefined, the deployed contexts and secrets are kept. */
   readonly contents: BundleContents | undefined
-  /** The clouds whose changed agents the user has accepted. */
+  /** The changed agents that the user has accepted, by cloud name or by fingerprint. */
   readonly acceptedAgents?: readonly string[] | undefined
 }
 
 /** @throws {DeployError} agent-changed - the draft has a changed agent that is not among the accepted clouds */
 export function requireAcceptedAgents({ agentChanges }: DeploymentDraft, acceptedAgents: readonly string[] = []): void {
-  const change = agentChanges.find(({ cloud }) => !acceptedAgents.includes(cloud))
+  const change = agentChanges.find((one) => !isAgentAccepted(one, acceptedAgents))
   if (change === undefined) return
+  if (change.before === NOT_PINNED) {
+    throw new DeployError('agent-changed', formatAgentChange(change), {
+      hint: `Get its key from "muster-cloud-agent doctor" on its host, and add --accept-agent KEY to this job.`,
+    })
+  }
   throw new DeployError('agent-changed', formatAgentChange(change), {
     hint: `That is expected only if the agent was installed again. Compare the key with what "muster-cloud-agent doctor" prints on its host, then run "muster cluster deploy FILE --accept-agent ${change.cloud}".`,
   })

@@ -64,6 +64,7 @@ export async function openKeyClient(
     keys,
     store: createMemoryStore(),
     mayBeFirst: false,
+    hasMemory: false,
   }).catch((cause: unknown) => {
     throw invalidKey(cause)
   })

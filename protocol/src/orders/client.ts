@@ -67,6 +67,8 @@ export interface ClientOptions {
   readonly keys?: ClientKeys | undefined
   /** Whether it starts the keyring of an account that has none. @default true */
   readonly mayBeFirst?: boolean
+  /** Whether the store outlives the process. @default true */
+  readonly hasMemory?: boolean
 }
 
 /** An owner's browser or CLI, which signs orders for their machines. */
@@ -75,6 +77,8 @@ export interface OwnerClient {
   readonly accountId: string
   readonly party: Party
   readonly random: RandomBytes
+  /** False for a client key, which forgets its pins after every run. */
+  readonly hasMemory: boolean
   /** The authorized clients, as far as this client knows. */
   keyring(): Keyring
   /** Whether this client is among them. */
@@ -253,6 +257,7 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
     accountId,
     party,
     random,
+    hasMemory: options.hasMemory ?? true,
     keyring: () => record.keyring,
     isLinked: () => record.keyring.version > 0 && isListed(record, party),
     synchronize,

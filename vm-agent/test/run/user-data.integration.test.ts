@@ -91,7 +91,7 @@ test('a [muster] section makes the machine join its cluster, without a coordinat
   machine.put('agent.conf', '')
   machine.boot('i-1', `[muster]\ncluster=cluster-1\ntoken=${'t'.repeat(43)}\n`)
   const agent = machine.start('--config', join(machine.root, 'agent.conf'))
-  await agent.shows(/User-data: NOT APPLIED: .*coordinator/)
+  await agent.shows(/User-data: NOT APPLIED: .*owner/)
   await agent.shows('This machine has no coordinator and cannot be paired.')
   await agent.stop()
 })

@@ -27,6 +27,7 @@ interface DeployFlags {
   readonly newSecrets?: boolean
   readonly secret: readonly string[]
   readonly acceptAgent: readonly string[]
+  readonly acceptContext: readonly string[]
   readonly force?: boolean
   readonly deleteData?: boolean
   readonly wait: boolean
@@ -62,8 +63,19 @@ export function addClusterDeploy(parent: Command, host: CommandHost): void {
     .option('--passphrase-file <file>', 'Read the passphrase for sealed contexts from the first line of a file')
     .option('--secret <name=file>', 'Set {{cluster.secret.NAME}} to the first line of a file (repeatable)', collect, [])
     .option('--new-secrets', 'Rotate the cluster secrets; the machines apply their contexts again')
-    .option('--accept-agent <cloud>', "Trust this cloud's agent although its key has changed (repeatable)", collect, [])
-    .option('--force', "Deploy even if the coordinator's copy of the cluster or of a context is not what you signed")
+    .option(
+      '--accept-agent <cloud-or-key>',
+      'Trust a cloud agent whose key is new to this client (repeatable)',
+      collect,
+      [],
+    )
+    .option(
+      '--accept-context <name@version>',
+      'Deploy this version although its text has changed (repeatable)',
+      collect,
+      [],
+    )
+    .option('--force', "Deploy even if the coordinator's copy of the cluster is not what you signed")
     .option('--no-wait', 'Do not wait for the machines to become ready')
     .option('-y, --yes', 'Skip the confirmation prompt')
     .addHelpText('after', EXAMPLES)
@@ -123,7 +135,7 @@ async function planAndDeploy(
     passphraseFile,
     newSecrets,
     secrets,
-    force,
+    acceptedContexts: flags.acceptContext,
     acceptedAgents,
     deleteData,
     deleteDataAtEnd,

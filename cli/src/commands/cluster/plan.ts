@@ -1,6 +1,6 @@
 import { checkContexts } from '@muster/clusters/deploy/context-bundle.ts'
 import { definitionChanges } from '@muster/clusters/deploy/definition-changes.ts'
-import { draftDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { deployedContexts, draftDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import { formatClusterReview } from '@muster/clusters/review/format-review.ts'
 import { readClusterReview } from '@muster/clusters/review/read-review.ts'
@@ -51,13 +51,19 @@ async function plan(deps: CliDeps, file: string, { on, cluster }: PlanOptions): 
     { name, ...cluster, definition, on },
     { signal: deps.signal, now: deps.clock.now() },
   )
-  await checkContexts(api, draft.definition, { signal: deps.signal, running: draft.running, owner: draft.owner })
+  await checkContexts(api, draft.definition, {
+    signal: deps.signal,
+    running: draft.running,
+    owner: draft.owner,
+    pins: await client.pins(),
+  })
   const changes = definitionChanges(draft)
   const { terminal } = deps
   terminal.print(planText(terminal, draft))
   noteOtherSigner(terminal, draft, client.accountId)
   if (draft.deployment?.state === 'running') terminal.print(changeText(terminal, draft.steps, changes))
-  const review = await readClusterReview(api, draft.definition, { owner: draft.owner, signal: deps.signal })
+  const packed = await deployedContexts(client, draft)
+  const review = await readClusterReview(api, draft.definition, { packed, owner: draft.owner, signal: deps.signal })
   const code = formatClusterReview(review)
   if (code !== undefined) terminal.print(code)
   for (const line of dataLossLines(draft.dataLoss)) terminal.print(line)
