@@ -80,6 +80,32 @@ describe('a co-administrator', () => {
     expect(plan.stderr).toContain('farm was last changed by bob.')
   })
 
+  test('sees the same status as the owner, with commands that work for him, and a reader sees none', async () => {
+    await using stack = new AsyncDisposableStack()
+    const { coordinator, alice, bob, north, id } = await start(stack)
+    north.outcome = 'failed'
+    await alice.attempt('cluster', 'scale', 'farm', 'worker=2')
+    const { state, reason, counts } = await alice.api.clusters.status(id)
+    expect(state).toBe('failed')
+    const status = { state, reason, counts }
+    expect(await bob.api.clusters.status(id)).toMatchObject(status)
+    expect((await bob.api.clusters.list({ isShared: true })).items).toMatchObject([{ status }])
+    expect((await bob.api.clusters.machines()).items).toMatchObject([{ name: 'alice/farm', status }])
+    expect((await alice.api.clusters.machines()).items).toMatchObject([{ name: 'farm', status }])
+    expect(await bob.muster('cluster', 'list')).toContain(reason)
+    expect(await bob.muster('cluster', 'show', 'alice/farm')).toContain('muster cluster console alice/farm worker-0')
+    expect(await bob.muster('machine', 'list')).toMatch(/alice\/farm +worker-0 .*failed/)
+
+    const carol = await createPersonAtTerminal(stack, coordinator.url, 'carol')
+    await alice.muster('cluster', 'share', 'farm', 'carol', '--to', 'edit')
+    await alice.muster('cluster', 'unshare', 'farm', 'bob')
+    expect((await carol.api.clusters.list({ isShared: true })).items.map((one) => one.status)).toEqual([undefined])
+    for (const { api } of [bob, carol]) {
+      await expect(api.clusters.status(id)).rejects.toMatchObject({ code: 'not-found' })
+      expect((await api.clusters.machines()).items).toEqual([])
+    }
+  })
+
   test('cannot add a cloud, change the list, delete the cluster or see anything else of the owner', async () => {
     await using stack = new AsyncDisposableStack()
     const { alice, bob, id, deployAsBob } = await start(stack)

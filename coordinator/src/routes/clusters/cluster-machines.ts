@@ -1,9 +1,9 @@
 import { summarizeStatus } from '@muster/clusters/status/cluster-status.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { ClusterMachines, ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import { ClusterId } from '@muster/protocol/wire/clusters/clusters.ts'
 import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
 import { Type } from 'typebox'
-import { accessOf } from '../../access.ts'
 import { findAdministered } from '../../clusters/administrators.ts'
 import { readStatus } from '../../clusters/read-status.ts'
 import { accountOf } from '../../http/auth/guard.ts'
@@ -43,7 +43,7 @@ export function registerClusterMachineRoutes(app: App, parts: Parts): void {
       ...needsAccount('clusters:read'),
       querystring: PageQuery,
       response: {
-        200: success(pageOf(ClusterMachines), 'One item per cluster, newest first.'),
+        200: success(pageOf(ClusterMachines), 'One item per cluster that you own or co-administer, newest first.'),
         ...problems('not-signed-in', 'scope-missing', 'cross-site', 'invalid-cursor'),
       },
     },
@@ -52,19 +52,25 @@ export function registerClusterMachineRoutes(app: App, parts: Parts): void {
       return parts.paginate(request, reply, {
         scope: ['cluster-machines', accountId],
         query: request.query,
-        read: (page) => read.clusters.list(accessOf(accountId), {}, page),
+        read: (page) => read.clusters.listAdministered(accountId, page),
         keyOf: (cluster) => cluster.id,
-        present: (clusters) => presentMachines(parts, clusters),
+        present: (clusters) => presentMachines(parts, accountId, clusters),
       })
     },
   })
 }
 
-async function presentMachines(parts: Parts, clusters: readonly StoredCluster[]): Promise<ClusterMachines[]> {
+async function presentMachines(
+  parts: Parts,
+  accountId: string,
+  clusters: readonly StoredCluster[],
+): Promise<ClusterMachines[]> {
   const lists = clusters.map(async (cluster): Promise<ClusterMachines[]> => {
-    const status = await readStatus(parts, cluster, { accountId: cluster.ownerId })
+    const status = await readStatus(parts, cluster, { accountId })
     if (status === undefined) return []
-    return [{ clusterId: cluster.id, name: cluster.name, status: summarizeStatus(status), machines: status.machines }]
+    const owner = cluster.ownerId === accountId ? undefined : await parts.store.read.accounts.byId(cluster.ownerId)
+    const name = referenceOf({ owner: owner?.login, name: cluster.name })
+    return [{ clusterId: cluster.id, name, status: summarizeStatus(status), machines: status.machines }]
   })
   return (await Promise.all(lists)).flat()
 }

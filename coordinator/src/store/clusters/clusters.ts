@@ -76,6 +76,8 @@ export interface ClusterStore {
   latestDefinition(clusterId: string): Promise<StoredDefinition | undefined>
   /** Replaces the signed definition. @param coordinator - the key that it names */
   activate(clusterId: string, signed: StoredSignedDefinition, coordinator: string): Promise<void>
+  /** Lists the clusters that an account owns or co-administers, newest first. */
+  listAdministered(accountId: string, page: PageRequest): Promise<readonly StoredCluster[]>
   /** Returns the account ids of a cluster's co-administrators. */
   administratorsOf(clusterId: string): Promise<readonly string[]>
   /** Replaces them. Accounts that do not exist are left out. */
@@ -96,14 +98,12 @@ export function createClusterStore(db: Db): ClusterStore {
     ({ owner }: Access) =>
     (eb: ExpressionBuilder<Tables, 'clusters'>) =>
       eb('owner_id', '=', owner)
+  const administeredBy = (accountId: string) =>
+    db.selectFrom('cluster_administrators').select('cluster_id').where('account_id', '=', accountId)
   const within = (access: Access) => (eb: ExpressionBuilder<Tables, 'clusters'>) => {
     if (access.audiences.length === 0) return isOwn(access)(eb)
-    const administered = db
-      .selectFrom('cluster_administrators')
-      .select('cluster_id')
-      .where('account_id', '=', access.owner)
     // A co-administrator has the rights of an editor on the definition.
-    const asEditor = access.rights.includes('edit') ? [eb('id', 'in', administered)] : []
+    const asEditor = access.rights.includes('edit') ? [eb('id', 'in', administeredBy(access.owner))] : []
     return eb.or([isOwn(access)(eb), eb('id', 'in', sharedResourceIds(db, access)), ...asEditor])
   }
   const select = () =>
@@ -164,6 +164,14 @@ export function createClusterStore(db: Db): ClusterStore {
       if (page.after !== undefined) query = query.where('id', '<', page.after)
       const rows = await query.orderBy('id', 'desc').limit(page.limit).execute()
       return rows.map(fromRow)
+    },
+    async listAdministered(accountId, page) {
+      let query = db
+        .selectFrom('clusters')
+        .selectAll()
+        .where((eb) => eb.or([eb('owner_id', '=', accountId), eb('id', 'in', administeredBy(accountId))]))
+      if (page.after !== undefined) query = query.where('id', '<', page.after)
+      return (await query.orderBy('id', 'desc').limit(page.limit).execute()).map(fromRow)
     },
     async byId(id) {
       const row = await db.selectFrom('clusters').selectAll().where('id', '=', id).executeTakeFirst()

@@ -47,7 +47,7 @@ export type DeploymentWithStatus = Static<typeof DeploymentWithStatus>
 /** `GET /cluster-machines`: the status and the machines of one cluster. */
 export const ClusterMachines = Type.Object({
   clusterId: ClusterId,
-  name: Type.String(),
+  name: Type.String({ description: 'OWNER/NAME for a cluster that you co-administer' }),
   status: StatusSummary,
   machines: Type.Array(ClusterMachine),
 })
