@@ -28,6 +28,8 @@ export interface CoordinatorOptions {
   readonly address?: string
   /** The URL that it advertises when it is behind a proxy. */
   readonly publicUrl?: string
+  /** @default 'open' */
+  readonly registration?: 'open' | 'closed'
   /** Folder of releases to serve. @default none */
   readonly distFolder?: string
   /** Store on a server, `postgres://…`. @default an embedded one in the data folder */
@@ -50,7 +52,7 @@ export async function startCoordinator(options: CoordinatorOptions = {}): Promis
   const url = `http://${address}:${port}`
   const args = [
     'serve',
-    ...['--registration', 'open', '--metrics', 'open'],
+    ...['--registration', options.registration ?? 'open', '--metrics', 'open'],
     '--listen',
     `${address}:${port}`,
     '--data',

@@ -22,7 +22,7 @@ export function formatRotationAdvice({ current, definition, agents }: Deployment
   const maxOf = ({ clouds }: ClusterDefinition, cloud: string) => clouds.find(({ name }) => name === cloud)?.max
   return (current?.deployment?.signed.agents ?? []).flatMap(({ cloud, peer }) => {
     if (!agents.some((agent) => agent.peer === peer)) {
-      return [`The agent that ${cloud} had knows the cluster's secrets. Rotate them if you no longer trust it.`]
+      return [`The previous agent of ${cloud} knows the cluster's secrets. Rotate them if you no longer trust it.`]
     }
     const isLeaving = maxOf(definition, cloud) === 0 && current?.active && maxOf(current.active.definition, cloud) !== 0
     const advice = `${cloud} receives the cluster's secrets until its machines are gone. If you no longer trust it, deploy again afterwards and rotate them.`

@@ -36,3 +36,19 @@ test.runIf(hasChromium())('an operator suspends, resumes and deletes an account'
   await page.getByRole('button', { name: 'Delete bob' }).waitFor({ state: 'detached' })
   expect((await alice.api.administration.accounts()).items.map(({ login }) => login)).toEqual(['alice'])
 })
+
+test.runIf(hasChromium())(
+  'with closed registration, the sign-up page explains how to get an account and shows no form',
+  async () => {
+    await using stack = new AsyncDisposableStack()
+    const coordinator = await startCoordinator({ hasMesh: false, registration: 'closed' })
+    stack.defer(() => coordinator.stop())
+    const browser = await launchChromium()
+    stack.defer(() => browser.close())
+    const { page } = await openPage(browser, coordinator.url)
+    await page.goto('/signup')
+    await page.getByText('Registration is closed').waitFor()
+    expect(await page.getByRole('textbox').count()).toBe(0)
+    await page.getByRole('link', { name: 'Sign in' }).waitFor()
+  },
+)

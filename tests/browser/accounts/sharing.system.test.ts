@@ -138,23 +138,24 @@ describe.runIf(hasChromium())('sharing', () => {
   })
 
   test('a shared cloud can be left once no cluster has machines there, and its owner sees that', async () => {
-    const erin = await signUp(coordinator.url, 'erin')
+    // Only an account's first client can deploy without being linked, so the guest is a new user.
+    const [erin, finn] = [await signUp(coordinator.url, 'erin'), await signUp(coordinator.url, 'finn')]
     const { cloud, token } = await erin.api.clouds.create({ name: 'south' })
     await using _agent = await startFakeAgent(coordinator.url, token)
     const here = await open(erin, `/clouds/${cloud.id}`)
     await here.getByRole('button', { name: 'Share…' }).click()
     const sharing = here.getByRole('dialog')
-    await sharing.getByRole('combobox', { name: 'Username or group' }).fill('bob')
+    await sharing.getByRole('combobox', { name: 'Username or group' }).fill('finn')
     await sharing.getByRole('button', { name: 'Share', exact: true }).click()
-    await until('bob to have the cloud', async () => (await bob.api.clouds.list()).items[0])
-    const client = await openTestClient(bob.api)
+    await until('finn to have the cloud', async () => (await finn.api.clouds.list()).items[0])
+    const client = await openTestClient(finn.api)
     const definition = {
       services: [{ name: 'worker', kind: 'scalable', min: 1 } as const],
       clouds: [{ name: 'south', cloud: 'erin/south' }],
     }
     const { cluster } = await deployAs(client, { name: 'farm', definition })
 
-    const there = await open(bob, '/clouds')
+    const there = await open(finn, '/clouds')
     await there.getByRole('link', { name: 'erin/south' }).click()
     const giveBack = there.getByRole('button', { name: 'Remove from my list…' })
     await giveBack.click()
@@ -164,17 +165,17 @@ describe.runIf(hasChromium())('sharing', () => {
     await there.keyboard.press('Escape')
     await endDeployment(client, cluster, { now: Date.now() })
     await until('the machines to be gone', async () => {
-      const { state } = await bob.api.clusters.deployment(cluster.id)
+      const { state } = await finn.api.clusters.deployment(cluster.id)
       return state === 'ended' || undefined
     })
     await giveBack.click()
     await dialog.getByRole('button', { name: 'Remove from my list' }).click()
     await there.getByText('No clouds yet').waitFor()
 
-    const note = here.getByRole('row').filter({ hasText: 'bob' }).getByText('declined access')
+    const note = here.getByRole('row').filter({ hasText: 'finn' }).getByText('declined access')
     await note.waitFor()
     expect(await findViolations(here)).toEqual([])
-    await here.getByRole('button', { name: 'Share again with bob' }).click()
+    await here.getByRole('button', { name: 'Share again with finn' }).click()
     await sharing.getByRole('button', { name: 'Share', exact: true }).click()
     await note.waitFor({ state: 'detached' })
     await there.getByRole('link', { name: 'erin/south' }).waitFor()

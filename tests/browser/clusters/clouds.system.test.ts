@@ -12,7 +12,7 @@ import { fallSilent } from '../../running/fall-silent.ts'
 import { until } from '../../until.ts'
 import { findViolations, findViolationsInEachLayout, unlabeledControls } from '../accessibility.ts'
 import { launchChromium, type MonitoredPage, openPage, openPageOf } from '../chromium.ts'
-import { signUpInPage } from '../page-actions.ts'
+import { expectInView, signUpInPage } from '../page-actions.ts'
 
 /** Machines are processes that start sequentially, and the test host may be busy. */
 const LONG_TIMEOUT = { timeout: 240_000 }
@@ -297,6 +297,19 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     const { page } = await openPageOf({ login: 'carol', password: 'a long enough password' }, browser, coordinator.url)
     await page.goto(`/clusters/${id}?tab=machines`)
     const press = (name: string | RegExp) => page.getByRole('button', { name, exact: true }).click()
+
+    // The CLI is the account's first client, so the browser can change nothing until it is linked.
+    await page.getByText('Link this browser to make changes').waitFor()
+    await press('Pause')
+    const refusal = page.getByRole('alert').filter({ hasText: 'not linked to your account' })
+    await refusal.waitFor()
+    expect((await stored()).isPaused).not.toBe(true)
+    await refusal.getByRole('link', { name: 'Link this browser' }).click()
+    const link = page.getByLabel('Link', { exact: true })
+    await expectInView(link)
+    await muster('client', 'admit', (await link.textContent()) ?? '', '--yes')
+    await page.getByRole('list', { name: 'Authorized clients' }).waitFor()
+    await page.goBack()
 
     await press('Pause')
     await page.getByText('The cluster is paused', { exact: true }).waitFor()

@@ -1,3 +1,4 @@
+import { isStateful } from '@muster/clusters/definition/stateful.ts'
 import { openBundle } from '@muster/clusters/deploy/context-bundle.ts'
 import { verifyDeployment, verifyDocument } from '@muster/clusters/revisions/verify-revision.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
@@ -64,6 +65,8 @@ export interface PlayedAgent extends AsyncDisposable {
   readonly bundles: readonly ContextBundle[]
   /** The context outcome that its machines report, starting with the next deployment. @default 'configured' */
   outcome: 'configured' | 'failed'
+  /** Whether the machines of stateful services report data on their disks. @default false */
+  hasData?: boolean
   /** Overrides the cluster usage that it reports, starting with the next deployment. */
   use: Partial<ClusterUse>
   /** The cluster costs that it reports, starting with the next deployment. */
@@ -85,7 +88,7 @@ export async function startFakeAgent(
   const { clouds } = api.withToken(new Secret(enrolled.token))
   const bundles: ContextBundle[] = []
   const stop = new AbortController()
-  const agent = { bundles, outcome: 'configured' as PlayedAgent['outcome'], use: {}, costs: [] as PlayedAgent['costs'] }
+  const agent: Omit<PlayedAgent, keyof AsyncDisposable> = { bundles, outcome: 'configured', use: {}, costs: [] }
   const holding = new Map<string, ReceivedDeployment>()
 
   async function follow(request: DeploymentRequest): Promise<ClusterReport> {
@@ -98,10 +101,11 @@ export async function startFakeAgent(
     holding.set(cluster, { cluster, revision, digest: digestText(request.deployment), amendment: 0, failovers: [] })
     const machines = deployment.machines.flatMap(({ service, cloud, count }) => {
       if (cloud !== enrolled.name || isEnding) return []
-      const reference = definition.services.find(({ name }) => name === service)?.context
+      const defined = definition.services.find(({ name }) => name === service)
       const drained = deployment.drained.filter((one) => one.service === service && one.cloud === cloud)
       return Array.from({ length: count }, (_, slot) => ({
-        ...machineOf(service, slot, reference),
+        ...machineOf(service, slot, defined?.context),
+        ...(agent.hasData && defined && isStateful(defined) ? { hasData: true } : {}),
         ...(drained.some((one) => one.slot === slot) ? { maintenance: 'drained' as const } : {}),
       }))
     })

@@ -12,6 +12,7 @@ export type QuerySubject =
   | 'market'
   | 'tokens'
   | 'identities'
+  | 'keyring'
 
 /** Queries to invalidate for each event type. Every event type must be listed. */
 export const AFFECTED_BY_EVENT: Readonly<Record<EventType, readonly QuerySubject[]>> = {
@@ -48,7 +49,7 @@ export const AFFECTED_BY_EVENT: Readonly<Record<EventType, readonly QuerySubject
   // The sender of an order waits for its response. Other clients see the result in the machine's status.
   'machine-order': [],
   // The first keyring changes deployments, and therefore the displayed plans.
-  'keyring-changed': ['machines', 'clouds', 'clusters'],
+  'keyring-changed': ['keyring', 'machines', 'clouds', 'clusters'],
   'cluster-created': ['clusters'],
   'cluster-changed': ['clusters'],
   'cluster-deleted': ['clusters'],

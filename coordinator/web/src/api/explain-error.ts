@@ -88,7 +88,7 @@ const TITLES: Readonly<Record<string, string>> = {
   'claim-ended': 'The pairing has ended',
   ended: 'The pairing has ended',
   refused: 'The machine rejected the request',
-  'unknown-client': 'This browser is not authorized yet',
+  'unknown-client': 'Not authorized',
   'unknown-machine': 'This machine does not trust this browser yet',
   'keyring-changed': 'Conflict with a newer change',
   protocol: 'Invalid response from the machine',

@@ -75,8 +75,9 @@ export function Administrators({ cluster }: { readonly cluster: Cluster }) {
       )}
       {remove.data === true && (
         <Alert color="yellow" variant="light" title={`${remove.variables} is no longer a co-administrator`}>
-          They may have copied the cluster’s secrets. To replace them, run{' '}
-          <Code>muster cluster deploy FILE --new-secrets</Code>, and check in that plan what they have changed.
+          They may have copied the cluster’s secrets. To replace them, choose <b>Plan a change</b> under <b>Machines</b>
+          , and select <b>Rotate the cluster secrets</b>. Their changes to the definition stay in effect, so review it
+          too.
         </Alert>
       )}
       <QueryView query={listed} what="co-administrators">

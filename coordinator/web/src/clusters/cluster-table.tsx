@@ -1,4 +1,5 @@
 import { Text } from '@mantine/core'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { Link } from '@tanstack/react-router'
 import { type Column, RowTable } from '../shell/row-table.tsx'
@@ -24,7 +25,7 @@ export function ClusterName({ cluster }: { readonly cluster: Cluster }) {
   return (
     <div>
       <Link to="/clusters/$id" params={{ id: cluster.id }} search={{}} className="row-link breakable">
-        {cluster.name}
+        {cluster.isAdministered === true ? referenceOf(cluster) : cluster.name}
       </Link>
       <Text size="xs" c="dimmed" className="nowrap">
         definition version {cluster.version}

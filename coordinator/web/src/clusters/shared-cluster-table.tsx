@@ -12,8 +12,9 @@ const COLUMNS: readonly Column<Cluster>[] = [
   { label: 'Updated', cell: ({ updatedAt }) => <AgeText at={updatedAt} /> },
 ]
 
-/** Table of definitions shared with the account. */
+/** Table of definitions shared with the account. Clusters that it co-administers are listed with its own. */
 export function SharedClusters() {
   const { data = [] } = useQuery(sharedClustersQuery)
-  return <SharedTable what="Definitions" columns={COLUMNS} rows={data} />
+  const rows = data.filter(({ isAdministered }) => isAdministered !== true)
+  return <SharedTable what="Definitions" columns={COLUMNS} rows={rows} />
 }

@@ -35,7 +35,9 @@ export function DeploymentView({ cluster, deployment, status, receivedAt, onPlan
   const services = Map.groupBy(status.services, ({ service }) => service)
   const isRunning = deployment.state === 'running'
   const needed = neededMachines(deployment, cluster.definition.services)
-  const isFollowing = isSelfScaling(cluster.definition.services)
+  // Workers can be moved out of, or allowed back into, a cloud that has no machines, so it has to be shown.
+  const canMove = isRunning && isSelfScaling(cluster.definition.services) && cluster.definition.clouds.length > 1
+  const isMovable = ({ name }: DeployedCloud) => canMove && cluster.definition.clouds.some((one) => one.name === name)
   // Show autoscaled services even at zero machines, so that users can see why there are none.
   const shown = new Set([...services.keys(), ...needed.map(({ service }) => service)])
   return (
@@ -96,20 +98,19 @@ export function DeploymentView({ cluster, deployment, status, receivedAt, onPlan
             </SimpleGrid>
           )}
           {deployment.clouds
-            .filter((cloud) => hasActivity(cloud) || !isSynced(cloud, deployment))
+            .filter((cloud) => isMovable(cloud) || hasActivity(cloud) || !isSynced(cloud, deployment))
             .map((cloud) => (
               <CloudMachines
                 key={cloud.name}
                 clusterId={isRunning ? cluster.id : undefined}
                 drained={deployment.drained ?? []}
                 cloud={cloud}
+                hasLink={cluster.owner === undefined}
                 services={isRunning ? cluster.definition.services : []}
                 isSynced={isSynced(cloud, deployment)}
                 statuses={status.machines}
               >
-                {isRunning && isFollowing && cluster.definition.clouds.length > 1 && (
-                  <LeaveCloud cluster={cluster} deployment={deployment} cloud={cloud.name} />
-                )}
+                {isMovable(cloud) && <LeaveCloud cluster={cluster} deployment={deployment} cloud={cloud.name} />}
               </CloudMachines>
             ))}
           <ClusterLog clusterId={cluster.id} />

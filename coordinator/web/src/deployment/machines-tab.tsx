@@ -5,6 +5,7 @@ import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { lazy, Suspense } from 'react'
 import { statusQuery } from '../api/deployment-queries.ts'
+import { LinkNotice } from '../orders/link-notice.tsx'
 import { Loading } from '../shell/loading.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 import { MachineStatusTable } from '../status/machine-status-table.tsx'
@@ -39,6 +40,7 @@ export function MachinesTab({ cluster, planned, onPlan }: MachinesTabProps) {
         <QueryView query={status} what="status">
           {(current) => (
             <Stack gap="lg">
+              {data !== null && <LinkNotice />}
               <ManualMachines machines={current.machines} />
               {data === null ? (
                 <NotDeployed cluster={cluster} onPlan={() => onPlan([])} />

@@ -1,6 +1,7 @@
 import { Alert, Button } from '@mantine/core'
 import { IconPlayerPause, IconPlayerPlay } from '@tabler/icons-react'
 import { usePauseCluster } from '../api/deployment-mutations.ts'
+import { Dialog } from '../shell/dialog.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 
 interface PauseClusterProps {
@@ -11,16 +12,24 @@ interface PauseClusterProps {
 /** Button that pauses launches, or a notice with a resume button while the cluster is paused. */
 export function PauseCluster({ clusterId, isPaused }: PauseClusterProps) {
   const pause = usePauseCluster(clusterId)
-  if (pause.error !== null) return <ProblemAlert error={pause.error} />
   const button = (
-    <Button
-      variant="default"
-      leftSection={isPaused ? <IconPlayerPlay size={16} /> : <IconPlayerPause size={16} />}
-      loading={pause.isPending}
-      onClick={() => pause.mutate(!isPaused)}
-    >
-      {isPaused ? 'Resume cluster' : 'Pause'}
-    </Button>
+    <>
+      <Button
+        variant="default"
+        leftSection={isPaused ? <IconPlayerPlay size={16} /> : <IconPlayerPause size={16} />}
+        loading={pause.isPending}
+        onClick={() => pause.mutate(!isPaused)}
+      >
+        {isPaused ? 'Resume cluster' : 'Pause'}
+      </Button>
+      <Dialog
+        isOpen={pause.error !== null}
+        onClose={pause.reset}
+        title={`Could not ${isPaused ? 'resume' : 'pause'} the cluster`}
+      >
+        {pause.error !== null && <ProblemAlert error={pause.error} />}
+      </Dialog>
+    </>
   )
   if (!isPaused) return button
   return (

@@ -41,7 +41,8 @@ export interface Owner {
 export function ownerQuery(accountId: string | undefined) {
   return queryOptions({
     queryKey: ['keyring', accountId],
-    queryFn: async ({ signal }): Promise<Owner> => {
+    // It takes no abort signal: it may publish a keyring, whose event would cancel it before it has stored that keyring.
+    queryFn: async (): Promise<Owner> => {
       const id = accountId ?? ''
       const client = await openClient({
         api,
@@ -52,7 +53,7 @@ export function ownerQuery(accountId: string | undefined) {
         random: browserRandom,
         now,
       })
-      return { client, isKnown: (await client.synchronize(signal)) || (await linkFromUrl(client)) }
+      return { client, isKnown: (await client.synchronize()) || (await linkFromUrl(client)) }
     },
     enabled: accountId !== undefined,
     // The result contains functions, which never compare equal.

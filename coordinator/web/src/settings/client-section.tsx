@@ -89,7 +89,10 @@ function ClientList({ owner }: { readonly owner: Owner }) {
                   variant="light"
                   color="red"
                   aria-label={`Remove ${client.name}`}
-                  onClick={() => setLeaving(client)}
+                  onClick={() => {
+                    remove.reset()
+                    setLeaving(client)
+                  }}
                 >
                   Remove
                 </Button>
@@ -99,10 +102,11 @@ function ClientList({ owner }: { readonly owner: Owner }) {
         ))}
       </Stack>
       <Text size="xs" c="dimmed">
-        Fingerprint of these keys: {keysFingerprint(owner.client.keyring().clients)}
+        Fingerprint of these keys: <code>{keysFingerprint(owner.client.keyring().clients)}</code>
       </Text>
       <Text size="xs" c="dimmed" className="breakable">
-        For <code>muster-cloud-agent trust</code>: {formatKeyringPin(owner.client.keyring())}
+        To make a cloud agent trust these keys, run on its host:{' '}
+        <code>muster-cloud-agent trust {formatKeyringPin(owner.client.keyring())}</code>
       </Text>
       <Text size="sm" role="status">
         {remove.isSuccess && 'Your machines no longer trust this client.'}

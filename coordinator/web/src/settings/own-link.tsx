@@ -9,11 +9,11 @@ export function OwnLink({ owner }: { readonly owner: Owner }) {
   const queries = useQueryClient()
   const link = linkOf(owner.client.link())
   return (
-    <Alert color="blue" variant="light" icon={<IconKey />} title="Your machines do not trust this browser yet">
+    <Alert color="blue" variant="light" icon={<IconKey />} title="This browser is not linked yet">
       <Stack gap="xs">
         <Text size="sm">
-          Open this link in a browser that is already linked, or run <Code>muster client admit LINK</Code> in an
-          authorized CLI. The link contains no secrets, but do not share it.
+          Open this link in a browser that is already linked, or run <Code>muster client admit LINK</Code> in a linked
+          CLI. The link contains no secrets, but do not share it.
         </Text>
         <Code block className="breakable" style={{ whiteSpace: 'pre-wrap' }} aria-label="Link" tabIndex={0}>
           {link}

@@ -63,7 +63,7 @@ function ResetKeyring({ owner }: { readonly owner: Owner }) {
           {identities?.isConfirmed === false ? (
             <ConfirmOwner identities={identities} action={action} page="/settings" onConfirmed={() => reset.mutate()} />
           ) : (
-            <Button color="red" loading={reset.isPending || identities === undefined} onClick={() => reset.mutate()}>
+            <Button color="red.9" loading={reset.isPending || identities === undefined} onClick={() => reset.mutate()}>
               {action}
             </Button>
           )}

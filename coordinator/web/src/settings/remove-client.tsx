@@ -44,7 +44,7 @@ export function RemoveClient({ owner, client, remove, onClose }: RemoveClientPro
           Cancel
         </Button>
         <Button
-          color="red"
+          color="red.9"
           loading={remove.isPending || isLoading}
           onClick={() => remove.mutate({ signingKey: client.signing, hasNewSecrets }, { onSuccess: onClose })}
         >

@@ -1,8 +1,8 @@
 import { Alert, Button, List, Stack, Text } from '@mantine/core'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
-import { Link } from '@tanstack/react-router'
 import { explainError, retryAfterSeconds } from '../api/explain-error.ts'
+import { LinkButton } from './link-button.tsx'
 import { describePause } from './time/format-time.ts'
 import { useCountdown } from './time/use-countdown.ts'
 
@@ -34,9 +34,7 @@ export function ProblemAlert({ error, title, onRetry }: ProblemAlertProps) {
         )}
         {hint !== undefined && <Text size="sm">{hint}</Text>}
         {error instanceof CodedError && error.code === 'unknown-client' && window.location.pathname !== '/settings' && (
-          <Button size="xs" renderRoot={(props) => <Link to="/settings" hash="clients" {...props} />}>
-            Link this browser
-          </Button>
+          <LinkButton />
         )}
         {onRetry !== undefined && (
           <Button size="xs" variant="default" onClick={onRetry}>

@@ -23,7 +23,7 @@ export function LeaveGuard({ isDirty, onLeave }: LeaveGuardProps) {
           <Button variant="default" onClick={() => blocker.reset?.()} data-autofocus>
             Stay
           </Button>
-          <Button color="red" onClick={leave}>
+          <Button color="red.9" onClick={leave}>
             Leave
           </Button>
         </Group>

@@ -12,6 +12,8 @@ interface CloudMachinesProps {
   /** Undefined if machine actions are no longer available. */
   readonly clusterId: string | undefined
   readonly cloud: DeployedCloud
+  /** Whether to link to the cloud's page, which a co-administrator cannot open. */
+  readonly hasLink: boolean
   /** Drained machines across all clouds. */
   readonly drained: Readonly<DrainedMachines>
   /** Services in the desired state. */
@@ -28,6 +30,7 @@ interface CloudMachinesProps {
 export function CloudMachines({
   clusterId,
   cloud,
+  hasLink,
   drained,
   services,
   isSynced,
@@ -40,7 +43,7 @@ export function CloudMachines({
       <Stack gap="sm">
         <Group justify="space-between">
           <Title order={2} className="breakable">
-            {cloudId === undefined ? (
+            {cloudId === undefined || !hasLink ? (
               name
             ) : (
               <Anchor inherit renderRoot={(props) => <Link to="/clouds/$id" params={{ id: cloudId }} {...props} />}>

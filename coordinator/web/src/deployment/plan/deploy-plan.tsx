@@ -1,5 +1,6 @@
 import { Alert, Button, Checkbox, Group, Paper, Stack, Text } from '@mantine/core'
 import { isStateful } from '@muster/clusters/definition/stateful.ts'
+import { ConcurrentChangeError } from '@muster/clusters/deploy/concurrent-change.ts'
 import { definitionChanges, formatRotationAdvice } from '@muster/clusters/deploy/definition-changes.ts'
 import { type DeploymentDraft, deletesDataAtEnd } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { formatEnd } from '@muster/clusters/operations/data-loss.ts'
@@ -10,6 +11,7 @@ import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useState } from 'react'
 import { useStartDeployment } from '../../api/deployment-mutations.ts'
 import { StepTitle } from '../../applying/step-title.tsx'
+import { LinkNotice } from '../../orders/link-notice.tsx'
 import { ClusterReview, useClusterReview } from '../../plan/cluster-review.tsx'
 import { UnsealForm } from '../../sealing/unseal-form.tsx'
 import { ActionBar } from '../../shell/action-bar.tsx'
@@ -44,7 +46,8 @@ export function DeployPlan({ cluster, counts, onClose }: DeployPlanProps) {
   const [{ service, count } = {}] = counts
   return (
     <Stack>
-      <StepTitle>{service === undefined ? 'Deployment plan' : `Plan for ${count} ${service}`}</StepTitle>
+      <StepTitle>{service === undefined ? 'Deployment plan' : `Scale ${service} to ${count}`}</StepTitle>
+      <LinkNotice />
       {service === undefined && (
         <CloudChoice
           cluster={cluster}
@@ -97,6 +100,7 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
     review.isSuccess &&
     isAccepted &&
     data.isGiven &&
+    !(start.error instanceof ConcurrentChangeError) &&
     !isSame
   const begin = () => {
     if (canStart)
@@ -116,6 +120,9 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
           )}
         </Paper>
       )}
+      {/* These come before the long parts, because the plan cannot be applied until they are confirmed. */}
+      {data.warning}
+      <AgentChanges changes={draft.agentChanges} accepted={acceptedAgents} onChange={setAcceptedAgents} />
       <DefinitionChanges changes={definitionChanges(draft)} />
       <PlanView plan={draft.plan} />
       {!isSame && <ClusterReview review={review} />}
@@ -127,8 +134,6 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
           onChange={(event) => setChoiceAtEnd(event.currentTarget.checked)}
         />
       )}
-      {data.warning}
-      <AgentChanges changes={draft.agentChanges} accepted={acceptedAgents} onChange={setAcceptedAgents} />
       {isRunning && (
         <Checkbox
           label="Rotate the cluster secrets"

@@ -32,7 +32,7 @@ export function AgentChanges({ changes, accepted, onChange }: AgentChangesProps)
     <Alert key={change.cloud} color="orange" variant="light" icon={<IconAlertTriangle />} title="Different cloud agent">
       <Stack gap="xs">
         <Text size="sm">
-          {formatAgentChange(change)} That is expected only if the agent was installed again. Compare the key with what{' '}
+          {formatAgentChange(change)} A new key is expected only if the agent was reinstalled. Compare the key with what{' '}
           <code>muster-cloud-agent doctor</code> prints on its host.
         </Text>
         <Checkbox

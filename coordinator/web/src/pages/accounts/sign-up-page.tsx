@@ -20,22 +20,24 @@ export function SignUpPage() {
     if (invitation !== '') forgetLinkedInvitation()
     void navigate({ href: invitation === '' ? nextPage(next) : '/groups', replace: true })
   }
-  const lead =
-    isClosed && invitation === ''
-      ? 'Registration is closed. Ask the operator for an account or an invitation link.'
-      : 'All you need is a username and a password.'
+  const canSignUp = !isClosed || invitation !== '' || !signUp.isIdle
+  const lead = canSignUp
+    ? 'All you need is a username and a password.'
+    : 'Registration is closed. Ask the operator for an account or an invitation link.'
   return (
     <PlainFrame title="Create an account" lead={lead}>
-      <CredentialsForm
-        action="Create account"
-        isNew
-        isPending={signUp.isPending}
-        error={signUp.error}
-        onSubmit={(credentials) =>
-          signUp.mutate({ ...credentials, ...(invitation === '' ? {} : { invitation }) }, { onSuccess: done })
-        }
-      />
-      <Text size="sm" mt="lg" ta="center">
+      {canSignUp && (
+        <CredentialsForm
+          action="Create account"
+          isNew
+          isPending={signUp.isPending}
+          error={signUp.error}
+          onSubmit={(credentials) =>
+            signUp.mutate({ ...credentials, ...(invitation === '' ? {} : { invitation }) }, { onSuccess: done })
+          }
+        />
+      )}
+      <Text size="sm" mt={canSignUp ? 'lg' : 0} ta="center">
         Already have an account?{' '}
         <Anchor renderRoot={(props) => <Link to="/signin" search={next === undefined ? {} : { next }} {...props} />}>
           Sign in

@@ -41,7 +41,7 @@ export function ClusterPage() {
               {isOwn ? (
                 <ClusterOrigin clusterId={id} />
               ) : (
-                <Alert color="blue" variant="light" title={`You co-administer this cluster of ${value.owner}`}>
+                <Alert color="blue" variant="light" title={`You co-administer ${value.owner}’s cluster`}>
                   Its machines run at {value.owner}’s expense. Contexts and clouds without an owner in their name are{' '}
                   {value.owner}’s.
                 </Alert>

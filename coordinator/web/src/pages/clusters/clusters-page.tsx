@@ -2,7 +2,7 @@ import { Button } from '@mantine/core'
 import { IconPlus } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
-import { clustersQuery } from '../../api/queries.ts'
+import { clustersQuery, sharedClustersQuery } from '../../api/queries.ts'
 import { ClusterTable } from '../../clusters/cluster-table.tsx'
 import { NoClusters } from '../../clusters/no-clusters.tsx'
 import { SharedClusters } from '../../clusters/shared-cluster-table.tsx'
@@ -14,6 +14,10 @@ import { UnlessStale } from '../../status/unless-stale.tsx'
 /** `/clusters` */
 export function ClustersPage() {
   const clusters = useQuery(clustersQuery)
+  // Poll as for the account's own clusters, because a status also changes without events.
+  const shared = useQuery({ ...sharedClustersQuery, refetchInterval: 15_000 })
+  const administered = shared.data?.filter(({ isAdministered }) => isAdministered === true) ?? []
+  const receivedAt = Math.min(clusters.dataUpdatedAt, ...(administered.length > 0 ? [shared.dataUpdatedAt] : []))
   return (
     <Page
       title="Clusters"
@@ -31,11 +35,11 @@ export function ClustersPage() {
     >
       <QueryView query={clusters} what="clusters">
         {(all) =>
-          all.length === 0 ? (
+          all.length + administered.length === 0 ? (
             <NoClusters />
           ) : (
-            <UnlessStale receivedAt={clusters.dataUpdatedAt}>
-              <ClusterTable clusters={all} />
+            <UnlessStale receivedAt={receivedAt}>
+              <ClusterTable clusters={[...all, ...administered]} />
             </UnlessStale>
           )
         }
