@@ -243,7 +243,6 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     await page.goto(link ?? '')
     await page.getByRole('button', { name: 'Authorize' }).click()
     await page.getByText('Your machines now trust this client.').waitFor()
-    await second.page.getByRole('button', { name: 'Check again' }).click()
     await second.page.getByRole('list', { name: 'Authorized clients' }).waitFor()
     await openMachine(second.page)
     await second.page.getByRole('region', { name: 'History' }).getByText('vault, version 1').first().waitFor()
