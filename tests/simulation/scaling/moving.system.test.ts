@@ -42,7 +42,8 @@ describe('workers that request a move', () => {
   test('get a replacement first even when no jobs are pending', async () => {
     using cluster = await startBusyCluster({ max: 100 }, CLOUDS, WORKERS * SLOTS)
     cluster.desired(cluster.workersIn('cern')[0] as InstanceRecord, {})
-    await cluster.run(7 * MINUTE)
+    // Without pending jobs the replacement stays idle, so the check must come before its idle timeout.
+    await cluster.run(5 * MINUTE)
     expect([cluster.moved.size, countsOf(cluster)]).toEqual([1, [9, 11]])
     expectGentle(cluster)
   })
