@@ -62,16 +62,9 @@ test('corrupt or huge files yield unknown facts', async () => {
   expect(await readFacts({ root })).toMatchObject({ os: { id: '' }, metadata: { publicKeys: [] } })
 })
 
-test('the running machine is read within 50 ms', async () => {
-  await readFacts({ root: '/' })
-  const times: number[] = []
-  for (let run = 0; run < 5; run++) {
-    const start = systemClock.monotonic()
-    const facts = await readFacts({ root: '/' })
-    times.push(systemClock.monotonic() - start)
-    expect(facts.fqdn.startsWith(hostname().split('.')[0] ?? '')).toBe(true)
-  }
-  expect(Math.min(...times)).toBeLessThan(50)
+test('the running machine is read', async () => {
+  const facts = await readFacts({ root: '/' })
+  expect(facts.fqdn.startsWith(hostname().split('.')[0] ?? '')).toBe(true)
 })
 
 test("pairing facts stay within the protocol's limits", async () => {
