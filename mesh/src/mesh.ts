@@ -79,6 +79,8 @@ export interface Mesh {
   readonly self: PeerId
   phase(): MeshPhase
   membership(): Membership | undefined
+  /** The result of this node's own probes. `unknown` until they have run, or if its service has none. */
+  ownHealth(): 'unknown' | 'passing' | 'failing'
   /** The newest accepted definition; undefined before the first. */
   definition(): SignedDefinition | undefined
   /** Instances of a service, best first; see `directory/resolve.ts`. */

@@ -11,7 +11,13 @@ kind: Cluster
 metadata: { name: farm }
 services:
   - { name: head, type: fixed, context: head }
-  - { name: worker, type: scalable, min: 0, max: 5, context: worker, dependsOn: [head] }
+  - name: worker
+    type: scalable
+    max: 5
+    context: worker
+    dependsOn: [head]
+    # "scale" waits until the workers have passed this.
+    provides: [{ name: app, port: 8080, probe: { type: command, command: ['true'] } }]
 clouds: [{ agent: here }]
 `
 const contextOf = (name: string) => `[cernvm]\nenvironment=MADE_FOR=${name},POOL={{cluster.secret.pool}}\n`

@@ -170,7 +170,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
 function printableHealth({ health }: AssignmentRequest): AssignmentRequest['health'] {
   return (
     health && {
-      ...withoutUndefined({ isInQueue: health.isInQueue }),
+      ...withoutUndefined({ isInQueue: health.isInQueue, probe: health.probe }),
       conditions: health.conditions.map(({ type, message, since }) => ({
         type,
         message: shorten(printable(message), MAX_REASON_LENGTH),

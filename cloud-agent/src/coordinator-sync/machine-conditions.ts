@@ -99,7 +99,8 @@ export function machineConditions(inputs: ConditionInputs): (record: InstanceRec
       return [condition(record, 'unreachable', 'it does not respond to its cloud agent')]
     }
     const health = healthByService.get(slot.service)
-    return [...ofContext(record), ...(health === undefined ? [] : ofProbe(record, health.get(peer)))]
+    const probe = health?.get(peer) ?? assignments.statusOf(name)?.health?.probe
+    return [...ofContext(record), ...(health === undefined ? [] : ofProbe(record, probe))]
   }
 }
 

@@ -9,6 +9,8 @@ export interface OutageInputs {
   /** Undefined if the cluster's mesh node is not running. */
   readonly mesh: Pick<Mesh, 'resolve'> | undefined
   contextOf(record: string): MachineReport['context']
+  /** The probe result that a worker has reported. */
+  probeOf(record: string): 'passing' | 'failing' | undefined
 }
 
 /** An event about a machine that became unhealthy or recovered. */
@@ -24,14 +26,14 @@ const GRACE_PERIOD_MS = 60_000
 /** Why a joined machine is unhealthy, or undefined if it is healthy. */
 export function outageOf(
   record: InstanceRecord,
-  { unreachableSince, mesh, contextOf }: OutageInputs,
+  { unreachableSince, mesh, contextOf, probeOf }: OutageInputs,
 ): string | undefined {
   if (record.stop !== undefined) return undefined
   if (unreachableSince.has(record.name)) return 'it is unreachable'
   // While the context is being applied, the service may not have started yet.
   if (!isWorking(record) || contextOf(record.name)?.state === 'applying') return undefined
   const endpoint = mesh?.resolve(record.slot.service).find(({ owner }) => owner === record.peer)
-  return endpoint?.health === 'failing' ? 'its service is failing its probe' : undefined
+  return (endpoint?.health ?? probeOf(record.name)) === 'failing' ? 'its service is failing its probe' : undefined
 }
 
 /**

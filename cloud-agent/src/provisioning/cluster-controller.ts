@@ -129,11 +129,13 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
     }
   }
 
+  const probeOf = (record: string) => deps.assignments.statusOf(record)?.health?.probe
+
   const reportOutages = () => {
     const { records, unreachableSince } = reconciler.state()
     const contextOf = (record: string) => deps.assignments.statusOf(record)?.context
     const outageFor = (record: InstanceRecord) =>
-      outageOf(record, { unreachableSince, mesh: deps.clusterNodes.nodeOf(record.cluster)?.mesh, contextOf })
+      outageOf(record, { unreachableSince, mesh: deps.clusterNodes.nodeOf(record.cluster)?.mesh, contextOf, probeOf })
     for (const { record, ...message } of watchOutages(records.values(), outageFor, clock.now())) {
       deps.events.add({
         cluster: record.cluster,
@@ -150,14 +152,15 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
     const node = deps.clusterNodes.nodeOf(deployment.cluster)
     if (node === undefined || deployment.isTerminating || deployment.isPaused || state.alarm !== undefined) return []
     const { isReady } = clusterReadiness(deployment, node, { state, assignments: deps.assignments })
+    const byService = Map.groupBy(recordsOf(state, deployment.cluster), ({ slot }) => slot.service)
     return deployment.definition.services.flatMap(({ name: service, dependsOn = [] }) => {
       const failing = new Set(
         node.mesh.resolve(service).flatMap(({ health, owner }) => (health === 'failing' ? owner : [])),
       )
-      if (failing.size === 0 || !dependsOn.every(isReady)) return []
-      return recordsOf(state, deployment.cluster).filter(
+      if (!dependsOn.every(isReady)) return []
+      return (byService.get(service) ?? []).filter(
         (record) =>
-          failing.has(record.peer ?? '') &&
+          (failing.has(record.peer ?? '') || probeOf(record.name) === 'failing') &&
           isWorking(record) &&
           !record.isStateful &&
           record.stop === undefined &&

@@ -125,7 +125,10 @@ function assessStop(
       case 'owner':
         return ['its owner stopped it', steps.start(slot)]
       case 'cloud-owner':
-        return [`the owner of ${slot.cloud} stopped it`, { text: `Ask the owner of ${slot.cloud} to start it again.` }]
+        return [
+          `the owner of ${slot.cloud} stopped it`,
+          { text: `The owner of ${slot.cloud} can start it again with "muster cloud start".` },
+        ]
       case 'allowance':
         return [
           `it is beyond what the owner of ${slot.cloud} allows you`,

@@ -15,6 +15,7 @@ export function createMesh(node: NodeState): Mesh {
     self: deps.identity.peer,
     phase: () => phaseOf(node),
     membership: () => ownMembership(node),
+    ownHealth: () => node.own.health,
     definition: () => node.roster?.definition(),
     resolve: (service) => node.member?.resolve(service, timesOf(node)) ?? [],
     services: () => node.member?.services() ?? [],

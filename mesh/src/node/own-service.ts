@@ -55,7 +55,9 @@ export function addressOf(node: NodeState): string | undefined {
 
 /** Returns the probe targets for this node's service. */
 export function ownTargets(node: NodeState): readonly ProbeTarget[] {
-  const ports = ownService(node)?.provides ?? []
+  // A worker publishes no service, but its cloud agent needs the result.
+  const name = ownMembership(node)?.slot.service
+  const ports = node.roster?.definition().services.find((each) => each.name === name)?.provides ?? []
   return ports.flatMap((port) => {
     const spec = probeSpecOf(port, LOOPBACK, port.port)
     return spec === undefined ? [] : [{ id: port.name, spec }]

@@ -20,7 +20,7 @@ export interface HealthDeps {
   readonly connect: ConnectTcp
   /** One for each batch system. */
   readonly checks: readonly CheckWorker[]
-  mesh(): Pick<Mesh, 'definition' | 'membership' | 'resolve'> | undefined
+  mesh(): Pick<Mesh, 'definition' | 'membership' | 'ownHealth' | 'resolve'> | undefined
   record(): AssignmentRecord | undefined
   /** Notifies when `record` may have changed. */
   readonly changed: Notifier
@@ -63,6 +63,13 @@ export function createHealthService(deps: HealthDeps): HealthService {
 
   const isWorker = () => deps.mesh()?.membership()?.role === 'worker'
 
+  /** Undefined unless this is a worker with a probe. */
+  const probeResult = () => {
+    const mesh = deps.mesh()
+    const own = mesh?.definition()?.services.find(({ name }) => name === mesh.membership()?.slot.service)
+    return isWorker() && own?.provides?.some(({ probe }) => probe !== undefined) ? mesh?.ownHealth() : undefined
+  }
+
   const checkDependencies = async (names: readonly string[], signal: AbortSignal): Promise<readonly Finding[]> => {
     const mesh = deps.mesh()
     const services = mesh?.definition()?.services.filter(({ name }) => names.includes(name)) ?? []
@@ -100,7 +107,12 @@ export function createHealthService(deps: HealthDeps): HealthService {
       const since = result?.conditions.find((known) => known.type === type)?.since ?? isoTime(clock.now())
       return { type, message, since }
     }).slice(0, MAX_CONDITIONS)
-    const next = { conditions, ...(queue === undefined ? {} : { isInQueue: queue.state === 'usable' }) }
+    const probe = probeResult()
+    const next = {
+      conditions,
+      ...(queue === undefined ? {} : { isInQueue: queue.state === 'usable' }),
+      ...(probe === undefined || probe === 'unknown' ? {} : { probe }),
+    }
     if (isSameJson(next, result)) return
     for (const { type, message } of conditions) if (type !== 'queue-pending') log.warn({}, message)
     result = next
@@ -124,8 +136,8 @@ export function createHealthService(deps: HealthDeps): HealthService {
     const isConfirmed = !isFailure || hasFailed
     hasFailed = isFailure
     if (isConfirmed) publish(findings, queue)
-    if (!isConfirmed || queue?.state === 'pending') return SHORT_INTERVAL_MS
-    return isFailure ? FAILED_INTERVAL_MS : INTERVAL_MS
+    if (!isConfirmed || queue?.state === 'pending' || probeResult() === 'unknown') return SHORT_INTERVAL_MS
+    return isFailure || probeResult() === 'failing' ? FAILED_INTERVAL_MS : INTERVAL_MS
   }
 
   /** The record to check, unless the machine is draining or its context is about to change it. */
@@ -140,8 +152,7 @@ export function createHealthService(deps: HealthDeps): HealthService {
     health() {
       const assignment = deps.record()?.assignment
       if (assignment === undefined || assignment.isDraining) return undefined
-      if (result !== undefined)
-        return result.conditions.length === 0 && result.isInQueue === undefined ? undefined : result
+      if (result !== undefined) return isSameJson(result, { conditions: [] }) ? undefined : result
       const message = 'it has not checked its connections yet'
       return isWorker() ? { conditions: [{ type: 'queue-pending', message, since: uncheckedSince }] } : undefined
     },

@@ -13,15 +13,19 @@ const PROVIDES = [
 ]
 const UNREACHABLE = 'cannot reach cache:3128 (10.0.0.5): timed out'
 
-function start(role: 'worker' | 'fixed', queue?: WorkerCheck) {
+function start(role: 'worker' | 'fixed', queue?: WorkerCheck, own = 'none') {
   const clock = createVirtualClock()
-  const world: { failure?: string | undefined; queue: WorkerCheck | undefined } = { queue }
+  const world: { failure?: string | undefined; queue: WorkerCheck | undefined; probe: string } = {
+    queue,
+    probe: 'unknown',
+  }
   const record: AssignmentRecord = {
     ...{ cluster: 'clu_1', outcome: null, isRestored: true },
     assignment: { digest: '', secrets: {}, isDraining: false, dependsOn: ['cache'] },
   }
   const mesh = {
-    membership: () => ({ role }),
+    membership: () => ({ role, slot: { service: own } }),
+    ownHealth: () => world.probe,
     definition: () => ({ services: ['cache', 'other'].map((name) => ({ name, provides: PROVIDES })) }),
     resolve: () => [{ address: '10.0.0.5' }],
   } as unknown as ReturnType<HealthDeps['mesh']>
@@ -67,4 +71,15 @@ test('a worker is pending until a check has passed, and a single failed check is
     conditions: [{ type: 'queue-unusable', message: 'the Slurm node is down: \ufffd[2J' }],
     isInQueue: false,
   })
+})
+
+test('a worker reports the result of its own probe, which it cannot publish in the mesh', async () => {
+  const { clock, world, health } = start('worker', undefined, 'other')
+  await clock.advance(1)
+  expect(health()).toBeUndefined()
+  for (const probe of ['failing', 'passing']) {
+    world.probe = probe
+    await clock.advance(10_000)
+    expect(health()).toEqual({ conditions: [], probe })
+  }
 })

@@ -57,6 +57,7 @@ export function createCluster(clock: Clock, self = 'self' as PeerId): Cluster {
       self,
       phase: () => phase,
       membership: () => undefined,
+      ownHealth: () => 'unknown',
       definition: () => undefined,
       resolve: recheck,
       services: () => serviceNames(directory),

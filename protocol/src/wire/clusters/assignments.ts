@@ -59,6 +59,8 @@ export const MachineHealth = Type.Object({
   conditions: Type.Array(Condition, { maxItems: MAX_CONDITIONS }),
   /** Whether its queue can run a job on it. Absent unless it is a worker of a batch system that Muster can check. */
   isInQueue: Type.Optional(Type.Boolean()),
+  /** The result of a worker's own probes. Other machines publish theirs in the mesh. */
+  probe: Type.Optional(Type.Union([Type.Literal('passing'), Type.Literal('failing')])),
 })
 export type MachineHealth = Static<typeof MachineHealth>
 
