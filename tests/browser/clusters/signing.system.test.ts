@@ -1,3 +1,5 @@
+import { verifyDeployment } from '@muster/clusters/revisions/verify-revision.ts'
+import { openTrustedDefinition } from '@muster/protocol/orders/signed-definition.ts'
 import type { Browser, Page, Route } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { hasChromium } from '../../capabilities.ts'
@@ -150,6 +152,8 @@ describe.runIf(hasChromium())('a cluster that was deployed from a CLI, in a brow
     expect(await findViolations(page)).toEqual([])
     await apply.click()
     await button(page, 'Plan a change').waitFor()
-    expect((await alice.api.clusters.deployment(id)).deleteData).toMatchObject([{ service: 'head', slot: 0 }])
+    const { definition = '', deployment = '' } = await alice.api.clusters.signed(id)
+    const { state } = verifyDeployment(openTrustedDefinition(definition), deployment)
+    expect(state.deleteData).toMatchObject([{ service: 'head', slot: 0 }])
   })
 })
