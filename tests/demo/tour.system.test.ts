@@ -151,8 +151,9 @@ test('two instances do not conflict; one with --data resumes its state and repor
   // The demo's own session, used to re-enroll cloud agents, ends at that point.
   await expect.poll(async () => (await api.accounts.listSessions()).items).toHaveLength(1)
 
-  const coordinator = processesIn(folder).find(({ line }) => line.includes('serve --listen'))
-  process.kill(coordinator?.pid ?? 0, 'SIGTERM')
+  const coordinator = processesIn(folder).find(({ line }) => line.includes(' serve '))
+  if (coordinator === undefined) throw new Error('The coordinator is not running')
+  process.kill(coordinator.pid, 'SIGTERM')
   expect(await again.ended).toMatchObject({ code: 1, stderr: expect.stringContaining('The coordinator exited') })
   expect(processesIn(folder)).toEqual([])
 }, 900_000)
