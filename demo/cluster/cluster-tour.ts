@@ -80,6 +80,12 @@ async function change({ api, running, check, write, signal }: TourState): Promis
     return clouds.every((cloud) => cloud.revision === revision) || undefined
   }
   check('both clouds have the new revision', (await pollUntil(isKnown, signal)) !== undefined)
+  // Jobs that arrive before the fixed services are ready would open harbor although meadow has room.
+  const isReady = async () => {
+    const { status } = await api.clusters.deployment(cluster.id, { signal })
+    return status.state === 'ready' || undefined
+  }
+  check('the cluster is ready', (await pollUntil(isReady, signal)) !== undefined)
 }
 
 async function killCoordinator(tour: TourState): Promise<void> {

@@ -39,7 +39,7 @@ test('an agent that has also lost its key replaces the machines, which no longer
   expect(enrolled.code, enrolled.stderr).toBe(0)
   cloud.start()
   await hasCatalog()
-  await muster('cluster', 'deploy', file, '--yes', '--no-wait')
+  await muster('cluster', 'deploy', file, '--yes', '--no-wait', '--accept-agent', 'here')
   await until(
     'five new machines, and none of the old ones',
     async () => {
