@@ -73,6 +73,8 @@ async function settingsOf(folder: string, machinesFolder: string, machineProgram
     `state = ${join(folder, 'state')}`,
     `listen = /ip4/127.0.0.1/tcp/${await freePort(0)}`,
     'relay = off',
+    // Shortened for the demo, so that a killed machine is replaced while the user watches.
+    'silent_seconds = 45',
     'log_format = human',
     '',
     '[process]',

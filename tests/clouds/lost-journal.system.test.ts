@@ -48,7 +48,8 @@ test('an agent that has lost its journal keeps its machines', async () => {
     const found = (await muster('cluster', 'events', 'farm')).match(/adopted back into the cluster/g) ?? []
     return found.length === 3 || undefined
   })
-  expect(await muster('cluster', 'show', 'farm')).toMatch(/^worker-1 +here +ready/m)
+  const isReady = async () => /^worker-1 +here +ready/m.test(await muster('cluster', 'show', 'farm'))
+  await until('a worker to report to the agent again', async () => (await isReady()) || undefined)
   expect(await cloud.processes()).toEqual(before)
   await muster('cluster', 'drain', 'farm', 'worker-1', '--wait')
   await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
