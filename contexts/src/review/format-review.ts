@@ -1,6 +1,6 @@
 import type { ContextReview } from './review-context.ts'
 
-/** Number of lines after which the titles are repeated, so that long code cannot scroll an item out of sight. */
+/** Number of lines after which the titles are repeated, so that long code cannot scroll an item off screen. */
 const SCREEN_LINES = 40
 const HEADING = 'Code and access:'
 
