@@ -2,22 +2,31 @@ import { isSameMachine, machineName } from '@muster/clusters/definition/slots.ts
 import { isStateful } from '@muster/clusters/definition/stateful.ts'
 import { dataLossOfLostMachine, dataLossOfReplacement, hasDataOnDisk } from '@muster/clusters/operations/data-loss.ts'
 import { findMachine } from '@muster/clusters/operations/drain-machines.ts'
-import type { ReplacedMachine } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Deployment, ReplacedMachine } from '@muster/protocol/wire/clusters/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { CliError } from '../../cli-error.ts'
-import { addDeleteData, confirmDataLoss } from '../../clusters/confirm-data-loss.ts'
+import { addDeleteData, confirmDataLoss, type DataFlags } from '../../clusters/confirm-data-loss.ts'
 import type { ClusterControl } from '../../clusters/control/cluster-control.ts'
 import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
 import { withClusterControl } from '../../clusters/control/select-control.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
-interface ReplaceOptions {
+interface ReplaceOptions extends DataFlags {
   readonly oldIsGone?: true
   readonly to?: string
-  readonly deleteData?: boolean
   readonly via?: Via
+}
+
+/** The machine that the user has named, and the cluster that it belongs to. */
+interface Target {
+  readonly control: ClusterControl
+  readonly definition: ClusterDefinition
+  readonly deployment: Deployment
+  /** `SERVICE-SLOT` or `SERVICE-SLOT@CLOUD`. */
+  readonly reference: string
 }
 
 const EXAMPLES = `
@@ -35,12 +44,17 @@ export function addClusterReplace(parent: Command, host: CommandHost): void {
     .argument('<machine>', 'Machine name, such as head-0, or the name of its service')
     .option('--old-is-gone', 'Confirm that a singleton in an unreachable cloud will never run again')
     .option('--to <cloud>', 'With --old-is-gone: cloud to launch the replacement in')
+    .option('-y, --yes', 'Never prompt; a disk is still destroyed only with --delete-data')
     .addHelpText('after', EXAMPLES)
   command.action((cluster: string, machine: string, options: ReplaceOptions) =>
     host.run(command, (deps) => {
       if (options.oldIsGone !== true && options.to !== undefined) throw unverified(machine)
       const replace = options.oldIsGone === true ? replaceElsewhere : replaceInCloud
-      return withClusterControl(deps, cluster, options.via, (control) => replace(deps, control, machine, options))
+      return withClusterControl(deps, cluster, options.via, async (control) => {
+        const { definition, deployment } = await control.deployed()
+        const reference = definition.services.some(({ name }) => name === machine) ? `${machine}-0` : machine
+        return await replace(deps, { control, definition, deployment, reference }, options)
+      })
     }),
   )
 }
@@ -48,13 +62,10 @@ export function addClusterReplace(parent: Command, host: CommandHost): void {
 /** Has the machine's own agent delete it. */
 async function replaceInCloud(
   deps: CliDeps,
-  control: ClusterControl,
-  reference: string,
+  { control, definition, deployment, reference }: Target,
   options: ReplaceOptions,
 ): Promise<ExitCode> {
-  const { definition, deployment } = await control.deployed()
-  const isService = definition.services.some(({ name }) => name === reference)
-  const { cloud, machine } = findMachine(deployment, isService ? `${reference}-0` : reference)
+  const { cloud, machine } = findMachine(deployment, reference)
   const { service, slot, generation } = machine
   if (!cloud.isOnline) throw unverified(service)
   if (!hasDataOnDisk(machine)) {
@@ -84,13 +95,10 @@ async function replaceInCloud(
 /** Launches a singleton in another cloud, without waiting for the old machine's agent. */
 async function replaceElsewhere(
   deps: CliDeps,
-  control: ClusterControl,
-  reference: string,
+  { control, definition, deployment, reference }: Target,
   options: ReplaceOptions,
 ): Promise<ExitCode> {
-  const { definition, deployment } = await control.deployed()
-  const isService = definition.services.some(({ name }) => name === reference)
-  const service = isService ? reference : reference.replace(/-0(@.*)?$/, '')
+  const service = reference.replace(/-0(@.*)?$/, '')
   const replaced: ReplacedMachine = { service, ...(options.to === undefined ? {} : { cloud: options.to }) }
   const losses = dataLossOfLostMachine(deployment, definition, replaced)
   const deleteData = await confirmDataLoss(deps, losses, options)
