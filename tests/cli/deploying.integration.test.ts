@@ -207,6 +207,36 @@ Definition changes:
     expect((await api.clusters.version(id, definitionVersion)).definition.budget).toEqual(value.definition.budget)
   })
 
+  test('show and the status say whether the end time destroys disks, as signed', async () => {
+    await using _agent = await addCloud()
+    const file = definition((text) => `${text}endsAt: 2999-01-01T00:00:00Z\n`)
+    for (const [flags, outcome] of [
+      [['--delete-data'], 'All machines are then terminated, and the disks of head are destroyed'],
+      [[], 'The machines of head are then stopped and keep their disks'],
+    ] as const) {
+      expect(await muster('cluster', 'deploy', file, '--yes', ...flags, ...passphrase())).toMatchObject({ code: 0 })
+      expect((await muster('cluster', 'show', clusterFile())).stdout).toContain(`01 Jan 2999 00:00 UTC. ${outcome}`)
+      const { status } = JSON.parse((await muster('cluster', 'show', clusterFile(), '--json')).stdout)
+      const deletesData = flags.length > 0
+      expect(status.end).toEqual({ at: '2999-01-01T00:00:00Z', deletesData, outcome: expect.stringContaining(outcome) })
+    }
+  })
+
+  test('replace accepts --yes, which alone never destroys a disk', async () => {
+    await using agent = await addCloud()
+    agent.hasData = true
+    expect(await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    const replace = (...flags: readonly string[]) => muster('cluster', 'replace', clusterFile(), 'head', ...flags)
+    expect(await replace('--yes')).toMatchObject({
+      code: 64,
+      stderr: expect.stringMatching(/would destroy the data on head-0.*--delete-data/s),
+    })
+    expect(await replace('-y', '--delete-data')).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('Replacing head-0'),
+    })
+  })
+
   test('keeps working when a context is deleted, because its agents have a copy', async () => {
     await using agent = await addCloud()
     const context = { name: 'gone', description: '', note: '', format: 'plain', body: '[cernvm]\n' } as const

@@ -73,6 +73,7 @@ export async function viewCluster(
     stopped: [...deployment.stopped],
     restarts: [...deployment.restarts],
     deleteData: [...deployment.deleteData],
+    ...(deployment.deleteDataAtEnd && !isTerminating ? { deleteDataAtEnd: true } : {}),
     ...(deployment.isPaused && !isTerminating ? { isPaused: true } : {}),
     ...(deployment.evacuatingClouds.length > 0 && !isTerminating ? { leaving: [...deployment.evacuatingClouds] } : {}),
     ...(deployment.preferredCloud !== undefined && !isTerminating ? { destination: deployment.preferredCloud } : {}),

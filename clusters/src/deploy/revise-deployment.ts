@@ -142,9 +142,10 @@ export function withVerifiedState(view: Deployment, state: DesiredState): Deploy
     stopped: _stopped,
     restarts: _restarts,
     deleteData: _deleteData,
+    deleteDataAtEnd: _deleteDataAtEnd,
     ...reports
   } = view
-  const { isEnding: _isEnding, deleteDataAtEnd: _deleteDataAtEnd, ...desired } = state
+  const { isEnding: _isEnding, ...desired } = state
   return { ...reports, ...desired }
 }
 

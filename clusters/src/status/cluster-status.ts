@@ -12,8 +12,9 @@ import type { CloudCondition, NextStep, State, Status, StatusSummary } from '@mu
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { machinesInPhase } from '../definition/cloud-phase.ts'
 import { machineName } from '../definition/slots.ts'
+import { isStateful } from '../definition/stateful.ts'
 import { isSingletonService } from '../failover/singletons.ts'
-import { hasOnlyKeptMachines } from '../operations/data-loss.ts'
+import { formatEnd, hasOnlyKeptMachines } from '../operations/data-loss.ts'
 import {
   type Assessment,
   assess,
@@ -30,7 +31,7 @@ export interface StatusInput {
   /** The cluster's name, as commands accept it. */
   readonly name: string
   /** The definition that is deployed, which may be older than the latest one. */
-  readonly definition: Pick<ClusterDefinition, 'services' | 'clouds'>
+  readonly definition: Pick<ClusterDefinition, 'services' | 'clouds' | 'endsAt'>
   /** When the cluster was created. */
   readonly createdAt: string
   /** Undefined if the cluster was never deployed. */
@@ -42,7 +43,10 @@ export interface StatusInput {
   readonly now: number
 }
 
-type DeploymentFacts = Pick<Deployment, 'revision' | 'state' | 'changedAt' | 'machines' | 'clouds' | 'isPaused'>
+type DeploymentFacts = Pick<
+  Deployment,
+  'revision' | 'state' | 'changedAt' | 'machines' | 'clouds' | 'isPaused' | 'deleteDataAtEnd'
+>
 
 type AssessedMachine = ClusterMachine & Pick<Assessment, 'outlook'>
 
@@ -99,6 +103,7 @@ export function clusterStatus(input: StatusInput): ClusterStatus {
         ? headline.state === 'stopped' && !advice.has('wait')
         : advice.has('give-up') || !advice.has('wait'),
     otherProblems: otherProblems.slice(0, MAX_OTHER_PROBLEMS).map(toStatus),
+    ...withoutUndefined({ end: endOf(input) }),
     services,
     machines: machines.map(({ outlook: _outlook, ...machine }) => machine),
   }
@@ -111,6 +116,12 @@ export function summarizeStatus(status: ClusterStatus): StatusSummary {
 
 function toStatus({ state, reason, since, nextSteps }: Status): Status {
   return { state, reason, since, nextSteps }
+}
+
+function endOf({ definition, deployment }: StatusInput): ClusterStatus['end'] {
+  if (definition.endsAt === undefined || deployment?.state !== 'running') return undefined
+  const deletesData = deployment.deleteDataAtEnd === true && definition.services.some(isStateful)
+  return { at: definition.endsAt, deletesData, outcome: formatEnd(definition, deletesData) }
 }
 
 function assessMachines(input: StatusInput, steps: NextSteps): readonly AssessedMachine[] {
@@ -174,6 +185,8 @@ function headlineOf(facts: Facts, findings: readonly Finding[]): Status {
   if (deployment?.state === 'ending') {
     const [kept] = machines
     if (kept !== undefined && hasOnlyKeptMachines(deployment)) {
+      // A finding with the same reason as the headline is not listed again.
+      if (worst?.state === 'stopped') return worst
       return assess('stopped', 'fine', `${machineName(kept)}: ${kept.reason}`, kept.since, ...kept.nextSteps)
     }
     if (worst !== undefined && worst.state !== 'ready' && worst.state !== 'starting') {

@@ -305,6 +305,7 @@ test.each(['expired', 'removed'] as const)(
     const kept = head({ hasData: true, condition: { type: 'stopped', since: LATER, stopReason } })
     const status = statusOf([kept], { deployment: { state: 'ending' } })
     expect([status.state, commandsOf(status)]).toEqual(['stopped', [expect.stringMatching(/delete.* --delete-data$/)]])
+    expect(status.otherProblems).toEqual([])
   },
 )
 

@@ -13,6 +13,7 @@ kind: Cluster
 metadata: { name: lab }
 services: [{ name: head, type: fixed }]
 clouds: [{ agent: here }]
+endsAt: 2999-01-01T00:00:00Z
 `
 
 test.runIf(hasChromium())(
@@ -57,6 +58,8 @@ test.runIf(hasChromium())(
     await button('Stop head-0').click(LONG)
     const [first] = cloud.roots()
     await dialogButton('Stop').click()
+    const status = page.getByRole('region', { name: 'Cluster status' })
+    await status.getByText(/^Ends .*2999.*head are then stopped and keep their disks/).waitFor(LONG)
     await page.getByText('its owner stopped it; its disk is kept').first().waitFor(LONG)
     expect(await cloud.processes()).toEqual([])
     await button('Start head-0').click()

@@ -32,7 +32,11 @@ export function createAgentControl(deps: CliDeps, { client, party, view }: OpenA
     canRedeploy: false,
     findDeployment: async () => deployment,
     deployed: async () => ({ definition, deployment }),
-    describe: async () => ({ deployment, status: deployment.status }),
+    describe: async () => ({
+      deployment,
+      deleteDataAtEnd: deployment.deleteDataAtEnd === true,
+      status: deployment.status,
+    }),
 
     async costs(since) {
       return { budget: deployment.state === 'running' ? definition.budget : undefined, days: await client.costs(since) }

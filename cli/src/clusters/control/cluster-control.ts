@@ -58,6 +58,8 @@ export type KnownCluster = Omit<Cluster, 'createdAt' | 'updatedAt'> & Partial<Cl
 export interface ClusterDetails {
   /** The signed definition that the cluster runs on, which may be older than the latest saved one. */
   readonly deployed?: Pick<Cluster, 'version' | 'definition'> | undefined
+  /** Whether the signed deployment lets `endsAt` destroy disks. Undefined if there is no verified one. */
+  readonly deleteDataAtEnd?: boolean | undefined
   readonly deployment: Deployment | undefined
   /** Undefined if only the definition is shared with the user. */
   readonly status: ClusterStatus | undefined

@@ -53,12 +53,13 @@ export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster:
       // Sharing a cluster shares only its definition, not its deployment.
       const isVisible = cluster.owner === undefined || cluster.isAdministered === true
       const deployment = isVisible ? await findDeployment(api, id, call) : undefined
-      const { problem, active } = deployment === undefined ? {} : await verify(true)
+      const { problem, active, deployment: signed } = deployment === undefined ? {} : await verify(true)
       const isRunning = active !== undefined && deployment?.state !== 'ended'
       const deployed = isRunning ? { version: active.signed.version, definition: active.definition } : undefined
       if (problem !== undefined) terminal.warn(`${printable(problem.message)}. ${problem.hint}`)
       const status = isVisible ? (deployment?.status ?? (await api.clusters.status(id, call))) : undefined
-      return { deployment, deployed, status, origin, notices }
+      const deleteDataAtEnd = signed && signed.state.deleteDataAtEnd === true
+      return { deployment, deployed, deleteDataAtEnd, status, origin, notices }
     },
 
     async costs(since) {

@@ -1,6 +1,7 @@
 import { formatBudget } from '@muster/clusters/costs/budget.ts'
 import { formatPhase } from '@muster/clusters/definition/cloud-phase.ts'
 import { machineName } from '@muster/clusters/definition/slots.ts'
+import { formatEnd } from '@muster/clusters/operations/data-loss.ts'
 import { neededMachines } from '@muster/clusters/status/desired-counts.ts'
 import { formatContextNotices, formatDeprecation } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -35,6 +36,7 @@ async function show(deps: CliDeps, reference: string, via: Via | undefined): Pro
   const {
     cluster: saved,
     deployed,
+    deleteDataAtEnd,
     deployment,
     status,
     ...marketStatus
@@ -44,8 +46,10 @@ async function show(deps: CliDeps, reference: string, via: Via | undefined): Pro
   }))
   const cluster = { ...saved, ...deployed }
   const pending = `Version ${saved.version} is saved but not deployed. To compare them, run "muster cluster diff ${saved.name}@${cluster.version} ${saved.name}".`
+  const isEndKnown = deployment?.state === 'running' && deleteDataAtEnd !== undefined
+  const outcome = isEndKnown ? `. ${formatEnd(cluster.definition, deleteDataAtEnd)}` : ''
   const parts = [
-    ...definitionParts(deps, cluster, marketStatus),
+    ...definitionParts(deps, cluster, marketStatus, outcome),
     ...(saved.version > cluster.version ? [pending] : []),
     ...(status ? statusParts(deps, cluster, status, deployment) : []),
   ]
@@ -61,10 +65,12 @@ async function show(deps: CliDeps, reference: string, via: Via | undefined): Pro
   return EXIT.done
 }
 
+/** @param endOutcome - text to append to the end time */
 function definitionParts(
   { terminal }: CliDeps,
   cluster: KnownCluster,
   { origin, notices = [] }: Omit<ClusterDetails, 'deployment' | 'status'>,
+  endOutcome: string,
 ): readonly string[] {
   const { definition } = cluster
   const fields = formatFields(terminal, [
@@ -76,7 +82,7 @@ function definitionParts(
     ['copied from', origin && formatOrigin(origin)],
     ['version', String(cluster.version)],
     ['clouds', definition.clouds.map(({ name }) => name).join(', ')],
-    ['ends', definition.endsAt && formatTime(definition.endsAt)],
+    ['ends', definition.endsAt && `${formatTime(definition.endsAt)}${endOutcome}`],
     ['budget', definition.budget && formatBudget(definition.budget)],
     ['coordinator', cluster.coordinator],
     ['created', cluster.createdAt && formatTime(cluster.createdAt)],

@@ -67,6 +67,7 @@ function presentDesired(desired: DesiredState, isRunning: boolean, served: reado
     machines,
     drained: existing(drained),
     ...(isPaused ? { isPaused } : {}),
+    ...(desired.deleteDataAtEnd === true ? { deleteDataAtEnd: true } : {}),
     ...withoutUndefined({ leaving: unlessEmpty(leaving), destination, deleteData }),
     ...withoutUndefined({ stopped: unlessEmpty(existing(stopped)), restarts: unlessEmpty(existing(restarts)) }),
   }

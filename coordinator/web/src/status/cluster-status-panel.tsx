@@ -1,4 +1,5 @@
-import { Divider, Group, Paper, Stack } from '@mantine/core'
+import { Divider, Group, Paper, Stack, Text } from '@mantine/core'
+import { formatTime } from '@muster/protocol/format/time.ts'
 import { useQuery } from '@tanstack/react-query'
 import { Fragment } from 'react'
 import { statusQuery } from '../api/deployment-queries.ts'
@@ -34,6 +35,14 @@ export function ClusterStatusPanel({ clusterId }: { readonly clusterId: string }
                   <StatusView status={problem} showsNextSteps />
                 </Fragment>
               ))}
+              {status.end && (
+                <>
+                  <Divider />
+                  <Text size="sm" fw={status.end.deletesData ? 600 : 400}>
+                    Ends {formatTime(status.end.at)}. {status.end.outcome}
+                  </Text>
+                </>
+              )}
             </Stack>
           </Paper>
         </UnlessStale>

@@ -1,4 +1,5 @@
 import { type Static, Type } from 'typebox'
+import { Timestamp } from '../common.ts'
 import { ClusterId, ClusterSlot } from './clusters.ts'
 import { Deployment } from './deployments.ts'
 import { StateCounts, Status, StatusSummary } from './status.ts'
@@ -33,6 +34,16 @@ export const ClusterStatus = Type.Object({
   isSettled: Type.Boolean(),
   /** What else is wrong besides `reason`, worst first. */
   otherProblems: Type.Array(Status),
+  /** What the deployed `endsAt` will do. Absent if there is none, or if the cluster is not running. */
+  end: Type.Optional(
+    Type.Object({
+      at: Timestamp,
+      /** Whether the disks of stateful machines are destroyed. Otherwise those machines are only stopped. */
+      deletesData: Type.Boolean(),
+      /** What happens to the machines, in one or two sentences. */
+      outcome: Type.String(),
+    }),
+  ),
   /** One entry per service and cloud with desired or existing machines, in definition order. */
   services: Type.Array(ServiceCounts),
   /** By service and slot. */

@@ -299,6 +299,8 @@ export const Deployment = Type.Object({
   leaving: Type.Optional(LeavingClouds),
   destination: Type.Optional(DestinationCloud),
   ...MachineRequests.properties,
+  /** True if `endsAt` destroys the disks of stateful machines. */
+  deleteDataAtEnd: Type.Optional(Type.Boolean()),
   clouds: Type.Array(DeployedCloud),
 })
 export type Deployment = Static<typeof Deployment>
