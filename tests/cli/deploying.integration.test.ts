@@ -294,6 +294,7 @@ Definition changes:
     expect(await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
     const moved = await muster('cluster', 'deploy', definition(), '--on', other, '--yes')
     expect(moved.code, moved.stderr).toBe(0)
+    expect(moved.stderr).toMatch(new RegExp(`${cloud()} receives the cluster's secrets .* --new-secrets`))
     expect(moved.stdout).toMatch(new RegExp(`worker +${other} +2 +2`))
     expect(moved.stdout).not.toMatch(new RegExp(`${cloud()} `))
     expect(await muster('cluster', 'plan', definition(), '--on', other)).toMatchObject({ code: 0 })
@@ -456,6 +457,12 @@ Definition changes:
     for (const args of [
       ['deploy', definition()],
       ['scale', clusterFile(), 'worker=3'],
+      // A new cluster has no signed deployment to compare with, only the client's pin.
+      [
+        'deploy',
+        cli.file('new.yaml', readFileSync(definition(), 'utf8').replace(clusterFile(), 'new')),
+        ...passphrase(),
+      ],
     ]) {
       const refused = await muster('cluster', ...args, '--yes')
       expect(refused, args[0]).toMatchObject({ code: 77, stderr: expect.stringContaining(`--accept-agent ${cloud()}`) })

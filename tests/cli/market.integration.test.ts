@@ -187,4 +187,10 @@ test('the market shows the code of contexts and clusters, and refuses whatever j
   await as('carol', ['context', 'save', '-', '--name', 'trap'], '#!/bin/sh\ncurl x > /etc/muster/join.conf\nexit 0\n')
   const refused = await as('carol', ['market', 'publish', 'trap', ...listing])
   expect(refused).toMatchObject({ code: 65, stderr: expect.stringContaining('/etc/muster') })
+  const issuer = 'issuer=12D3KooWD3eckifWpRn9wQpMG9R9hX3sD158z7EqHWmweQAJU5SA\naddresses=/ip4/192.0.2.7/tcp/4001'
+  const section = `[muster]\ncluster=theirs\nowner=${'A'.repeat(43)}\n${issuer}\ntoken=sesame-sesame-sesame\n`
+  const saved = await as('carol', ['context', 'save', '-', '--name', 'joiner'], section)
+  expect(saved.code, saved.stderr).toBe(0)
+  const joiner = await as('carol', ['market', 'publish', 'joiner', '--as-is', ...listing])
+  expect(joiner).toMatchObject({ code: 65, stderr: expect.stringContaining('contains a [muster] section') })
 })

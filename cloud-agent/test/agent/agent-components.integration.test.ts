@@ -1,0 +1,129 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createApiClient } from '@muster/protocol/api/client.ts'
+import type { Service } from '@muster/runtime/lifecycle/service.ts'
+import { silentLog } from '@muster/runtime/logging/log.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { systemRandom } from '@muster/runtime/time/random.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { createAgentComponents } from '../../src/agent/agent-components.ts'
+import { decodeAgentSettings, requireDriver } from '../../src/config/agent-settings.ts'
+import { createProcessCloud } from '../../src/drivers/process/process-cloud.ts'
+import { generateAgentKeys } from '../../src/enrollment/agent-keys.ts'
+import { openJournal } from '../../src/journal/journal.ts'
+import { openHost } from '../../src/mesh/open-host.ts'
+import {
+  CLUSTER,
+  drawClient,
+  drawParties,
+  machines,
+  OWNER,
+  type SignOptions,
+  signOrder,
+} from '../deployments/signed-deployment.ts'
+
+/* The rules for guests have their own tests. These check that the assembled agent applies them. */
+
+const GUEST = 'acc_01jd0000000000000000000002'
+const GUEST_CLUSTER = 'clu_01jd0000000000000000000002'
+const size = { cpus: 1, memoryMiB: 1024, diskGiB: undefined, tags: [], price: undefined }
+const image = (id: string) => ({ id, name: id, tags: [], minDiskGiB: undefined, minMemoryMiB: undefined })
+const CATALOG = {
+  flavors: [{ id: 'small', name: 'small', ...size }],
+  images: [{ ...image('debian'), isPublic: true }, image('snapshot')],
+  quota: { instances: undefined, cpus: undefined, memoryMiB: undefined },
+}
+
+/** Assembles the agent of a cloud that `OWNER` shares with bob, and with nobody else. */
+async function createAgent(driverSettings = 'allow_guests = on') {
+  const stack = new AsyncDisposableStack()
+  onTestFinished(() => stack.disposeAsync())
+  const folder = mkdtempSync(join(tmpdir(), 'muster-agent-'))
+  stack.defer(() => rmSync(folder, { recursive: true, force: true }))
+  const general = `driver = process\nstate = ${folder}\nlisten = /ip4/127.0.0.1/tcp/0\nusers = bob\nremote_users = off`
+  const settings = decodeAgentSettings(`${general}\n[process]\n${driverSettings}\n`, 'agent.conf')
+  const keys = await generateAgentKeys(folder, systemRandom)
+  const recipient = { self: keys.identity.peer, sealingSecret: keys.sealingSecret }
+  const parties = { ...(await drawParties()), recipient, sealing: keys.sealing }
+  const agent = { cloudId: 'cld_01jd0000000000000000000000', name: 'here', owner: OWNER, token: 'token' }
+  const coordinatorUrl = 'http://coordinator.invalid'
+  const cloud = createProcessCloud({ folder, agentProgram: 'false', maxInstances: 0 }, systemClock)
+  const tenants = new Map<string, string | undefined>()
+  const components = await createAgentComponents({
+    ...{ clock: systemClock, random: systemRandom, log: silentLog, folder, keys },
+    settings: { ...settings, driver: requireDriver(settings, 'agent.conf') },
+    enrollment: { coordinatorUrl, agent: { ...agent, coordinator: parties.coordinator.peer }, isReplaced: false },
+    cloud: { ...cloud, catalog: async () => CATALOG },
+    journal: stack.adopt(openJournal(join(folder, 'journal.db')), (journal) => journal.close()),
+    api: createApiClient({ baseUrl: coordinatorUrl, fetch, random: systemRandom }),
+    async openHost() {
+      const host = await openHost(settings, keys, silentLog)
+      return {
+        ...host,
+        attach(cluster, gate, handle, tenant) {
+          tenants.set(cluster, tenant)
+          return host.attach(cluster, gate, handle, tenant)
+        },
+      }
+    },
+  })
+  const ofGuest = { cluster: GUEST_CLUSTER, owner: GUEST, login: 'bob', by: await drawClient() }
+  const deploy = async (options: SignOptions = {}, signers = parties) =>
+    await components.deployments.accept(await signOrder(signers, options))
+  const start = async (service: Service) => {
+    const [stopper, ready] = [new AbortController(), Promise.withResolvers<void>()]
+    const ended = service.run({ signal: stopper.signal, ready: ready.resolve })
+    stack.defer(async () => {
+      stopper.abort()
+      await ended.catch(() => undefined)
+    })
+    await Promise.race([ready.promise, ended])
+  }
+  return { components, parties, tenants, ofGuest, deploy, start }
+}
+
+test("a signed deployment launches only what the catalog offers, and a guest's no private image", async () => {
+  const { components, ofGuest, deploy, start } = await createAgent()
+  await start(components.catalogPoller.service)
+  await expect.poll(() => components.catalogPoller.latest()).toBeDefined()
+  let revision = 0
+  const refusalOf = async (options: SignOptions, change: object) => {
+    revision += 1
+    expect(await deploy({ ...options, revision, machines: [{ ...machines('head', 1), ...change }] })).toBeUndefined()
+    return components.launchPolicy.limits().whyNotInCatalog(options.cluster ?? CLUSTER, 'head')
+  }
+  expect(await refusalOf(ofGuest, {})).toBeUndefined()
+  expect(await refusalOf(ofGuest, { flavor: 'huge' })).toBe('this cloud does not offer the flavor huge')
+  expect(await refusalOf(ofGuest, { image: 'snapshot' })).toBe('this cloud does not offer the image snapshot')
+  expect(await refusalOf({}, { image: 'snapshot' })).toBeUndefined()
+})
+
+test('the process driver refuses a listed guest by default, but not the owner', async () => {
+  const { ofGuest, deploy } = await createAgent('')
+  expect(await deploy(ofGuest)).toMatchObject({ code: 'not-allowed', message: expect.stringContaining('no guests') })
+  expect(await deploy()).toBeUndefined()
+})
+
+test("a guest's cluster dials as a tenant, and the owner's does not", async () => {
+  const { components, tenants, ofGuest, deploy, start } = await createAgent()
+  expect([await deploy(), await deploy(ofGuest)]).toEqual([undefined, undefined])
+  await start(components.clusterNodes.service)
+  expect(Object.fromEntries(tenants)).toStrictEqual({ [CLUSTER]: undefined, [GUEST_CLUSTER]: GUEST })
+})
+
+test("the coordinator cannot pass off a stranger's cluster as that of the owner or a guest", async () => {
+  const { ofGuest, deploy } = await createAgent()
+  expect([await deploy(), await deploy(ofGuest)]).toEqual([undefined, undefined])
+  const stranger = { cluster: 'clu_01jd0000000000000000000009', by: await drawClient() }
+  const codes = []
+  for (const claim of [{ owner: OWNER }, { owner: GUEST }, { owner: 'acc_01jd0000000000000000000009', login: 'bob' }]) {
+    codes.push((await deploy({ ...stranger, ...claim }))?.code)
+  }
+  expect(codes).toEqual(['unknown-client', 'unknown-client', 'not-allowed'])
+})
+
+test('a coordinator that has lost its key can relay new clusters, without a new enrollment', async () => {
+  const { parties, deploy } = await createAgent()
+  expect(await deploy({}, { ...parties, coordinator: (await drawParties()).coordinator })).toBeUndefined()
+})
