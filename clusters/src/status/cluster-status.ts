@@ -182,20 +182,7 @@ function countServices({ definition, deployment }: StatusInput, machines: readon
 function headlineOf(facts: Facts, findings: readonly Finding[]): Status {
   const { deployment, machines, createdAt, steps } = facts
   const [worst] = findings
-  if (deployment?.state === 'ending') {
-    const [kept] = machines
-    if (kept !== undefined && hasOnlyKeptMachines(deployment)) {
-      // A finding with the same reason as the headline is not listed again.
-      if (worst?.state === 'stopped') return worst
-      return assess('stopped', 'fine', `${machineName(kept)}: ${kept.reason}`, kept.since, ...kept.nextSteps)
-    }
-    if (worst !== undefined && worst.state !== 'ready' && worst.state !== 'starting') {
-      return worst.state === 'degraded' ? { ...worst, state: 'deleting' } : worst
-    }
-    const left = machines.filter(({ isManual }) => !isManual).length
-    const reason = left === 0 ? 'waiting for the clouds to confirm' : `${formatCount(left, 'machine')} left`
-    return assess('deleting', 'progress', reason, deployment.changedAt)
-  }
+  if (deployment?.state === 'ending') return endingStatus(deployment, machines, worst)
   if (deployment?.state !== 'running' && !machines.some(({ isManual }) => isManual)) {
     return stoppedStatus(deployment, createdAt)
   }
@@ -210,6 +197,25 @@ function headlineOf(facts: Facts, findings: readonly Finding[]): Status {
   ].join(', ')
   const since = latest([deployment?.changedAt ?? createdAt, ...machines.map((machine) => machine.since)])
   return assess('ready', 'fine', reason, since, ...(isPaused ? [steps.unpause()] : []))
+}
+
+function endingStatus(
+  deployment: DeploymentFacts,
+  machines: readonly AssessedMachine[],
+  worst: Finding | undefined,
+): Status {
+  const [kept] = machines
+  if (kept !== undefined && hasOnlyKeptMachines(deployment)) {
+    // A finding with the same reason as the headline is not listed again.
+    if (worst?.state === 'stopped') return worst
+    return assess('stopped', 'fine', `${machineName(kept)}: ${kept.reason}`, kept.since, ...kept.nextSteps)
+  }
+  if (worst !== undefined && worst.state !== 'ready' && worst.state !== 'starting') {
+    return worst.state === 'degraded' ? { ...worst, state: 'deleting' } : worst
+  }
+  const left = machines.filter(({ isManual }) => !isManual).length
+  const reason = left === 0 ? 'waiting for the clouds to confirm' : `${formatCount(left, 'machine')} left`
+  return assess('deleting', 'progress', reason, deployment.changedAt)
 }
 
 function stoppedStatus(deployment: DeploymentFacts | undefined, createdAt: string): Status {
