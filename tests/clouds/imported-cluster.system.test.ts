@@ -23,11 +23,15 @@ test('an imported CernVM Online cluster runs with its head and workers', async (
   const out = join(cli.folder, 'imported')
   const output = await muster('cluster', 'import', cli.file('old.txt', stored), '--cloud', 'north,south', '--out', out)
   for (const [, command = ''] of output.matchAll(/^ {2}muster (.+)$/gm)) {
-    await muster(...command.split(' '), ...(command.startsWith('cluster deploy') ? ['--yes'] : []))
+    // These machines have no HTCondor, so the workers never become ready.
+    await muster(...command.split(' '), ...(command.startsWith('cluster deploy') ? ['--yes', '--no-wait'] : []))
   }
   const made = () => [...north.roots(), ...south.roots()].map((root) => madeFor(root))
   await until('head and workers to have their contexts', () => made().filter(Boolean).length === 3 || undefined)
   expect(made().toSorted()).toEqual(['head', 'worker', 'worker'])
+  await until('the status to say that the workers cannot run jobs', async () => {
+    return (await muster('cluster', 'show', 'farm')).includes('the queue does not list it') || undefined
+  })
   await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
 }, 300_000)
 
