@@ -18,7 +18,7 @@ test('doctor names each setting that cannot work, with the next step', async () 
   onTestFinished(() => server.close())
   using agent = configureAgent((file) => ({
     driver: 'ec2',
-    keys: { prices: 't3.smol 0.02' },
+    keys: { prices: 't3.smol 0.02', users: 'alice' },
     section: {
       region: 'eu-west-1',
       endpoint: server.url,
@@ -32,6 +32,7 @@ test('doctor names each setting that cannot work, with the next step', async () 
   expect(stdout).toMatch(/problem settings +prices: t3.smol was not found\n +Use one of: t3.small/)
   expect(stdout).toMatch(/problem settings +flavors: t3.larg was not found/)
   expect(stdout).toMatch(/problem settings +subnet: subnet-9 was not found\n +Use one of: subnet-1/)
+  expect(stdout).toMatch(/problem guests +This cloud accepts no guests.*\n.*guest_security_groups/)
 }, 120_000)
 
 test("a stranger's traffic does not count as a connection from the test machine", async () => {

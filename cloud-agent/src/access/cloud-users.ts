@@ -40,7 +40,7 @@ export interface CloudUsers {
     now: number,
     clusters: ReadonlyMap<string, ClusterOwner>,
   ): CloudUser[]
-  /** Set if the driver's settings refuse guests, or do not separate them from the owner. */
+  /** Set if the driver's settings refuse guests. */
   readonly guestNotice: GuestNotice | undefined
 }
 
@@ -82,7 +82,7 @@ export function openCloudUsers(
     if (cluster === undefined) return UNKNOWN_USER
     if (cluster.owner === getOwnerId()) return { account: cluster.owner, allowance: NO_LIMIT }
     const entry = entryOf(cluster)
-    const allowance = guestNotice?.isRefused === true ? undefined : entry?.allowance
+    const allowance = guestNotice === undefined ? entry?.allowance : undefined
     return {
       account: entry === undefined ? cluster.owner : String(idOf(entry)),
       allowance,
@@ -96,7 +96,7 @@ export function openCloudUsers(
     whyAccessDenied(cluster) {
       const { owner, login } = cluster
       if (userOf(cluster).allowance !== undefined) return undefined
-      if (guestNotice?.isRefused === true) return guestNotice.message
+      if (guestNotice !== undefined) return guestNotice.message
       return getAllowedAccounts().some(({ account }) => account === login)
         ? `the name ${login} now belongs to a different account than the one with access; the cloud's owner can allow ${owner}`
         : `the owner of this cloud has not granted access to ${login}`

@@ -23,7 +23,7 @@ export interface Driver {
    * @throws {ConfigError} if the credentials or certificates cannot be read
    */
   open(settings: Readonly<Record<string, unknown>>, context: DriverContext): Promise<Cloud>
-  /** Returns a notice if these settings refuse guests, or do not separate their machines from the owner's. */
+  /** Returns a notice if these settings refuse guests. */
   guestNotice(settings: Readonly<Record<string, unknown>>): GuestNotice | undefined
 }
 

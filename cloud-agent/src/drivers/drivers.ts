@@ -3,7 +3,7 @@ import { CLOUDSTACK_FIELDS } from './cloudstack/cloudstack-settings.ts'
 import { type Driver, driverOf } from './driver.ts'
 import { EC2_FIELDS } from './ec2/ec2-settings.ts'
 import { INCUS_FIELDS } from './incus/incus-settings.ts'
-import { OPENNEBULA_FIELDS } from './opennebula/opennebula-settings.ts'
+import { OPENNEBULA_FIELDS, opennebulaGuestNotice } from './opennebula/opennebula-settings.ts'
 import { OPENSTACK_FIELDS } from './openstack/openstack-settings.ts'
 import { PROCESS_FIELDS, processGuestNotice } from './process/process-settings.ts'
 import { securityGroupNotice } from './settings/guest-settings.ts'
@@ -35,10 +35,14 @@ export const DRIVERS: ReadonlyMap<string, Driver> = new Map([
   ],
   [
     'opennebula',
-    driverOf(OPENNEBULA_FIELDS, async (settings, context) => {
-      const { openOpennebulaCloud } = await import('./opennebula/opennebula-cloud.ts')
-      return openOpennebulaCloud(settings, context)
-    }),
+    driverOf(
+      OPENNEBULA_FIELDS,
+      async (settings, context) => {
+        const { openOpennebulaCloud } = await import('./opennebula/opennebula-cloud.ts')
+        return openOpennebulaCloud(settings, context)
+      },
+      opennebulaGuestNotice,
+    ),
   ],
   [
     'ec2',
@@ -59,8 +63,7 @@ export const DRIVERS: ReadonlyMap<string, Driver> = new Map([
         const { openCloudstackCloud } = await import('./cloudstack/cloudstack-cloud.ts')
         return openCloudstackCloud(settings, clock)
       },
-      // Many zones have no security groups at all.
-      (settings) => (settings.security_groups.length === 0 ? undefined : securityGroupNotice(settings)),
+      securityGroupNotice,
     ),
   ],
   [

@@ -139,6 +139,20 @@ test("a group named like a login gets nothing of that user's allowance", () => {
   expect(open('users = alice').userOf({ ...CAROL, groups: ['alice'] }).allowance).toBeUndefined()
 })
 
+test.each([
+  ['openstack', 'credentials = c', 'guest_security_groups = guests'],
+  ['ec2', 'region = eu-west-1\nflavors = t3.small\nsecurity_groups = sg-own', 'guest_security_groups = sg-own'],
+  ['cloudstack', 'endpoint = https://c.example\ncredentials = c', 'guest_security_groups = inherit'],
+  ['opennebula', 'endpoint = https://c.example\ncredentials = c', 'allow_guests = on'],
+])("the %s driver keeps guests out of the owner's security groups by default", (driver, section, consent) => {
+  const text = `driver = ${driver}\nusers = alice\n[${driver}]\n${section}\n`
+  const refusing = open(text)
+  expect(refusing.whyAccessDenied(ALICE)).toContain('security groups')
+  expect(refusing.userOf(ALICE).allowance).toBeUndefined()
+  expect(refusing.whyAccessDenied(OWNER)).toBeUndefined()
+  expect(open(text + consent).whyAccessDenied(ALICE)).toBeUndefined()
+})
+
 test('the process driver refuses guests unless its settings allow them', () => {
   const text = 'driver = process\nusers = alice\n'
   const refusing = open(text)

@@ -63,8 +63,10 @@ export async function fetchCatalogs(
   return new Map(await Promise.all(clouds.map(async (cloud) => [cloud.name, await resultOf(cloud)] as const)))
 }
 
-function unavailableReason({ isEnabled, isEnrolled, isOnline, owner, report }: Cloud): string | undefined {
-  if (owner !== undefined && report?.guestNotice?.isRefused === true) return `its agent accepts no guests; ask ${owner}`
+function unavailableReason({ isEnabled, isEnrolled, isOnline, name, owner, report }: Cloud): string | undefined {
+  if (owner !== undefined && report?.guestNotice !== undefined) {
+    return `its agent is not configured to accept guests; ask ${owner} to follow the hint in "muster cloud show ${name}"`
+  }
   if (!isEnabled) return 'it is turned off'
   if (!isEnrolled) return 'it has no agent yet; start one first'
   return isOnline ? undefined : 'its agent is offline'

@@ -77,19 +77,26 @@ export function catalogForGuests(catalog: CloudCatalog): CloudCatalog {
   return { ...catalog, images: catalog.images.filter(({ isOwnerOnly }) => isOwnerOnly !== true) }
 }
 
+/** Why a cloud's agent refuses all guests, with the next step for its owner or for a guest. Undefined if it does not. */
+export function formatGuestRefusal({ report, owner }: Pick<Cloud, 'report' | 'owner'>): string | undefined {
+  const notice = report?.guestNotice
+  if (notice === undefined) return undefined
+  return `${notice.message} ${owner === undefined ? notice.hint : `Ask ${owner} to change the agent's configuration.`}`
+}
+
 /**
- * What a cloud's owner should know before sharing it with these limits: why the guest could launch nothing, or would not
- * be separated from her. Each warning includes the next step.
+ * What a cloud's owner should know before sharing it with these limits: why the guest could launch nothing. Each
+ * warning includes the next step.
  *
  * @param catalog - undefined if the agent has not reported one
  */
 export function shareWarnings(
-  { report }: Pick<Cloud, 'report'>,
+  cloud: Pick<Cloud, 'report'>,
   catalog: CloudCatalog | undefined,
   { moneyPerMonth }: Pick<CloudAllowance, 'moneyPerMonth'>,
 ): readonly string[] {
-  const notice = report?.guestNotice
-  const warnings = notice === undefined ? [] : [`${notice.message} ${notice.hint}`]
+  const refusal = formatGuestRefusal(cloud)
+  const warnings = refusal === undefined ? [] : [refusal]
   if (catalog === undefined) return warnings
   const unpriced = catalog.flavors.filter((flavor) => whyUncountable({ moneyPerMonth }, flavor, '') !== undefined)
   if (moneyPerMonth !== undefined && unpriced.length > 0) {

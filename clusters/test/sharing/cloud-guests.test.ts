@@ -1,7 +1,7 @@
 import type { CloudReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { CloudAllowance, CloudUser } from '@muster/protocol/wire/clusters/clouds.ts'
 import { expect, test } from 'vitest'
-import { guestsOf, shareWarnings } from '../../src/sharing/cloud-guests.ts'
+import { formatGuestRefusal, guestsOf, shareWarnings } from '../../src/sharing/cloud-guests.ts'
 
 const userOf = (account: string, allowance: CloudAllowance, isSigned?: true): CloudUser => ({
   ...{ account, allowance, machines: 1, cpus: 1, memoryMiB: 1024, spent: [] },
@@ -82,6 +82,7 @@ test('the owner is warned about a share under which nothing could launch', () =>
   expect(shareWarnings({}, { ...catalog, images: [{ ...image, isOwnerOnly: true }] }, {})).toEqual(
     saying('guest_images'),
   )
-  const guestNotice = { isRefused: true, message: 'No guests.', hint: 'Allow them.' }
+  const guestNotice = { message: 'No guests.', hint: 'Allow them.' }
   expect(shareWarnings({ report: { ...reportOf(1), guestNotice } }, catalog, {})).toEqual(['No guests. Allow them.'])
+  expect(formatGuestRefusal({ owner: 'bob', report: { ...reportOf(1), guestNotice } })).toMatch(/^No guests. Ask bob/)
 })

@@ -109,12 +109,11 @@ function withProblem(cloud: Cloud, problem: CloudProblem | undefined): Cloud {
 /** Redacts a report for a guest: provider messages can reveal the cloud account, and other users are private. */
 export function redactReport(
   names: readonly string[],
-  { account: _account, access: _access, guestNotice, problems: problem, users = [], ...rest }: CloudReport,
+  { account: _account, access: _access, problems: problem, users = [], ...rest }: CloudReport,
 ): CloudReport {
   const message = 'The cloud agent has a problem. Only the cloud’s owner can see the details.'
   return {
     ...rest,
-    ...(guestNotice?.isRefused === true ? { guestNotice } : {}),
     problems: problem.slice(0, 1).map(({ code, since }) => ({ code, since, message })),
     users: users.filter(({ account }) => names.includes(account)),
   }

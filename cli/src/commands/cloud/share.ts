@@ -1,5 +1,5 @@
 import { formatAllowance } from '@muster/clusters/planning/format-catalog.ts'
-import { guestsOf, shareWarnings } from '@muster/clusters/sharing/cloud-guests.ts'
+import { formatGuestRefusal, guestsOf, shareWarnings } from '@muster/clusters/sharing/cloud-guests.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -105,6 +105,8 @@ async function list(deps: CliDeps, name: string, { renew = false }: ShareOptions
   const guests = guestsOf(cloud, listed)
   const { terminal } = deps
   terminal.print(guests.length === 0 ? `Only you can use ${cloud.name}.` : guestTable(terminal, guests))
+  const refusal = formatGuestRefusal(cloud)
+  if (refusal !== undefined && guests.length > 0) terminal.warn(printable(refusal))
   const { heir, declined } = listed
   if (heir !== undefined) {
     const hasDeclined = declined.some(({ accountId, right }) => accountId === heir.accountId && right === 'own')
@@ -134,8 +136,9 @@ async function open(deps: CliDeps, name: string, person: string, limits: ShareOp
   requireChangeable(cloud, person)
   if (limits.to === 'own') return startTransfer(deps, cloud, client, person)
   const user = await shareCloud(client, cloud.id, person, (present) => readLimits(present, limits), deps.signal)
+  const verb = cloud.report?.guestNotice === undefined ? 'can use' : 'is on the access list of'
   deps.terminal.print(
-    `${printable(person)} can use ${cloud.name}, ${formatAllowance(user.allowance)}${formatSyncDelay(cloud)}`,
+    `${printable(person)} ${verb} ${cloud.name}, ${formatAllowance(user.allowance)}${formatSyncDelay(cloud)}`,
   )
   const warnings = shareWarnings(cloud, (await findCatalog(client.api, cloud, deps.signal))?.catalog, user.allowance)
   for (const warning of warnings) deps.terminal.warn(printable(warning))

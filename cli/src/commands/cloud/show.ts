@@ -2,7 +2,7 @@ import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
 import { agentKeyOf } from '@muster/clusters/deploy/agent-pins.ts'
 import { formatQuota } from '@muster/clusters/planning/format-catalog.ts'
 import { quotaIn } from '@muster/clusters/planning/shared-cloud-quota.ts'
-import { guestsOf } from '@muster/clusters/sharing/cloud-guests.ts'
+import { formatGuestRefusal, guestsOf } from '@muster/clusters/sharing/cloud-guests.ts'
 import { withPeer } from '@muster/contexts/join/multiaddr.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -34,9 +34,11 @@ async function show(deps: CliDeps, reference: string): Promise<ExitCode> {
   const stored = await findCatalog(api, cloud, deps.signal)
   const clusters = await allItems((page) => api.clusters.list(page), { signal: deps.signal })
   const users = clusters.filter((cluster) => uses(cluster, cloud)).map(({ name }) => name)
+  const refusal = formatGuestRefusal(cloud)
   const parts = [
     formatFields(deps.terminal, fieldsOf(deps, cloud, stored, users)),
     ...formatProblems(deps, cloud),
+    ...(refusal === undefined ? [] : [printable(refusal)]),
     ...userTable(deps, cloud),
     ...(stored === undefined ? [] : catalogTables(deps, stored)),
   ]

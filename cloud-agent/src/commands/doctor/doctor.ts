@@ -60,10 +60,17 @@ async function runChecks(io: AgentIo, flags: AgentFlags): Promise<readonly Check
   if (settings === undefined) return [configurationCheck]
   return [
     configurationCheck,
+    ...checkGuests(settings),
     ...(await checkEnrollment(settings, io.signal)),
     ...(await checkCloud(settings, io)),
     await checkAddresses(settings),
   ]
+}
+
+/** Reports that guests are refused. That is a problem only if the configuration itself lists some. */
+function checkGuests({ driver, users }: AgentSettings): readonly CheckResult[] {
+  const notice = driver?.guestNotice(driver.settings)
+  return notice === undefined ? [] : [{ name: 'guests', isOk: users.length === 0, ...notice }]
 }
 
 const Response = Type.Object({ type: Type.Literal('trying') })

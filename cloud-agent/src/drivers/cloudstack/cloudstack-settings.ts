@@ -20,7 +20,7 @@ export const CLOUDSTACK_FIELDS = {
   public_networks: { decode: names, default: [] } as Field<readonly string[]>,
   /** Security group IDs, for zones that support them. */
   security_groups: { decode: names, default: [] } as Field<readonly string[]>,
-  /** Replaces `security_groups` for the machines of guests. */
+  /** Replaces `security_groups` for the machines of guests, who are refused without it. */
   guest_security_groups: guestNames,
   /** Service offerings to use, with optional hourly prices. Defaults to all. */
   flavors: { decode: flavorPrices, default: new Map() } as Field<FlavorPrices>,

@@ -30,7 +30,7 @@ export const EC2_FIELDS = {
   subnet: optionalText,
   /** Security group IDs. Defaults to the VPC's default group. */
   security_groups: { decode: names, default: [] } as Field<readonly string[]>,
-  /** Replaces `security_groups` for the machines of guests. */
+  /** Replaces `security_groups` for the machines of guests, who are refused without it. */
   guest_security_groups: guestNames,
   /** Root volume size. Defaults to the size of the image. */
   disk_gib: { decode: integer(1, 16_384), default: undefined } as Field<number | undefined>,

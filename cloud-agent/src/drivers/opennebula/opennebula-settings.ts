@@ -1,4 +1,5 @@
-import { type ConfigOf, type Field, type FieldDecoder, integer, text } from '@muster/runtime/config/config.ts'
+import type { GuestNotice } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { type ConfigOf, type Field, type FieldDecoder, flag, integer, text } from '@muster/runtime/config/config.ts'
 import type { Flavor } from '../../cloud/cloud.ts'
 import { apiUrl, optionalText } from '../settings/setting-decoders.ts'
 
@@ -32,12 +33,24 @@ export const OPENNEBULA_FIELDS = {
   network,
   /** ID of an additional network for public machines. */
   public_network: network,
+  /** Whether other accounts may use the cloud, although their machines then share the owner's security groups. */
+  allow_guests: { decode: flag, default: false } as Field<boolean>,
   /** Path of a CA bundle (PEM) for the endpoint. */
   certificates: optionalText,
 } as const
 
 /** The decoded settings. */
 export type OpennebulaSettings = ConfigOf<typeof OPENNEBULA_FIELDS>
+
+/** Refuses guests unless the settings allow them, because every machine gets the security groups of its network. */
+export function opennebulaGuestNotice({ allow_guests }: OpennebulaSettings): GuestNotice | undefined {
+  if (allow_guests) return undefined
+  return {
+    message:
+      "This cloud accepts no guests, because their machines would join its owner's networks and security groups.",
+    hint: 'If you accept that, set "allow_guests = on" under [opennebula] in the agent\'s config file, and restart the agent.',
+  }
+}
 
 function flavorOf(cpus: number, memoryMiB: number): Flavor {
   const id = `${cpus}x${memoryMiB}`

@@ -20,7 +20,7 @@ export const OPENSTACK_FIELDS = {
   public_network: optionalText,
   /** Defaults to the project's `default` group. */
   security_groups: { decode: names, default: [] } as Field<readonly string[]>,
-  /** Replaces `security_groups` for the machines of guests. */
+  /** Replaces `security_groups` for the machines of guests, who are refused without it. */
   guest_security_groups: guestNames,
   /** Path of a CA bundle (PEM) for the cloud's endpoints. */
   certificates: optionalText,

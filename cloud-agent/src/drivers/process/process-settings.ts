@@ -17,7 +17,6 @@ export const PROCESS_FIELDS = {
 export function processGuestNotice({ allow_guests }: { readonly allow_guests: boolean }): GuestNotice | undefined {
   if (allow_guests) return undefined
   return {
-    isRefused: true,
     message: "This cloud accepts no guests, because its machines are processes that can read the agent's keys.",
     hint: 'If you trust your guests with this host, set "allow_guests = on" under [process] in the agent\'s config file, and restart the agent.',
   }

@@ -64,8 +64,8 @@ export const CloudProblem = Type.Object({
 })
 export type CloudProblem = Static<typeof CloudProblem>
 
-/** Why an agent's configuration refuses guests or does not separate them from the owner, and how to change that. */
-export const GuestNotice = Type.Object({ isRefused: Type.Boolean(), message: Message, hint: Message })
+/** Why an agent's configuration refuses guests, and how its owner can change that. */
+export const GuestNotice = Type.Object({ message: Message, hint: Message })
 export type GuestNotice = Static<typeof GuestNotice>
 
 /** An agent's status report about its cloud. */

@@ -12,7 +12,7 @@ import { catalogQuery, cloudQuery } from '../../api/cloud-queries.ts'
 import { presentData } from '../../api/gone.ts'
 import { clustersQuery } from '../../api/queries.ts'
 import { CatalogSection } from '../../clouds/catalog-section.tsx'
-import { CloudProblems } from '../../clouds/cloud-problems.tsx'
+import { CloudProblems, GuestRefusal } from '../../clouds/cloud-problems.tsx'
 import { CloudStateBadge } from '../../clouds/cloud-state.tsx'
 import { CloudSwitch } from '../../clouds/cloud-switch.tsx'
 import { MachineSection } from '../../clouds/machine-section.tsx'
@@ -58,6 +58,7 @@ function CloudDetails({ cloud }: { readonly cloud: Cloud }) {
     <Stack>
       <IncomingTransfer cloud={cloud} />
       <AgentNote cloud={cloud} />
+      <GuestRefusal cloud={cloud} />
       {cloud.report !== undefined && cloud.report.problems.length > 0 && (
         <Stack data-stale={isStale}>
           <CloudProblems problems={cloud.report.problems} />
