@@ -149,6 +149,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
       whyAccessDenied: (next) =>
         users.whyAccessDenied(next) ?? whyTooManyClusters(next, deployments.all().values(), owner.id()),
     },
+    clock: deps.clock,
     log,
     onChange(cluster) {
       const isDeployed = deployments.all().has(cluster)

@@ -1,6 +1,12 @@
 import { isPastEndTime } from '@muster/clusters/deploy/end-time.ts'
 import { isFailoverSettled } from '@muster/clusters/failover/failovers.ts'
-import { isNewerAmendment, openAmendment, type VerifiedAmendment } from '@muster/clusters/revisions/verify-revision.ts'
+import { requireNumbersInRange } from '@muster/clusters/revisions/number-limits.ts'
+import {
+  isNewerAmendment,
+  openAmendment,
+  type VerifiedAmendment,
+  verifyDeployment,
+} from '@muster/clusters/revisions/verify-revision.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { verifyDefinition as verifyMeshDefinition } from '@muster/mesh/trust/definition.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
@@ -20,6 +26,7 @@ import { Failover, MAX_FAILOVERS } from '@muster/protocol/wire/clusters/deployme
 import { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
+import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
 import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
 import type { Journal } from '../journal/journal.ts'
@@ -81,6 +88,7 @@ export interface DeploymentsDeps {
   readonly keyrings: Pick<OwnerKeyrings, 'of' | 'advance'>
   /** Access control: returns why a new cluster's owner may not use this cloud, or undefined if access is allowed. */
   readonly users: { whyAccessDenied(deployment: Deployment): string | undefined }
+  readonly clock: Pick<Clock, 'now'>
   readonly log: Log
   /** Called when a deployment is accepted, changed or deleted. */
   onChange(cluster: string): void
@@ -160,6 +168,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
     if (current !== undefined && !knowsClient(definition.authority.keyring, definition.by)) {
       verifyMeshDefinition(request.definition, { cluster, owner: chainHeadOf(current.definition), accessVersion })
     }
+    requireNumbersInRange(definition, verifyDeployment(definition, request.deployment), deps.clock.now())
     return { definition, deployment: await openDeployment(request, definition, recipient) }
   }
 

@@ -12,7 +12,9 @@ import {
   drawClient,
   drawParties,
   keyringOf,
+  machines,
   SERVICES,
+  type SignOptions,
   signOrder,
 } from './signed-deployment.ts'
 
@@ -163,4 +165,23 @@ test("a peer agent cannot change the owner's login or groups", async () => {
   await deployments.accept(forwarded, 'agent')
   expect(deployments.all().get(CLUSTER)).toMatchObject({ revision: 2, login: 'alice', groups: [] })
   expect(deployments.rawRequestOf(CLUSTER)).not.toHaveProperty('user')
+})
+
+test('refuses numbers that would leave the owner no higher one to sign', async () => {
+  const parties = await drawParties()
+  let now = Date.parse('2027-01-01T00:00:00Z')
+  const deployments = await openDeployments({ ...deploymentsDeps(parties), clock: { now: () => now } })
+  const accept = async (options: SignOptions) =>
+    (await deployments.accept(await signOrder(parties, options)))?.message ?? 'accepted'
+  const moved = [machines('head', 1), { ...machines('head', 0, 'there'), leftIn: 2_000_000 }]
+  expect(await accept({ revision: 2_000_000 })).toContain('revision is too high')
+  expect(await accept({ machines: moved })).toContain('a later revision')
+  expect(await accept({ now: Date.parse('9999-01-01T00:00:00Z') })).toContain('serial is too high')
+
+  // Whoever takes the highest revision that is allowed blocks the next one only for a while.
+  const highest = 126_280
+  expect(await accept({ revision: highest })).toBe('accepted')
+  expect(await accept({ revision: highest + 1 })).toContain('revision is too high')
+  now += 20 * 60_000
+  expect(await accept({ revision: highest + 1 })).toBe('accepted')
 })

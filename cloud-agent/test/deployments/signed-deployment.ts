@@ -49,9 +49,18 @@ type Parties = Awaited<ReturnType<typeof drawParties>>
 
 /** Dependencies of `openDeployments` for an agent that lets everyone use its cloud. */
 export function deploymentsDeps({ recipient }: Parties, journal: DeploymentsDeps['journal'] = createMemoryEntries()) {
-  const keyrings = openOwnerKeyrings(journal, { now: () => 0 }, () => OWNER)
+  const clock = { now: () => 0 }
+  const keyrings = openOwnerKeyrings(journal, clock, () => OWNER)
   const users = { whyAccessDenied: () => undefined }
-  return { journal, recipient, keyrings, users, log: silentLog, onChange: () => undefined } satisfies DeploymentsDeps
+  return {
+    journal,
+    recipient,
+    keyrings,
+    users,
+    clock,
+    log: silentLog,
+    onChange: () => undefined,
+  } satisfies DeploymentsDeps
 }
 
 /** Opens a deployment as an agent does that trusts its signer. */

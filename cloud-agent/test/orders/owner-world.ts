@@ -64,7 +64,7 @@ export async function createOwnerWorld() {
     const { recipient } = parties
     const keyrings = openOwnerKeyrings(journal, clock, () => OWNER)
     const deployments = await openDeployments({
-      ...{ journal, recipient, keyrings, log: silentLog, onChange: changeNotifier.notify },
+      ...{ journal, recipient, keyrings, clock, log: silentLog, onChange: changeNotifier.notify },
       users: { whyAccessDenied: () => undefined },
     })
     // These tests do not read events after a restart.

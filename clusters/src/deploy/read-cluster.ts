@@ -18,6 +18,7 @@ import type { SignedCluster } from '@muster/protocol/wire/clusters/signed-cluste
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { foldChanges } from '../revisions/effective-state.ts'
+import { highestRevisionAt, requireNumbersInRange } from '../revisions/number-limits.ts'
 import { isListedAs } from '../revisions/restored-name.ts'
 import {
   openAmendment,
@@ -63,10 +64,7 @@ export interface ReadOptions extends CallOptions {
   readonly force?: boolean | undefined
 }
 
-/**
- * How far the coordinator can push the revision number beyond what this client has verified. Without a limit it could use
- * up the range, and the cluster could never be changed again.
- */
+/** How far the coordinator can push the revision number beyond a verified deployment, so that it cannot use up the range. */
 const MAX_REVISION_SKIP = 1000
 
 /**
@@ -98,12 +96,14 @@ export async function readCluster(
     await rememberCluster(client, cluster, verified.active.signed, verified.deployment?.signed)
   }
   const known = Math.max(revision, revisionOf(seen))
+  // Without a verified deployment, any valid number may be in use: a removed client may have signed it.
+  const skipLimit = verified.deployment === undefined ? Infinity : known + MAX_REVISION_SKIP
   return {
     ...cluster,
     base: stored.base,
     coordinator: stored.coordinator,
     ...verified,
-    lastRevision: Math.max(known, Math.min(stored.latestRevision, known + MAX_REVISION_SKIP)),
+    lastRevision: Math.max(known, Math.min(stored.latestRevision, skipLimit, highestRevisionAt(client.now()))),
     lastSerial: seen?.version ?? 0,
     unverifiedSerial: invalid === undefined ? 0 : claimedSerial(stored.definition),
     problem,
@@ -155,7 +155,8 @@ async function tryVerify(
   seen: SeenList | undefined,
   signal: AbortSignal | undefined,
 ): Promise<Verified> {
-  const attempt = async () => verifyCluster(await openDefinition(client, cluster, stored, seen), cluster, stored)
+  const attempt = async () =>
+    verifyCluster(await openDefinition(client, cluster, stored, seen), cluster, stored, client.now())
   try {
     return await attempt().catch(async (error: unknown) => {
       if (!(error instanceof OrderError && error.code === 'unknown-client')) throw error
@@ -207,6 +208,7 @@ function verifyCluster(
   signed: SignedDefinition | undefined,
   cluster: ClusterReference,
   stored: SignedCluster,
+  now: number,
 ): Verified {
   if (signed === undefined) return { active: undefined, deployment: undefined }
   if (signed.cluster !== cluster.id || !isListedAs(signed, cluster.name)) {
@@ -214,8 +216,9 @@ function verifyCluster(
   }
   const definition = verifyDocument(signed, stored.document ?? '')
   const active = { signed, definition }
-  if (stored.deployment === undefined) return { active, deployment: undefined }
-  const deployment = verifyDeployment(signed, stored.deployment)
+  const deployment = stored.deployment === undefined ? undefined : verifyDeployment(signed, stored.deployment)
+  requireNumbersInRange(signed, deployment, now)
+  if (deployment === undefined) return { active, deployment }
   // Agents have no bundle of an ending deployment, so a coordinator that has recovered it from them has none either.
   const bundle = deployment.state.isEnding && stored.bundle === undefined ? '' : verifyBundle(deployment, stored.bundle)
   const failovers = stored.failovers ?? []

@@ -20,15 +20,13 @@ import {
 } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import type { Guest } from '@muster/protocol/wire/machines/machine-access.ts'
 import { DeployError } from '../planning/deploy-error.ts'
+import { highestSerialAt } from '../revisions/number-limits.ts'
 import { digestRecipients, recipientsOf, signDeployment, signNextDefinition } from '../revisions/sign-revision.ts'
 import { type BundleContents, openBundle, sealBundle } from './context-bundle.ts'
 import { rememberCluster, type VerifiedCluster } from './read-cluster.ts'
 
 /** Maximum total length of the keyring versions in a definition, which every member receives. */
 const MAX_CHAIN_CHARS = 100_000
-
-/** How far ahead of the clock an unverified definition can push the serial, in seconds: 50 years. */
-const MAX_SERIAL_SKIP = 50 * 365 * 86_400
 
 /** What to change in a cluster. Whatever is left out stays as it was signed. */
 export interface ClusterChange {
@@ -66,7 +64,8 @@ export async function signCluster(
   { now, signal }: SignOptions,
 ): Promise<SignedDefinition> {
   const { id, name, active, coordinator, base, unverifiedSerial = 0 } = current
-  const lastSerial = Math.max(current.lastSerial, Math.min(unverifiedSerial, Math.floor(now / 1000) + MAX_SERIAL_SKIP))
+  // No agent has accepted a serial that is out of range.
+  const lastSerial = Math.max(current.lastSerial, unverifiedSerial > highestSerialAt(now) ? 0 : unverifiedSerial)
   const { signer } = client.party
   const content = change.definition ?? (active && { version: active.signed.version, definition: active.definition })
   if (content === undefined) throw new DeployError('not-deployed', `${name} has no signed definition`)

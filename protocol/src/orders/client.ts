@@ -79,6 +79,8 @@ export interface OwnerClient {
   readonly random: RandomBytes
   /** False for a client key, which forgets its pins after every run. */
   readonly hasMemory: boolean
+  /** This client's clock, in epoch milliseconds. */
+  now(): number
   /** The authorized clients, as far as this client knows. */
   keyring(): Keyring
   /** Whether this client is among them. */
@@ -258,6 +260,7 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
     party,
     random,
     hasMemory: options.hasMemory ?? true,
+    now: () => Date.parse(options.now()),
     keyring: () => record.keyring,
     isLinked: () => record.keyring.version > 0 && isListed(record, party),
     synchronize,

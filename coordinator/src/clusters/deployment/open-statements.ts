@@ -1,3 +1,4 @@
+import { requireNumbersInRange } from '@muster/clusters/revisions/number-limits.ts'
 import { findMachineProblems } from '@muster/clusters/revisions/validate-machines.ts'
 import {
   type SignedDeployment,
@@ -35,19 +36,22 @@ export interface Statements {
  * Verifies what a client has submitted or an agent has uploaded.
  *
  * @param storedBundle - used if the texts have no bundle
+ * @param now - epoch milliseconds
  * @throws {ApiError} wrong-statement, invalid-deployment
  */
 export function openStatements(
   texts: Omit<SignedClusterChange, 'base'>,
   trust: DefinitionTrust,
   storedBundle: string | null,
+  now: number,
 ): Statements {
   try {
     const signed = verifyDefinition(texts.definition, trust)
     const definition = verifyDocument(signed, texts.document)
     const opened = { signed, document: texts.document, definition }
-    if (texts.deployment === undefined) return { ...opened, deployment: undefined, bundle: null }
-    const deployment = verifyDeployment(signed, texts.deployment)
+    const deployment = texts.deployment === undefined ? undefined : verifyDeployment(signed, texts.deployment)
+    requireNumbersInRange(signed, deployment, now)
+    if (deployment === undefined) return { ...opened, deployment, bundle: null }
     requireConsistent(deployment, definition)
     const isStored = storedBundle !== null && digestText(storedBundle) === deployment.bundle
     const bundle = texts.bundle ?? (isStored ? storedBundle : undefined)

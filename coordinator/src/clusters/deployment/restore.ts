@@ -139,6 +139,7 @@ async function verifyUpload(
     request,
     { cluster: request.cluster, owner, accessVersion },
     bundle,
+    parts.clock.now(),
   )
   if (deployment === undefined) throw new Error('an upload always has a deployment')
   const { keyrings } = statements.signed.proofs

@@ -4,15 +4,10 @@ import { findForeignClouds } from '@muster/clusters/revisions/validate-machines.
 import type { SignedDeployment } from '@muster/clusters/revisions/verify-revision.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { knowsClient } from '@muster/protocol/orders/keyring.ts'
-import { DAY_MS } from '@muster/protocol/time/units.ts'
 import { failoverKeyOf } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
-import {
-  MAX_REVISION,
-  type SignedCluster,
-  type SignedClusterChange,
-} from '@muster/protocol/wire/clusters/signed-clusters.ts'
+import type { SignedCluster, SignedClusterChange } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { decideAccess } from '../../access.ts'
 import { ApiError } from '../../http/errors/api-error.ts'
@@ -35,9 +30,14 @@ import { activateDefinition, type Part, requireSpaceFor, storeRevision } from '.
  */
 const MAX_REPORTED_SKIP = 1000
 
-/** How far a client can push the revision number and the serial, so that one that is about to be removed cannot use them up. */
-const MAX_SIGNED_SKIP = 10_000
-const MAX_SERIAL_AHEAD_MS = 100 * 365 * DAY_MS
+/**
+ * The highest revision that can be reached by skipping numbers, as clients do after a restore from backup. It is far below
+ * `highestRevisionAt`, so that a stolen client or a lying agent cannot make the owner wait for that limit to rise.
+ */
+const MAX_SKIPPED_TO = 50_000
+
+/** The largest step above that. Folding in failovers and a `--via` change takes up a few numbers. */
+const MAX_STEP = 5
 
 /** Everything that is stored of a cluster's signed statements. */
 interface Current {
@@ -89,7 +89,7 @@ export async function submitSignedChange(
   const keyring = await latestKeyring(tx, cluster.ownerId)
   if (keyring === undefined) throw new ApiError('wrong-statement', 'The account has no keyring yet.')
   const trust = { cluster: cluster.id, owner: keyring, accessVersion: active?.accessVersion }
-  const statements = openStatements(change, trust, texts?.bundle ?? null)
+  const statements = openStatements(change, trust, texts?.bundle ?? null, parts.clock.now())
   const { signed, deployment } = statements
   if (actor !== cluster.ownerId) await requireOwnClient(tx, actor, deployment?.by ?? signed.by)
   requireNextDefinition(parts, cluster, statements, active)
@@ -106,7 +106,9 @@ export async function submitSignedChange(
   if (deployment.revision <= latest) {
     throw new ApiError('deployment-changed', `The revision must be higher than ${latest}.`)
   }
-  if (deployment.revision > latest + MAX_SIGNED_SKIP) throw new ApiError('wrong-statement', 'The revision is too high.')
+  if (deployment.revision > Math.max(latest + MAX_STEP, MAX_SKIPPED_TO)) {
+    throw new ApiError('wrong-statement', 'The revision is too high.')
+  }
   const isFinal = deployment.state.isEnding || isPastEndTime(statements.definition, parts.clock.now())
   const clouds = await findParts(parts, tx, cluster, { ...deployment, ...statements.definition }, isFinal)
   if (!isFinal) requireUsableClouds(deployment, clouds, before)
@@ -155,7 +157,7 @@ async function latestRevisionOf(read: Repositories, deployment: StoredDeployment
     const hasOtherCopy = (await read.refusedUploads.find(cloudId, clusterId)) !== undefined
     latest = Math.max(latest, reportedRevision ?? 0, hasOtherCopy ? revision + 1 : 0)
   }
-  return Math.min(latest, revision + MAX_REPORTED_SKIP, MAX_REVISION)
+  return Math.min(latest, revision + MAX_REPORTED_SKIP, Math.max(revision + 1, MAX_SKIPPED_TO))
 }
 
 /** @throws {ApiError} wrong-statement, deployment-changed, mesh-off, invalid-cluster */
@@ -170,9 +172,6 @@ function requireNextDefinition(
   }
   if (active !== undefined && signed.token !== active.token && signed.serial <= active.serial) {
     throw new ApiError('deployment-changed', 'The cluster has a newer signed definition.')
-  }
-  if (signed.serial * 1000 > parts.clock.now() + MAX_SERIAL_AHEAD_MS) {
-    throw new ApiError('wrong-statement', 'The definition’s serial is too high.')
   }
   // Deleting machines must always work, and does not need the mesh.
   if (deployment?.state.isEnding === true && document === active?.document) return
