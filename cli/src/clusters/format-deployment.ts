@@ -87,7 +87,8 @@ export function changeText(
 }
 
 /** Warns about what the coordinator has returned that differs from what was signed or pinned. */
-export function warnAboutDraft(terminal: Terminal, { current, agentChanges }: DeploymentDraft): void {
+export function warnAboutDraft(terminal: Terminal, { current, agentChanges, nameWarning }: DeploymentDraft): void {
+  if (nameWarning !== undefined) terminal.warn(printable(nameWarning))
   if (current?.problem !== undefined)
     terminal.warn(
       `${printable(current.problem.message)}. This deployment replaces it${current.deployment ? '' : ', and all cluster secrets'}.`,

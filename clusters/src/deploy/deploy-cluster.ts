@@ -50,6 +50,7 @@ import {
   sealBundle,
 } from './context-bundle.ts'
 import { isPastEndTime } from './end-time.ts'
+import { checkForHiddenCluster } from './hidden-cluster.ts'
 import { type ReadOptions, readCluster, runningDefinition, type VerifiedCluster } from './read-cluster.ts'
 import { withoutGoneMachines, withVerifiedState } from './revise-deployment.ts'
 import { type SignOptions, signCluster } from './sign-cluster.ts'
@@ -91,6 +92,8 @@ export interface DeploymentDraft {
   readonly agents: readonly DeployedAgent[]
   /** Those among them that differ from the agents used before. Each needs the user's explicit consent. */
   readonly agentChanges: readonly AgentChange[]
+  /** Set if this client knows another cluster by this name, which may still be running. */
+  readonly nameWarning?: string | undefined
 }
 
 /** Options for `draftDeployment`. */
@@ -117,6 +120,10 @@ export async function draftDeployment(
   if (existingCluster === undefined && namedOwner !== undefined) {
     throw new DeployError('not-administrator', `${namedOwner} has not shared a cluster named ${name} with you`)
   }
+  const nameWarning =
+    existingCluster?.owner === undefined
+      ? await checkForHiddenCluster(client, name, existingCluster?.id, { ...options, force })
+      : undefined
   const current = existingCluster && (await readCluster(client, { ...existingCluster, name }, { ...options, force }))
   const owner = current?.owner
   const withRequestedClouds = on === undefined ? inputDefinition : replaceClouds(inputDefinition, on)
@@ -160,7 +167,7 @@ export async function draftDeployment(
   const agents = deployedAgents(definition, clouds, signed)
   const agentChanges = findAgentChanges({ definition, agents }, signed, owner === undefined ? await pinsOf(client) : {})
   const state = { running: running?.definition, existingCluster, deployment, current }
-  return { name, owner, definition, plan, machines, steps, dataLoss, ...state, agents, agentChanges }
+  return { name, owner, definition, plan, machines, steps, dataLoss, ...state, agents, agentChanges, nameWarning }
 }
 
 /**

@@ -113,10 +113,13 @@ export async function readCluster(
 /** Records the newest statements of a cluster, so that this client notices if it is shown older ones. */
 export async function rememberCluster(
   client: OwnerClient,
-  { id, owner }: ClusterReference,
+  { id, name, owner }: ClusterReference,
   definition: SignedDefinition,
-  deployment: Pick<SignedDeployment, 'revision' | 'token'> | undefined,
+  deployment: Pick<SignedDeployment, 'revision' | 'token' | 'state'> | undefined,
 ): Promise<void> {
+  const pin = deployment?.state.isEnding === false ? `${id} running` : id
+  if (owner === undefined && (await client.pins())[namePinOf(name)] !== pin)
+    await client.pin({ [namePinOf(name)]: pin })
   const position = positionOf(definition, deployment)
   if (isSamePosition(position, await client.seenList(id))) return
   if (owner !== undefined) await client.pin({ [ownerPinOf(id)]: keyringFingerprint(chainHeadOf(definition)) })
@@ -125,6 +128,15 @@ export async function rememberCluster(
     await client.pin({ [accessPinOf(id)]: String(access.version) })
   }
   await client.rememberList(id, position)
+}
+
+/** The account's own cluster that this client last verified under a name, if any. */
+export async function findPinnedCluster(
+  client: OwnerClient,
+  name: string,
+): Promise<{ readonly id: string; readonly isRunning: boolean } | undefined> {
+  const [id, state] = (await client.pins())[namePinOf(name)]?.split(' ') ?? []
+  return id === undefined ? undefined : { id, isRunning: state === 'running' }
 }
 
 /** False if an agent may have a different revision than the coordinator, as after a restore from backup. */
@@ -246,6 +258,10 @@ async function accessVersionOf(client: OwnerClient, clusterId: string): Promise<
 
 function accessPinOf(clusterId: string): string {
   return `administrators of ${clusterId}`
+}
+
+function namePinOf(name: string): string {
+  return `cluster named ${name}`
 }
 
 function ownerPinOf(clusterId: string): string {

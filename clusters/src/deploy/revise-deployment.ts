@@ -3,6 +3,7 @@ import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import type { SignedDefinition } from '@muster/protocol/orders/signed-definition.ts'
 import type { ClusterDefinition, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type {
+  DeployedCloud,
   Deployment,
   DesiredState,
   MachineRequests,
@@ -98,7 +99,8 @@ export interface EndOptions extends SignOptions, Pick<MachineRequests, 'deleteDa
 /**
  * Deletes all machines of a cluster. Repeating it only writes off more clouds, or confirms the loss of more disks.
  *
- * @throws as `updateCluster`, unless all clouds are written off: that deletes nothing, so it needs no signature
+ * @throws as `updateCluster`, unless all clouds are offline and written off: that deletes nothing, so it needs no
+ * signature
  */
 export async function endDeployment(
   client: OwnerClient,
@@ -127,7 +129,10 @@ export async function endDeployment(
   try {
     await updateCluster(client, cluster, change, options)
   } catch (error) {
-    const isWrittenOff = forgotten.length > 0 && view.clouds.every(({ name }) => forgotten.includes(name))
+    // Without a signed end, an agent that is online would keep the machines and have the cluster listed again.
+    const isGone = ({ name, isOnline, ending }: DeployedCloud) =>
+      forgotten.includes(name) && (!isOnline || ending !== undefined)
+    const isWrittenOff = forgotten.length > 0 && view.clouds.every(isGone)
     if (!isWrittenOff || error instanceof ApiError || options.signal?.aborted === true) throw error
   }
   return await (forgotten.length > 0

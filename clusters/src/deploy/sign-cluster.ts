@@ -101,7 +101,7 @@ export async function signCluster(
   const deployment = signDeployment({ definition: signed, revision, state, agents, ...sealed, now }, signer)
   const bundle = sealed.bundle === current.deployment?.bundle ? {} : { bundle: sealed.bundle }
   await client.api.clusters.submit(id, { ...texts, deployment, ...bundle }, { signal })
-  await rememberCluster(client, current, signed, { revision, token: deployment })
+  await rememberCluster(client, current, signed, { revision, token: deployment, state })
   return signed
 }
 

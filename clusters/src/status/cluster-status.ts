@@ -258,9 +258,15 @@ function idleOfflineClouds(facts: Facts): readonly Status[] {
   return activeClouds(facts)
     .filter((cloud) => !cloud.isOnline && !isInUse(cloud, facts))
     .map((cloud) => {
-      const reason = `the agent of ${cloud.name} is offline, so no machines can launch there`
-      return assess('unreachable', 'fine', reason, cloud.seenAt ?? facts.createdAt, facts.steps.doctor(cloud.name))
+      const { name, hasNewAgent, ending, seenAt = facts.createdAt } = cloud
+      const step = hasNewAgent && ending === undefined ? facts.steps.acceptAgent(name) : facts.steps.doctor(name)
+      return assess('unreachable', 'fine', `${formatAbsence(cloud)}, so no machines can launch there`, seenAt, step)
     })
+}
+
+/** Why a cloud is not online. */
+function formatAbsence({ name, hasNewAgent }: DeployedCloud): string {
+  return hasNewAgent ? `${name} has a new agent that the cluster does not trust` : `the agent of ${name} is offline`
 }
 
 function cloudFindings(facts: Facts): readonly Finding[] {
@@ -351,10 +357,17 @@ function offlineFinding(cloud: DeployedCloud, deployment: DeploymentFacts, facts
   const movable = definition.clouds.length > 1 ? hosted.filter(isSingletonService) : []
   const count = cloud.machines.length
   const unknown = count === 0 ? '' : `, so the state of ${formatCount(count, 'machine')} is unknown`
-  return {
+  const finding = {
     state: isEssential ? 'unreachable' : 'degraded',
-    reason: `the agent of ${name} is offline${unknown}${problem === undefined ? '' : ` (${problem})`}`,
+    reason: `${formatAbsence(cloud)}${unknown}`,
     since: seenAt ?? deployment.changedAt,
+  } as const
+  if (cloud.hasNewAgent && cloud.ending === undefined) {
+    return { ...finding, nextSteps: [steps.acceptAgent(name)], advice: 'give-up' }
+  }
+  return {
+    ...finding,
+    reason: problem === undefined || cloud.hasNewAgent ? finding.reason : `${finding.reason} (${problem})`,
     nextSteps: [
       steps.doctor(name),
       ...(deployment.state === 'ending' ? [steps.forget(name)] : movable.map((one) => steps.declareLost(one.name))),

@@ -120,8 +120,10 @@ function obstaclesOf(
       service === name && phase === 'pending' && reason !== undefined ? [`${cloud}: ${reason}`] : [],
     ),
   )
-  const offlineAgents = deployment.clouds.flatMap(({ name: cloud, isOnline }) =>
-    isOnline ? [] : [`${cloud}: its agent is not responding`],
+  const offlineAgents = deployment.clouds.flatMap(({ name: cloud, isOnline, hasNewAgent }) =>
+    isOnline
+      ? []
+      : [`${cloud}: ${hasNewAgent ? 'it has a new agent, so deploy again' : 'its agent is not responding'}`],
   )
   return [...new Set([...reportedObstacles, ...blockedLaunches, ...offlineAgents])]
 }

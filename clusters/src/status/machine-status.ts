@@ -64,6 +64,11 @@ export function assessMachine(machine: MachineReport, inputs: MachineInputs): As
     return assess('unreachable', 'fine', 'its cloud was abandoned, so it may still be running', since, step)
   }
   if (cloud.isOnline) return reported
+  if (cloud.hasNewAgent === true) {
+    const reason = `${cloud.name} has a new agent; last known state: ${reported.state}`
+    const step = cloud.ending === undefined ? steps.acceptAgent(cloud.name) : { text: 'Delete it at the provider.' }
+    return assess('unreachable', 'fault', reason, since, step)
+  }
   const reason = `the agent of ${cloud.name} is offline; last known state: ${reported.state}`
   return assess('unreachable', 'fault', reason, since, steps.doctor(cloud.name))
 }

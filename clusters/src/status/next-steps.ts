@@ -47,6 +47,10 @@ export function nextStepsFor({ name, hasSeveralClouds, isVia }: CommandTarget) {
         '--old-is-gone',
       ),
     deleteData: () => step('Or delete the cluster, which destroys its data.', 'delete', '--delete-data'),
+    acceptAgent: (cloud: string): NextStep => ({
+      text: `Deploy the cluster again, which only its owner can do for a new agent. Compare the key in the plan with what "muster-cloud-agent doctor" prints.`,
+      command: `muster cluster deploy FILE --accept-agent ${cloud}`,
+    }),
     forget: (cloud: string) =>
       coordinatorStep(
         'If the agent is gone for good, delete its machines at the provider and stop waiting for it.',

@@ -13,6 +13,8 @@ import { systemRandom } from '@muster/runtime/time/random.ts'
 /** A coordinator inside this process, listening on a free loopback port. */
 export interface CoordinatorHere {
   readonly url: string
+  /** Its data folder. */
+  readonly folder: string
   /** Its store. A test can roll it back to simulate a restore from backup. */
   readonly store: Store
   /** Grants an account the operator role, as an administrator would. */
@@ -44,6 +46,7 @@ export async function startCoordinatorHere(): Promise<CoordinatorHere> {
   const url = await app.listen({ host: '127.0.0.1', port: 0 })
   return {
     url,
+    folder,
     store,
     appoint: (accountId) =>
       store.write((tx) => appointOperator(tx, accountId, { actor: 'operator', at: systemClock.now() })),

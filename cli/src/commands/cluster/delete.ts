@@ -1,5 +1,6 @@
 import { isSameMachine } from '@muster/clusters/definition/slots.ts'
 import { unconfirmedLosses } from '@muster/clusters/operations/data-loss.ts'
+import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
@@ -130,6 +131,11 @@ async function terminateMachines(
   // A machine that has joined only just now is stopped instead of deleted, so waiting for it would never end.
   const deployment = async () => {
     const latest = await control.deployment()
+    if (latest.state === 'running' && options.via === undefined) {
+      throw new DeployError('deployment-changed', `${cluster.name} is running again, and was not deleted`, {
+        hint: 'A cloud agent came back, or someone deployed it again. Delete it from a linked client, without --forget.',
+      })
+    }
     const added = latest.state === 'ending' ? await confirmDeletion(deps, latest, confirmed, options) : []
     confirmed.push(...added)
     if (added.length > 0) await control.terminate([], added)

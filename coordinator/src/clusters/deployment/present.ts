@@ -89,6 +89,7 @@ function presentPart(
     name,
     cloudId,
     isOnline: cloud !== undefined && !isReplaced && isCloudOnline(cloud, now),
+    ...(isReplaced && agent !== undefined ? { hasNewAgent: true } : {}),
     ...(agent === undefined ? {} : { seenAt: wireTime(agent.seenAt) }),
     ...(reportedRevision === null || reportedRevision === 0 ? {} : { revision: reportedRevision }),
     machines: [...report.machines],

@@ -265,6 +265,8 @@ export const DeployedCloud = Type.Object({
   /** Absent if the coordinator does not know the cloud's agent. */
   cloudId: Type.Optional(idSchema('cld')),
   isOnline: Type.Boolean(),
+  /** Set if another agent has enrolled than the one in the signed deployment. `isOnline` is then false. */
+  hasNewAgent: Type.Optional(Type.Boolean()),
   /** When its agent last made contact. */
   seenAt: Type.Optional(Timestamp),
   /** The revision that its agent is reconciling. It lags until the agent has received the current one. */

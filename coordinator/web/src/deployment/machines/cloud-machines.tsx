@@ -37,7 +37,7 @@ export function CloudMachines({
   statuses,
   children,
 }: CloudMachinesProps) {
-  const { name, cloudId, isOnline, seenAt, machines, phase, ending } = cloud
+  const { name, cloudId, isOnline, hasNewAgent, seenAt, machines, phase, ending } = cloud
   return (
     <Paper component="section" withBorder p="md" aria-label={`Machines in ${name}`}>
       <Stack gap="sm">
@@ -52,7 +52,7 @@ export function CloudMachines({
             )}
           </Title>
           <Text size="sm" c="dimmed" component="div">
-            {isOnline ? 'Agent last seen ' : 'Agent offline, last seen '}
+            {hasNewAgent ? 'New agent, last seen ' : isOnline ? 'Agent last seen ' : 'Agent offline, last seen '}
             {seenAt === undefined ? 'never' : <AgeText at={seenAt} />}
           </Text>
         </Group>

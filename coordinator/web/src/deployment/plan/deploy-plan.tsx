@@ -122,6 +122,11 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
       )}
       {/* These come before the long parts, because the plan cannot be applied until they are confirmed. */}
       {data.warning}
+      {draft.nameWarning !== undefined && (
+        <Alert color="orange" variant="light" className="breakable">
+          {draft.nameWarning}
+        </Alert>
+      )}
       <AgentChanges changes={draft.agentChanges} accepted={acceptedAgents} onChange={setAcceptedAgents} />
       <DefinitionChanges changes={definitionChanges(draft)} />
       <PlanView plan={draft.plan} />
