@@ -132,6 +132,25 @@ describe('muster cluster', () => {
     expect((await signedDefinition()).version).toBe(2)
   })
 
+  test('a copy that does not verify is repaired by the suggested command, which warns about the admissions', async () => {
+    const file = await create()
+    const machine = ['authorize', named(), '--service', 'proxy', '--cloud', 'north']
+    await muster(...machine)
+    const altered: typeof fetch = async (url, init) => {
+      const response = await fetch(url, init)
+      if (!String(url).endsWith('/signed') || init?.method !== 'GET') return response
+      return Response.json({ ...((await response.json()) as object), document: '{}' })
+    }
+    const run = (...args: readonly string[]) => cli.run(['cluster', ...args], { ...options(), fetch: altered })
+    expect((await run(...machine)).stderr).toContain('"muster cluster create FILE --update --force"')
+    expect(await run('create', file, '--update', '--force')).toMatchObject({
+      code: 0,
+      stderr: expect.stringMatching(/no longer admitted.*muster cluster authorize/s),
+    })
+    expect((await signedDefinition()).admissions).toEqual([])
+    expect((await muster('create', file, '--update', '--force')).stderr).not.toContain('admitted')
+  })
+
   test('a token alone cannot authorize a machine', async () => {
     await create()
     using other = createCommandLine(coordinator.url)

@@ -90,7 +90,7 @@ export async function readCluster(
   const stored = await client.api.clusters.signed(id, { signal })
   const { problem: invalid, revision = 0, ...verified } = await tryVerify(client, cluster, stored, seen, signal)
   const position = verified.active && positionOf(verified.active.signed, verified.deployment?.signed)
-  const problem = invalid ?? findRollback(name, position, seen)
+  const problem = invalid ?? findRollback(name, position, seen, repairCommand(stored, seen))
   if (problem !== undefined && !force) throw problem
   if (problem === undefined && verified.active !== undefined && isAdmitted(client)) {
     await rememberCluster(client, cluster, verified.active.signed, verified.deployment?.signed)
@@ -149,6 +149,12 @@ export function runningDefinition(cluster: VerifiedCluster | undefined): Cluster
   return cluster?.deployment?.state.isEnding === false ? cluster.active?.definition : undefined
 }
 
+/** The command that replaces the coordinator's copy. A cluster of hand-joined machines has no clouds to deploy to. */
+function repairCommand({ deployment }: SignedCluster, seen: SeenList | undefined): string {
+  const isDeployed = deployment !== undefined || revisionOf(seen) > 0
+  return isDeployed ? 'muster cluster deploy FILE --force' : 'muster cluster create FILE --update --force'
+}
+
 function claimedSerial(token: string | undefined): number {
   try {
     return token === undefined ? 0 : openTrustedDefinition(token).serial
@@ -179,7 +185,7 @@ async function tryVerify(
   } catch (cause) {
     if (!(cause instanceof OrderError)) throw cause
     const message = `The coordinator's copy of ${cluster.name} does not verify. ${cause.message}`
-    const hint = `Its machines are not affected. Tell the coordinator's operator. To replace the copy, run "muster cluster deploy FILE --force" with your own file.`
+    const hint = `Its machines are not affected. Tell the coordinator's operator. To replace the copy, run "${repairCommand(stored, seen)}" with your own file.`
     return {
       active: undefined,
       deployment: undefined,
@@ -287,13 +293,18 @@ function isSamePosition(one: SeenList | undefined, other: SeenList | undefined):
   return one?.version === other?.version && one?.digest === other?.digest
 }
 
-function findRollback(name: string, shown: SeenList | undefined, seen: SeenList | undefined): DeployError | undefined {
+function findRollback(
+  name: string,
+  shown: SeenList | undefined,
+  seen: SeenList | undefined,
+  repair: string,
+): DeployError | undefined {
   if (seen === undefined || isSamePosition(shown, seen)) return undefined
   const serial = shown?.version ?? 0
   if (serial > seen.version || (serial === seen.version && revisionOf(shown) > revisionOf(seen))) return undefined
   const [has, had] = [revisionOf(shown), revisionOf(seen)]
   const detail = has < had ? ` (revision ${has}; this client has seen ${had})` : ''
   return new DeployError('rolled-back', `The coordinator has an outdated copy of ${name}${detail}`, {
-    hint: `It may have been restored from a backup. It gets the current copy as soon as one of the cluster's cloud agents connects. To continue without that, run "muster cluster deploy FILE --force".`,
+    hint: `It may have been restored from a backup. It gets the current copy as soon as one of the cluster's cloud agents connects. To continue without that, run "${repair}".`,
   })
 }

@@ -276,6 +276,8 @@ export interface ManualMachine extends ClusterSlot {
   /** `unknown`: the coordinator has no current view of it. */
   readonly liveness: MemberStatus | 'unknown'
   readonly isDraining: boolean
+  /** True if it has joined, but the signed definition no longer lists its admission. */
+  readonly isDropped?: boolean
   /** Result of its own probe, if it has announced one. */
   readonly health: MeshEndpoint['health'] | undefined
   readonly address: string | undefined
@@ -293,6 +295,10 @@ export function assessManualMachine(
   if (peer === undefined) {
     const text = 'Boot a machine with its [muster] section in the user-data.'
     return assess('starting', 'progress', 'it is authorized, but has not joined yet', since, { text })
+  }
+  if (machine.isDropped === true) {
+    const nextSteps = [...(service === undefined ? [] : [steps.readmit(machine)]), steps.revoke(peer)]
+    return assess('unreachable', 'fault', 'it is no longer admitted by the signed definition', since, ...nextSteps)
   }
   if (liveness === 'unknown' || liveness === 'gone') {
     const reason = liveness === 'gone' ? 'it does not respond' : 'the coordinator has no contact with it'

@@ -60,6 +60,12 @@ export function nextStepsFor({ name, hasSeveralClouds, isVia }: CommandTarget) {
       ),
     authorize: (service: string, cloud: string, text: string) =>
       coordinatorStep(text, 'authorize', '--service', service, '--cloud', cloud),
+    readmit: ({ service, cloud, slot }: Machine) =>
+      coordinatorStep(
+        'Give it a new [muster] section.',
+        'authorize',
+        `--service ${service} --cloud ${cloud} --slot ${slot}`,
+      ),
     revoke: (peer: string) => coordinatorStep('If it is gone for good, remove it from the cluster.', 'revoke', peer),
     doctor: (cloud: string): NextStep => ({
       text: `Check the agent of ${cloud} on its host, or ask the cloud's owner to.`,

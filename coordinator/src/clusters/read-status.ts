@@ -1,4 +1,4 @@
-import { joinedSlots, pendingSlots } from '@muster/clusters/definition/slots.ts'
+import { isSameMachine, joinedSlots, pendingSlots } from '@muster/clusters/definition/slots.ts'
 import { clusterStatus } from '@muster/clusters/status/cluster-status.ts'
 import type { ManualMachine } from '@muster/clusters/status/machine-status.ts'
 import { TOKEN_TTL_MS } from '@muster/mesh/trust/join-token.ts'
@@ -58,17 +58,22 @@ async function readManualMachines(
   const healthOf = new Map(mesh.services().flatMap((name) => mesh.resolve(name).map((one) => [one.owner, one.health])))
   const joinedAt = new Map(entries.flatMap((entry) => (entry.type === 'used' ? [[entry.peer, entry.usedAt]] : [])))
   const isMember = mesh.phase().phase === 'member'
+  const signed = mesh.definition()
   const joined = joinedSlots(entries)
     .filter(({ peer }) => !revoked.peers.has(peer))
     .map((slot): ManualMachine => {
       const { status, isDraining = false, address, lastSeenAgoMs, connection } = members.get(slot.peer) ?? {}
       const lastSeenAt = lastSeenAgoMs === undefined ? undefined : now - lastSeenAgoMs
-      const since = (status === 'alive' ? connection?.openedAt : lastSeenAt) ?? joinedAt.get(slot.peer) ?? now
+      const isDropped = signed?.admissions.every((admission) => !isSameMachine(admission, slot)) === true
+      // The mesh forgets a dropped member, so the latest signature is the best estimate of when that happened.
+      const changedAt = isDropped ? Math.min(now, Date.parse(signed.signedAt)) : joinedAt.get(slot.peer)
+      const since = (status === 'alive' ? connection?.openedAt : lastSeenAt) ?? changedAt ?? now
       const liveness = isMember ? (status ?? 'unknown') : 'unknown'
       return {
         ...slot,
         liveness,
         isDraining,
+        isDropped,
         address,
         health: healthOf.get(slot.peer),
         since: wireTime(Math.round(since)),

@@ -60,9 +60,18 @@ async function sign(deps: CliDeps, api: ApiClient, saved: SavedCluster, { force 
   const client = await openOwnerClient(deps, api)
   const unsigned = await findUnsignedVersion(client, saved, { force, signal: deps.signal })
   if (unsigned === undefined) return
-  if (client.isLinked()) await signVersion(client, unsigned, { now: deps.clock.now(), signal: deps.signal })
-  else
+  if (!client.isLinked()) {
     deps.terminal.warn(`Machines will not follow this version, because this CLI is not linked. ${APPROVE_CLIENT_HINT}`)
+    return
+  }
+  await signVersion(client, unsigned, { now: deps.clock.now(), signal: deps.signal })
+  const { problem, active } = unsigned.current
+  if (problem === undefined) return
+  // Admissions are carried over only from a copy that verifies.
+  const which = active === undefined ? 'joined by hand' : "authorized after the coordinator's outdated copy was signed"
+  deps.terminal.warn(
+    `Machines that were ${which} are no longer admitted. Give each a new [muster] section: muster cluster authorize ${saved.name} --service SERVICE --cloud CLOUD --slot SLOT`,
+  )
 }
 
 async function publish(

@@ -5,6 +5,7 @@ import {
   signVersion,
 } from '@muster/clusters/deploy/hand-joined.ts'
 import { readCluster } from '@muster/clusters/deploy/read-cluster.ts'
+import { updateCluster } from '@muster/clusters/deploy/revise-deployment.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { DEFINITION_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
 import { describe, expect, test } from 'vitest'
@@ -156,6 +157,24 @@ describe('machines that the owner has authorized', () => {
     await alice.call('DELETE', `${path}/members/${member.mesh.self}`)
     await authorize('worker', 'south')
     expect(await admissions()).toMatchObject([{ service: 'proxy', cloud: 'south' }, { service: 'worker' }])
+  })
+
+  test('are shown as no longer admitted once the signed definition drops them', PATIENT, async () => {
+    const { alice, client, cluster, path, authorize } = await start()
+    await joinBySection((await authorize('worker', 'south')).section)
+    await connected(alice, path, 1)
+    const machines = async () => listAt(await alice.call('GET', `${path}/status`), 'machines')
+    expect(await machines()).toMatchObject([{ state: 'ready' }])
+    await updateCluster(client, cluster, () => ({ admissions: [] }), { now: Date.now() })
+    await expect.poll(machines, { timeout: 30_000 }).toMatchObject([
+      {
+        reason: expect.stringContaining('no longer admitted'),
+        nextSteps: [
+          { command: 'muster cluster authorize farm --service worker --cloud south --slot 0' },
+          { command: expect.stringContaining('revoke') },
+        ],
+      },
+    ])
   })
 
   test('are disconnected when revoked, while the others stay', PATIENT, async () => {

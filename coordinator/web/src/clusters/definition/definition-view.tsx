@@ -7,6 +7,7 @@ import { IconPencil } from '@tabler/icons-react'
 import { FactList } from '../../shell/fact-list.tsx'
 import { AgeText } from '../../shell/time/age-text.tsx'
 import { DeleteCluster } from '../delete-cluster.tsx'
+import { UnsignedVersionNote } from '../members/unsigned-version.tsx'
 import { TerminateMachines } from '../terminate-machines.tsx'
 import { CompareDefinitionVersions } from './compare-definition-versions.tsx'
 import { EditDefinition } from './edit-definition.tsx'
@@ -20,7 +21,7 @@ export function DefinitionView({ cluster, etag }: { readonly cluster: Cluster; r
       <Group justify="space-between">
         <Text size="sm" c="dimmed" component="div">
           Version {cluster.version}, saved <AgeText at={cluster.updatedAt} />. Machines use the version that the owner
-          last deployed. If the cluster is not deployed, they use the latest saved version.
+          last deployed or signed. Saving a version is not enough.
         </Text>
         {includesRight(cluster.right, 'edit') && (
           <Button variant="default" leftSection={<IconPencil size={16} />} onClick={editing.open}>
@@ -28,6 +29,7 @@ export function DefinitionView({ cluster, etag }: { readonly cluster: Cluster; r
           </Button>
         )}
       </Group>
+      {cluster.owner === undefined && <UnsignedVersionNote cluster={cluster} />}
       <DefinitionParts definition={cluster.definition} isOwn={cluster.owner === undefined} />
       <CompareDefinitionVersions cluster={cluster} title="Compare versions" />
       {cluster.owner === undefined && (

@@ -21,6 +21,18 @@ export function UnsignedChanges({ unsigned: { saved, current, changes } }: { rea
   )
 }
 
+/** Marks a saved definition as unsigned when no machine is admitted, so that `UnsignedVersionNotice` is not shown. */
+export function UnsignedVersionNote({ cluster }: { readonly cluster: Cluster }) {
+  const signed = useUnsignedVersion(cluster).data?.current.active?.signed
+  if (signed === undefined || signed.admissions.length > 0) return null
+  return (
+    <Alert color="yellow" variant="light" icon={<IconSignature />} title="This version is not signed">
+      You last signed version {signed.version}. You review the changes when you deploy the cluster or authorize a
+      machine.
+    </Alert>
+  )
+}
+
 /** Offers to apply a saved definition to the machines that were joined by hand. */
 export function UnsignedVersionNotice({ cluster }: { readonly cluster: Cluster }) {
   const { data: unsigned } = useUnsignedVersion(cluster)
