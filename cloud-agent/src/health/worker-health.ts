@@ -27,7 +27,7 @@ const CONFIGURING_TIMEOUT_MS = REGISTRATION_TIMEOUT_MS - 60_000
  * even if it cannot reach another service. Without one, a worker needs all the services that it depends on.
  */
 export function workerHealth(
-  status: Pick<MachineStatus, 'context' | 'summary' | 'health'> | undefined,
+  status: MachineStatus | undefined,
   service: Pick<ClusterService, 'context' | 'dependsOn'>,
   verdict: QueueVerdict,
 ): WorkerHealth {
@@ -43,7 +43,7 @@ export function workerHealth(
   if (verdict?.reason !== undefined) return { state: 'unusable', message: verdict.reason }
   if (service.context !== undefined && (context?.state ?? 'applying') === 'applying')
     return { state: 'configuring', message: 'its context has not been applied yet' }
-  if (status === undefined && service.dependsOn !== undefined)
+  if (!hasReported(status) && service.dependsOn !== undefined)
     return { state: 'pending', message: 'it has not reported yet' }
   // A context with a failed step may still have set up everything that jobs need.
   const isApplied = summary === undefined || summary.outcome === 'applied' || summary.outcome === 'unchanged'
@@ -51,6 +51,13 @@ export function workerHealth(
     return { state: 'unusable', message: 'its context could not be applied' }
   if (pending !== undefined) return { state: 'pending', message: pending }
   return verdict === undefined ? { state: 'working' } : { state: 'pending', message: 'the queue does not list it' }
+}
+
+/** A machine's first request proves nothing, because its checks begin only once it has an assignment. */
+function hasReported(status: MachineStatus | undefined): boolean {
+  if (status === undefined) return false
+  // A status from the journal has no time and no digest.
+  return status.at === 0 || status.received !== undefined || status.health !== undefined
 }
 
 /** Whether a worker has been starting for too long. Without a head that would delete it, a context may take any time. */

@@ -36,6 +36,8 @@ function start(hasDemand = false) {
   const world = {
     now: 1_800_000_000_000,
     isHeadReady: true,
+    /** The assignment that the workers report to have. */
+    received: 'digest' as string | undefined,
     accepting: [] as number[],
     watch: open(),
     events: [] as string[],
@@ -44,7 +46,7 @@ function start(hasDemand = false) {
     deployment: { cluster, definition },
     statusOf(name: string) {
       const health = [...workers.values()].find(({ record }) => record.name === name)?.health
-      return { at: world.now, context: undefined, summary: undefined, health }
+      return { at: world.now, context: undefined, summary: undefined, health, received: world.received }
     },
   }
   const recordOf = (slot: number) => workers.get(slot)?.record ?? sampleRecord({})
@@ -124,6 +126,19 @@ test('only one trial worker launches, with backoff; a new deployment allows one 
   report(2, WORKING)
   run(MINUTE)
   expect(whyBlocked()).toBeUndefined()
+})
+
+test("a trial worker's first request, which precedes its checks, neither makes it ready nor ends the block", () => {
+  const { report, run, whyBlocked, conditions, world } = start()
+  report(0, CUT_OFF)
+  run(MINUTE)
+  world.received = undefined
+  report(1, undefined)
+  run(10_000)
+  expect([conditions(1), whyBlocked()]).toEqual([['queue-pending'], expect.stringContaining('cannot reach head')])
+  world.received = 'digest'
+  run(10_000)
+  expect([conditions(1), whyBlocked()]).toEqual([[], undefined])
 })
 
 test('one broken worker among good ones blocks nothing, but broken new workers next to good old ones do', () => {
