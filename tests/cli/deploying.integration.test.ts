@@ -358,6 +358,27 @@ Definition changes:
     expect(await muster('cluster', 'delete', clusterFile(), '--yes')).toMatchObject({ code: 0 })
   })
 
+  test("plan, deploy and delete say that they destroy a head's disk, and --yes does not confirm that", async () => {
+    await using agent = await addCloud()
+    agent.hasData = true
+    expect(await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    const file = definition((text) => text.replace('context: head,', 'context: head, flavor: { cpus: 4 },'))
+    const warning = /^Data loss: .*head-0/m
+    expect((await muster('cluster', 'plan', file)).stdout).toMatch(warning)
+    const commands = [
+      ['cluster', 'deploy', file, '--yes'],
+      ['cluster', 'delete', clusterFile(), '--yes'],
+    ]
+    for (const args of commands) {
+      const refused = await muster(...args)
+      expect(refused.stderr, args[1]).toMatch(warning)
+      expect(refused, args[1]).toMatchObject({ code: 64, stderr: expect.stringContaining('--delete-data') })
+    }
+    const id = (await api.clusters.list()).items.find(({ name }) => name === clusterFile())?.id ?? ''
+    expect(await api.clusters.deployment(id)).toMatchObject({ revision: 1, state: 'running' })
+    for (const args of commands) expect(await muster(...args, '--delete-data'), args[1]).toMatchObject({ code: 0 })
+  })
+
   test('a stolen token can neither deploy, change nor delete a cluster, and what it saves shows in the next plan', async () => {
     await using agent = await addCloud()
     const file = definition()

@@ -143,6 +143,14 @@ describe('waiting is over', () => {
     expect(statusOf([head(context('failed'))])).toMatchObject({ state: 'failed', isSettled: true })
   })
 
+  test.each([
+    ['launch-failed', true],
+    ['not-joining', true],
+    ['launch-blocked', false],
+  ] as const)('when a launch has the condition %s: %s', (type, isSettled) => {
+    expect(statusOf([head({ phase: 'pending', ...having(type) })]).isSettled).toBe(isSettled)
+  })
+
   test('when a probe has failed for minutes', () => {
     const machines = [head(having('probe-failing'))]
     expect([statusOf(machines).isSettled, statusOf(machines, { minutes: 5 }).isSettled]).toEqual([false, true])

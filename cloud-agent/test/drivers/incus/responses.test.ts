@@ -201,6 +201,18 @@ describe('a server operation', () => {
     )
   })
 
+  test('that finds an instance already stopped, with an error inside HTTP 200, does not prevent its deletion', async () => {
+    const stop = [
+      started,
+      lateError('The instance is already stopped'),
+      responseOf(200, operation(400, 'The instance is already stopped')),
+    ]
+    const { client, sent } = clientWith([...stop, started, responseOf(200, operation(200))])
+    const settings = decodeConfigText('endpoint = https://it', 'it', INCUS_FIELDS)
+    await createIncusCloud(client, settings).delete('x', signal)
+    expect(sent.map(({ method }) => method)).toEqual(['PUT', 'GET', 'GET', 'DELETE', 'GET'])
+  })
+
   test('has not failed if only the wait for it has timed out', async () => {
     const waits = [
       lateError('context deadline exceeded'),
