@@ -455,6 +455,7 @@ Definition changes:
     await save('EVIL')
     const { stdout } = await muster('cluster', 'plan', fileOf(clusterFile()))
     expect([stdout.includes('V=GOOD'), stdout.includes('V=EVIL')]).toEqual([true, false])
+    expect(stdout).toContain('The coordinator has a different text for this version')
     for (const args of [['plan'], ['deploy', '--yes', '--force']]) {
       const refused = await muster('cluster', ...args, fileOf('second'))
       expect(refused, args[0]).toMatchObject({ code: 1, stderr: expect.stringContaining('--accept-context swapped@1') })

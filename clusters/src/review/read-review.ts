@@ -26,7 +26,9 @@ export async function readClusterReview(
     const text = packed.find((one) => one.reference === reference)?.text
     // Without the stored version, it is unknown whether the text is confidential.
     const isHidden = stored === undefined ? text !== undefined : stored.format !== 'plain' || isSealed(stored.body)
-    contexts.set(reference, { text: text ?? (isHidden ? undefined : stored?.body), isSealed: isHidden })
+    const storedText = isHidden ? undefined : stored?.body
+    const isStoredDifferently = text !== undefined && storedText !== undefined && storedText !== text
+    contexts.set(reference, { text: text ?? storedText, isSealed: isHidden, isStoredDifferently })
   }
   return reviewCluster(definition, contexts)
 }

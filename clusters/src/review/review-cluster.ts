@@ -24,7 +24,12 @@ export interface ReviewedText {
   readonly text: string | undefined
   /** Whether it is stored sealed. Its code is then not shown, because plans end up in logs. */
   readonly isSealed: boolean
+  /** Whether the coordinator has another text for this version than the one that is deployed. @default false */
+  readonly isStoredDifferently?: boolean
 }
+
+const STORED_DIFFERENTLY_WARNING =
+  'The coordinator has a different text for this version. The machines keep the text that was signed, which is shown here.'
 
 /**
  * Lists everything that a cluster runs on its machines: the commands of the definition, and what each service's context
@@ -61,7 +66,7 @@ function reviewServiceContext(
   contexts: ReadonlyMap<string, ReviewedText>,
 ): ContextReview {
   if (context === undefined) return { items: [], warnings: [] }
-  const { text, isSealed = false } = contexts.get(context) ?? {}
+  const { text, isSealed = false, isStoredDifferently = false } = contexts.get(context) ?? {}
   if (text === undefined)
     return {
       items: [],
@@ -69,5 +74,6 @@ function reviewServiceContext(
     }
   const values = new Map(Object.entries(parameters).map(([name, value]) => [name, formatValue(value)]))
   const review = reviewContext(decodeContext(text), { values })
-  return isSealed ? withoutCode(review.items) : review
+  if (isSealed) return withoutCode(review.items)
+  return isStoredDifferently ? { ...review, warnings: [STORED_DIFFERENTLY_WARNING, ...review.warnings] } : review
 }

@@ -124,6 +124,25 @@ describe.runIf(hasChromium())('a cluster that was deployed from a CLI, in a brow
     await there.getByText('This cluster is no longer available').waitFor()
   })
 
+  test("a plan shows the signed text of a context, and warns if the coordinator's copy differs", async () => {
+    const alter = async (route: Route) => {
+      const response = await route.fetch()
+      await route.fulfill({
+        response,
+        json: { ...((await response.json()) as object), body: '#!/bin/sh\necho altered\n' },
+      })
+    }
+    await page.route('**/contexts/*/versions/1', alter)
+    await page.goto(`/clusters/${id}?tab=machines`)
+    await page.getByLabel('Machines of worker').fill('3')
+    await button(page, 'Scale…').click()
+    const code = page.getByRole('region', { name: 'Code and access' })
+    await code.getByText('The coordinator has a different text for this version').waitFor()
+    expect(await code.textContent()).toContain('/etc/queue.key')
+    expect(await code.textContent()).not.toContain('altered')
+    await page.unroute('**/contexts/*/versions/1', alter)
+  })
+
   test('a plan shows what changes and what runs, and needs consent for a new agent and for lost data', async () => {
     await agent[Symbol.asyncDispose]()
     const seed = agent.bundles.at(-1)?.seed

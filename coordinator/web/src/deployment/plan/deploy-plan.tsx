@@ -84,7 +84,7 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
   const [hasNewSecrets, setNewSecrets] = useState(false)
   const [acceptedAgents, setAcceptedAgents] = useState<readonly string[]>([])
   const { query: contents, sealed } = useContents(draft, hasNewSecrets)
-  const review = useClusterReview(draft.definition, contents.data?.contents?.contexts, draft.owner)
+  const review = useClusterReview(draft.definition, contents.data?.texts, draft.owner)
   const isRunning = draft.deployment?.state === 'running'
   const data = useDataConfirmation(draft.dataLoss)
   const { endsAt, services } = draft.definition
@@ -105,7 +105,7 @@ function PlanReview({ draft, start, onAgain, onClose }: PlanReviewProps) {
   const begin = () => {
     if (canStart)
       start.mutate(
-        { draft, acceptedAgents, deleteData: data.deleteData, deleteDataAtEnd, ...contents.data },
+        { draft, acceptedAgents, deleteData: data.deleteData, deleteDataAtEnd, contents: contents.data?.contents },
         { onSuccess: onClose },
       )
   }

@@ -2,6 +2,7 @@ import type { BundleContents } from '@muster/clusters/deploy/context-bundle.ts'
 import {
   canReuseBundle,
   type DeploymentDraft,
+  deployedContexts,
   draftDeployment,
   packDraft,
 } from '@muster/clusters/deploy/deploy-cluster.ts'
@@ -58,6 +59,8 @@ export function isAsPlanned({ current, running, definition, steps, agentChanges 
 export interface PackedContents {
   /** Undefined keeps the previously sealed contents. */
   readonly contents: BundleContents | undefined
+  /** The texts that the machines will run, whether they are new or kept. */
+  readonly texts: BundleContents['contexts']
 }
 
 /**
@@ -74,12 +77,14 @@ export function useContents(draft: DeploymentDraft | undefined, hasNewSecrets: b
     queryFn: async ({ signal }): Promise<PackedContents> => {
       if (draft === undefined || owner === undefined)
         throw new Error('contexts requested before the plan and the browser keys were loaded')
-      if (!hasNewSecrets && canReuseBundle(draft)) return { contents: undefined }
+      if (!hasNewSecrets && canReuseBundle(draft))
+        return { contents: undefined, texts: await deployedContexts(owner.client, draft) }
       const open = (version: ContextVersion) => {
         setSealed(version)
         return textOnceOpened(version.digest, signal)
       }
-      return { contents: await packDraft(owner.client, draft, { hasNewSecrets, open, random: browserRandom, signal }) }
+      const contents = await packDraft(owner.client, draft, { hasNewSecrets, open, random: browserRandom, signal })
+      return { contents, texts: contents.contexts }
     },
     enabled: draft !== undefined && owner !== undefined,
     staleTime: Number.POSITIVE_INFINITY,
