@@ -6,6 +6,7 @@ import type { Random } from '@muster/runtime/time/random.ts'
 import { MeshError } from '../mesh-error.ts'
 import type { MeshStorage } from '../storage/mesh-storage.ts'
 import { StorageError } from '../storage/storage-error.ts'
+import { proveAdmission } from '../trust/admission.ts'
 import {
   namedMembership,
   newerDefinition,
@@ -32,10 +33,12 @@ import {
   type JoinCredential,
   requestCertificate,
 } from './request-certificate.ts'
-import { mergeRevocations, restoreCredentials } from './restore-credentials.ts'
+import { mergeRevocations, type Restored, restoreCredentials } from './restore-credentials.ts'
 
 /** Maximum sleep before the wall clock is checked again, because it may jump. */
 const MAX_SLEEP_MS = 60_000
+
+const NOTHING_RESTORED: Restored = { outcome: 'none', cause: 'no-certificate', definition: undefined }
 
 /** Dependencies of `createJoining`. */
 export interface JoiningDeps extends CertificateRequestDeps {
@@ -68,7 +71,8 @@ interface JoiningProgress {
 export async function createJoining(deps: JoiningDeps): Promise<Joining> {
   const { clock, random, identity, trust, log, storage } = deps
   const context = { cluster: trust.cluster, self: identity.peer, now: clock.now(), log }
-  const restored = await restoreCredentials(storage.documents(), context)
+  const stored = await restoreCredentials(storage.documents(), context)
+  const restored = isFromEarlierSection(stored, deps) ? NOTHING_RESTORED : stored
   const credentials = restored.outcome === 'restored' ? restored.credentials : undefined
   const cause = restored.outcome === 'restored' ? {} : { cause: restored.cause }
   const token = deps.token ?? storage.token()
@@ -94,6 +98,15 @@ export async function createJoining(deps: JoiningDeps): Promise<Joining> {
     },
     service: { name: 'joining', run: (scope) => runJoining(deps, token, progress, notify, scope) },
   }
+}
+
+/**
+ * Whether a machine that is joined by hand got its certificate with another `[muster]` section than it has now. It must
+ * then join anew: the owner may have dropped the old admission, and the machine cannot learn that once it is cut off.
+ */
+function isFromEarlierSection(stored: Restored, { key, trust, identity }: JoiningDeps): boolean {
+  if (key === undefined || stored.outcome !== 'restored') return false
+  return stored.credentials.membership.admission?.key !== proveAdmission(key, trust.cluster, identity.peer).key
 }
 
 async function runJoining(
