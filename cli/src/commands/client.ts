@@ -116,7 +116,11 @@ async function showClients(deps: CliDeps): Promise<ExitCode> {
   const isKnown = await client.synchronize(deps.signal)
   const { clients } = client.keyring()
   const self = client.party.keys.signing
-  if (!isKnown) deps.terminal.note(`This CLI is not linked to your account yet. ${APPROVE_CLIENT_HINT}`)
+  if (!isKnown) {
+    deps.terminal.note(
+      `This CLI is not linked to your account yet, so it lists only itself. ${APPROVE_CLIENT_HINT} With a recovery key, run "muster client recover".`,
+    )
+  }
   const rows = clients.map(({ name, signing, addedAt }) => [
     signing === self ? `${name} (this one)` : name,
     signing.slice(0, 8),
@@ -253,7 +257,7 @@ async function recoverWithKey(deps: CliDeps, keyFile: string | undefined): Promi
   if (await client.synchronize(deps.signal)) return reportLinked(deps)
   const key =
     keyFile === undefined
-      ? ((await readClientKey(deps)) ?? (await deps.terminal.promptHidden('Client key: ', deps.signal)))
+      ? ((await readClientKey(deps)) ?? (await deps.terminal.promptHidden('Client key: ', deps.signal, '--key-file')))
       : await readSecretLine(deps, keyFile, 'client key')
   const results = await linkWith(await openClientOfKey(deps, api, key), client, signingOptions(deps))
   deps.terminal.print('This CLI is now linked. Remove the devices that you lost with "muster client remove".')

@@ -50,8 +50,8 @@ export interface Terminal {
   prompt(message: string, signal: AbortSignal): Promise<string>
   /** Prompts for yes or no, and returns true for yes. @throws as `prompt` */
   confirm(message: string, signal: AbortSignal): Promise<boolean>
-  /** Prompts without echoing the input. @throws as `prompt` */
-  promptHidden(message: string, signal: AbortSignal): Promise<Secret>
+  /** Prompts without echoing the input. @param option - what scripts use instead @throws as `prompt` */
+  promptHidden(message: string, signal: AbortSignal, option?: string): Promise<Secret>
   /** Reads all of standard input. @throws {CliError} bad-file - it exceeds `maxBytes` */
   readInput(maxBytes: number): Promise<Uint8Array>
 }
@@ -120,7 +120,7 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
       const reply = (await prompt(`${message} [y/N] `, false, signal, '--yes')).trim().toLowerCase()
       return reply === 'y' || reply === 'yes'
     },
-    promptHidden: async (message, signal) => new Secret(await prompt(message, true, signal)),
+    promptHidden: async (message, signal, option) => new Secret(await prompt(message, true, signal, option)),
     readInput: (maxBytes) => readAll(input, maxBytes),
   }
 }

@@ -53,7 +53,7 @@ export async function requireEnrollment(stateFolder: string): Promise<Enrollment
   const enrollment = await readEnrollment(stateFolder)
   if (enrollment === undefined) {
     throw new AgentError('not-enrolled', 'This agent is not enrolled yet', {
-      hint: 'Get a token with "muster cloud add NAME", then run "muster-cloud-agent enroll" on this host.',
+      hint: `Get a token with "muster cloud add NAME", then run "muster-cloud-agent enroll" on this host. If its state is not in ${stateFolder}, name its configuration with --config.`,
     })
   }
   if (enrollment.isReplaced) throw agentReplacedError(enrollment)
