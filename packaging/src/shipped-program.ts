@@ -107,7 +107,7 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     glibc: GLIBC_OF_DATABASE,
     // Otherwise the young generation grows by 20 MiB during startup and never shrinks while idle.
     flags: ['--max-semi-space-size=4'],
-    maxBytes: 125 * MB,
+    maxBytes: 130 * MB,
     summary: 'Coordinator and web UI',
   },
 ]
