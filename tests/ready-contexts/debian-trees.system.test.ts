@@ -44,7 +44,7 @@ const PARAMETERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'base-user': { user: 'eve', password: 'unrelated words here', key: KEY, environment: 'EDITOR=vim,PAGER=less' },
   jupyter: { user: 'eve', key: KEY, port: '9999' },
   script: { message: "Don't $(panic)." },
-  'squid-cache': { servers: 'stratum.example.org,10.0.0.5', size: '500' },
+  'squid-cache': { servers: 'stratum.example.org,10.0.0.5', clients: '192.0.2.0/24', size: '500' },
   'ssh-keys-only': { name: 'node7.example.org' },
   'team-server': { members: TEAM.users, keys: TEAM.keys },
   'batch-worker': { manager: 'condor.example.org', token: 'a.b.c', proxy: 'http://10.0.0.7:3128', ...JOBS },
