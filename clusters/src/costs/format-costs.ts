@@ -16,6 +16,10 @@ export interface CostOverview {
   readonly days: readonly NamedCosts[]
 }
 
+/** Shown with a cluster's costs, because what a stopped machine really costs depends on the provider. */
+export const STOPPED_MACHINES_NOTE =
+  'Stopped machines are counted in full, in budgets too. Your provider may charge less: EC2 bills only their disks and addresses.'
+
 const HOUR_S = 3600
 
 /** Sums a cluster's costs by service, by cloud and by day. */

@@ -1,5 +1,11 @@
 import { budgetUsed, firstDayOf, formatBudgetStatusWithUsage } from '@muster/clusters/costs/budget.ts'
-import { costOverview, formatHours, formatMoney, type NamedCosts } from '@muster/clusters/costs/format-costs.ts'
+import {
+  costOverview,
+  formatHours,
+  formatMoney,
+  type NamedCosts,
+  STOPPED_MACHINES_NOTE,
+} from '@muster/clusters/costs/format-costs.ts'
 import { isRealTime } from '@muster/protocol/time/is-real-time.ts'
 import { Day } from '@muster/protocol/wire/clusters/costs.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -55,7 +61,9 @@ async function cost(deps: CliDeps, reference: string, { via, ...flags }: CostFla
       formatTable(terminal, [head, 'MACHINES', 'IDLE', 'COST'], rows.map(rowOf))
     const all = { name: 'total', ...total }
     const services = table('SERVICE', [...parts.services, all])
-    terminal.print([services, table('CLOUD', parts.clouds), table('DAY', parts.days)].join('\n\n'))
+    terminal.print(
+      [services, table('CLOUD', parts.clouds), table('DAY', parts.days), STOPPED_MACHINES_NOTE].join('\n\n'),
+    )
   }
   const use = budget && { ...budget, used: budgetUsed(budget, days, now) }
   if (use !== undefined) terminal.print(`\nBudget: ${formatBudgetStatusWithUsage(use, use.used, now)}.`)

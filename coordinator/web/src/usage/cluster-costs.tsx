@@ -1,5 +1,11 @@
 import { Group, Paper, SegmentedControl, Stack, Table, Text, Title } from '@mantine/core'
-import { costOverview, formatHours, formatMoney, type NamedCosts } from '@muster/clusters/costs/format-costs.ts'
+import {
+  costOverview,
+  formatHours,
+  formatMoney,
+  type NamedCosts,
+  STOPPED_MACHINES_NOTE,
+} from '@muster/clusters/costs/format-costs.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { clusterCostsQuery } from '../api/deployment-queries.ts'
@@ -39,7 +45,7 @@ export function ClusterCosts({ clusterId }: { readonly clusterId: string }) {
                 <CostTable head="Day (UTC)" rows={byDay.toReversed()} areNamesShort />
                 <Text size="xs" c="dimmed">
                   Hours are counted from the launch request until the machine is deleted. Idle hours are worker hours
-                  without a job. Agents report them every ten minutes.
+                  without a job. Agents report them every ten minutes. {STOPPED_MACHINES_NOTE}
                 </Text>
               </>
             )
