@@ -137,7 +137,8 @@ export function openWorkerWatch(
       const reported = statusOf(record.name)?.health?.conditions ?? []
       const unreachable = reported.filter(({ type }) => type === 'dependency-unreachable')
       const service = deployment.definition.services.find(({ name }) => name === record.slot.service)
-      if (service?.kind !== 'scalable') return unreachable
+      if (service?.kind !== 'scalable')
+        return [...unreachable, ...reported.filter(({ type }) => type === 'backup-failing')]
       const unchecked: Condition = {
         type: 'queue-pending',
         message: 'it has just joined',

@@ -200,3 +200,10 @@ test('with demand, a worker is ready only once the head lists it, and another un
   run(5 * MINUTE)
   expect([conditions(0), whyBlocked()]).toEqual([['dependency-unreachable'], undefined])
 })
+
+test("a head's failing backups are reported as its condition", () => {
+  const { workers, conditions } = start()
+  const record = sampleRecord({ slot: { service: 'head', slot: 0 }, phase: 'joined' })
+  workers.set(0, { record, health: healthOf('backup-failing', 'its backups are failing') })
+  expect(conditions(0)).toEqual(['backup-failing'])
+})

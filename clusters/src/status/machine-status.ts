@@ -257,6 +257,11 @@ function assessHealth(machine: MachineReport, { service, cloud, steps, now }: Ma
     return assess('degraded', 'fault', fault.message, fault.since, ...nextSteps)
   }
   if (pending !== undefined) return assess('starting', 'progress', pending.message, pending.since)
+  const backup = conditionOf(machine, 'backup-failing')
+  if (backup !== undefined) {
+    const step = steps.events('Fix the cause. Until then, a replacement would lose all changes since the last backup.')
+    return assess('degraded', 'fault', backup.message, backup.since, step)
+  }
   const checks = [
     context === undefined ? 'joined' : `context ${context.name}@${context.version} applied`,
     ...(hasProbe(service) ? ['probe passing'] : []),

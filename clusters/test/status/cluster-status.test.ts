@@ -86,6 +86,7 @@ describe('a machine', () => {
     ['failed its context', context('failed'), 'failed', 'failed', 'console'],
     ['has not passed its probe yet', having('probe-pending'), 'starting', 'starting'],
     ['fails its probe', having('probe-failing'), 'degraded', 'degraded', 'console'],
+    ['cannot take backups', having('backup-failing'), 'degraded', 'degraded', 'events'],
     ['does not respond', having('unreachable'), 'unreachable', 'unreachable', 'console'],
     ['was powered off', having('powered-off'), 'stopped', 'stopped'],
     ['cannot launch', { phase: 'pending', ...having('launch-failed') }, 'failed', 'failed'],

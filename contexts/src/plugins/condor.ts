@@ -352,6 +352,8 @@ const HEAD_LINES = [
   `SCHEDD_NAME = ${QUEUE_NAME}`,
   '# Keep the history out of the queue folder, which is backed up: it can be much larger.',
   'HISTORY = $(LOG)/history',
+  '# Compact the queue log every hour instead of every day, to keep its backups small.',
+  'QUEUE_CLEAN_INTERVAL = 3600',
   '# Seconds until the machines of a finished parallel job are released to other jobs.',
   'UNUSED_CLAIM_TIMEOUT = 30',
 ]

@@ -114,6 +114,7 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
       (system) => system.createCheck?.({ ...batchDeps, connect, isReportedByHead }) ?? [],
     ),
     record: () => assignments.record(),
+    backupProblem: backup.problem,
   })
   const assignments = createAssignments({
     ...deps,

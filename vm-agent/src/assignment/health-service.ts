@@ -22,6 +22,8 @@ export interface HealthDeps {
   readonly checks: readonly CheckWorker[]
   mesh(): Pick<Mesh, 'definition' | 'membership' | 'ownHealth' | 'resolve'> | undefined
   record(): AssignmentRecord | undefined
+  /** Why this machine's backups keep failing, if they do. */
+  backupProblem(): string | undefined
   /** Notifies when `record` may have changed. */
   readonly changed: Notifier
 }
@@ -99,6 +101,11 @@ export function createHealthService(deps: HealthDeps): HealthService {
     return undefined
   }
 
+  const checkBackups = (): readonly Finding[] => {
+    const message = deps.backupProblem()
+    return message === undefined ? [] : [{ type: 'backup-failing', message }]
+  }
+
   const publish = (findings: readonly Finding[], queue: WorkerCheck | undefined) => {
     const distinct = new Map(
       findings.map(({ type, message }) => [shorten(printable(message), MAX_REASON_LENGTH), type]),
@@ -131,7 +138,7 @@ export function createHealthService(deps: HealthDeps): HealthService {
       queue === undefined || queue.state === 'usable'
         ? []
         : [{ type: CONDITION_TYPES[queue.state], message: queue.message }]
-    const findings = [...ofQueue, ...dependencies]
+    const findings = [...ofQueue, ...dependencies, ...checkBackups()]
     const isFailure = findings.some(({ type }) => type !== 'queue-pending')
     const isConfirmed = !isFailure || hasFailed
     hasFailed = isFailure

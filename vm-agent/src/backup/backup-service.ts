@@ -3,11 +3,13 @@ import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { RemainingWork } from '../assignment/remaining-work.ts'
 import type { Membership } from '../cluster/membership.ts'
-import type { BackUpFolders, BackupDeps, BackupSpec } from './upload-backup.ts'
+import type { BackUpFolders, BackupDeps, BackupResult, BackupSession, BackupSpec } from './upload-backup.ts'
 
 /** Backs up and restores the folders that a service lists under `keep`. */
 export interface BackupService extends RemainingWork {
   readonly service: Service
+  /** Why backups keep failing, as a lower-case clause. Undefined while they work. */
+  problem(): string | undefined
   /** Restores the predecessor's backup. Call it before anything uses the folders. */
   restore(backupSpec: BackupSpec, signal: AbortSignal): Promise<void>
 }
@@ -25,6 +27,9 @@ export interface BackupServiceDeps extends BackupDeps {
 const BACKUP_INTERVAL_MS = 60_000
 /** Backup interval while draining. It is short because anything written after the last backup is lost. */
 const DRAINING_BACKUP_INTERVAL_MS = 5_000
+/** How long backups must fail before that is a problem. Files that keep changing can spoil a single one. */
+const PROBLEM_AFTER_MS = 90_000
+const NOT_ACCEPTED = 'its cloud agent does not accept them'
 const NO_FINAL_BACKUP = 'could not upload its final backup to its cloud agent; the latest changes may be lost'
 
 /** Backs up the folders periodically. A machine without such folders never loads the backup code. */
@@ -35,19 +40,38 @@ export function createBackupService(deps: BackupServiceDeps): BackupService {
    * Whether a backup was attempted since draining began. A backup that keeps failing must not block deletion forever.
    */
   let isTriedAtEnd = false
+  let failingSince: number | undefined
+  let failure: string | undefined
+
+  const emitProblem = async (session: BackupSession, text: string, signal: AbortSignal) => {
+    const { emitClusterEvent } = await import('./upload-backup.ts')
+    return await emitClusterEvent(session, { clock, text, isProblem: true }, signal)
+  }
+
+  /** @param isRejected - checks that a failed upload is not due to a cloud agent that is down, which has its own status */
+  const trackFailure = async (result: BackupResult, isRejected: () => Promise<boolean>) => {
+    failingSince = result.isUploadPending || result.failure !== undefined ? (failingSince ?? clock.now()) : undefined
+    if (failingSince === undefined || clock.now() - failingSince < PROBLEM_AFTER_MS) failure = undefined
+    else if (result.failure !== undefined) failure = result.failure
+    else if (failure !== NOT_ACCEPTED) failure = (await isRejected()) ? NOT_ACCEPTED : undefined
+  }
 
   const runOnce = async (copy: BackUpFolders, signal: AbortSignal) => {
     const session = membership.session()
     const folders = backupSpec()
     const isAtEnd = isDraining()
     if (session === undefined || folders === undefined) return
-    const isTaken = await copy(session, folders, signal)
+    const result = await copy(session, folders, signal)
+    // The second upload rules out an agent that has only just come back.
+    const isRejected = async () =>
+      (await emitProblem(session, 'could not upload its backups to its cloud agent', signal)) &&
+      (await copy(session, folders, signal)).isUploadPending
+    if (!isAtEnd) await trackFailure(result, isRejected)
     if (isTriedAtEnd === isAtEnd) return
-    if (isAtEnd && !isTaken) {
+    if (isAtEnd && result.isUploadPending) {
       // Wait only for a cloud agent that is down, not for one that rejects the backup. Sending the event distinguishes
       // the two.
-      const { emitClusterEvent } = await import('./upload-backup.ts')
-      if (!(await emitClusterEvent(session, { clock, text: NO_FINAL_BACKUP, isProblem: true }, signal))) return
+      if (!(await emitProblem(session, NO_FINAL_BACKUP, signal))) return
     }
     isTriedAtEnd = isAtEnd
     for (const listener of listeners) listener()
@@ -68,6 +92,8 @@ export function createBackupService(deps: BackupServiceDeps): BackupService {
 
   return {
     isPending: () => isDraining() && backupSpec() !== undefined && !isTriedAtEnd,
+    problem: () =>
+      failure === undefined || backupSpec() === undefined ? undefined : `its backups are failing: ${failure}`,
     onChange(listener) {
       listeners.add(listener)
       return () => void listeners.delete(listener)

@@ -7,6 +7,7 @@ import { childOf, parentOf, type TreeReader } from '../apply/filesystem/entry.ts
 import { resolveInRoot } from '../apply/filesystem/resolve-in-root.ts'
 import type { ArchivedEntry } from './archive-format.ts'
 import { BackupError } from './backup-error.ts'
+import { QUEUE_LOG } from './condor-queue-log.ts'
 import { type ListedEntry, MAX_ENTRIES, selectEntries, sizeOf } from './select-entries.ts'
 
 /** The entries of the folders to back up, without file contents. */
@@ -61,9 +62,8 @@ export async function listFolders(root: string, folders: readonly string[]): Pro
   }
   const visitChildren = async ({ entry, canonical }: ListedEntry, isTop: boolean) => {
     const isEssential = (uid: number) => isTop && (uid === entry.uid || uid === 0)
-    for (const name of await tree.names(canonical)) {
+    for (const name of (await tree.names(canonical)).filter((one) => !isIgnored(one, isTop))) {
       const [path, real] = [childOf(entry.path, name), childOf(canonical, name)]
-      if (name === STAGING) continue
       if (!isTop && isExhausted(entry.uid)) return void unlisted.add(entry.path)
       if (Math.max(Buffer.byteLength(path), root.length + Buffer.byteLength(real)) > MAX_PATH_BYTES) {
         unlisted.add(entry.path)
@@ -94,6 +94,11 @@ export async function listFolders(root: string, folders: readonly string[]): Pro
     fingerprint: fingerprint.digest('hex'),
     changedAt: entries.reduce((last, { changedAt }) => Math.max(last, changedAt), 0),
   }
+}
+
+/** Whether an entry is never restored. HTCondor keeps older versions of its queue beside it, which are just as large. */
+function isIgnored(name: string, isTop: boolean): boolean {
+  return name === STAGING || (isTop && name.startsWith(`${QUEUE_LOG}.`))
 }
 
 /**

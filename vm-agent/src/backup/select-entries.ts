@@ -1,7 +1,8 @@
 import { MAX_BACKUP_FILE_BYTES } from '@muster/protocol/wire/clusters/backups.ts'
-import { parentOf } from '../apply/filesystem/entry.ts'
+import { nameOf, parentOf } from '../apply/filesystem/entry.ts'
 import type { ArchivedEntry } from './archive-format.ts'
 import { BackupError } from './backup-error.ts'
+import { MAX_QUEUE_LOG_BYTES, QUEUE_LOG } from './condor-queue-log.ts'
 
 /** An entry and its canonical path, which differs from `entry.path` if the folder is reached through a link. */
 export interface ListedEntry {
@@ -22,9 +23,15 @@ export interface ListedEntry {
 export const MAX_ENTRIES = 20_000
 const MIB = 1024 * 1024
 
-/** Returns the size of a file in bytes, and 0 for other entries. */
-export function sizeOf({ entry }: ListedEntry): number {
-  return entry.type === 'file' ? entry.size : 0
+/** Whether an entry is HTCondor's queue, which is trimmed if it is too large. */
+export function isQueueLog({ entry, isEssential }: ListedEntry): boolean {
+  return isEssential && entry.type === 'file' && nameOf(entry.path) === QUEUE_LOG
+}
+
+/** Returns the bytes that a file needs in a backup, and 0 for other entries. */
+export function sizeOf(one: ListedEntry): number {
+  if (one.entry.type !== 'file') return 0
+  return isQueueLog(one) ? Math.min(one.entry.size, MAX_QUEUE_LOG_BYTES) : one.entry.size
 }
 
 /**

@@ -32,11 +32,20 @@ export interface BackupDeps {
   readonly root: string
 }
 
-/**
- * Uploads a backup to the cloud agents that do not have the folders' current content.
- * @returns false if this cloud's agent did not accept the backup
- */
-export type BackUpFolders = (session: BackupSession, backupSpec: BackupSpec, signal: AbortSignal) => Promise<boolean>
+/** The result of one attempt to back up the folders. */
+export interface BackupResult {
+  /** True if this cloud's agent did not accept the backup. */
+  readonly isUploadPending: boolean
+  /** Why no backup could be made of the folders. */
+  readonly failure?: string
+}
+
+/** Uploads a backup to the cloud agents that do not have the folders' current content. */
+export type BackUpFolders = (
+  session: BackupSession,
+  backupSpec: BackupSpec,
+  signal: AbortSignal,
+) => Promise<BackupResult>
 
 /** Upload timeout, enough for 64 MiB over a slow link between clouds. */
 const UPLOAD_TIMEOUT_MS = 10 * 60_000
@@ -102,7 +111,8 @@ export function createFolderBackup({ clock, random, log, root }: BackupDeps): Ba
     return false
   }
 
-  const backUpNow: BackUpFolders = async (session, { folders, key }, signal) => {
+  /** @returns false if this cloud's agent did not accept the backup */
+  const backUpNow = async (session: BackupSession, { folders, key }: BackupSpec, signal: AbortSignal) => {
     const slot = session.mesh.membership()?.slot
     const agents = backupAgents(session.mesh)
     // Include the key, because backups encrypted with a previous key are useless.
@@ -133,11 +143,12 @@ export function createFolderBackup({ clock, random, log, root }: BackupDeps): Ba
       const isTaken = await backUpNow(session, backupSpec, signal)
       if (problem !== undefined) log.info({}, 'backups are working again')
       problem = undefined
-      return isTaken
+      return { isUploadPending: !isTaken }
     } catch (error) {
       signal.throwIfAborted()
       if (!(error instanceof BackupError || error instanceof ApplyError)) throw error
-      if (problem === error.message) return true
+      const result = { isUploadPending: false, failure: error.message }
+      if (problem === error.message) return result
       problem = error.message
       log.error({ error }, 'cannot back up the folders')
       await emitClusterEvent(
@@ -145,7 +156,7 @@ export function createFolderBackup({ clock, random, log, root }: BackupDeps): Ba
         { clock, text: `could not back up its folders: ${problem}`, isProblem: true },
         signal,
       )
-      return true
+      return result
     }
   }
 }

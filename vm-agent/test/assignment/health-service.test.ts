@@ -15,7 +15,12 @@ const UNREACHABLE = 'cannot reach cache:3128 (10.0.0.5): timed out'
 
 function start(role: 'worker' | 'fixed', queue?: WorkerCheck, own = 'none') {
   const clock = createVirtualClock()
-  const world: { failure?: string | undefined; queue: WorkerCheck | undefined; probe: string } = {
+  const world: {
+    failure?: string | undefined
+    backup?: string | undefined
+    queue: WorkerCheck | undefined
+    probe: string
+  } = {
     queue,
     probe: 'unknown',
   }
@@ -32,6 +37,7 @@ function start(role: 'worker' | 'fixed', queue?: WorkerCheck, own = 'none') {
   const { service, health } = createHealthService({
     ...{ clock, log: silentLog, changed: createNotifier(), mesh: () => mesh, record: () => record },
     connect: async () => world.failure,
+    backupProblem: () => world.backup,
     checks: [async () => world.queue],
   })
   const stop = new AbortController()
@@ -54,6 +60,16 @@ test('a machine reports an unreachable dependency within half a minute, with a s
   await clock.advance(300_000)
   expect(health()).toEqual(first)
   world.failure = undefined
+  await clock.advance(10_000)
+  expect(health()).toBeUndefined()
+})
+
+test('a machine reports failing backups until they work again', async () => {
+  const { clock, world, health } = start('fixed')
+  world.backup = 'its backups are failing'
+  await clock.advance(30_000)
+  expect(health()).toMatchObject({ conditions: [{ type: 'backup-failing', message: world.backup }] })
+  world.backup = undefined
   await clock.advance(10_000)
   expect(health()).toBeUndefined()
 })

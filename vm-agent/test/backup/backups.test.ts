@@ -92,19 +92,21 @@ function machine(name: string) {
     read: () => readFileSync(join(root, 'queue/jobs'), 'utf8'),
     copy: (what = kept) => copy(agents.session, what, signal),
     restore: () => restoreBackup(deps, kept, () => agents.session, signal),
-    drain: () => startDraining(deps),
+    drain: () => startService(deps, true),
+    run: () => startService(deps, false),
   }
 }
 
-/** The agent of a machine that is being drained. */
-function startDraining(deps: BackupDeps) {
+/** The backup service of a machine's agent. */
+function startService(deps: BackupDeps, isDraining: boolean) {
   const membership = { session: () => agents.session }
-  const reported = { backupSpec: () => kept, isDraining: () => true, onAssignment: () => () => undefined }
-  const { service, isPending } = createBackupService({ ...deps, membership, ...reported })
+  const reported = { backupSpec: () => kept, isDraining: () => isDraining, onAssignment: () => () => undefined }
+  const { service, isPending, problem } = createBackupService({ ...deps, membership, ...reported })
   const stop = new AbortController()
   const ended = service.run({ signal: stop.signal, ready: () => undefined })
   return {
     isPending,
+    problem,
     async [Symbol.asyncDispose]() {
       stop.abort()
       await ended
@@ -179,6 +181,22 @@ test('folders that cannot be backed up are reported once', async () => {
 /** Advances virtual time until real file I/O has finished. */
 const passUntil = (clock: ReturnType<typeof createVirtualClock>, isOver: () => boolean) =>
   expect.poll(() => clock.advance(5_000).then(isOver), { interval: 1 }).toBe(true)
+
+test('backups that keep failing are a problem until one succeeds', async () => {
+  const head = machine('head')
+  head.write('')
+  truncateSync(join(head.root, 'queue/jobs'), 65 * 1024 * 1024)
+  const startedAt = head.clock.now()
+  await using backups = head.run()
+  await passUntil(head.clock, () => backups.problem() !== undefined)
+  expect(backups.problem()).toMatch(/^its backups are failing: .*65 MiB/)
+  expect(head.clock.now() - startedAt).toBeGreaterThan(60_000)
+  agents.unanswered.add('store')
+  head.write('jobs')
+  await passUntil(head.clock, () => backups.problem()?.includes('its cloud agent does not accept them') === true)
+  agents.unanswered.clear()
+  await passUntil(head.clock, () => backups.problem() === undefined)
+})
 
 test('a machine waits for an agent that dies after listing the backup', async () => {
   const head = machine('head')

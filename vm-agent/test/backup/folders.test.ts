@@ -1,4 +1,5 @@
 import {
+  appendFileSync,
   chmodSync,
   chownSync,
   cpSync,
@@ -234,6 +235,39 @@ test("a job's oversized spool is left out and named, and the queue is backed up"
   await restoreFolders(to, archive, [QUEUE])
   for (const path of ['job_queue.log', '2/0/input']) expect(readFileSync(join(to, QUEUE, path), 'utf8')).toBe(path)
   expect(readdirSync(join(to, QUEUE, '1/0'))).toEqual([])
+})
+
+/** The records with which HTCondor submits one job. */
+const submission = (id: number, owner: string, note = '') =>
+  `101 0${id}.-1 Job Machine\n103 0${id}.-1 Owner "${owner}"\n101 ${id}.0 Job Machine\n103 ${id}.0 Note "${note}"\n`
+const committed = (records: string) => `105 \n${records}106 \n`
+const HEADER = '107 1 CreationTimestamp 1800000000\n101 0.0 Job Machine\n103 0.0 NextClusterNum 200\n'
+
+test.each([
+  ['one long attribute', 1, 70_000_000, 0],
+  ['many jobs', 70, 1_000_000, 61],
+])("one user's HTCondor jobs never keep those of others out of the backup: %s", async (_, count, size, kept) => {
+  const flood = Array.from({ length: count }, (_, n) => submission(n + 1, 'eve', 'x'.repeat(size)))
+  const [ann, removed] = [submission(100, 'ann', 'y'.repeat(1_500_000)), submission(101, 'bob')]
+  const log = [...flood, ann, removed, '102 101.0\n102 0101.-1\n'].map(committed).join('')
+  write(from, `${QUEUE}/job_queue.log`, `${HEADER}${log}105 \n103 100.0 Unfinished true\n103 100.0 No`)
+  write(from, `${QUEUE}/job_queue.log.1`, '')
+  truncateSync(join(from, QUEUE, 'job_queue.log.1'), 70 * 1024 * 1024)
+  const archive = await copy()
+  expect(archive.skipped).toBe(`some jobs of eve in ${QUEUE}/job_queue.log`)
+  await restoreFolders(to, decodeArchive(encodeArchive(archive)), [QUEUE])
+  const restored = readFileSync(join(to, QUEUE, 'job_queue.log'), 'latin1')
+  const abridge = (text: string) => text.replace(/x+|y+/g, (run) => `<${run.length}>`)
+  expect(abridge(restored)).toBe(abridge([HEADER, ...flood.slice(0, kept), ann].join('')))
+})
+
+test('an HTCondor queue that is written to all the time is still backed up', async () => {
+  write(from, `${QUEUE}/job_queue.log`, HEADER + committed(submission(1, 'ann')))
+  const stop = promiseHooks.onBefore(() => appendFileSync(join(from, QUEUE, 'job_queue.log'), committed('')))
+  const clock = { ...createVirtualClock(), sleep: async () => undefined }
+  const { archive } = await readFolders(from, [QUEUE], { clock, signal: forever }).finally(() => stop())
+  expect(archive.skipped).toBeUndefined()
+  expect(Buffer.concat(decodeArchive(encodeArchive(archive)).contents).toString()).toBe(HEADER + submission(1, 'ann'))
 })
 
 test('a file in a subfolder that keeps changing is left out and named', async () => {

@@ -55,7 +55,7 @@ export type MoveStatus = Static<typeof MoveStatus>
 
 /** What a machine has found out about its connections and its batch system. */
 export const MachineHealth = Type.Object({
-  /** Only `dependency-unreachable`, `queue-pending` and `queue-unusable`; the agent ignores other types. */
+  /** Only `dependency-unreachable`, `backup-failing` and the `queue-` types; the agent ignores other types. */
   conditions: Type.Array(Condition, { maxItems: MAX_CONDITIONS }),
   /** Whether its queue can run a job on it. Absent unless it is a worker of a batch system that Muster can check. */
   isInQueue: Type.Optional(Type.Boolean()),

@@ -32,6 +32,7 @@ function conditionOf<const Types extends string[]>(types: readonly [...Types]) {
  * - `dependency-unreachable`: it cannot connect to a service that it needs
  * - `queue-pending`: it is a worker that has not registered with its queue yet, which is normal after a boot
  * - `queue-unusable`: it is a worker on which its queue cannot run jobs
+ * - `backup-failing`: the folders that its service lists under `keep` are not being backed up
  * - `powered-off`: the cloud reports it as stopped, although it should be running
  * - `delete-failing`: the cloud refuses to delete it, or has not done so
  */
@@ -47,6 +48,7 @@ export const Condition = conditionOf([
   'dependency-unreachable',
   'queue-pending',
   'queue-unusable',
+  'backup-failing',
   'powered-off',
   'delete-failing',
 ])
