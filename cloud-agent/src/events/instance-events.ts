@@ -1,5 +1,6 @@
 import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
 import { machineName } from '@muster/clusters/definition/slots.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import type { AgentEvent } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
@@ -48,11 +49,12 @@ export function eventOfStatus(
 
 /** Formats why a context failed to apply. @param name - the context's name and version */
 export function formatFailure(name: string, summary: MachineStatus['summary']): string {
-  const { outcome, errorCode, failures = 0, notDone = 0 } = summary ?? {}
+  const { outcome, errorCode, failures = 0, notDone = 0, notDoneReason } = summary ?? {}
   if (outcome !== 'applied' && outcome !== 'unchanged') {
     return `failed to apply ${name}${errorCode === undefined ? '' : ` (${errorCode})`}; retrying`
   }
-  const parts = [failures > 0 ? `${failures} failed` : '', notDone > 0 ? `${notDone} skipped` : '']
+  const reason = notDoneReason === undefined ? '' : ` (${notDone > 1 ? 'first: ' : ''}${printable(notDoneReason)})`
+  const parts = [failures > 0 ? `${failures} failed` : '', notDone > 0 ? `${notDone} skipped${reason}` : '']
   const counts = parts.filter((part) => part !== '').join(', ')
   return `applied ${name} only partially: ${counts}`
 }

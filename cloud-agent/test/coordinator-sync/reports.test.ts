@@ -71,6 +71,14 @@ test('applying a context emits an event only when it succeeds or fails', () => {
   })
 })
 
+test('a partially applied context is reported with the reason for the first skipped step', () => {
+  const counts = { changes: 0, warnings: 0, notDone: 2, durationMs: 0 }
+  const notDoneReason = 'the script was not run: its shell is not installed\n'
+  const summary = { finishedAt: '2026-01-31T12:00:00Z', outcome: 'applied', ...counts, notDoneReason } as const
+  const event = eventOfStatus(recordOf(0), { at: 0, context: { name: 'g', version: 1, state: 'failed' }, summary })
+  expect(event?.text).toContain('2 skipped (first: the script was not run: its shell is not installed\ufffd)')
+})
+
 test('minor changes emit no event', () => {
   const record = recordOf(0, { phase: 'booting' })
   expect(eventOfChange({ before: record, after: { ...record, instance: 'vm' } }, 0)).toBeUndefined()

@@ -1,10 +1,8 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { MemberStatus } from '../membership/failure-detector/detector-state.ts'
 import type { MemberView, Mesh, MeshCounts } from '../mesh.ts'
-import type { PresencePayload } from '../records/payloads.ts'
-import { isKind } from '../records/record-codec.ts'
 import type { PeerId } from '../trust/membership.ts'
-import { type NodeState, timesOf } from './node-state.ts'
+import { type NodeState, presenceOf, timesOf } from './node-state.ts'
 import { membershipOf, ownMembership, phaseOf } from './phase.ts'
 
 /** The node as programs see it. */
@@ -49,6 +47,7 @@ function viewMember(node: NodeState, peer: PeerId, connections: Connections): Me
   if (membership === undefined) return undefined
   const isSelf = peer === node.deps.identity.peer
   const presence = presenceOf(node, peer)
+  const { address, program } = presence ?? node.connections.get(peer)?.announced ?? {}
   const connection = node.connections.has(peer) ? connections.get(peer) : undefined
   const isNamed = membership.expiresAt === Number.MAX_SAFE_INTEGER
   return {
@@ -60,8 +59,8 @@ function viewMember(node: NodeState, peer: PeerId, connections: Connections): Me
     isDraining: presence?.state === 'draining',
     lastSeenAgoMs: isSelf ? 0 : lastSeenAgo(node, peer, connection),
     connection,
-    address: presence?.address,
-    program: presence?.program,
+    address,
+    program,
     certificateExpiresAt: isNamed ? undefined : membership.expiresAt,
   }
 }
@@ -82,11 +81,6 @@ function lastSeenAgo(
 function statusOf(node: NodeState, peer: PeerId, isSelf: boolean): MemberStatus {
   if (isSelf || node.connections.has(peer)) return node.member?.statusOf(peer) ?? 'alive'
   return node.member?.statusOf(peer) ?? 'gone'
-}
-
-function presenceOf(node: NodeState, peer: PeerId): PresencePayload | undefined {
-  const record = node.member?.store.get(peer, 'presence', '')?.record
-  return record !== undefined && isKind(record, 'presence') ? record.payload : undefined
 }
 
 function countAll(node: NodeState): MeshCounts {

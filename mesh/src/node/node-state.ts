@@ -2,6 +2,7 @@ import type { Joining } from '../joining/joining.ts'
 import type { Member } from '../membership/member.ts'
 import type { Times } from '../membership/member-messages.ts'
 import type { PresencePayload, ServicePayload } from '../records/payloads.ts'
+import { isKind } from '../records/record-codec.ts'
 import type { ClusterLink } from '../transport/network-host.ts'
 import type { Membership, PeerId } from '../trust/membership.ts'
 import type { Roster } from '../trust/roster.ts'
@@ -16,6 +17,11 @@ export interface PeerConnection {
   isRelayed: boolean
   /** This node's certificate in the last `announcement` that the peer has received; undefined before the first. */
   received: { readonly certificate: string | undefined } | undefined
+  /**
+   * The peer's presence at its last announcement. A worker sends it only once per connection to a member that does not
+   * follow its topic, so the record expires there while the worker is still connected.
+   */
+  announced?: Pick<PresencePayload, 'address' | 'program'> | undefined
 }
 
 /** Everything that this node publishes about itself. */
@@ -49,6 +55,12 @@ export interface NodeState {
 /** Both clocks now. */
 export function timesOf({ deps: { clock } }: Pick<NodeState, 'deps'>): Times {
   return { wall: clock.now(), monotonic: clock.monotonic() }
+}
+
+/** A member's presence, unless its record has expired. */
+export function presenceOf(node: NodeState, peer: PeerId): PresencePayload | undefined {
+  const record = node.member?.store.get(peer, 'presence', '')?.record
+  return record !== undefined && isKind(record, 'presence') ? record.payload : undefined
 }
 
 /** State of a node that has not started. */

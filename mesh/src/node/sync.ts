@@ -31,7 +31,7 @@ import {
   rosterOf,
 } from './documents.ts'
 import { countRefusal } from './monitor.ts'
-import type { NodeState } from './node-state.ts'
+import { type NodeState, presenceOf } from './node-state.ts'
 import { membershipOf } from './phase.ts'
 import { cloudsOf } from './rendezvous.ts'
 import type { SyncScope } from './sync-queue.ts'
@@ -130,6 +130,8 @@ async function applyAnnouncement(node: NodeState, announcement: Announcement, pe
   if (announcement.certificate !== undefined && announcement.certificate !== known)
     await admitCertificate(node, announcement.certificate, peer)
   for (const bytes of announcement.records) acceptRecord(node, bytes, { isCertificateRequested: true }, peer)
+  const connection = node.connections.get(peer)
+  if (connection !== undefined) connection.announced = presenceOf(node, peer) ?? connection.announced
 }
 
 async function applyDocument(node: NodeState, { kind, token }: SyncDocument, peer: PeerId): Promise<void> {

@@ -38,3 +38,14 @@ test('each change of a member’s state reaches the others, and an unchanged sta
   await world.pass(100_000)
   expect(updates()).toBe(2)
 })
+
+test('the coordinator keeps the address of a connected worker, whose records it does not follow', async () => {
+  const world = await createNodeWorld()
+  const worker = await world.machine(30, slotOf('worker'))
+  const seen = () => world.coordinator.node.mesh.members().find(({ peer }) => peer === worker.identity.peer)
+  const expected = { status: 'alive', address: '10.0.0.30', program: 'test 1.0' }
+  await world.pass(10_000)
+  expect(seen()).toMatchObject(expected)
+  await world.pass(12 * 60_000)
+  expect(seen()).toMatchObject(expected)
+})

@@ -1,5 +1,12 @@
 import { digestText } from '@muster/contexts/context/digest.ts'
-import type { Assignment, AssignmentRequest, MoveRequest } from '@muster/protocol/wire/clusters/assignments.ts'
+import { shorten } from '@muster/protocol/encoding/printable.ts'
+import type {
+  Assignment,
+  AssignmentRequest,
+  AssignmentSummary,
+  MoveRequest,
+} from '@muster/protocol/wire/clusters/assignments.ts'
+import { MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
 import { hasSucceeded } from '@muster/protocol/wire/machines/apply-result.ts'
 import { aborted } from '@muster/runtime/async/aborted.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
@@ -115,12 +122,15 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const { summary, report } = await applyProposal(proposed, proposal, () => undefined)
     // The apply was rolled back and is retried at the next start.
     if (summary.errorCode === 'aborted') return
-    // Log the reasons, because the cluster's owner can see only the machine's console.
+    // Log the reasons, because the status has only the first, and the cluster's owner can read the console.
     const reasons = report.filter((line) => /^(?:not done|warning|error|hint):/.test(line)).slice(0, MAX_REASONS)
     if (!hasSucceeded(summary)) for (const reason of reasons) log.warn({}, reason)
     for (const listener of listeners.applied) listener({ context, summary })
     const failures = store.state().record?.outcome?.failures ?? 0
-    await take({ type: 'ended', summary, retryMs: retryDelayMs(failures, RETRY, random) }, tasks)
+    await take(
+      { type: 'ended', summary: withReason(summary, report), retryMs: retryDelayMs(failures, RETRY, random) },
+      tasks,
+    )
   }
 
   function request() {
@@ -170,10 +180,10 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     await store.restore()
     const tasks = createTaskGroup(signal)
     running = tasks
-    const stopFollowing = deps.replanning.onApplied(({ context, summary }) => {
+    const stopFollowing = deps.replanning.onApplied(({ context, summary, lines }) => {
       const text = assignment()?.context?.text
       if (text === undefined || digestText(text) !== context.digest) return
-      tasks.start(() => take({ type: 'followed', summary }, tasks))
+      tasks.start(() => take({ type: 'followed', summary: withReason(summary, lines) }, tasks))
     })
     const stops = [
       stopFollowing,
@@ -223,4 +233,10 @@ function moveOf(record: AssignmentRecord | undefined): Pick<AssignmentRequest, '
 
 function factsOf({ context, isDraining }: Assignment) {
   return { context: context?.name, version: context?.version, isDraining }
+}
+
+/** Adds why the first step was skipped, for the machine's status. @param lines - the apply's report, without secrets */
+function withReason(summary: ApplyReport['summary'], lines: readonly string[]): AssignmentSummary {
+  const [reason] = lines.flatMap((line) => /^not done: (.+)/.exec(line)?.[1] ?? [])
+  return reason === undefined ? summary : { ...summary, notDoneReason: shorten(reason, MAX_REASON_LENGTH) }
 }

@@ -1,10 +1,10 @@
 import {
   type Assignment,
   type AssignmentRequest,
+  type AssignmentSummary,
   MoveRequest,
   MoveStatus,
 } from '@muster/protocol/wire/clusters/assignments.ts'
-import type { ApplySummary } from '@muster/protocol/wire/machines/machines.ts'
 import { type Static, Type } from 'typebox'
 
 /**
@@ -21,7 +21,7 @@ export interface ContextOutcome {
   /** Consecutive applies during which the agent died. */
   readonly cuts: number
   /** Summary of the last apply; null while one is in progress. */
-  readonly summary: ApplySummary | null
+  readonly summary: AssignmentSummary | null
 }
 
 /** A request by root on a worker to move that worker. */

@@ -1,7 +1,6 @@
 import { join } from 'node:path'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
-import { Assignment } from '@muster/protocol/wire/clusters/assignments.ts'
-import { ApplySummary } from '@muster/protocol/wire/machines/machines.ts'
+import { Assignment, AssignmentSummary } from '@muster/protocol/wire/clusters/assignments.ts'
 import { createMutex } from '@muster/runtime/async/mutex.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -24,7 +23,7 @@ const Outcome = Type.Object({
   ]),
   failures: Type.Integer({ minimum: 0 }),
   cuts: Type.Integer({ minimum: 0 }),
-  summary: Type.Union([ApplySummary, Type.Null()]),
+  summary: Type.Union([AssignmentSummary, Type.Null()]),
 })
 const Stored = Type.Object({
   version: Type.Literal(1),

@@ -1,5 +1,4 @@
-import type { Assignment, AssignmentResponse } from '@muster/protocol/wire/clusters/assignments.ts'
-import type { ApplySummary } from '@muster/protocol/wire/machines/machines.ts'
+import type { Assignment, AssignmentResponse, AssignmentSummary } from '@muster/protocol/wire/clusters/assignments.ts'
 import type { AssignmentRecord, AssignmentState, ContextOutcome, PendingMove } from './assignment-state.ts'
 
 /**
@@ -13,9 +12,9 @@ export type AssignmentEvent =
   | { readonly type: 'joined'; readonly cluster: string }
   | { readonly type: 'received'; readonly cluster: string; readonly assignment: AssignmentResponse }
   /** @param retryMs - delay before a retry, if one is needed */
-  | { readonly type: 'ended'; readonly summary: ApplySummary; readonly retryMs: number }
+  | { readonly type: 'ended'; readonly summary: AssignmentSummary; readonly retryMs: number }
   /** The assignment's context was reapplied with new cluster values. */
-  | { readonly type: 'followed'; readonly summary: ApplySummary }
+  | { readonly type: 'followed'; readonly summary: AssignmentSummary }
   /** The backup has been restored. */
   | { readonly type: 'restored' }
   /** Root requested a move; undefined withdraws the request. */
@@ -133,7 +132,7 @@ function byName([left]: readonly [string, string], [right]: readonly [string, st
   return left < right ? -1 : 1
 }
 
-function withEnding(state: AssignmentState, summary: ApplySummary, retryAt: number | undefined): AssignmentState {
+function withEnding(state: AssignmentState, summary: AssignmentSummary, retryAt: number | undefined): AssignmentState {
   const phase = phaseAfter(summary)
   const failures = phase === 'failed' ? (state.record?.outcome?.failures ?? 0) + 1 : 0
   return {
@@ -142,7 +141,7 @@ function withEnding(state: AssignmentState, summary: ApplySummary, retryAt: numb
   }
 }
 
-function phaseAfter({ outcome }: ApplySummary): ContextOutcome['phase'] {
+function phaseAfter({ outcome }: AssignmentSummary): ContextOutcome['phase'] {
   if (outcome === 'applied' || outcome === 'unchanged') return 'configured'
   if (outcome === 'waiting') return 'waiting'
   // Never retry automatically on a machine that is only partly rolled back.

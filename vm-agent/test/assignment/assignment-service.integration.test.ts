@@ -83,6 +83,21 @@ describe('a machine launched by a cloud agent', () => {
   )
 
   test(
+    'reports why a step of its context was skipped',
+    async () => {
+      cloud = await createCloud(1)
+      cloud.assign({
+        context: { name: 'g', version: 1, text: '[amiconfig]\nplugins=cernvm\n[cernvm]\nswap_size=1000000G\n' },
+      })
+      await cloud.machine('worker')
+      await expect
+        .poll(() => reportsOf()?.summary, patient)
+        .toMatchObject({ notDoneReason: expect.stringMatching(/^line 4: .*swap size/) })
+    },
+    TIMEOUT_MS,
+  )
+
+  test(
     'stops the apply in progress before it starts a newer version, and reports only the newer one',
     async () => {
       cloud = await createCloud(1)

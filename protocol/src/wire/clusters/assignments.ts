@@ -64,6 +64,17 @@ export const MachineHealth = Type.Object({
 })
 export type MachineHealth = Static<typeof MachineHealth>
 
+/**
+ * The summary of an assigned context's apply. The reason is not part of `ApplySummary`, because paired machines report
+ * that to the coordinator, which must learn nothing about a sealed context.
+ */
+export const AssignmentSummary = Type.Object({
+  ...ApplySummary.properties,
+  /** The first step that was skipped, and why. */
+  notDoneReason: Type.Optional(Type.String({ maxLength: MAX_REASON_LENGTH })),
+})
+export type AssignmentSummary = Static<typeof AssignmentSummary>
+
 /** A machine's status report and request for its assignment. */
 export const AssignmentRequest = Type.Object({
   /** Digest of the assignment that the machine has; absent before the first. */
@@ -75,7 +86,7 @@ export const AssignmentRequest = Type.Object({
     Type.Literal('configured'),
     Type.Literal('failed'),
   ]),
-  summary: Type.Optional(ApplySummary),
+  summary: Type.Optional(AssignmentSummary),
   /** Absent if there is nothing to report. */
   health: Type.Optional(MachineHealth),
   /** True once a draining machine has finished its work and can be deleted. */
