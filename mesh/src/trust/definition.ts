@@ -3,6 +3,7 @@ import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import {
   chainHeadOf,
   type DefinitionTrust,
+  mayDeploy,
   openTrustedDefinition,
   type SignedDefinition,
   trustAfter,
@@ -75,13 +76,14 @@ export function verifySuccessor(current: SignedDefinition, token: string, isVouc
 }
 
 /**
- * Returns `incoming` unless it is older, so that all members converge on the highest serial.
+ * Returns `incoming` unless it is older, so that all members converge on the highest serial. The serial of a
+ * signer who has since been removed does not count, or a stolen client could block all later definitions.
  *
  * @throws {MeshError} stale-record - `incoming` is older
  * @throws {MeshError} bad-certificate - different content was signed with the same serial
  */
 export function newerDefinition(current: SignedDefinition, incoming: SignedDefinition): SignedDefinition {
-  if (incoming.serial < current.serial)
+  if (incoming.serial < current.serial && !removesSigner(incoming, current))
     throw refusal('definition-stale', 'The definition is older than the current one')
   if (incoming.serial === current.serial && incoming.token !== current.token) {
     throw refusal('definition-conflict', `Two different definitions have the serial ${incoming.serial}`, {
@@ -89,6 +91,16 @@ export function newerDefinition(current: SignedDefinition, incoming: SignedDefin
     })
   }
   return incoming
+}
+
+/** Whether a definition has a later keyring or list of co-administrators than `current`, without the signer of `current`. */
+function removesSigner({ authority }: SignedDefinition, current: SignedDefinition): boolean {
+  const { keyring, access } = current.authority
+  const isLater =
+    authority.keyring.version === keyring.version
+      ? (authority.access?.version ?? 0) > (access?.version ?? 0)
+      : authority.keyring.version > keyring.version
+  return isLater && !mayDeploy(authority, current.by)
 }
 
 /** Returns the role of a service's members, or undefined if the definition has no such service. */

@@ -1,5 +1,13 @@
+import { signKeyring } from '@muster/protocol/orders/keyring.ts'
+import { signClusterAccess } from '@muster/protocol/orders/signed-definition.ts'
 import { describe, expect, it } from 'vitest'
-import { signDefinitionText, simulatedClient } from '../../simulator/owner.ts'
+import {
+  OWNER_CLIENT,
+  signAsOwner,
+  signDefinitionText,
+  simulatedClient,
+  simulatedKeyring,
+} from '../../simulator/owner.ts'
 import { issueCertificate, verifyCertificate } from '../../src/trust/certificate.ts'
 import { namedMembership, newerDefinition, openDefinition, verifyDefinition } from '../../src/trust/definition.ts'
 import type { Role } from '../../src/trust/membership.ts'
@@ -80,6 +88,36 @@ describe('The signed definition', () => {
     expect(() => newerDefinition(next, definition)).toThrow(/older/)
     const other = defineCluster({ name: 'other' })
     expect(() => newerDefinition(definition, other)).toThrow(/Two different definitions/)
+  })
+
+  it('is replaced, whatever its serial, by one that removes its signer', () => {
+    const thief = simulatedClient('thief')
+    const versions = [[OWNER_CLIENT], [OWNER_CLIENT, thief], [OWNER_CLIENT]].map((clients, index) =>
+      signKeyring(simulatedKeyring(index + 1, clients), OWNER_CLIENT),
+    )
+    const { accountId, clients } = simulatedKeyring(1, [thief])
+    const accessOf = (version: number, administrators: readonly string[]) =>
+      signClusterAccess(
+        {
+          ...{ accountId, cluster: CLUSTER, version, agents: [agentA.peer, agentB.peer] },
+          administrators: administrators.map((login) => ({ accountId: `acc_${'1'.repeat(26)}`, login, clients })),
+        },
+        OWNER_CLIENT,
+      )
+    for (const [granted, removed] of [
+      [{ keyrings: versions.slice(0, 2) }, { keyrings: versions }],
+      [{ access: accessOf(2, ['bob']) }, { access: accessOf(4, []) }],
+    ]) {
+      const roster = createRoster(definition)
+      const accept = ({ token }: { readonly token: string }) => roster.acceptDefinition(token, false).serial
+      const last = signAsOwner({ ...CONTENT, ...granted, serial: Number.MAX_SAFE_INTEGER }, thief)
+      accept(last)
+      // A definition from before the signer was added does not list it either.
+      expect(() => accept(definition)).toThrow(/older|outdated/)
+      expect(() => accept(defineCluster({ ...granted, serial: 3 }))).toThrow(/older/)
+      expect(accept(defineCluster({ ...removed, serial: 4 }))).toBe(4)
+      expect(() => accept(last)).toThrow(/refused/)
+    }
   })
 
   it('makes members of the peers that it names, and of no others', () => {
