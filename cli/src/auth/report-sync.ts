@@ -1,5 +1,5 @@
+import type { SyncResult } from '@muster/clusters/deploy/access-lists.ts'
 import type { SignOptions } from '@muster/clusters/deploy/sign-cluster.ts'
-import type { SyncResult } from '@muster/clusters/deploy/sync-clusters.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { CliDeps } from '../deps.ts'
 
@@ -8,7 +8,7 @@ export function signingOptions({ clock, signal }: CliDeps): SignOptions {
   return { now: clock.now(), signal }
 }
 
-/** Names the clusters that were signed again, and warns about those that were not. @returns the same, for `--json` */
+/** Names the clusters or access lists that were signed again, and warns about those that were not. @returns the same, for `--json` */
 export function reportSync({ terminal }: CliDeps, results: readonly SyncResult[], verb = 'Updated') {
   const updated = results.filter(({ isUpdated }) => isUpdated).map(({ name }) => name)
   if (updated.length > 0) terminal.note(`${verb} ${updated.join(', ')}.`)

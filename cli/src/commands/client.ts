@@ -1,5 +1,7 @@
+import { formatReviewedList, type ReviewedList } from '@muster/clusters/deploy/access-lists.ts'
 import {
   admitClient,
+  formatPairedMachines,
   formatRemainingAccess,
   linkWith,
   removeClient,
@@ -45,6 +47,7 @@ interface ConfirmOptions {
 interface RemoveOptions extends ConfirmOptions {
   readonly keepOthers?: boolean
   readonly rotateSecrets?: boolean
+  readonly suspendGuests?: boolean
 }
 
 const CREATE_HELP = `
@@ -78,7 +81,11 @@ export function addClientCommands(parent: Command, host: CommandHost): void {
     .description('Stop trusting a browser, CLI or key')
     .argument('<name>', 'Client name or key prefix')
     .option('--rotate-secrets', 'Also replace the secrets of all running clusters')
-    .option('--keep-others', 'With --yes, give the new secrets to clients that it linked and to co-administrators')
+    .option(
+      '--keep-others',
+      'With --yes and --rotate-secrets, keep the clients that it linked, guests and co-administrators',
+    )
+    .option('--suspend-guests', 'Do not re-sign its access lists of clouds and machines')
     .option('-y, --yes', 'Skip the confirmation prompts')
   remove.action((name: string, options: RemoveOptions) => host.run(remove, (deps) => removeByName(deps, name, options)))
 
@@ -189,24 +196,46 @@ async function removeByName(deps: CliDeps, reference: string, options: RemoveOpt
     )
   }
   const remaining = formatRemainingAccess(review)
-  if (
-    remaining !== undefined &&
-    options.rotateSecrets === true &&
-    options.yes === true &&
-    options.keepOthers !== true
-  ) {
+  // Rotating secrets suggests a theft, and with --yes nobody reads the review in time.
+  const isUnreviewed = options.rotateSecrets === true && options.yes === true && options.keepOthers !== true
+  if (remaining !== undefined && isUnreviewed) {
     throw new CliError('usage', printable(remaining), {
       hint: 'Nothing was changed. Use "muster client remove NAME" and "muster cluster unshare CLUSTER USER", or add --keep-others if you trust them all.',
     })
   }
   if (remaining !== undefined) terminal.warn(printable(remaining))
+  const paired = formatPairedMachines(review)
+  if (paired !== undefined) terminal.note(printable(paired))
+  const approved = await approveLists(deps, review.accessLists, options, isUnreviewed)
   await confirmOrFail(deps, options, `Stop trusting "${name}"?`)
-  const results = await removeClient(client, signing, signingOptions(deps))
+  const { clusters: results, accessLists } = await removeClient(client, signing, approved, signingOptions(deps))
   terminal.print(`Your machines no longer trust "${name}".`)
   const report = reportSync(deps, results)
+  const lists = reportSync(deps, accessLists, 'Re-signed')
   const rotated = results.length > 0 ? await rotateIfConfirmed(deps, client, options) : []
-  terminal.printJson({ name: listed, signing, isKnown: false, lastChanged, ...report, rotated })
+  terminal.printJson({ name: listed, signing, isKnown: false, lastChanged, ...report, accessLists: lists, rotated })
   return EXIT.done
+}
+
+/** Shows the access lists that the leaving client has signed. @returns those to sign again */
+async function approveLists(
+  { terminal, signal }: CliDeps,
+  lists: readonly ReviewedList[],
+  options: RemoveOptions,
+  isUnreviewed: boolean,
+): Promise<readonly ReviewedList[]> {
+  if (lists.length === 0) return []
+  terminal.note('It signed these access lists. If it was stolen, it may have added users or raised their limits:')
+  for (const list of lists) terminal.note(`  ${printable(formatReviewedList(list))}`)
+  if (options.suspendGuests === true) return []
+  if (lists.every(({ grants }) => grants.length === 0)) return lists
+  if (isUnreviewed) {
+    throw new CliError('usage', 'These access lists need your review', {
+      hint: 'Nothing was changed. Add --keep-others to keep these users, or --suspend-guests to suspend the lists.',
+    })
+  }
+  const prompt = 'Keep these users? Otherwise the lists are suspended until you sign them again.'
+  return options.yes === true || (await terminal.confirm(prompt, signal)) ? lists : []
 }
 
 /** @returns the names of the clusters that have new secrets */
@@ -280,6 +309,7 @@ async function resetKeyring(deps: CliDeps, options: ConfirmOptions & Confirmatio
 
 On the host of each cloud agent:  muster-cloud-agent trust ${pin}
 Then, for each cluster:           muster cluster deploy FILE --force
+For each cloud that you share:    muster cloud share CLOUD   (review it, then add --renew within an hour)
 On each paired machine:           muster-agent pair --add`)
   terminal.printJson({ isKnown: true, pin })
   return EXIT.done

@@ -54,6 +54,8 @@ export interface VerifiedDeployment {
   readonly signed: SignedDeployment
   /** The signed state, with the failovers and `--via` changes since. */
   readonly state: DesiredState
+  /** Signing key of the client that made the `--via` change, if there is one. */
+  readonly amendedBy?: string
   /** The encrypted context bundle. */
   readonly bundle: string
 }
@@ -250,7 +252,11 @@ function verifyCluster(
     mayDeploy(signed.authority, opened.by)
   const amendment = isValid ? opened.content : undefined
   const { revision, state } = foldChanges({ ...deployment, definition }, { amendment, failovers })
-  return { active, deployment: { signed: deployment, state, bundle }, revision }
+  return {
+    active,
+    deployment: { signed: deployment, state, bundle, ...(isValid ? { amendedBy: opened.by } : {}) },
+    revision,
+  }
 }
 
 function isAdmitted(client: OwnerClient): boolean {

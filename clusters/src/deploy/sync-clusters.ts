@@ -10,6 +10,7 @@ import { authorityUnder, chainHeadOf, decodeToken } from '@muster/protocol/order
 import { claimedSigner, readCheckedStatement } from '@muster/protocol/orders/statement.ts'
 import { type Client, Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import { digestRecipients, recipientsOf } from '../revisions/sign-revision.ts'
+import { type ReviewedList, reviewLists, type SyncResult, takeOverLists } from './access-lists.ts'
 import { openBundle } from './context-bundle.ts'
 import { findDeployment } from './deploy-cluster.ts'
 import { type ClusterReference, readCluster, type VerifiedCluster } from './read-cluster.ts'
@@ -20,14 +21,6 @@ import { type SignOptions, signCluster } from './sign-cluster.ts'
  * A cluster's signed definition carries its owner's keyring, and its bundle is encrypted to her clients. So when she links
  * or removes a client, each of her clusters is signed again, with no other change.
  */
-
-/** What happened to one cluster. */
-export interface SyncResult {
-  readonly name: string
-  readonly isUpdated: boolean
-  /** Why it is not up to date; undefined if it is. */
-  readonly error: CodedError<string> | undefined
-}
 
 /**
  * Brings all of the account's clusters up to date with its keyring. A cluster that fails does not stop the others.
@@ -63,6 +56,10 @@ export interface RemovalReview {
   readonly linkedClients: readonly Client[]
   /** All co-administrators. Every client signs their list anew, so it does not show who added them. */
   readonly administrators: readonly { readonly cluster: string; readonly login: string }[]
+  /** The access lists of clouds and machines that it has signed. */
+  readonly accessLists: readonly ReviewedList[]
+  /** Names of the machines whose keys it has signed. */
+  readonly pairedMachines: readonly string[]
 }
 
 /** Finds what outlives the removal of a client, for the owner to review first. */
@@ -93,7 +90,11 @@ export async function reviewRemoval(
   const linkedClients = client
     .keyring()
     .clients.filter(({ signing }) => signing !== signingKey && suspects.has(signing))
-  return { lastChanged, linkedClients, administrators }
+  const pairedMachines = (await allItems((page) => client.api.machines.list(page), options))
+    .filter(({ owner, keys }) => owner === undefined && keys && claimedSigner(decodeToken(keys)) === signingKey)
+    .map(({ name }) => name)
+  const accessLists = await reviewLists(client, signingKey, options)
+  return { lastChanged, linkedClients, administrators, accessLists, pairedMachines }
 }
 
 /** Names those who keep their access after a removal and may not be the owner's choice. Undefined if there are none. */
@@ -106,23 +107,33 @@ export function formatRemainingAccess({ linkedClients, administrators }: Removal
   return `These keep their access, and would receive new secrets: ${others.join('; ')}. Remove any that you do not recognize.`
 }
 
+/** Names the machines whose keys stay trusted on the word of the removed client. Undefined if there are none. */
+export function formatPairedMachines({ pairedMachines }: RemovalReview): string | undefined {
+  if (pairedMachines.length === 0) return undefined
+  return `It signed the keys of these machines, which stay trusted: ${pairedMachines.join(', ')}. If you do not recognize one, remove it.`
+}
+
 /**
- * Removes a client, and signs the clusters again so that they keep growing without it.
+ * Removes a client. Signs the clusters again so that they keep growing without it, and its access lists so that guests
+ * keep their machines.
  *
+ * @param approvedLists - the lists from `reviewRemoval` that the owner has seen and wants to keep
  * @throws as `OwnerClient.remove` and `syncClusters`
  */
 export async function removeClient(
   client: OwnerClient,
   signingKey: string,
+  approvedLists: readonly ReviewedList[],
   options: SignOptions,
-): Promise<readonly SyncResult[]> {
+): Promise<{ readonly clusters: readonly SyncResult[]; readonly accessLists: readonly SyncResult[] }> {
   const { signal } = options
   const machines = await allItems((page) => client.api.machines.list(page), { signal })
   // Take over its signatures while they are still valid. If this process dies after the removal, every other client can
   // then still verify the clusters and finish the job.
   await forEachCluster(client, options, (cluster) => syncCluster(client, cluster, options, signingKey))
+  const accessLists = await takeOverLists(client, signingKey, approvedLists, options)
   await client.remove(signingKey, machines, signal)
-  return await syncClusters(client, options)
+  return { clusters: await syncClusters(client, options), accessLists }
 }
 
 /** Replaces the `{{cluster.secret.NAME}}` values of all running clusters. Their machines apply their contexts again. */
@@ -205,9 +216,12 @@ async function readLive(
 
 function signersOf({ active, deployment }: VerifiedCluster): readonly string[] {
   const access = active?.signed.proofs.access
-  return [active?.signed.by, deployment?.signed.by, access && claimedSigner(decodeToken(access))].flatMap(
-    (key) => key ?? [],
-  )
+  return [
+    active?.signed.by,
+    deployment?.signed.by,
+    deployment?.amendedBy,
+    access && claimedSigner(decodeToken(access)),
+  ].flatMap((key) => key ?? [])
 }
 
 function keysOf({ clients }: Keyring): readonly string[] {

@@ -146,7 +146,7 @@ async function signUsers(
 ): Promise<ListPosition> {
   const list = { cloudId: position.id, users: [...users], ...(heir === undefined ? {} : { heir }) }
   await signList(client, position, list, (change) => client.api.clouds.setAccess(position.id, change, { signal }))
-  return { ...position, after: position.next, next: position.next + 1 }
+  return { ...position, signer: client.party.keys.signing, after: position.next, next: position.next + 1 }
 }
 
 /**

@@ -7,7 +7,7 @@ import type { Statement } from './statement.ts'
 
 type AccessList = MachineAccess | CloudAccess
 /** The fields that the owner chooses. The account and version are filled in when signing. */
-type ListDraft = Omit<MachineAccess, 'accountId' | 'version'> | Omit<CloudAccess, 'accountId' | 'version'>
+export type ListDraft = Omit<MachineAccess, 'accountId' | 'version'> | Omit<CloudAccess, 'accountId' | 'version'>
 
 /** A signed list as returned by the coordinator. */
 interface StoredList {
@@ -20,6 +20,8 @@ export interface ListPosition {
   /** Id of the machine or cloud. */
   readonly id: string
   readonly staleReason: StaleReason | undefined
+  /** Signing key of the client that signed the coordinator's list; undefined if there is no list. */
+  readonly signer: string | undefined
   /** Version of the next list. */
   readonly next: number
   /** The version that the next list is based on, as known to the coordinator. */
@@ -49,7 +51,7 @@ export async function locateList(
     staleReason !== 'older' &&
     list?.digest !== seen?.digest
   if (list !== undefined && isNew) await client.rememberList(id, list)
-  return { id, staleReason, next: versionAfter(version, seen), after: version }
+  return { id, staleReason, signer: own?.by, next: versionAfter(version, seen), after: version }
 }
 
 /**

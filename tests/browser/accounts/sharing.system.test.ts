@@ -1,5 +1,6 @@
 import { endDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import { openStore, type Store } from '@muster/coordinator/store/store.ts'
+import { readCloudUsers, shareCloud } from '@muster/protocol/orders/cloud-users.ts'
 import { renewGuests } from '@muster/protocol/orders/guests.ts'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -113,6 +114,27 @@ describe.runIf(hasChromium())('sharing', () => {
     await here.getByRole('button', { name: 'Sign list' }).click()
     await here.getByRole('button', { name: 'Stop sharing with alice' }).waitFor()
     expect(await here.getByRole('main').textContent()).not.toMatch(/bob|newer list/)
+  })
+
+  test('removing a client shows the access lists that it signed, and signs them again', async () => {
+    const owner = await signUp(coordinator.url, 'olivia')
+    const here = await open(owner, '/settings')
+    await here.getByRole('list', { name: 'Authorized clients' }).waitFor()
+    const phone = await openClientOf(owner.api, 'phone')
+    await here.goto('/contexts')
+    await here.goto(`/settings#client=${phone.link()}`)
+    await here.getByRole('button', { name: 'Authorize' }).click()
+    await here.getByText('Your machines now trust this client.').waitFor()
+    await phone.synchronize()
+    const { cloud } = await owner.api.clouds.create({ name: 'south' })
+    await shareCloud(phone, cloud.id, 'bob', () => ({ machines: 2 }))
+
+    await here.getByRole('button', { name: 'Remove phone' }).click()
+    await here.getByText('cloud south: bob (2 machines).').waitFor()
+    await here.getByRole('dialog').getByRole('button', { name: 'Remove', exact: true }).click()
+    await here.getByText('Your machines no longer trust this client.').waitFor()
+    await phone.synchronize()
+    expect(await readCloudUsers(phone, cloud.id)).toMatchObject({ staleReason: undefined, users: [{ account: 'bob' }] })
   })
 
   test('an outdated machine access list is signed again in the same way', async () => {

@@ -1,3 +1,4 @@
+import type { ReviewedList } from '@muster/clusters/deploy/access-lists.ts'
 import {
   admitClient,
   linkWith,
@@ -90,11 +91,17 @@ export function useAdmitClient(owner: Owner | undefined) {
   )
 }
 
-/** Removes a client from the keyring and signs the clusters again. @returns the results of replacing secrets, if any */
+interface Removal {
+  readonly signingKey: string
+  readonly approvedLists: readonly ReviewedList[]
+  readonly hasNewSecrets: boolean
+}
+
+/** Removes a client, and signs the clusters and access lists again. @returns the results for lists and new secrets */
 export function useRemoveClient({ client }: Owner) {
-  return useKeyringChange(async ({ signingKey, hasNewSecrets }: { signingKey: string; hasNewSecrets: boolean }) => {
-    await removeClient(client, signingKey, { now: Date.now() })
-    return hasNewSecrets ? await rotateSecrets(client, { now: Date.now() }) : []
+  return useKeyringChange(async ({ signingKey, approvedLists, hasNewSecrets }: Removal) => {
+    const { accessLists } = await removeClient(client, signingKey, approvedLists, { now: Date.now() })
+    return [...accessLists, ...(hasNewSecrets ? await rotateSecrets(client, { now: Date.now() }) : [])]
   })
 }
 
@@ -131,6 +138,8 @@ export function useRemovalReview({ client }: Owner, signingKey: string) {
     queryKey: ['removal-review', signingKey],
     queryFn: ({ signal }) => reviewRemoval(client, signingKey, { signal }),
     gcTime: 0,
+    // What the owner approves must not change while she reads it.
+    staleTime: Number.POSITIVE_INFINITY,
   })
 }
 

@@ -1,0 +1,166 @@
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
+import type { CallOptions } from '@muster/protocol/api/requester.ts'
+import { isSameJson } from '@muster/protocol/encoding/json.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import type { OwnerClient } from '@muster/protocol/orders/client.ts'
+import { readCloudUsers } from '@muster/protocol/orders/cloud-users.ts'
+import { readGuests } from '@muster/protocol/orders/guests.ts'
+import { OrderError } from '@muster/protocol/orders/order-error.ts'
+import { type ListDraft, type ListPosition, signList } from '@muster/protocol/orders/signed-lists.ts'
+import type { SignedUser } from '@muster/protocol/wire/clusters/cloud-access.ts'
+import { formatAllowance } from '../planning/format-catalog.ts'
+
+/*
+ * The access list of a cloud or a machine counts only while its signer is one of the owner's clients. So before a client
+ * is removed, another one signs its lists. A thief could have added anyone, so the owner reviews them first, and only what
+ * she has reviewed is signed. A pending ownership transfer is never carried over, because it could not be undone.
+ */
+
+/** A verified access list, as shown to the owner. */
+export interface ReviewedList {
+  /** Such as "cloud cern". */
+  readonly subject: string
+  /** What will be signed. */
+  readonly draft: ListDraft
+  /** Describes each user on the list. */
+  readonly grants: readonly string[]
+  /** The recipient of the pending transfer that will be canceled. */
+  readonly heir: string | undefined
+}
+
+/** What happened to one cluster or access list. */
+export interface SyncResult {
+  readonly name: string
+  readonly isUpdated: boolean
+  /** Why it is not up to date; undefined if it is. */
+  readonly error: CodedError<string> | undefined
+}
+
+interface Subject {
+  readonly kind: 'cloud' | 'machine'
+  readonly id: string
+  readonly name: string
+}
+
+interface CurrentList extends Pick<ReviewedList, 'draft' | 'heir'> {
+  readonly position: ListPosition
+}
+
+/** Finds the valid lists that a client has signed, unless they are empty. `takeOverLists` reports those that fail. */
+export async function reviewLists(
+  client: OwnerClient,
+  signingKey: string,
+  options: CallOptions,
+): Promise<readonly ReviewedList[]> {
+  const reviewed: ReviewedList[] = []
+  await forEachList(client, signingKey, options, async ({ kind, name }, { draft, heir }) => {
+    const grants: string[] = []
+    if ('guests' in draft) grants.push(...draft.guests.map(({ login }) => login))
+    else for (const user of draft.users) grants.push(await formatUser(client, draft.cloudId, user, options))
+    if (grants.length > 0 || heir !== undefined) reviewed.push({ subject: `${kind} ${name}`, draft, grants, heir })
+  })
+  return reviewed
+}
+
+/** Describes a list in one line. */
+export function formatReviewedList({ subject, grants, heir }: ReviewedList): string {
+  const transfer = heir === undefined ? '' : ` The pending transfer to ${heir} will be canceled.`
+  return `${subject}: ${grants.join('; ') || 'nobody'}.${transfer}`
+}
+
+/**
+ * Signs the lists of a client that is about to be removed. A list that fails does not stop the others.
+ *
+ * @param approved - from `reviewLists`. Any other list with users on it is reported, and suspended by the removal.
+ */
+export function takeOverLists(
+  client: OwnerClient,
+  signingKey: string,
+  approved: readonly ReviewedList[],
+  options: CallOptions,
+): Promise<readonly SyncResult[]> {
+  return forEachList(client, signingKey, options, async ({ kind, id }, { draft, position }) => {
+    const isEmpty = ('guests' in draft ? draft.guests : draft.users).length === 0
+    if (!isEmpty && !approved.some((list) => isSameJson(list.draft, draft))) {
+      throw new OrderError('refused', 'You have not approved its current users')
+    }
+    const resources = kind === 'cloud' ? client.api.clouds : client.api.machines
+    await signList(client, position, draft, (change) => resources.setAccess(id, change, { signal: options.signal }))
+  })
+}
+
+/** Visits the account's valid lists that have this signer. */
+async function forEachList(
+  client: OwnerClient,
+  signingKey: string,
+  { signal }: CallOptions,
+  visit: (subject: Subject, list: CurrentList) => Promise<void>,
+): Promise<readonly SyncResult[]> {
+  // An unlinked client cannot verify a signer.
+  client.requireAdmitted()
+  const clouds = await allItems((page) => client.api.clouds.list(page), { signal })
+  const machines = await allItems((page) => client.api.machines.list(page), { signal })
+  const subjects = [
+    ...clouds.map((cloud) => ({ ...cloud, kind: 'cloud' as const })),
+    ...machines.map((machine) => ({ ...machine, kind: 'machine' as const })),
+  ].filter(({ owner }) => owner === undefined)
+  const results: SyncResult[] = []
+  for (const subject of subjects) {
+    const name = `the access list of ${subject.kind} ${subject.name}`
+    try {
+      const list = await (subject.kind === 'cloud' ? readCloudList : readMachineList)(client, subject.id, signal)
+      if (list.position.signer !== signingKey) continue
+      if (list.position.staleReason !== undefined)
+        throw new OrderError('refused', 'The coordinator has an outdated copy')
+      await visit(subject, list)
+      results.push({ name, isUpdated: true, error: undefined })
+    } catch (cause) {
+      signal?.throwIfAborted()
+      if (!(cause instanceof CodedError)) throw cause
+      const error = new OrderError('refused', cause.message, { cause, hint: formatRenewalHint(subject) })
+      results.push({ name, isUpdated: false, error })
+    }
+  }
+  return results
+}
+
+async function readCloudList(client: OwnerClient, cloudId: string, signal?: AbortSignal): Promise<CurrentList> {
+  const { users, heir, position } = await readCloudUsers(client, cloudId, signal)
+  return { draft: { cloudId, users: [...users] }, heir: heir?.login, position }
+}
+
+/** Keeps only keys that are both signed and still the user's, so that no other key can hide behind a familiar name. */
+async function readMachineList(client: OwnerClient, machineId: string, signal?: AbortSignal): Promise<CurrentList> {
+  const list = await readGuests(client, machineId, signal)
+  const guests = list.users.flatMap(({ accountId, login, clients: current }) => {
+    const signed = list.guests.find((guest) => guest.accountId === accountId)?.clients ?? []
+    const clients = signed.filter((keys) =>
+      current.some(({ signing, sealing }) => signing === keys.signing && sealing === keys.sealing),
+    )
+    return clients.length === 0 ? [] : [{ accountId, login, clients }]
+  })
+  const heir = list.guests.find(({ accountId }) => accountId === list.heir)?.login
+  return { draft: { machineId, guests }, heir, position: list.position }
+}
+
+/** A grant applies to its ID, so a name that does not resolve to that ID must not be shown as the user. */
+async function formatUser(
+  { api }: OwnerClient,
+  cloudId: string,
+  { account, id, allowance }: SignedUser,
+  { signal }: CallOptions,
+): Promise<string> {
+  const stored = await api.clouds.access(cloudId, account, { signal }).catch((error: unknown) => {
+    if (error instanceof ApiError) return undefined
+    throw error
+  })
+  const name = id === undefined || id === stored?.found?.id ? account : `unknown user ${id}, listed as "${account}"`
+  return `${name} (${formatAllowance(allowance)})`
+}
+
+function formatRenewalHint({ kind, name }: Subject): string {
+  return kind === 'cloud'
+    ? `Its guests can launch nothing, and lose their machines in an hour. Review the list on the cloud's page or with "muster cloud share ${name}", and sign it again.`
+    : `Its guests have no access. Admit them again on the machine's page or with "muster machine admit".`
+}
