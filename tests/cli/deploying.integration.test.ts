@@ -92,6 +92,11 @@ describe('muster cloud', () => {
       const refused = await cli.run(args, { env: { MUSTER_TOKEN: token }, stdin: 'a guess\n' })
       expect(refused, command).toMatchObject({ code: 77, stdout: '' })
     }
+    // A thief need not use the CLI, which stops at the wrong password.
+    const { clouds } = api.withToken(new Secret(token))
+    const { id = '' } = (await clouds.list()).items.find(({ name }) => name === cloud()) ?? {}
+    await expect(clouds.renewToken(id)).rejects.toMatchObject({ status: 403 })
+    await expect(clouds.remove(id)).rejects.toMatchObject({ status: 403 })
     expect((await muster('cloud', 'list')).stdout).toMatch(new RegExp(`${cloud()} +ready`))
   })
 

@@ -43,8 +43,8 @@ describe('suspension', () => {
     expect(streams.map(({ response }) => response.statusCode)).toEqual([200, 200])
 
     expect((await alice.call('PUT', `${ACCOUNTS}/bob/suspension`)).status).toBe(204)
-    for (const stream of streams) while ((await stream.next()) !== undefined);
     expect((await bob.call('GET', '/api/v2/session')).status).toBe(401)
+    for (const stream of streams) while ((await stream.next()) !== undefined);
     expect((await withToken()).json['code']).toBe('account-suspended')
     expect((await send(testApp, 'sessions', 'bob')).json['code']).toBe('account-suspended')
     expect((await alice.call('PUT', '/api/v2/administration/operators/bob')).json['code']).toBe('account-suspended')
