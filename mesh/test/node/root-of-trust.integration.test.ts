@@ -81,8 +81,8 @@ describe('a definition', () => {
     ]
     for (const keyrings of [[FIRST], [UNRELATED], [FIRST, UNRELATED]]) {
       await sendAs(world, coordinator, worker, syncOf(signDefinitionText(contentOf(2, { services, keyrings }), THIEF)))
+      expect([versionOf(worker), worker.node.mesh.phase().phase]).toEqual([1, 'member'])
     }
-    expect([versionOf(worker), worker.node.mesh.phase().phase]).toEqual([1, 'member'])
     expect(refusalsOf(worker).get('definition-forged')).toBe(3)
     await sendAs(world, coordinator, worker, syncOf(signDefinitionText(contentOf(2))))
     expect(versionOf(worker)).toBe(2)
