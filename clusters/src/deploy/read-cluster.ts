@@ -187,13 +187,22 @@ async function tryVerify(
   } catch (cause) {
     if (!(cause instanceof OrderError)) throw cause
     const message = `The coordinator's copy of ${cluster.name} does not verify. ${cause.message}`
-    const hint = `Its machines are not affected. Tell the coordinator's operator. To replace the copy, run "${repairCommand(stored, seen)}" with your own file.`
+    const repair = `To replace the copy, run "${repairCommand(stored, seen)}" with your own file.`
+    const hint =
+      cluster.owner === undefined && !(await isStillListed(client, signal))
+        ? 'The coordinator no longer lists this browser or CLI among your devices. If you have reset or changed that list, link it again from Settings or with "muster client link". If not, change your password and see the guide on linking devices.'
+        : `Its machines are not affected. Unless you have just reset your list of clients, tell the coordinator's operator. ${repair}`
     return {
       active: undefined,
       deployment: undefined,
       problem: new DeployError('unverified', message, { cause, hint }),
     }
   }
+}
+
+/** It only selects a hint, so a list that cannot be fetched or verified counts as unchanged. */
+async function isStillListed(client: OwnerClient, signal: AbortSignal | undefined): Promise<boolean> {
+  return !client.isLinked() || (await client.synchronize(signal).catch(() => true))
 }
 
 async function openDefinition(
