@@ -1,3 +1,5 @@
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { endDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import { dataLossOfDeletion } from '@muster/clusters/operations/data-loss.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
@@ -144,8 +146,10 @@ async function killSomething({ coordinator, clouds }: KillWorld, random: Random)
   }
   const machines = clouds.flatMap((one) => [...machineProcesses(one)])
   const [machine, groups] = machines[random.integer(Math.max(1, machines.length))] ?? []
-  if (chosen === 2 && groups !== undefined) {
+  if (chosen === 2 && machine !== undefined && groups !== undefined) {
     for (const group of groups) process.kill(-group, 'SIGKILL')
+    // With its folder left, it would only be powered off, and its agent would wait ten minutes for it.
+    for (const one of clouds) rmSync(join(one.machines, machine), { recursive: true, force: true, maxRetries: 5 })
     return `the machine ${machine}`
   }
   await coordinator.kill()
