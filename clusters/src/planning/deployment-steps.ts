@@ -8,7 +8,7 @@ import type { RunningCluster } from './plan-deployment.ts'
  *
  * - `add`: create them
  * - `keep`: leave them unchanged
- * - `replace`: recreate them, because the flavor or image changes
+ * - `replace`: recreate them, because the flavor, image or access changes
  * - `context`: apply a different context in place
  * - `remove`: drain and delete them
  */
@@ -49,10 +49,10 @@ export function deploymentSteps(
       stepsForEntry(
         old.find((entry) => isSameServiceAndCloud(entry, next)),
         next,
-        contextChange(before?.definition, after.definition, next.service),
+        serviceChange(before?.definition, after.definition, next.service),
       ),
     ),
-    ...removedEntries.flatMap((entry) => stepsForEntry(entry, { ...entry, count: 0 }, undefined)),
+    ...removedEntries.flatMap((entry) => stepsForEntry(entry, { ...entry, count: 0 }, {})),
   ]
 }
 
@@ -89,11 +89,11 @@ function withAutoscaledWorkers(
 function stepsForEntry(
   old: DeployedMachines | undefined,
   next: DeployedMachines,
-  newContext: string | undefined,
+  { context: newContext, access }: ServiceChange,
 ): readonly DeploymentStep[] {
   const currentCount = old?.count ?? 0
   const keptCount = Math.min(currentCount, next.count)
-  const replacementReason = old === undefined ? undefined : machineChange(old, next)
+  const replacementReason = old === undefined ? undefined : machineChange(old, next, access)
   const keptKind = newContext === undefined ? 'keep' : 'context'
   const steps: readonly (readonly [StepKind, number, string | undefined])[] = [
     replacementReason === undefined ? [keptKind, keptCount, newContext] : ['replace', keptCount, replacementReason],
@@ -104,22 +104,31 @@ function stepsForEntry(
   return steps.flatMap(([kind, count, change]) => (count > 0 ? [{ kind, service, cloud, count, change }] : []))
 }
 
-function machineChange(old: DeployedMachines, next: DeployedMachines): string | undefined {
+function machineChange(old: DeployedMachines, next: DeployedMachines, access: string | undefined): string | undefined {
   const [oldName, nextName] = [old.resolvedImage?.name, next.resolvedImage?.name]
   const hasDistinctNames = oldName !== undefined && nextName !== undefined && oldName !== nextName
   const images = hasDistinctNames ? `${oldName} → ${nextName}` : `${old.image} → ${next.image}`
   const changes = [
     ...(old.flavor === next.flavor ? [] : [`flavor ${old.flavor} → ${next.flavor}`]),
     ...(old.image === next.image ? [] : [`image ${images}`]),
+    ...(access === undefined ? [] : [`access ${access}`]),
   ]
   return changes.length === 0 ? undefined : changes.join(', ')
 }
 
-function contextChange(before: ClusterDefinition | undefined, after: ClusterDefinition, name: string) {
-  const contextIn = (definition: ClusterDefinition | undefined) =>
-    definition?.services.find((service) => service.name === name)?.context
-  const [old, next] = [contextIn(before), contextIn(after)]
-  return old === next ? undefined : `${old ?? 'none'} → ${next ?? 'none'}`
+/** The settings of a service that change, each as `old → new`. */
+interface ServiceChange {
+  readonly context?: string | undefined
+  readonly access?: string | undefined
+}
+
+function serviceChange(before: ClusterDefinition | undefined, after: ClusterDefinition, name: string): ServiceChange {
+  const [old, next] = [before, after].map((one) => one?.services.find((service) => service.name === name))
+  const change = (key: keyof ServiceChange, fallback: string) => {
+    const [from, to] = [old?.[key] ?? fallback, next?.[key] ?? fallback]
+    return from === to ? undefined : `${from} → ${to}`
+  }
+  return { context: change('context', 'none'), access: change('access', 'private') }
 }
 
 function isSameServiceAndCloud(left: DeployedMachines, right: DeployedMachines): boolean {

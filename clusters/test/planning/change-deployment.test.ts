@@ -101,6 +101,13 @@ describe('a running cluster', () => {
     ])
   })
 
+  test('replaces machines that become public, as their agent does', () => {
+    const { steps } = plan(withService('head', { access: 'public' }))
+    expect(steps.filter(({ kind }) => kind !== 'keep')).toEqual([
+      { kind: 'replace', service: 'head', cloud: 'south', count: 1, change: 'access private → public' },
+    ])
+  })
+
   test('gets a new context in place', () => {
     const { steps } = plan(withService('head', { context: 'head@2' }))
     expect(steps.filter(({ kind }) => kind !== 'keep')).toEqual([
