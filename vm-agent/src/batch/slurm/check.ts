@@ -103,7 +103,7 @@ export function createSlurmCheck(deps: SlurmCheckDeps): CheckWorker {
     if (slurmd === undefined) return checkMissing('slurmd', signal)
     const node = await readNode(run, settings.name, signal)
     if (node === null) {
-      const message = `head:${SLURMCTLD_PORT} (${head.address}) rejects or ignores its requests; compare their MUNGE keys, clocks and Slurm versions`
+      const message = `head:${SLURMCTLD_PORT} (${head.address}) rejects or ignores its requests; run "sinfo" on the worker to check its slurm.conf, then compare their MUNGE keys, clocks and Slurm versions`
       return { state: 'unusable', message }
     }
     await reconcileRegistration(node !== undefined, signal)
