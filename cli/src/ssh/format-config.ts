@@ -51,6 +51,8 @@ export function formatHosts({ host, cluster, user, identity, head, hostKeys }: S
       'CheckHostIP no',
       'UpdateHostKeys no',
       'ServerAliveInterval 30',
+      // A worker that was deleted still has a name and an address, which nobody responds at.
+      'ConnectTimeout 30',
     ),
   ]
   return `${lines.join('\n')}\n`
