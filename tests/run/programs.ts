@@ -94,7 +94,7 @@ const MACHINE_PROGRAMS: readonly NeededProgram[] = [
 /** The programs for both `npm test` and the system tests. */
 export const NEEDED_PROGRAMS: readonly NeededProgram[] = [...EVERYDAY_PROGRAMS, ...MACHINE_PROGRAMS]
 
-/** Additional programs for `npm run test:system -- vm`. */
+/** Additional programs for the system tests `vm` and `real-kernel`. */
 export const VM_PROGRAMS: readonly NeededProgram[] = [
   { program: 'qemu-system-x86_64', debianPackage: 'qemu-system-x86', neededFor: 'machines under QEMU' },
   { program: 'qemu-img', debianPackage: 'qemu-utils', neededFor: 'disks for local VMs' },
@@ -150,7 +150,7 @@ async function withoutServices(install: () => Promise<void>): Promise<void> {
 }
 
 async function apt(args: readonly string[]): Promise<void> {
-  const child = spawn('apt-get', ['-o', 'Dpkg::Use-Pty=0', ...args], {
+  const child = spawn('apt-get', ['-o', 'Dpkg::Use-Pty=0', '-o', 'DPkg::Lock::Timeout=600', ...args], {
     stdio: ['ignore', 'ignore', 'inherit'],
     env: { ...process.env, DEBIAN_FRONTEND: 'noninteractive' },
   })

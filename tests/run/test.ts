@@ -25,6 +25,7 @@ import {
   installMissingPrograms,
   NEEDED_PROGRAMS,
   type NeededProgram,
+  VM_PROGRAMS,
 } from './programs.ts'
 import { type Outcome, sortOutcome, type VitestReport } from './results.ts'
 
@@ -83,7 +84,8 @@ async function prepare(tier: string, args: readonly string[], programs: string, 
   if (tier === 'unit') return { missing: [], built: {} }
   const path = process.env['PATH'] ?? ''
   const isSystem = tier === 'system'
-  const needed = isSystem ? NEEDED_PROGRAMS : EVERYDAY_PROGRAMS
+  const bootsGuests = !hasFilter(args) || args.some((arg) => arg.startsWith('tests/real-kernel/'))
+  const needed = isSystem ? [...NEEDED_PROGRAMS, ...(bootsGuests ? VM_PROGRAMS : [])] : EVERYDAY_PROGRAMS
   const installing = installMissingPrograms(path, (line) => console.log(line), needed)
   // System tests always use the built programs, so that one behaves the same alone as in a full run.
   if (hasFilter(args) && !isSystem) return { missing: await installing, built: {} }
