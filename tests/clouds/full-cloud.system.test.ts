@@ -34,6 +34,6 @@ test('a head lost in a closed cloud fails over to another, where it displaces a 
   await until('the next revision', async () => (await location()).join() === 'south' || undefined, LONG)
   const events = await muster('cluster', 'events', 'farm')
   expect(events).toMatch(/head is failing over to south because it cannot start here/)
-  expect(events).toMatch(/worker-north-0 .*it was preempted for a higher-priority service: head/)
+  expect(events).toMatch(/worker-south-0 .*it was preempted for a higher-priority service: head/)
   await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
 }, 600_000)

@@ -50,13 +50,17 @@ test("another user uses a cloud within the owner's limits, and neither can chang
   await bob.muster('cluster', 'deploy', bob.cli.file('own.yaml', definition(1, '{ agent: here }')), '--yes')
   expect(cloud.roots()).toHaveLength(3)
   const alicesId = (await alice.api.clusters.list()).items[0]?.id ?? ''
-  for (const person of [alice, bob])
-    expect(await person.muster('cluster', 'console', 'farm', 'worker-here-0')).not.toBe('')
+  // A machine is named after what its own definition calls the cloud.
+  const workers = [
+    [alice, 'worker-desk-0'],
+    [bob, 'worker-here-0'],
+  ] as const
+  for (const [person, worker] of workers) expect(await person.muster('cluster', 'console', 'farm', worker)).not.toBe('')
   const [address = ''] = /\/ip4\/\S+\/p2p\/12D3Koo\w+/.exec(await bob.muster('cloud', 'show', 'here')) ?? []
 
   await coordinator.kill()
-  for (const person of [alice, bob]) {
-    expect(await person.muster('cluster', 'console', 'farm', 'worker-here-0', '--via', address)).not.toBe('')
+  for (const [person, worker] of workers) {
+    expect(await person.muster('cluster', 'console', 'farm', worker, '--via', address)).not.toBe('')
   }
   const foreign = await bob.attempt('cluster', 'scale', alicesId, 'worker=0', '--via', address)
   expect([foreign.code, foreign.stderr]).toEqual([expect.any(Number), expect.stringContaining('You have no cluster')])
