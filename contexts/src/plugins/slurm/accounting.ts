@@ -47,8 +47,6 @@ export function planAccounting(folder: string, cluster: MachineSetup | undefined
     'StorageType=accounting_storage/mysql',
     'StorageHost=localhost',
     'StorageUser=slurm',
-    '# Commit once per second instead of once per record.',
-    'CommitDelay=1',
   ]
   const dropIn = [
     '[Unit]',

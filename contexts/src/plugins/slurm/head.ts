@@ -13,6 +13,7 @@ import {
   ORIGIN,
   ownedBy,
   PREPARE_SCRIPT,
+  SCRIPT_FOLDER,
   SLURM_CONFIG,
   STATE_FOLDER,
   scriptFile,
@@ -25,6 +26,8 @@ import type { SlurmSettings } from './settings.ts'
 
 /** Default memory per CPU until the agent has seen a worker or its flavor, and on a head outside a cluster. */
 const FALLBACK_MEMORY_PER_CPU_MIB = 500
+/** Runs once slurmctld has started. */
+const FORGET_WORKERS_SCRIPT = `${SCRIPT_FOLDER}/forget-workers`
 /** Holds Slurm's subfolders on a head without a volume. */
 const LOCAL_FOLDER = STATE_FOLDER.slice(0, STATE_FOLDER.lastIndexOf('/'))
 
@@ -45,11 +48,13 @@ export function planHead({ head, ownLines }: SlurmSettings, facts: InstanceFacts
     'StartLimitIntervalSec=0',
     '[Service]',
     `ExecStartPre=+/bin/sh ${PREPARE_SCRIPT}`,
+    `ExecStartPost=-+/bin/sh ${FORGET_WORKERS_SCRIPT}`,
     ...KEEP_RUNNING,
   ]
   const files = [
     textFile(SLURM_CONFIG, slurmConfig({ name, address, roleLines, ownLines })),
     scriptFile(PREPARE_SCRIPT, prepareScript(state, ownLines)),
+    scriptFile(FORGET_WORKERS_SCRIPT, forgetWorkersScript(state)),
     textFile(dropInOf('slurmctld'), dropIn),
     ...(setsAny(ownLines, 'JobSubmitPlugins')
       ? []
@@ -90,6 +95,28 @@ ${DETECT_PMIX}
 ${setsAny(ownLines, 'DefMemPerNode') ? '' : `echo "DefMemPerCPU=$(grep -sxE '[0-9]+' "$state/muster-memory" || echo ${FALLBACK_MEMORY_PER_CPU_MIB})"`}
 } | ${dropReplaced(ownLines)} >${DETECTED_CONFIG}.new
 mv ${DETECTED_CONFIG}.new ${DETECTED_CONFIG}`
+}
+
+/**
+ * A queue that comes from a deleted cluster, on its volume, still lists that cluster's workers as idle. Slurm would send
+ * them the first jobs, which fail. Each cluster has a MUNGE key of its own, so the key tells whose queue it is.
+ */
+function forgetWorkersScript(state: string): string {
+  return `set -e
+file=${state}/muster-key-digest
+digest=$(sha256sum <${MUNGE_KEY})
+previous=$(cat "$file" 2>/dev/null) || true
+[ "$previous" != "$digest" ] || exit 0
+if [ -n "$previous" ]; then
+  nodes=$(sinfo --noheader --all --Node --format=%N)
+  nodes=$(echo "$nodes" | grep -v '^placeholder-' | sort -u | paste -sd,)
+  if [ -n "$nodes" ]; then
+    # This requeues their jobs. A node that still has one stays down until a new worker takes its name.
+    scontrol update "NodeName=$nodes" State=DOWN 'Reason=its cluster was deleted'
+    [ -n "$(squeue --noheader --all "--nodelist=$nodes" --format=%i)" ] || scontrol delete "NodeName=$nodes"
+  fi
+fi
+echo "$digest" >"$file"`
 }
 
 /** The values are stored with the queue, so that they already apply when the next head starts its pending jobs. */
