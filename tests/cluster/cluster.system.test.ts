@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { until } from '../until.ts'
 import { type BatchCluster, startBatchCluster } from './batch-cluster.ts'
 import { readBed } from './bed.ts'
-import { type ClusterMachine, instancesOf, runIn } from './machines.ts'
+import { instancesOf, runIn } from './machines.ts'
 import { type Origin, startOrigin } from './origin.ts'
 
 const LONG = { timeoutMs: 300_000, everyMs: 1000 }
@@ -34,20 +34,13 @@ test('a cluster comes up in two clouds, and all of its workers respond', async (
 
 test('workers fetch through their local cache', async () => {
   await batch.onHead(`srun --quiet --nodes=4 --constraint=any-cloud sh -c '${FETCH} ${origin.url}/data'`)
-  const isKnown = ({ addresses }: ClusterMachine) => addresses.length > 0
-  const workers = await until(
-    'addresses of the workers, which come with the next list of their cloud',
-    async () => {
-      const found = await batch.machines('worker')
-      return found.every(isKnown) ? found : undefined
-    },
-    LONG,
-  )
+  const workers = await batch.machines('worker')
   for (const cache of await batch.machines('cache')) {
     const log = (await runIn(readBed(), cache, 'cat /var/log/squid/access.log')).trim().split('\n')
     const clients = new Set(log.filter((line) => line.includes('/data')).map((line) => line.split(/ +/)[2]))
     const beside = workers.filter(({ cloud }) => cloud === cache.cloud)
-    expect([...clients].toSorted()).toEqual(beside.map(({ addresses }) => addresses[0]).toSorted())
+    const addresses = await batch.onHead(`getent hosts ${beside.map(({ name }) => name).join(' ')} | cut -d' ' -f1`)
+    expect([...clients].toSorted()).toEqual(addresses.split('\n').toSorted())
   }
 })
 

@@ -62,7 +62,7 @@ const schema: PluginSchema = {
       key: 'clients',
       type: 'list',
       description:
-        'Addresses, networks, ranges (`FIRST-LAST`) or `all`, that may use the proxy to reach the backends. Defaults to all private networks; set it if your machines have public addresses.',
+        "Addresses, networks, ranges (`FIRST-LAST`) or `all`, that may use the proxy to reach the backends. Defaults to all private networks and the cluster's own; set it if your machines have public addresses.",
       example: '10.0.0.0/8,192.0.2.0/24',
     },
     {
@@ -87,7 +87,8 @@ const schema: PluginSchema = {
 interface SquidSettings {
   readonly backends: readonly string[]
   readonly ports: readonly string[]
-  readonly clients: readonly string[]
+  /** Undefined for the default. */
+  readonly clients: readonly string[] | undefined
   readonly cacheDir: string
   readonly cacheSize: number
 }
@@ -124,7 +125,7 @@ export const squidPlugin = defineContextPlugin<SquidSettings>({
     const settings: SquidSettings = {
       backends: [...new Set(backends.map(({ text }) => text.toLowerCase()))],
       ports: ports.length === 0 ? DEFAULT_PORTS : ports.map(({ text }) => text),
-      clients: clients.length === 0 ? PRIVATE_NETWORKS : clients.map(({ text }) => text),
+      clients: clients.length === 0 ? undefined : clients.map(({ text }) => text),
       cacheDir: readCacheFolder(find('cache_dir'), problems) ?? DEFAULT_CACHE_DIR,
       cacheSize: parseInteger(find('cache_dir_size')?.value ?? '') ?? DEFAULT_CACHE_SIZE,
     }
@@ -137,7 +138,7 @@ export const squidPlugin = defineContextPlugin<SquidSettings>({
 
 function planSquid(settings: SquidSettings, facts: InstanceFacts): readonly Resource[] {
   const origin = ORIGIN
-  const content = new TextEncoder().encode(squidConfig(settings))
+  const content = new TextEncoder().encode(squidConfig(settings, facts))
   return [
     { kind: 'file', path: OWN_CONFIG, content, mode: 0o644, owner: {}, origin },
     {
@@ -204,9 +205,15 @@ function allowed(name: string, type: string, hosts: readonly string[]): readonly
   return hosts.length === 0 ? [] : [...hosts.map((host) => `acl ${name} ${type} ${host}`), `http_access allow ${name}`]
 }
 
+/** A cluster's members connect from its overlay, whose default range is not a private one. */
+function defaultClients({ cluster }: InstanceFacts): readonly string[] {
+  return cluster?.network === undefined ? PRIVATE_NETWORKS : [...PRIVATE_NETWORKS, cluster.network.range]
+}
+
 /** These rules come first and decide every request, so the package's more generous rules never apply. */
-function accessRules({ backends, ports, clients }: SquidSettings): readonly string[] {
+function accessRules({ backends, ports, ...settings }: SquidSettings, facts: InstanceFacts): readonly string[] {
   if (backends.length === 0) return []
+  const clients = settings.clients ?? defaultClients(facts)
   const required = {
     backend_client: `src ${clients.join(' ')}`,
     backend_port: `port ${ports.join(' ')}`,
@@ -222,7 +229,7 @@ function accessRules({ backends, ports, clients }: SquidSettings): readonly stri
   ]
 }
 
-function squidConfig(settings: SquidSettings): string {
+function squidConfig(settings: SquidSettings, facts: InstanceFacts): string {
   const { cacheDir, cacheSize } = settings
   const lines = [
     'max_filedesc 8192',
@@ -232,7 +239,7 @@ function squidConfig(settings: SquidSettings): string {
     // How long a restart waits for clients, which have no cache in the meantime.
     'shutdown_lifetime 3 seconds',
     `cache_dir ufs ${cacheDir} ${cacheSize} 16 256`,
-    ...accessRules(settings),
+    ...accessRules(settings, facts),
   ]
   return `${lines.join('\n')}\n`
 }

@@ -138,6 +138,17 @@ describe('squid', () => {
     expect(planned.codes).toEqual([])
   })
 
+  it("serves the members of its cluster's network, unless its clients are listed", () => {
+    const network = { range: '198.18.0.0/15', port: 51_820, address: '198.18.0.1' }
+    const cluster = { cluster: 'lab', name: 'cache-0', service: 'cache', cloud: 'north', network }
+    const clientsOf = (lines: string) =>
+      planText(`${SELECT}[squid]\nbackends=a\n${lines}`, { cluster })
+        .file('/etc/squid/cernvm.conf')
+        ?.match(/ src (.*)/)?.[1]
+    expect(clientsOf('')).toMatch(/ 10\.0\.0\.0\/8 .* 198\.18\.0\.0\/15$/)
+    expect(clientsOf('clients=192.0.2.0/24\n')).toBe('192.0.2.0/24')
+  })
+
   it('works without a section, with its defaults', () => {
     const config = planText(SELECT).file('/etc/squid/cernvm.conf')
     expect(config).toContain('cache_dir ufs /var/spool/squid 50000 16 256\n')
