@@ -143,8 +143,9 @@ test('a destroyed head is replaced: its job carries on, ssh does not warn, and s
   const job = await submit('cloud-b')
   await logOf(job)
   const { instance = '', cloud } = await head()
-  // Slurm saves its state a few seconds after each change.
-  const saved = 'grep -qa worker-cloud-b-0 "$(scontrol show config | sed -n "s/^StateSaveLocation *= //p")/job_state"'
+  // Slurm saves its state up to 5 s after a change, and a job that is not in that state is lost with the head.
+  await asEmmy(`scontrol update JobId=${job} Comment=has-started`)
+  const saved = 'grep -qa has-started "$(scontrol show config | sed -n "s/^StateSaveLocation *= //p")/job_state"'
   await asAlice(`sudo timeout 60 sh -c 'until ${saved}; do sleep 1; done'`)
   expect((await lxc(bed, ['delete', '--force', instance, '--project', cloud])).code).toBe(0)
   await until(
@@ -172,6 +173,7 @@ test('the cluster is deleted, and its volume stays', async () => {
 
 test('deployed again with its users in another order, it has the files, their owners and the old jobs', async () => {
   await deploy(['grace', 'emmy'])
+  expect(await asEmmy('sinfo --noheader --Node --format=%N')).toBe('')
   expect(await asEmmy(`stat -c '%U %u' project/run/result-${first.job}.txt`)).toBe(`emmy ${first.uid}`)
   expect(await endOf(first.job)).toMatch(/^emmy\|analysis\|COMPLETED/)
   const job = await submit('cloud-b')
@@ -224,7 +226,8 @@ function endOf(job = ''): Promise<string> {
     `the end of job ${job}`,
     async () => {
       const line = await asEmmy(query)
-      return line === '' || /PENDING|RUNNING/.test(line) ? undefined : line
+      // Slurm 22.05 may record the end of a short job before its start, under a temporary name.
+      return line === '' || /PENDING|RUNNING|^root\|allocation\|/.test(line) ? undefined : line
     },
     LONG,
   )
