@@ -86,7 +86,7 @@ test('a cloud behind NAT is reported with the port within two minutes, and gets 
   const first = launched(await workersInB())
 
   await submit('--constraint=cloud-b --array=1-3 --wrap true')
-  expect(await batch.onHead('srun --quiet --constraint=cloud-a hostname')).toMatch(/^muster-/)
+  expect(await batch.onHead('srun --quiet --constraint=cloud-a hostname')).toMatch(/^worker-cloud-a-/)
   const explanation = await batch.muster('cluster', 'explain', 'batch')
   process.stdout.write(explanation)
   expect(explanation).toMatch(reason)
