@@ -163,7 +163,8 @@ describe.runIf(canRun).each(['wireguard', 'native'] as const)(
     })
 
     test.runIf(hasSlurm)('after a reboot, a worker takes no job until the home is back', async () => {
-      await head.must('systemctl mask --runtime --now nfs-server')
+      // A masked unit has no stop command, so the kernel's threads would keep serving.
+      await head.must('systemctl mask --runtime --now nfs-server && rpc.nfsd 0')
       await worker.must('sync --file-system /etc && touch /run/before')
       await worker.control('system_reset', {})
       await succeeds(worker, '! test -e /run/before && grep -E "refused|not respond" /run/muster-home/problem')
