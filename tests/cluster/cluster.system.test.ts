@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { until } from '../until.ts'
 import { type BatchCluster, startBatchCluster } from './batch-cluster.ts'
 import { readBed } from './bed.ts'
-import { instancesOf, runIn } from './machines.ts'
+import { type ClusterMachine, instancesOf, runIn } from './machines.ts'
 import { type Origin, startOrigin } from './origin.ts'
 
 const LONG = { timeoutMs: 300_000, everyMs: 1000 }
