@@ -91,7 +91,8 @@ test('a cloud behind NAT is reported with the port within two minutes, and gets 
   process.stdout.write(explanation)
   expect(explanation).toMatch(reason)
   expect(explanation).not.toContain('Raise "max"')
-  expect(await batch.onHead(`squeue --noheader --states=COMPLETING --nodelist=${first.join()}`)).toBe('')
+  const nodes = (await workersInB()).map(({ name }) => name)
+  expect(await batch.onHead(`squeue --noheader --states=COMPLETING --nodelist=${nodes.join()}`)).toBe('')
   expect(launched(await workersInB())).toEqual(first)
 })
 
