@@ -43,7 +43,9 @@ export default defineConfig({
     env: { NODE_COMPILE_CACHE: join(import.meta.dirname, '.cache/node') },
     coverage: {
       provider: 'v8',
-      include: ['{protocol,contexts,clusters,runtime,mesh,vm-agent,cloud-agent,image-hooks,coordinator,cli}/src/**'],
+      include: [
+        '{protocol,contexts,clusters,runtime,mesh,vm-agent,clouds,cloud-agent,image-hooks,coordinator,cli}/src/**',
+      ],
     },
     // Vitest starts projects in alphabetical order, so the slower integration tests begin before the unit tests.
     projects: [

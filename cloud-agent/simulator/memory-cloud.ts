@@ -1,5 +1,5 @@
-import type { Cloud, CreateRequest, Instance } from '../src/cloud/cloud.ts'
-import { type PowerAction, powerOperations } from '../src/cloud/power.ts'
+import type { Cloud, CreateRequest, Instance } from '@muster/clouds/cloud/cloud.ts'
+import { type PowerAction, powerOperations } from '@muster/clouds/cloud/power.ts'
 import { SimulatedVolumes } from './simulated-volumes.ts'
 
 /** An in-memory cloud without faults. `created` and `powered` hold the create requests and power actions, in order. */

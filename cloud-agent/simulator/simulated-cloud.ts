@@ -1,5 +1,5 @@
+import type { Instance, InstanceState, InstanceTags } from '@muster/clouds/cloud/cloud.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import type { Instance, InstanceState, InstanceTags } from '../src/cloud/cloud.ts'
 
 /** Faults that a simulated cloud injects. Probabilities range from 0 to 1. */
 export interface CloudFaults {

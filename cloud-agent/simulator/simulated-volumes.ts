@@ -1,5 +1,4 @@
-import type { Random } from '@muster/runtime/time/random.ts'
-import { CloudError } from '../src/cloud/cloud-error.ts'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import {
   type CloudVolumes,
   VOLUME_FOLDERS,
@@ -8,7 +7,8 @@ import {
   type VolumeRequest,
   type VolumeTags,
   volumeOperations,
-} from '../src/cloud/volumes.ts'
+} from '@muster/clouds/cloud/volumes.ts'
+import type { Random } from '@muster/runtime/time/random.ts'
 
 /** Faults that simulated volumes inject. Probabilities range from 0 to 1, and everything defaults to 0. */
 export interface VolumeFaults {

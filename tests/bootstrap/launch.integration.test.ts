@@ -13,7 +13,7 @@ import {
   originsOf,
 } from '@muster/cloud-agent/bootstrap/bootstrap-server.ts'
 import { lastErrorIn } from '@muster/cloud-agent/bootstrap/bootstrap-watch.ts'
-import { extraTemplate } from '@muster/cloud-agent/drivers/opennebula/virtual-machines.ts'
+import { extraTemplate } from '@muster/clouds/drivers/opennebula/virtual-machines.ts'
 import { plainScriptOf } from '@muster/contexts/bootstrap/launch-script.ts'
 import { MAX_USER_DATA_BYTES } from '@muster/contexts/bootstrap/user-data.ts'
 import { MAX_HANDSHAKES_PER_NETWORK } from '@muster/mesh/internal/transport/libp2p/limits.ts'

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { isInstanceName } from '@muster/cloud-agent/cloud/instance-name.ts'
+import { isInstanceName } from '@muster/clouds/cloud/instance-name.ts'
 import { identifyProcess } from '@muster/runtime/process/process-identity.ts'
 import { type Ended, PROJECT_ROOT, type RunningProgram, runMuster, startMuster } from '../program.ts'
 import { freePort } from '../running/free-port.ts'

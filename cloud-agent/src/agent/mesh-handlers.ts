@@ -1,3 +1,4 @@
+import { instanceName } from '@muster/clouds/cloud/instance-name.ts'
 import { MeshError } from '@muster/mesh/mesh-error.ts'
 import {
   AGENT_PROTOCOL,
@@ -8,7 +9,6 @@ import {
 } from '@muster/mesh/rpc/program-requests.ts'
 import { createGuestRateLimit, GUEST_SCALE_REQUESTS } from '../access/guest-rate-limit.ts'
 import { createBackupHandler } from '../backups/backup-handler.ts'
-import { instanceName } from '../cloud/instance-name.ts'
 import { guestAccountOf } from '../lifecycle/limits.ts'
 import { mayJoin } from '../lifecycle/next-record.ts'
 import { clusterFolder } from '../mesh/cluster-node.ts'

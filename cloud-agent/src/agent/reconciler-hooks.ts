@@ -1,7 +1,7 @@
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import type { CatalogImage } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
-import { CloudError } from '../cloud/cloud-error.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
 import { eventOfChange } from '../events/instance-events.ts'
 import { type InstanceRecord, machineNameOf, type Phase } from '../lifecycle/instance-record.ts'

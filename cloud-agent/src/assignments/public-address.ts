@@ -1,5 +1,5 @@
+import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { isInRange, parseAddress } from '@muster/protocol/network/addresses.ts'
-import type { Instance } from '../cloud/cloud.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 
 /**

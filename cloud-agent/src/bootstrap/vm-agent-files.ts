@@ -8,11 +8,11 @@ import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { promisify } from 'node:util'
 import { createGzip } from 'node:zlib'
+import { CloudError, sanitizeCloudMessage } from '@muster/clouds/cloud/cloud-error.ts'
 import type { PinnedFile } from '@muster/contexts/bootstrap/program.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { listAttachedFiles } from '@muster/runtime/files/attached-files.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
-import { CloudError, sanitizeCloudMessage } from '../cloud/cloud-error.ts'
 
 /** The gzipped VM agents that this cloud agent serves. */
 export interface VmAgentFiles {

@@ -1,8 +1,8 @@
+import type { CloudCatalog } from '@muster/clouds/cloud/cloud.ts'
 import { findSuccessorImage } from '@muster/clusters/planning/choose-image.ts'
 import type { CatalogImage } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ImageSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
-import type { CloudCatalog } from '../cloud/cloud.ts'
 import type { MachineSize } from '../lifecycle/instance-record.ts'
 import { type ImageSettings, type RankedImages, rankImages } from './catalog-images.ts'
 

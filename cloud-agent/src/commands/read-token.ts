@@ -1,8 +1,8 @@
 import { createInterface } from 'node:readline/promises'
 import { Writable } from 'node:stream'
 import { text } from 'node:stream/consumers'
+import { readCredentialsFile } from '@muster/clouds/drivers/settings/credentials-file.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import { readCredentialsFile } from '../drivers/settings/credentials-file.ts'
 import { AgentError } from '../enrollment/agent-error.ts'
 import type { AgentIo } from './agent-io.ts'
 

@@ -1,4 +1,8 @@
 import { isAbsolute, join, resolve } from 'node:path'
+import type { Driver } from '@muster/clouds/drivers/driver.ts'
+import { DRIVERS } from '@muster/clouds/drivers/drivers.ts'
+import { type FlavorGpus, flavorGpus } from '@muster/clouds/drivers/settings/gpu-settings.ts'
+import { currency, type FlavorPrices, flavorPrices, names } from '@muster/clouds/drivers/settings/setting-decoders.ts'
 import { readMultiaddr } from '@muster/contexts/join/multiaddr.ts'
 import {
   decodeConfigText,
@@ -15,10 +19,6 @@ import {
 } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { PriceTable } from '../catalog/catalog-poller.ts'
-import type { Driver } from '../drivers/driver.ts'
-import { DRIVERS } from '../drivers/drivers.ts'
-import { type FlavorGpus, flavorGpus } from '../drivers/settings/gpu-settings.ts'
-import { currency, type FlavorPrices, flavorPrices, names } from '../drivers/settings/setting-decoders.ts'
 import { type CloudLimits, DEFAULT_LIMITS } from '../lifecycle/limits.ts'
 import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../lifecycle/liveness.ts'
 import {

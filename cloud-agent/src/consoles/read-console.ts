@@ -1,10 +1,10 @@
+import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
+import { instanceName } from '@muster/clouds/cloud/instance-name.ts'
 import { ConsoleError } from '@muster/clusters/operations/read-console.ts'
 import type { ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import { MAX_CONSOLE_CHARS } from '@muster/protocol/wire/clusters/consoles.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
-import type { Cloud } from '../cloud/cloud.ts'
-import { CloudError } from '../cloud/cloud-error.ts'
-import { instanceName } from '../cloud/instance-name.ts'
 import type { AgentState } from '../lifecycle/agent-state.ts'
 import { machineNameOf } from '../lifecycle/instance-record.ts'
 

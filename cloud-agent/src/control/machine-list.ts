@@ -1,8 +1,8 @@
+import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { BriefStatus } from '@muster/protocol/wire/clusters/status.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { type Static, Type } from 'typebox'
-import type { Instance } from '../cloud/cloud.ts'
 import type { AgentState } from '../lifecycle/agent-state.ts'
 import { machineNameOf, type StatusLookup } from '../lifecycle/instance-record.ts'
 

@@ -1,3 +1,4 @@
+import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import {
@@ -9,7 +10,6 @@ import { type Condition, MAX_CONDITIONS } from '@muster/protocol/wire/clusters/s
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
-import type { Instance } from '../cloud/cloud.ts'
 import { formatTermination } from '../events/instance-events.ts'
 import { hasData, type InstanceRecord, machineNameOf } from '../lifecycle/instance-record.ts'
 import type { RecordCondition } from '../lifecycle/power.ts'

@@ -1,6 +1,6 @@
+import type { Quota } from '@muster/clouds/cloud/cloud.ts'
+import { clusterTag } from '@muster/clouds/cloud/instance-name.ts'
 import { isSingletonService } from '@muster/clusters/failover/singletons.ts'
-import type { Quota } from '../cloud/cloud.ts'
-import { clusterTag } from '../cloud/instance-name.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import { type AgentState, recordsOf } from '../lifecycle/agent-state.ts'

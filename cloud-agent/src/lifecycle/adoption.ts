@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { instanceName, parseInstanceName } from '../cloud/instance-name.ts'
+import { instanceName, parseInstanceName } from '@muster/clouds/cloud/instance-name.ts'
 import type { DesiredState } from './diff-desired-state.ts'
 import type { Orphan } from './garbage-collection.ts'
 import { type InstanceRecord, newRecord, type RecordSeed, UNIDENTIFIED_SERVICE } from './instance-record.ts'

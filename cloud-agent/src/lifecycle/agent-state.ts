@@ -1,6 +1,6 @@
+import type { CloudAccount, Instance } from '@muster/clouds/cloud/cloud.ts'
+import { clusterTag } from '@muster/clouds/cloud/instance-name.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
-import type { CloudAccount, Instance } from '../cloud/cloud.ts'
-import { clusterTag } from '../cloud/instance-name.ts'
 import { adoptMachines, type Orphans } from './adoption.ts'
 import { checkAccount, withDuplicateAgent } from './alarms.ts'
 import { applyUpdates } from './apply-updates.ts'

@@ -1,4 +1,4 @@
-import type { CloudAccount } from '../cloud/cloud.ts'
+import type { CloudAccount } from '@muster/clouds/cloud/cloud.ts'
 import type { AgentState, StateEffect, StateInputs, StateStep } from './agent-state.ts'
 
 /**

@@ -1,7 +1,7 @@
+import type { CloudErrorCode } from '@muster/clouds/cloud/cloud-error.ts'
 import { CAPACITY_BACKOFF } from '@muster/clusters/autoscaler/capacity-backoff.ts'
 import { backoffMs, withJitter } from '@muster/protocol/time/backoff.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
-import type { CloudErrorCode } from '../cloud/cloud-error.ts'
 
 /**
  * Which launches a backoff blocks.

@@ -1,4 +1,4 @@
-import type { Instance } from '../cloud/cloud.ts'
+import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { updateOrphans } from './adoption.ts'
 import type { AgentState, StateEffect, StateInputs, StateStep } from './agent-state.ts'
 import { exceedsAlarmThreshold } from './alarms.ts'

@@ -1,13 +1,13 @@
+import type { Instance, InstanceFailure, Reservation } from '@muster/clouds/cloud/cloud.ts'
+import type { CloudErrorCode } from '@muster/clouds/cloud/cloud-error.ts'
+import { instanceName } from '@muster/clouds/cloud/instance-name.ts'
+import type { PowerAction } from '@muster/clouds/cloud/power.ts'
 import type { PeerId, Slot } from '@muster/mesh/mesh.ts'
 import { machineName } from '@muster/protocol/network/machine-name.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { Maintenance, StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Gpus } from '@muster/protocol/wire/clusters/gpus.ts'
 import type { BriefStatus } from '@muster/protocol/wire/clusters/status.ts'
-import type { Instance, InstanceFailure, Reservation } from '../cloud/cloud.ts'
-import type { CloudErrorCode } from '../cloud/cloud-error.ts'
-import { instanceName } from '../cloud/instance-name.ts'
-import type { PowerAction } from '../cloud/power.ts'
 
 /**
  * The agent's record of one machine (one generation of one slot), similar to a Karpenter NodeClaim. It exists from when

@@ -1,8 +1,8 @@
+import type { Instance, InstanceFailure, Reservation } from '@muster/clouds/cloud/cloud.ts'
+import type { PowerAction } from '@muster/clouds/cloud/power.ts'
 import type { PeerId } from '@muster/mesh/mesh.ts'
 import { backoffMs } from '@muster/protocol/time/backoff.ts'
 import type { StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
-import type { Instance, InstanceFailure, Reservation } from '../cloud/cloud.ts'
-import type { PowerAction } from '../cloud/power.ts'
 import {
   type CapacityType,
   hasData,

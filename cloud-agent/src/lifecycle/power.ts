@@ -1,7 +1,7 @@
+import type { InstanceState } from '@muster/clouds/cloud/cloud.ts'
+import type { PowerAction } from '@muster/clouds/cloud/power.ts'
 import { backoffMs } from '@muster/protocol/time/backoff.ts'
 import type { MachineCondition, StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
-import type { InstanceState } from '../cloud/cloud.ts'
-import type { PowerAction } from '../cloud/power.ts'
 import { hasData, type InstanceRecord, type PowerOperation } from './instance-record.ts'
 
 /*

@@ -1,4 +1,4 @@
-import type { Quota } from '../cloud/cloud.ts'
+import type { Quota } from '@muster/clouds/cloud/cloud.ts'
 import type { AgentState } from './agent-state.ts'
 import { expireCapacityBackoffs } from './backoffs.ts'
 import { byScaleDownPriority, type DesiredState } from './diff-desired-state.ts'

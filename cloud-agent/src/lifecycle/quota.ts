@@ -1,4 +1,4 @@
-import type { Quota } from '../cloud/cloud.ts'
+import type { Quota } from '@muster/clouds/cloud/cloud.ts'
 import { type InstanceRecord, mayExist } from './instance-record.ts'
 import type { Allowance } from './limits.ts'
 

@@ -1,5 +1,5 @@
+import { instanceName } from '@muster/clouds/cloud/instance-name.ts'
 import type { StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
-import { instanceName } from '../cloud/instance-name.ts'
 import type { DesiredState, ServiceSpec } from './diff-desired-state.ts'
 import { hasData, type InstanceRecord, isActive, slotNumberOf } from './instance-record.ts'
 import type { RecordEvent, RecordUpdate } from './next-record.ts'

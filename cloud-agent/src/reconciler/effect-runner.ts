@@ -1,7 +1,7 @@
+import type { CloudAccount, Instance } from '@muster/clouds/cloud/cloud.ts'
 import { createKeyedMutex } from '@muster/runtime/async/mutex.ts'
 import type { TaskGroup } from '@muster/runtime/async/task-group.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
-import type { CloudAccount, Instance } from '../cloud/cloud.ts'
 import type { StateEffect, StateEvent } from '../lifecycle/agent-state.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 import { type CallDeps, callCloud } from './driver-calls.ts'

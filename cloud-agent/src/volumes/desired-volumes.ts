@@ -1,6 +1,6 @@
+import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { findHomeVolume, volumeNameOf } from '@muster/clusters/definition/volumes.ts'
 import type { ClusterOwner } from '../access/cloud-users.ts'
-import type { Instance } from '../cloud/cloud.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import { type InstanceRecord, mayExist } from '../lifecycle/instance-record.ts'

@@ -1,3 +1,5 @@
+import type { CreateRequest } from '@muster/clouds/cloud/cloud.ts'
+import type { VolumeAccess } from '@muster/clouds/cloud/volumes.ts'
 import { findHomeVolume, mountOf, volumeNameOf } from '@muster/clusters/definition/volumes.ts'
 import { isCloudEnabled } from '@muster/clusters/planning/machine-targets.ts'
 import type { MachineHome } from '@muster/protocol/wire/clusters/home.ts'
@@ -9,8 +11,6 @@ import {
   type VolumeSpec,
 } from '@muster/protocol/wire/clusters/volumes.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
-import type { CreateRequest } from '../cloud/cloud.ts'
-import type { VolumeAccess } from '../cloud/volumes.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 import { isServiceHere, type VolumeDeployment } from './desired-volumes.ts'
 import { attachmentTo, findVolume, isUsable, labelOf, type VolumeRecord } from './volume-record.ts'

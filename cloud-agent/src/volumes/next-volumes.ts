@@ -1,9 +1,9 @@
+import { isVolumeName, volumeName } from '@muster/clouds/cloud/instance-name.ts'
+import type { Volume } from '@muster/clouds/cloud/volumes.ts'
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import { HOUR_MS } from '@muster/protocol/time/units.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import { MAX_VOLUMES } from '@muster/protocol/wire/clusters/volumes.ts'
-import { isVolumeName, volumeName } from '../cloud/instance-name.ts'
-import type { Volume } from '../cloud/volumes.ts'
 import type { DesiredVolume } from './desired-volumes.ts'
 import {
   afterCall,

@@ -1,8 +1,8 @@
+import type { CloudErrorCode } from '@muster/clouds/cloud/cloud-error.ts'
+import type { Volume } from '@muster/clouds/cloud/volumes.ts'
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import { backoffMs } from '@muster/protocol/time/backoff.ts'
 import { DAY_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
-import type { CloudErrorCode } from '../cloud/cloud-error.ts'
-import type { Volume } from '../cloud/volumes.ts'
 import type { DesiredVolume } from './desired-volumes.ts'
 import type { ObservedVolume, VolumeRecord } from './volume-record.ts'
 

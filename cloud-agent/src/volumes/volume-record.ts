@@ -1,7 +1,7 @@
+import type { Volume, VolumeAttachment, VolumeRequest } from '@muster/clouds/cloud/volumes.ts'
 import { VolumeName } from '@muster/protocol/wire/clusters/volumes.ts'
 import { Value } from 'typebox/value'
 import type { ClusterOwner } from '../access/cloud-users.ts'
-import type { Volume, VolumeAttachment, VolumeRequest } from '../cloud/volumes.ts'
 
 /** The agent's record of one volume. It is persisted, and outlives the clusters that use the volume. */
 export interface VolumeRecord {

@@ -1,8 +1,8 @@
+import type { CloudCatalog, Image } from '@muster/clouds/cloud/cloud.ts'
 import { describe, expect, test } from 'vitest'
 import { CATALOG_PENDING, createCatalogCheck, type Requested } from '../../src/catalog/catalog-check.ts'
 import { type ImageSettings, rankImages } from '../../src/catalog/catalog-images.ts'
 import { toWireCatalog } from '../../src/catalog/wire-catalog.ts'
-import type { CloudCatalog, Image } from '../../src/cloud/cloud.ts'
 
 const imageOf = (name: string, isPublic = false): Image => ({
   id: `id-${name}`,

@@ -1,9 +1,9 @@
+import type { Image } from '@muster/clouds/cloud/cloud.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { memoryCloud } from '../../simulator/memory-cloud.ts'
 import { createCatalogPoller } from '../../src/catalog/catalog-poller.ts'
-import type { Image } from '../../src/cloud/cloud.ts'
 import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
 
 test('an imported image is in the catalog within a minute', async () => {

@@ -1,3 +1,4 @@
+import { volumeName } from '@muster/clouds/cloud/instance-name.ts'
 import {
   changeCloudMachines,
   listCloudMachines,
@@ -14,7 +15,6 @@ import { CloudMachinesResponse, type SignedCloudOrder } from '@muster/protocol/w
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect, test } from 'vitest'
-import { volumeName } from '../../src/cloud/instance-name.ts'
 import { handleMachinesRequest } from '../../src/cloud-machines/cloud-machines.ts'
 import { createCloudOrderHandler } from '../../src/cloud-machines/cloud-orders.ts'
 import {

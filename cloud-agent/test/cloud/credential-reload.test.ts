@@ -1,8 +1,8 @@
+import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
+import { withAccountCheck, withCredentialReload } from '@muster/clouds/cloud/credential-reload.ts'
 import { expect, test } from 'vitest'
 import { memoryCloud } from '../../simulator/memory-cloud.ts'
-import type { Cloud } from '../../src/cloud/cloud.ts'
-import { CloudError } from '../../src/cloud/cloud-error.ts'
-import { withAccountCheck, withCredentialReload } from '../../src/cloud/credential-reload.ts'
 
 /** A cloud that accepts one password, and a credentials file that is correct, wrong or missing. */
 function lockedCloud() {

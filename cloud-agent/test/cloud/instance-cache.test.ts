@@ -1,6 +1,6 @@
+import { createInstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
 import { expect, test } from 'vitest'
 import { memoryCloud } from '../../simulator/memory-cloud.ts'
-import { createInstanceCache } from '../../src/cloud/instance-cache.ts'
 
 test('reports a newly assigned address after the next get or list, even if no instance record changes', async () => {
   const { cloud, instances } = memoryCloud()

@@ -1,9 +1,9 @@
+import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
 import { memoryCloud } from '../../simulator/memory-cloud.ts'
-import type { Cloud } from '../../src/cloud/cloud.ts'
-import { CloudError } from '../../src/cloud/cloud-error.ts'
 import { checkDeletion } from '../../src/commands/doctor/deletion.ts'
 
 const tags = { name: 'muster-abcdefghijklmnopqrst', agent: 'doctor' }

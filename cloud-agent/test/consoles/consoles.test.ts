@@ -1,5 +1,5 @@
-import type { Cloud } from '@muster/cloud-agent/cloud/cloud.ts'
-import { CloudError } from '@muster/cloud-agent/cloud/cloud-error.ts'
+import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { generateParty, openParty, type Party } from '@muster/protocol/orders/party.ts'

@@ -1,7 +1,7 @@
-import type { Instance } from '@muster/cloud-agent/cloud/cloud.ts'
 import { listMachines } from '@muster/cloud-agent/control/machine-list.ts'
+import type { Instance } from '@muster/clouds/cloud/cloud.ts'
+import { instanceName } from '@muster/clouds/cloud/instance-name.ts'
 import { expect, test } from 'vitest'
-import { instanceName } from '../../src/cloud/instance-name.ts'
 import { SAMPLE_CLUSTER, sampleRecord } from '../lifecycle/sample-record.ts'
 
 const recordAt = (slot: number, instance: string | undefined) => sampleRecord({ slot: { slot }, instance })

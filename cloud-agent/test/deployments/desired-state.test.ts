@@ -1,5 +1,5 @@
+import { instanceName } from '@muster/clouds/cloud/instance-name.ts'
 import { expect, test } from 'vitest'
-import { instanceName } from '../../src/cloud/instance-name.ts'
 import { desiredStateOf } from '../../src/deployments/desired-state.ts'
 import { CLUSTER, drawParties, machines, openOrder, type SignOptions, signOrder } from './signed-deployment.ts'
 

@@ -1,14 +1,14 @@
+import { decodeFlavors as decodeOfferings } from '@muster/clouds/drivers/cloudstack/decode.ts'
+import { decodeFlavors as decodeTypes } from '@muster/clouds/drivers/ec2/decode.ts'
+import { createGpuPool } from '@muster/clouds/drivers/incus/gpu-pool.ts'
+import { INCUS_FIELDS } from '@muster/clouds/drivers/incus/incus-settings.ts'
+import { OPENNEBULA_FIELDS } from '@muster/clouds/drivers/opennebula/opennebula-settings.ts'
+import { extraTemplate } from '@muster/clouds/drivers/opennebula/virtual-machines.ts'
+import { gpusOfSpecs } from '@muster/clouds/drivers/openstack/flavor-gpus.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { expect, test } from 'vitest'
 import { decodeAgentSettings } from '../../src/config/agent-settings.ts'
-import { decodeFlavors as decodeOfferings } from '../../src/drivers/cloudstack/decode.ts'
-import { decodeFlavors as decodeTypes } from '../../src/drivers/ec2/decode.ts'
-import { createGpuPool } from '../../src/drivers/incus/gpu-pool.ts'
-import { INCUS_FIELDS } from '../../src/drivers/incus/incus-settings.ts'
-import { OPENNEBULA_FIELDS } from '../../src/drivers/opennebula/opennebula-settings.ts'
-import { extraTemplate } from '../../src/drivers/opennebula/virtual-machines.ts'
-import { gpusOfSpecs } from '../../src/drivers/openstack/flavor-gpus.ts'
 
 const SETTINGS = { flavors: new Map(), currency: 'USD', disk_gib: undefined }
 const { signal } = new AbortController()

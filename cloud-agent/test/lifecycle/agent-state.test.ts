@@ -1,6 +1,6 @@
+import { clusterTag, instanceName } from '@muster/clouds/cloud/instance-name.ts'
 import type { Slot } from '@muster/mesh/mesh.ts'
 import { describe, expect, test } from 'vitest'
-import { clusterTag, instanceName } from '../../src/cloud/instance-name.ts'
 import { type AgentState, EMPTY_STATE, nextState, type StateEvent } from '../../src/lifecycle/agent-state.ts'
 import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'

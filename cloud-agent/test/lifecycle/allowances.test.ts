@@ -1,6 +1,6 @@
+import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { HOUR_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
 import { expect, test } from 'vitest'
-import type { Instance } from '../../src/cloud/cloud.ts'
 import { type AgentState, EMPTY_STATE, nextState, type StateEvent } from '../../src/lifecycle/agent-state.ts'
 import { enforceAllowances } from '../../src/lifecycle/allowances.ts'
 import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'

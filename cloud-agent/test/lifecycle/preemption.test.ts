@@ -1,5 +1,5 @@
+import { clusterTag } from '@muster/clouds/cloud/instance-name.ts'
 import { expect, test } from 'vitest'
-import { clusterTag } from '../../src/cloud/instance-name.ts'
 import { type AgentState, EMPTY_STATE, nextState, type StateInputs } from '../../src/lifecycle/agent-state.ts'
 import type { BackoffScope } from '../../src/lifecycle/backoffs.ts'
 import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'

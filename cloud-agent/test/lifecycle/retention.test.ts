@@ -1,6 +1,6 @@
 import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
+import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { expect, test } from 'vitest'
-import type { Instance } from '../../src/cloud/cloud.ts'
 import { desiredStateOf } from '../../src/deployments/desired-state.ts'
 import type { Deployment } from '../../src/deployments/open-deployment.ts'
 import { diffDesiredState } from '../../src/lifecycle/diff-desired-state.ts'

@@ -1,6 +1,6 @@
+import type { CloudErrorCode } from '@muster/clouds/cloud/cloud-error.ts'
 import type { SpotSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 import { expect, test } from 'vitest'
-import type { CloudErrorCode } from '../../src/cloud/cloud-error.ts'
 import { type AgentState, EMPTY_STATE, nextState, type StateEvent } from '../../src/lifecycle/agent-state.ts'
 import type { CapacityType, InstanceRecord } from '../../src/lifecycle/instance-record.ts'
 import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'

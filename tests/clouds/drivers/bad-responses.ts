@@ -1,4 +1,4 @@
-import type { Cloud } from '@muster/cloud-agent/cloud/cloud.ts'
+import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'

@@ -1,4 +1,4 @@
-import type { Cloud } from '@muster/cloud-agent/cloud/cloud.ts'
+import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import { afterAll, beforeAll, describe, expect, test as vitestTest } from 'vitest'
 import { until } from '../../until.ts'
 import { ended, found, isGone, newOrder, newTags, reaches, retryIfUnavailable, running } from './instance-steps.ts'

@@ -6,9 +6,9 @@ import type {
   InstanceState,
   InstanceTags,
   Reservation,
-} from '@muster/cloud-agent/cloud/cloud.ts'
-import { CloudError } from '@muster/cloud-agent/cloud/cloud-error.ts'
-import { instanceName } from '@muster/cloud-agent/cloud/instance-name.ts'
+} from '@muster/clouds/cloud/cloud.ts'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
+import { instanceName } from '@muster/clouds/cloud/instance-name.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { expect } from 'vitest'
 import { until } from '../../until.ts'

@@ -1,4 +1,4 @@
-import { parseXml, textAt, type XmlElement } from '@muster/cloud-agent/drivers/opennebula/xml.ts'
+import { parseXml, textAt, type XmlElement } from '@muster/clouds/drivers/opennebula/xml.ts'
 import { type PlayedMachine, PlayedMachines, type PlayedState } from './fake-machines.ts'
 import { type PlayedServer, startPlayedServer } from './fake-server.ts'
 import { type FakeVolume, FakeVolumes } from './fake-volumes.ts'

@@ -1,11 +1,8 @@
 import { randomUUID } from 'node:crypto'
-import { createOpenstackCloud } from '@muster/cloud-agent/drivers/openstack/openstack-cloud.ts'
-import {
-  credentialsFrom,
-  type OpenstackVariables,
-} from '@muster/cloud-agent/drivers/openstack/openstack-credentials.ts'
-import { OPENSTACK_FIELDS } from '@muster/cloud-agent/drivers/openstack/openstack-settings.ts'
-import { createCloudHttp } from '@muster/cloud-agent/http/cloud-http.ts'
+import { createOpenstackCloud } from '@muster/clouds/drivers/openstack/openstack-cloud.ts'
+import { credentialsFrom, type OpenstackVariables } from '@muster/clouds/drivers/openstack/openstack-credentials.ts'
+import { OPENSTACK_FIELDS } from '@muster/clouds/drivers/openstack/openstack-settings.ts'
+import { createCloudHttp } from '@muster/clouds/http/cloud-http.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { createProcessCloud } from '@muster/cloud-agent/drivers/process/process-cloud.ts'
+import { createProcessCloud } from '@muster/clouds/drivers/process/process-cloud.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { PROJECT_ROOT } from '../../program.ts'

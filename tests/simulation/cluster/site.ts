@@ -1,5 +1,4 @@
 import type { MachineStatus } from '@muster/cloud-agent/assignments/machine-statuses.ts'
-import type { CloudCatalog } from '@muster/cloud-agent/cloud/cloud.ts'
 import { desiredStateOf } from '@muster/cloud-agent/deployments/desired-state.ts'
 import type { Deployment } from '@muster/cloud-agent/deployments/open-deployment.ts'
 import { isServiceReady } from '@muster/cloud-agent/health/readiness.ts'
@@ -24,6 +23,7 @@ import type { DisabledSafeguard } from '@muster/cloud-agent/simulator/disabled-s
 import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import type { CloudFaults } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
 import { CLUSTER, World } from '@muster/cloud-agent/simulator/world.ts'
+import type { CloudCatalog } from '@muster/clouds/cloud/cloud.ts'
 import type { MemberView, MeshNode } from '@muster/mesh/mesh.ts'
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import type { MoveRequest } from '@muster/protocol/wire/clusters/assignments.ts'

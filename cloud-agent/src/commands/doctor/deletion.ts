@@ -1,7 +1,7 @@
+import type { Cloud, InstanceTags, Reservation } from '@muster/clouds/cloud/cloud.ts'
+import { CloudError, type CloudErrorCode } from '@muster/clouds/cloud/cloud-error.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
-import type { Cloud, InstanceTags, Reservation } from '../../cloud/cloud.ts'
-import { CloudError, type CloudErrorCode } from '../../cloud/cloud-error.ts'
 import type { CheckResult } from './check.ts'
 
 const NAME = 'deletion'

@@ -119,6 +119,8 @@ export interface CreateRequest {
   /** `flavor` and `image` are the cloud's IDs, as returned by `catalog`. */
   readonly flavor: string
   readonly image: string
+  /** Minimum size of the root disk, where the flavor does not determine it. By default the driver chooses. */
+  readonly diskGiB?: number | undefined
   /** Unencoded. The driver applies whatever encoding its cloud requires. */
   readonly userData: Secret
   /** Whether the instance must be reachable from outside the cloud. */

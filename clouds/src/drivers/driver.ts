@@ -1,7 +1,8 @@
 import type { GuestNotice } from '@muster/protocol/wire/clusters/cloud-agents.ts'
-import type { ConfigOf, Fields } from '@muster/runtime/config/config.ts'
+import { type ConfigOf, decodeConfigText, type Fields } from '@muster/runtime/config/config.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Cloud } from '../cloud/cloud.ts'
+import type { DriverSettings } from '../cloud/infrastructure.ts'
 
 /** What a driver receives in addition to its settings. */
 export interface DriverContext {
@@ -38,4 +39,16 @@ export function driverOf<F extends Fields>(
     open: (settings, context) => open(settings as ConfigOf<F>, context),
     guestNotice: (settings) => guestNotice(settings as ConfigOf<F>),
   }
+}
+
+/** Formats settings as lines of a configuration file. Values are quoted, because `#` and `;` would start a comment. */
+export function formatSettings(settings: DriverSettings): string {
+  return Object.entries(settings)
+    .map(([key, value]) => `${key} = ${/^[\w.,:/@*+ -]*$/.test(value) ? value : JSON.stringify(value)}\n`)
+    .join('')
+}
+
+/** Decodes settings that do not come from a file. @throws {ConfigError} invalid, missing */
+export function decodeSettings<F extends Fields>(fields: F, settings: DriverSettings): ConfigOf<F> {
+  return decodeConfigText(formatSettings(settings), "the cloud's settings", fields)
 }

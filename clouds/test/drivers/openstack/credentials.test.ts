@@ -1,8 +1,8 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { signInBody } from '@muster/cloud-agent/drivers/openstack/keystone.ts'
-import { decodeCredentials } from '@muster/cloud-agent/drivers/openstack/openstack-credentials.ts'
+import { signInBody } from '@muster/clouds/drivers/openstack/keystone.ts'
+import { decodeCredentials } from '@muster/clouds/drivers/openstack/openstack-credentials.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { readCredentialsFile } from '../../../src/drivers/settings/credentials-file.ts'
 

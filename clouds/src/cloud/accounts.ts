@@ -1,0 +1,35 @@
+import type { DriverSettings } from './infrastructure.ts'
+
+/** Where to look for the credentials of a user's computer. */
+export interface AccountSearch {
+  readonly environment: Readonly<Record<string, string | undefined>>
+  readonly home: string
+  /** The working directory. */
+  readonly folder: string
+  /** A file that the user named. Only it is read, and a file in another cloud's format yields no accounts. */
+  readonly file?: string | undefined
+}
+
+/** A cloud account whose credentials are on this computer. It contains no secret. */
+export interface LocalAccount {
+  /** The name that the official client knows it by: an entry of `clouds.yaml`, an AWS profile, an Incus remote. */
+  readonly name: string
+  /** A path, or the names of environment variables. */
+  readonly source: string
+  /** Settings that open the driver with these credentials, given the same environment. */
+  readonly settings: DriverSettings
+  /** A secret that the official client would prompt for. The driver reads it from this environment variable. */
+  readonly secret?: { readonly variable: string; readonly prompt: string } | undefined
+  /** Why these credentials cannot be used, such as an unsupported way of signing in. */
+  readonly problem?: { readonly message: string; readonly hint: string } | undefined
+}
+
+/** The result of a search for one kind of cloud. */
+export interface FoundAccounts {
+  readonly accounts: readonly LocalAccount[]
+  /** The paths and variables that were searched, for the error that says that nothing was found. */
+  readonly searched: readonly string[]
+}
+
+/** Finds credentials where the cloud's official client does. It sends no request, and never throws on a bad file. */
+export type FindAccounts = (search: AccountSearch) => Promise<FoundAccounts>

@@ -1,0 +1,129 @@
+import type { Secret } from '@muster/protocol/secret.ts'
+import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
+
+/** Keys and values of a driver's section in the cloud agent's configuration file, as text. */
+export type DriverSettings = Readonly<Record<string, string>>
+
+/** The ports that a gateway listens on. */
+export const GATEWAY_PORTS = {
+  ssh: 22,
+  /** HTTPS, on a gateway that runs the coordinator. */
+  coordinator: 8443,
+  /** The coordinator's mesh node. */
+  mesh: 4001,
+  /** The cloud agent, which machines and the agents of other clouds connect to. */
+  agent: 4002,
+  /** TCP and UDP ports that are forwarded to machines with public access. */
+  forwarded: { first: 42000, last: 42031 },
+} as const
+
+/** The folder on a gateway that holds the files of `AgentCredential`. Only the cloud agent's user can read them. */
+export const GATEWAY_CREDENTIALS_FOLDER = '/var/lib/muster-gateway/credentials'
+
+/**
+ * What a gateway and its clusters need in one cloud account besides instances and volumes: networks, security groups,
+ * a public address and a credential.
+ *
+ * Every resource is created together with the gateway's ID, in a tag or else in its name, so that `list` finds it
+ * without local state. Every method is idempotent: after a crash at any point, the same call completes the work and
+ * duplicates nothing. Methods honor their abort signal and throw `CloudError`; a `denied` names the permission, and a
+ * `quota` gives the numbers.
+ */
+export interface Infrastructure {
+  /** Determines what `create`, `expose` and `issueCredential` would do, without changing anything. */
+  plan(spec: InfrastructureSpec, signal: AbortSignal): Promise<InfrastructurePlan>
+  /** Creates what is missing before the gateway's instance can start. */
+  create(spec: InfrastructureSpec, report: (step: string) => void, signal: AbortSignal): Promise<Site>
+  /** Makes the gateway's running instance reachable. A rebuilt gateway gets the address of its predecessor. */
+  expose(spec: InfrastructureSpec, instance: string, signal: AbortSignal): Promise<GatewayAddresses>
+  /**
+   * Issues the credential of the gateway's agent, which replaces any earlier one of this gateway.
+   *
+   * @throws {CloudError} denied - only the user's own credential would work, and `spec.mayCopyCredential` is false
+   */
+  issueCredential(spec: InfrastructureSpec, instance: string, signal: AbortSignal): Promise<AgentCredential>
+  /** Lists what was created for any gateway, in an order in which it can be deleted. It omits what was only reused. */
+  list(signal: AbortSignal): Promise<readonly InfrastructureResource[]>
+  /**
+   * Deletes a resource, once the gateway's instances are gone. Succeeds if it is gone already.
+   *
+   * @throws {CloudError} conflict - it is still in use, which may end by itself
+   */
+  delete(resource: InfrastructureResource, signal: AbortSignal): Promise<void>
+}
+
+/** What to set up. Choices that are specific to a cloud, such as the network, are in the driver's settings. */
+export interface InfrastructureSpec {
+  /** The gateway's ID, from `gateway-names.ts`. */
+  readonly gateway: string
+  /** Whether the gateway runs a coordinator, whose ports must then be open. */
+  readonly hasCoordinator: boolean
+  /** CIDR blocks that may connect to ssh, on the gateway and on heads. */
+  readonly sshFrom: readonly string[]
+  /** Whether the user has agreed to copying their own credential to the gateway, if the cloud can issue no other. */
+  readonly mayCopyCredential: boolean
+}
+
+/** A kind of resource, in the cloud's own lowercase term: `network`, `router`, `floating IP`, `IAM role`. */
+export type ResourceKind = string
+
+/** What setting up a gateway would do. */
+export interface InfrastructurePlan {
+  readonly resources: readonly PlannedResource[]
+  /** Too little quota, missing permissions and choices that the user must make. Nothing is created if there are any. */
+  readonly problems: readonly { readonly message: string; readonly hint: string }[]
+  /** What the gateway's agent signs in with, such as `an application credential for this project`. */
+  readonly credential: { readonly description: string; readonly isCopy: boolean }
+  /** Hourly price of the public address that each machine of a cluster gets, if it gets one and that costs money. */
+  readonly machineAddressPrice?: Price | undefined
+}
+
+/** One line of a plan. */
+export interface PlannedResource {
+  readonly kind: ResourceKind
+  readonly name: string
+  /** `keep`: an earlier run created it. `reuse`: it belongs to the account, and is never deleted. */
+  readonly action: 'create' | 'keep' | 'reuse'
+  /** Such as an address range, or the ports that a security group opens. */
+  readonly detail?: string | undefined
+  /** Per hour. */
+  readonly price?: Price | undefined
+}
+
+/** How to use the infrastructure once it exists. */
+export interface Site {
+  /** Added to the account's settings to create and to release the gateway's instance with `Cloud`. */
+  readonly gatewaySettings: DriverSettings
+  /** The agent's driver settings, except those of `AgentCredential`. They name no file on the user's computer. */
+  readonly agentSettings: DriverSettings
+  /** Whether machines with public access are reached through ports of the gateway, instead of their own addresses. */
+  readonly forwardsPorts: boolean
+  /** `CreateRequest.isPublic` for the gateway's instance. False if `expose` provides the address. */
+  readonly isGatewayPublic: boolean
+}
+
+/** The IPv4 addresses of a gateway. They are equal on a directly reachable network. */
+export interface GatewayAddresses {
+  /** For the user's computer and for other clouds. */
+  readonly public: string
+  /** For the machines in its cloud. */
+  readonly private: string
+}
+
+/** What a gateway's agent signs in to its cloud with. */
+export interface AgentCredential {
+  /** Contents by file name, to be stored in `GATEWAY_CREDENTIALS_FOLDER`. */
+  readonly files: Readonly<Record<string, Secret>>
+  /** Added to `Site.agentSettings`. */
+  readonly settings: DriverSettings
+  /** Whether the metadata service hands out the credential, so that other users of the gateway must not reach it. */
+  readonly isFromMetadata?: boolean
+}
+
+/** A resource that was created for a gateway. */
+export interface InfrastructureResource {
+  readonly kind: ResourceKind
+  readonly id: string
+  readonly name: string
+  readonly gateway: string
+}

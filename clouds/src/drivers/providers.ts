@@ -1,0 +1,21 @@
+import type { FindAccounts } from '../cloud/accounts.ts'
+import type { DriverSettings, Infrastructure } from '../cloud/infrastructure.ts'
+import type { DriverContext } from './driver.ts'
+
+/** What `muster up` needs for one kind of cloud, in addition to its driver. */
+export interface Provider {
+  /** The product's name, such as `OpenStack`. */
+  readonly title: string
+  readonly findAccounts: FindAccounts
+  /** @throws {ConfigError} if the settings are invalid, or the credentials cannot be read */
+  openInfrastructure(settings: DriverSettings, context: DriverContext): Promise<Infrastructure>
+}
+
+/** The kinds of cloud that `muster up` supports, by the name of their driver. Each is imported when it is needed. */
+export const PROVIDERS: Readonly<Record<string, () => Promise<Provider>>> = {
+  // openstack
+  // ec2
+  // incus
+  // opennebula
+  // cloudstack
+}
