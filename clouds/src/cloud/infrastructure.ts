@@ -4,18 +4,28 @@ import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 /** Keys and values of a driver's section in the cloud agent's configuration file, as text. */
 export type DriverSettings = Readonly<Record<string, string>>
 
-/** The ports that a gateway listens on. */
-export const GATEWAY_PORTS = {
-  ssh: 22,
+/** The ports of a gateway. Except for `ssh`, each has the same number on the gateway and at its public address. */
+export interface GatewayPorts {
+  /** At the public address. On the gateway itself, sshd always listens on port 22. */
+  readonly ssh: number
   /** HTTPS, on a gateway that runs the coordinator. */
-  coordinator: 8443,
+  readonly coordinator: number
   /** The coordinator's mesh node. */
-  mesh: 4001,
+  readonly mesh: number
   /** The cloud agent, which machines and the agents of other clouds connect to. */
-  agent: 4002,
+  readonly agent: number
   /** TCP and UDP ports that are forwarded to machines with public access. */
+  readonly forwarded: { readonly first: number; readonly last: number }
+}
+
+/** The ports of a gateway that has its public address to itself. */
+export const GATEWAY_PORTS: GatewayPorts = {
+  ssh: 22,
+  coordinator: 8443,
+  mesh: 4001,
+  agent: 4002,
   forwarded: { first: 42000, last: 42031 },
-} as const
+}
 
 /** The folder on a gateway that holds the files of `AgentCredential`. Only the cloud agent's user can read them. */
 export const GATEWAY_CREDENTIALS_FOLDER = '/var/lib/muster-gateway/credentials'
@@ -108,6 +118,8 @@ export interface GatewayAddresses {
   readonly public: string
   /** For the machines in its cloud. */
   readonly private: string
+  /** Replaces `GATEWAY_PORTS` if the public address is shared, as that of an Incus host is. */
+  readonly ports?: GatewayPorts | undefined
 }
 
 /** What a gateway's agent signs in to its cloud with. */
