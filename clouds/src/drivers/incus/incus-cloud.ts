@@ -42,21 +42,32 @@ const SERVER_LABEL = 'the server'
  * @throws {ConfigError} if the credentials or certificates are unreadable or incomplete
  */
 export async function openIncusCloud(settings: IncusSettings, clock: Clock): Promise<Cloud> {
-  const { endpoint, credentials, certificates, fingerprint, project } = settings
-  const http = createCloudHttp({
-    clock,
-    ...(credentials === undefined ? {} : { clientCertificate: await readClientCertificate(credentials) }),
-    ...(certificates === undefined ? {} : { ca: await readFile(certificates, 'utf8') }),
-    ...withoutUndefined({ fingerprint, socketPath: endpoint.socketPath }),
-  })
   const { image_servers: urls, image_type: type = 'container' } = settings
   const imageServers = createImageServers(urls, type, createCloudHttp({ clock }), clock)
-  return createIncusCloud(createIncusClient(endpoint.url, project, http), settings, imageServers)
+  return createIncusCloud(await connectIncus(settings, { clock }), settings, imageServers)
 }
 
-/** Reads one PEM file that contains both certificate and key. TLS picks the block it needs from each option. */
-async function readClientCertificate(path: string) {
-  const pem = await readCredentialsFile(path)
+/** Creates the client for the configured server and project. @throws {ConfigError} as `openIncusCloud` */
+export async function connectIncus(
+  settings: IncusSettings,
+  { clock }: { readonly clock: Clock },
+): Promise<IncusClient> {
+  const { endpoint, certificates, fingerprint, project } = settings
+  const clientCertificate = await readClientCertificate(settings)
+  const http = createCloudHttp({
+    clock,
+    ...(certificates === undefined ? {} : { ca: await readFile(certificates, 'utf8') }),
+    ...withoutUndefined({ clientCertificate, fingerprint, socketPath: endpoint.socketPath }),
+  })
+  return createIncusClient(endpoint.url, project, http)
+}
+
+/** Reads the client's certificate and key. Both fields hold both PEM blocks, and TLS picks the one it needs. */
+export async function readClientCertificate(settings: IncusSettings) {
+  const { credentials: path, client_certificate: certificate } = settings
+  if (path === undefined) return undefined
+  const key = await readCredentialsFile(path, settings.check_permissions)
+  const pem = certificate === undefined ? key : `${await readCredentialsFile(certificate, false)}\n${key}`
   const missing = ['CERTIFICATE', 'PRIVATE KEY'].filter(
     (part) => !new RegExp(`-----BEGIN [A-Z ]*${part}-----`).test(pem),
   )
@@ -72,7 +83,10 @@ async function readClientCertificate(path: string) {
  */
 export function createIncusCloud(
   client: IncusClient,
-  settings: Omit<IncusSettings, 'endpoint' | 'credentials' | 'fingerprint' | 'certificates'>,
+  settings: Omit<
+    IncusSettings,
+    'endpoint' | 'credentials' | 'client_certificate' | 'check_permissions' | 'fingerprint' | 'certificates'
+  >,
   imageServers: ImageServers,
 ): Cloud {
   /** Instances that are being created. The server reports them as stopped until they are started. */

@@ -1,5 +1,6 @@
 import { type ConfigOf, type Field, type FieldDecoder, flag, oneOf, text } from '@muster/runtime/config/config.ts'
 import type { Flavor } from '../../cloud/cloud.ts'
+import { checkPermissions } from '../settings/credentials-file.ts'
 import { gpuDevices, parseGpus } from '../settings/gpu-settings.ts'
 import { guestNames } from '../settings/guest-settings.ts'
 import { apiUrl, currency, names, optionalText } from '../settings/setting-decoders.ts'
@@ -72,6 +73,9 @@ export const INCUS_FIELDS = {
   endpoint: { decode: endpoint } as Field<IncusEndpoint>,
   /** Path of a PEM file with the client certificate and key (mode 0600). Not needed for a socket. */
   credentials: optionalText,
+  /** Path of the client certificate, if `credentials` has only the key. */
+  client_certificate: optionalText,
+  check_permissions: checkPermissions,
   /** SHA-256 fingerprint of the server's certificate, which is usually self-signed. */
   fingerprint: optionalText,
   /** Path of a CA bundle (PEM) for the server, as an alternative to `fingerprint`. */

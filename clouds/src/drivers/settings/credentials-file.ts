@@ -1,11 +1,18 @@
 import { open } from 'node:fs/promises'
+import { type Field, flag } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 
 const MAX_BYTES = 256 * 1024
 const GROUP_AND_OTHER_BITS = 0o077
 
+/**
+ * The `check_permissions` setting: whether to refuse a credentials file that other users can read. `muster up` turns it
+ * off for the files of the official clients, which accept any mode.
+ */
+export const checkPermissions: Field<boolean> = { decode: flag, default: true }
+
 /** Reads a credentials file. @throws {ConfigError} unreadable; invalid - other users can read it, or it is too large */
-export async function readCredentialsFile(path: string): Promise<string> {
+export async function readCredentialsFile(path: string, mustBePrivate = true): Promise<string> {
   const file = await open(path, 'r').catch((cause: unknown) => {
     throw new ConfigError('unreadable', `Cannot read the credentials in ${path}`, {
       cause,
@@ -14,7 +21,7 @@ export async function readCredentialsFile(path: string): Promise<string> {
   })
   try {
     const { mode, size } = await file.stat()
-    if ((mode & GROUP_AND_OTHER_BITS) !== 0) {
+    if (mustBePrivate && (mode & GROUP_AND_OTHER_BITS) !== 0) {
       throw new ConfigError('invalid', `Other users of this machine can read ${path}`, {
         hint: `Run: chmod 600 ${path}`,
       })

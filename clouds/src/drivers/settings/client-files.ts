@@ -1,0 +1,65 @@
+import { open } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import { ConfigError } from '@muster/runtime/config/config-error.ts'
+import { systemCode } from '@muster/runtime/files/system-error.ts'
+import { parse, YAMLError } from 'yaml'
+import type { AccountSearch, LocalAccount } from '../../cloud/accounts.ts'
+
+const MAX_BYTES = 1024 * 1024
+
+/**
+ * Reads a file of a cloud's official client. Returns undefined if there is no such file.
+ *
+ * @throws {ConfigError} unreadable; invalid - it is too large
+ */
+export async function readClientFile(path: string): Promise<string | undefined> {
+  try {
+    await using file = await open(path, 'r')
+    const status = await file.stat()
+    if (!status.isFile()) return undefined
+    if (status.size <= MAX_BYTES) return await file.readFile('utf8')
+  } catch (cause) {
+    const code = systemCode(cause)
+    if (code === 'ENOENT' || code === 'ENOTDIR' || code === 'EISDIR') return undefined
+    throw new ConfigError('unreadable', `Cannot read ${path} (${code ?? 'error'})`, {
+      cause,
+      hint: 'Check that this user can read it.',
+    })
+  }
+  throw new ConfigError('invalid', `${path} is larger than 1 MiB`, { hint: 'Check that it is the right file.' })
+}
+
+/** Parses YAML. Numbers and booleans stay text, because a password may look like one. @throws {ConfigError} invalid */
+export function parseClientYaml(text: string, path: string): Readonly<Record<string, unknown>> {
+  try {
+    const options = { schema: 'failsafe', merge: true, uniqueKeys: false, logLevel: 'error' } as const
+    return recordOf(parse(text, { ...options, customTags: ['null'] }))
+  } catch (error) {
+    // Drop the parser's message: it quotes the line, which may contain a password.
+    const line = error instanceof YAMLError ? error.linePos?.[0].line : undefined
+    throw new ConfigError('invalid', `${path} is not valid YAML`, {
+      hint: `Check the indentation and quoting${typeof line === 'number' ? ` near line ${line}` : ''}.`,
+    })
+  }
+}
+
+/** Returns a YAML mapping, or an empty one for any other value. */
+export function recordOf(value: unknown): Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) ? { ...value } : {}
+}
+
+/** Returns a non-empty string, or undefined for any other value. */
+export function stringOf(value: unknown): string | undefined {
+  return typeof value === 'string' && value !== '' ? value : undefined
+}
+
+/** Makes a path absolute, and expands a leading `~`. */
+export function absolutePath(path: string, { home, folder }: Pick<AccountSearch, 'home' | 'folder'>): string {
+  return /^~(\/|$)/.test(path) ? join(home, path.slice(1)) : resolve(folder, path)
+}
+
+/** Describes credentials that cannot be used. Errors other than `ConfigError` are bugs, and are thrown again. */
+export function unusableAccount(name: string, source: string, error: unknown): LocalAccount {
+  if (!(error instanceof ConfigError)) throw error
+  return { name, source, settings: {}, problem: { message: error.message, hint: error.hint ?? `Fix ${source}.` } }
+}
