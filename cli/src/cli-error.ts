@@ -9,6 +9,7 @@ import { ReleaseError } from '@muster/protocol/release/release-error.ts'
 import type { CloudOrderRefusal } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import type { ConsoleRefusal } from '@muster/protocol/wire/clusters/consoles.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { GatewayError } from './gateway-error.ts'
 
 /**
  * Reasons why a command fails.
@@ -141,6 +142,7 @@ export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof CloudOrderError) return EXIT_BY_CLOUD_ORDER[error.code]
   if (error instanceof ConsoleError) return EXIT_BY_CONSOLE[error.code]
   if (error instanceof DeployError) return EXIT_BY_DEPLOY[error.code]
+  if (error instanceof GatewayError) return EXIT.unavailable
   if (error instanceof ApiError) return exitCodeOfApi(error)
   return isAbort(error) ? EXIT.failed : EXIT.internal
 }

@@ -29,6 +29,9 @@ function linesOf(terminal: Terminal, error: unknown): readonly string[] {
     const others = error.errors.filter(({ detail }) => !error.message.includes(detail))
     for (const item of others) lines.push(`  ${printable(item.pointer || '/')}: ${printable(item.detail)}`)
   }
+  const consoleLines = error.details['console']
+  if (Array.isArray(consoleLines) && consoleLines.length > 0)
+    lines.push('  The end of its console:', ...consoleLines.map((line) => `    ${printable(String(line))}`))
   if (error.hint !== undefined) lines.push(`  ${terminal.paint('dim', 'next:', 'errors')} ${printable(error.hint)}`)
   if (error instanceof ApiError && error.requestId !== undefined) {
     lines.push(`  ${terminal.paint('dim', `request ${printable(error.requestId)}`, 'errors')}`)

@@ -1,0 +1,76 @@
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { isGatewayId } from '@muster/clouds/cloud/gateway-names.ts'
+import { GatewayPortsSchema } from '@muster/clouds/cloud/gateway-setup.ts'
+import { namesIn } from '@muster/runtime/files/read-file.ts'
+import { type Static, Type } from 'typebox'
+import type { CliDeps } from '../deps.ts'
+import { readPrivateFile, writePrivateFile } from '../files/private-file.ts'
+
+const Settings = Type.Record(Type.String(), Type.String())
+
+const GatewayRecord = Type.Object({
+  id: Type.String(),
+  cloudName: Type.String(),
+  driver: Type.String(),
+  account: Type.Object({ name: Type.String(), source: Type.String(), settings: Settings }),
+  /** `CloudAccount.id`: the project or account that the gateway is in. */
+  cloudAccountId: Type.String(),
+  hasCoordinator: Type.Boolean(),
+  /** The public host keys that the gateway may present. */
+  hostKeys: Type.Array(Type.String()),
+  addresses: Type.Optional(
+    Type.Object({ public: Type.String(), private: Type.String(), ports: Type.Optional(GatewayPortsSchema) }),
+  ),
+  /** The coordinator that its agent is enrolled with. */
+  server: Type.Optional(Type.String()),
+  /** The version of its programs. Undefined until it has been set up completely. */
+  version: Type.Optional(Type.String()),
+  /** The state volume that this computer last requested. */
+  volume: Type.Optional(Type.Object({ generation: Type.Integer(), id: Type.Optional(Type.String()) })),
+  /** The instance that this computer last requested. It is saved first, so that a repeated request is identical. */
+  launch: Type.Optional(
+    Type.Object({
+      generation: Type.Integer(),
+      id: Type.Optional(Type.String()),
+      reservation: Type.Optional(Settings),
+      /** The one-time host key, until the gateway has its lasting one. */
+      hostKey: Type.Optional(Type.Object({ privateKey: Type.String(), publicKey: Type.String() })),
+    }),
+  ),
+})
+
+/** What this computer remembers about a gateway. The cloud's tags are the truth about what exists. */
+export type GatewayRecord = Static<typeof GatewayRecord>
+
+type Deps = Pick<CliDeps, 'environment'>
+
+const REMEDY = 'Delete the file and run "muster up", which rebuilds the gateway around its state volume.'
+
+/** The folder with the records, their host keys and this computer's ssh key for gateways. */
+export function gatewaysFolder({ environment }: Deps): string {
+  return join(environment.configFolder, 'gateways')
+}
+
+/** Lists the gateways that this computer has set up, including unfinished ones. @throws {CliError} bad-credentials-file */
+export async function listGatewayRecords(deps: Deps): Promise<readonly GatewayRecord[]> {
+  const names = await namesIn(gatewaysFolder(deps))
+  const ids = names.flatMap((name) => /^(.+)\.json$/.exec(name)?.[1] ?? []).filter(isGatewayId)
+  const records = await Promise.all(ids.toSorted().map((id) => readGatewayRecord(deps, id)))
+  return records.filter((record) => record !== undefined)
+}
+
+/** Reads one record. @throws {CliError} bad-credentials-file */
+export function readGatewayRecord(deps: Deps, id: string): Promise<GatewayRecord | undefined> {
+  return readPrivateFile(join(gatewaysFolder(deps), `${id}.json`), GatewayRecord, REMEDY)
+}
+
+/** Replaces a record atomically. */
+export async function saveGatewayRecord(deps: Deps, record: GatewayRecord): Promise<void> {
+  await writePrivateFile(join(gatewaysFolder(deps), `${record.id}.json`), record)
+}
+
+/** Forgets a gateway and its host keys. The sign-in to its coordinator is not affected. */
+export async function removeGatewayRecord(deps: Deps, id: string): Promise<void> {
+  for (const suffix of ['known_hosts', 'json']) await rm(join(gatewaysFolder(deps), `${id}.${suffix}`), { force: true })
+}

@@ -1,0 +1,179 @@
+import { spawn } from 'node:child_process'
+import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { GATEWAY_PORTS } from '@muster/clouds/cloud/infrastructure.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { createFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { systemCode } from '@muster/runtime/files/system-error.ts'
+import { runProgram } from '@muster/runtime/process/run-program.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { GatewayError } from '../gateway-error.ts'
+import { type GatewayRecord, gatewaysFolder } from './gateway-records.ts'
+
+/** A gateway to connect to. A `GatewayRecord` is one. */
+export type SshTarget = Pick<GatewayRecord, 'id' | 'addresses' | 'hostKeys'>
+
+/** A key pair in OpenSSH's formats. */
+export interface SshKeyPair {
+  readonly privateKey: string
+  readonly publicKey: string
+}
+
+/** How a command on a gateway ended. */
+export interface RemoteResult {
+  readonly exitCode: number
+  readonly output: string
+  readonly errors: string
+}
+
+type Deps = Pick<CliDeps, 'environment' | 'clock' | 'signal'>
+
+/** The exit code of ssh when it fails itself, as opposed to the remote command. */
+const SSH_FAILED = 255
+const MAX_OUTPUT_CHARS = 1024 * 1024
+const KEYGEN_TIMEOUT_MS = 30_000
+const LOGIN_KEY = 'ssh-key'
+
+/** These override the user's ssh configuration, which is still read, because it may name a jump host. */
+const OPTIONS = [
+  'BatchMode=yes',
+  'StrictHostKeyChecking=yes',
+  'GlobalKnownHostsFile=/dev/null',
+  'HostKeyAlgorithms=ssh-ed25519',
+  'CheckHostIP=no',
+  'UpdateHostKeys=no',
+  'VerifyHostKeyDNS=no',
+  'IdentitiesOnly=yes',
+  'PreferredAuthentications=publickey',
+  'ForwardAgent=no',
+  'ForwardX11=no',
+  'ControlPath=none',
+  'RemoteCommand=none',
+  'RequestTTY=no',
+  'ConnectTimeout=10',
+  'ServerAliveInterval=10',
+  'ServerAliveCountMax=6',
+  'LogLevel=ERROR',
+]
+
+/**
+ * The arguments of `ssh` for signing in to a gateway as root, with its host key pinned. They end with the destination,
+ * so options such as `-N -L …` go before them, and a command after them.
+ *
+ * @throws {GatewayError} gateway-unreachable - it has no address yet
+ */
+export async function gatewaySshArguments(deps: Deps, { id, addresses, hostKeys }: SshTarget): Promise<string[]> {
+  if (addresses === undefined) {
+    throw new GatewayError('gateway-unreachable', `The gateway ${id} has no address yet`, { hint: 'Run "muster up".' })
+  }
+  const knownHosts = join(gatewaysFolder(deps), `${id}.known_hosts`)
+  const lines = hostKeys.map((key) => `${id} ${key}\n`).join('')
+  if ((await readFile(knownHosts, 'utf8').catch(() => undefined)) !== lines) await replaceFile(knownHosts, lines)
+  const quote = (path: string) => `"${path.replaceAll('%', '%%')}"`
+  const options = [
+    ...OPTIONS,
+    `HostKeyAlias=${id}`,
+    `UserKnownHostsFile=${quote(knownHosts)}`,
+    `IdentityFile=${quote(join(gatewaysFolder(deps), LOGIN_KEY))}`,
+    `Port=${(addresses.ports ?? GATEWAY_PORTS).ssh}`,
+  ]
+  return [...options.flatMap((option) => ['-o', option]), '--', `root@${addresses.public}`]
+}
+
+/**
+ * Runs a shell command on a gateway as root. Secrets belong in `input`.
+ *
+ * @throws {GatewayError} gateway-unreachable, gateway-intercepted
+ */
+export async function runOnGateway(
+  deps: Deps,
+  target: SshTarget,
+  command: string,
+  input: string | Readable = '',
+): Promise<RemoteResult> {
+  const args = [...(await gatewaySshArguments(deps, target)), command]
+  const child = spawn('ssh', args, { env: deps.environment.childEnv, signal: deps.signal })
+  const texts = { output: '', errors: '' }
+  const collect = (name: keyof typeof texts) => (chunk: string) => {
+    texts[name] = (texts[name] + chunk).slice(-MAX_OUTPUT_CHARS)
+  }
+  child.stdout.setEncoding('utf8').on('data', collect('output'))
+  child.stderr.setEncoding('utf8').on('data', collect('errors'))
+  // A command that ends without reading its input breaks the pipe, and its exit code says why.
+  pipeline(typeof input === 'string' ? Readable.from([input]) : input, child.stdin).catch(() => undefined)
+  const exitCode = await new Promise<number>((resolve, reject) => {
+    child.once('error', (error) => reject(systemCode(error) === 'ENOENT' ? missingProgramError('ssh') : error))
+    child.once('close', (code) => resolve(code ?? SSH_FAILED))
+  })
+  deps.signal.throwIfAborted()
+  if (exitCode === SSH_FAILED) throw sshError(target, texts.errors)
+  return { exitCode, ...texts }
+}
+
+/** Explains why ssh exited with 255, given its standard error. */
+export function sshError({ id, addresses }: SshTarget, errors: string): GatewayError {
+  const address = addresses?.public ?? id
+  if (/Host key verification failed|no matching host key type/.test(errors)) {
+    return new GatewayError(
+      'gateway-intercepted',
+      `Refused to connect: ${address} does not have the gateway's host key`,
+      {
+        hint: 'Nothing was sent to it. Someone may be intercepting the connection, or the address belongs to another machine. Try again from another network.',
+      },
+    )
+  }
+  const reason = printable(errors.trim().split('\n').at(-1) ?? '').slice(0, 300) || 'the connection was lost'
+  return new GatewayError('gateway-unreachable', `Cannot reach the gateway at ${address} over ssh: ${reason}`, {
+    hint: /Permission denied/.test(errors)
+      ? "The gateway does not accept this computer's key. Its image may not run cloud-init, or may forbid root to sign in."
+      : `Check that this network allows connections to port ${(addresses?.ports ?? GATEWAY_PORTS).ssh} of ${address}. A private address may need a VPN, or a ProxyJump in ~/.ssh/config.`,
+  })
+}
+
+/** Returns the public key with which this computer signs in to gateways, or undefined if it has none. */
+export async function readLoginKey(deps: Deps): Promise<string | undefined> {
+  const path = join(gatewaysFolder(deps), LOGIN_KEY)
+  const hasKey = await readFile(path).then(Boolean, () => false)
+  return hasKey ? await sshKeygen(deps, ['-y', '-f', path]) : undefined
+}
+
+/** Returns the public key with which this computer signs in to gateways. It is generated on first use. */
+export async function ensureLoginKey(deps: Deps): Promise<string> {
+  const existing = await readLoginKey(deps)
+  if (existing !== undefined) return existing
+  const { privateKey } = await generateSshKey(deps)
+  await createFile(join(gatewaysFolder(deps), LOGIN_KEY), privateKey).catch((error: unknown) => {
+    if (systemCode(error) !== 'EEXIST') throw error
+  })
+  return await ensureLoginKey(deps)
+}
+
+/** Generates an Ed25519 key pair. */
+export async function generateSshKey(deps: Deps): Promise<SshKeyPair> {
+  await mkdir(gatewaysFolder(deps), { recursive: true, mode: 0o700 })
+  const folder = await mkdtemp(join(gatewaysFolder(deps), 'draft-'))
+  try {
+    const path = join(folder, 'key')
+    await sshKeygen(deps, ['-q', '-t', 'ed25519', '-N', '', '-C', '', '-f', path])
+    return { privateKey: await readFile(path, 'utf8'), publicKey: (await readFile(`${path}.pub`, 'utf8')).trim() }
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}
+
+async function sshKeygen({ environment, clock, signal }: Deps, args: readonly string[]): Promise<string> {
+  const request = { env: environment.childEnv, clock, signal, timeoutMs: KEYGEN_TIMEOUT_MS }
+  const { exitCode, startError, output } = await runProgram({ argv: ['ssh-keygen', ...args], ...request })
+  signal.throwIfAborted()
+  if (startError !== undefined) throw missingProgramError('ssh-keygen')
+  const text = new TextDecoder().decode(output).trim()
+  if (exitCode !== 0) throw new CliError('bad-file', `ssh-keygen failed: ${printable(text.split('\n').at(-1) ?? '')}`)
+  return text
+}
+
+function missingProgramError(name: string): CliError {
+  return new CliError('not-found', `${name} is not installed`, { hint: 'Install the OpenSSH client.' })
+}
