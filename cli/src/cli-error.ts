@@ -28,6 +28,7 @@ import { GatewayError } from './gateway-error.ts'
  * - `partly-applied`: the same, because a context is only partly applied
  * - `agent-silent`: no cloud agent is reachable
  * - `not-allowed`: the resource's owner has not granted this permission
+ * - `unsupported-platform`: the command does not work on this operating system
  * - `vm-failed`: a local VM failed to start or to pair
  * - `restore-failed`: a volume's backups cannot be listed or restored
  */
@@ -46,6 +47,7 @@ export type CliErrorCode =
   | 'partly-applied'
   | 'agent-silent'
   | 'not-allowed'
+  | 'unsupported-platform'
   | 'vm-failed'
   | 'restore-failed'
 
@@ -67,6 +69,7 @@ const EXIT_BY_CODE: Readonly<Record<CliErrorCode, ExitCode>> = {
   'partly-applied': EXIT.partial,
   'agent-silent': EXIT.unavailable,
   'not-allowed': EXIT.notPermitted,
+  'unsupported-platform': EXIT.failed,
   'vm-failed': EXIT.failed,
   'restore-failed': EXIT.failed,
 }

@@ -1,4 +1,4 @@
-import { join } from 'node:path'
+import { childEnvironment, detectPlatform, type Platform, userFolders } from './platform/platform.ts'
 
 /** Settings from the environment, read once in the entry file. */
 export interface Environment {
@@ -9,6 +9,11 @@ export interface Environment {
   /** MUSTER_CLIENT_KEY and MUSTER_CLIENT_KEY_FILE: a client key to sign with, instead of this CLI's own keys. */
   readonly clientKey?: string | undefined
   readonly clientKeyFile?: string | undefined
+  /** MUSTER_PROGRAMS: a folder with the Linux executables that are uploaded to gateways. */
+  readonly programsFolder?: string | undefined
+  /** MUSTER_CLUSTER: where jobs run without --cluster. */
+  readonly cluster?: string | undefined
+  readonly platform: Platform
   /** Folder of the stored sign-ins: `$XDG_CONFIG_HOME/muster`. */
   readonly configFolder: string
   /** Folder of virtual machines on this computer: `$XDG_STATE_HOME/muster`. */
@@ -23,8 +28,6 @@ export interface Environment {
   readonly command: readonly string[]
 }
 
-const FOR_PROGRAMS = ['PATH', 'HOME', 'LANG', 'TMPDIR', 'SSH_AUTH_SOCK'] as const
-
 /** Reads the CLI's settings from environment variables. */
 export function readEnvironment(
   env: NodeJS.ProcessEnv,
@@ -34,19 +37,18 @@ export function readEnvironment(
     command = ['muster'],
   }: Pick<Environment, 'home' | 'hostname'> & Partial<Pick<Environment, 'command'>>,
 ): Environment {
-  // The XDG specification requires ignoring relative paths.
-  const folder = (name: string, usual: string) => (env[name]?.startsWith('/') ? env[name] : join(home, usual))
+  const platform = detectPlatform(process.platform, env)
   return {
     // Treat empty variables as unset.
     server: env['MUSTER_SERVER'] || undefined,
     token: env['MUSTER_TOKEN'] || undefined,
     clientKey: env['MUSTER_CLIENT_KEY'] || undefined,
     clientKeyFile: env['MUSTER_CLIENT_KEY_FILE'] || undefined,
-    configFolder: join(folder('XDG_CONFIG_HOME', '.config'), 'muster'),
-    stateFolder: join(folder('XDG_STATE_HOME', '.local/state'), 'muster'),
-    childEnv: Object.fromEntries(
-      FOR_PROGRAMS.map((name) => [name, env[name] ?? '']).filter(([, value]) => value !== ''),
-    ),
+    programsFolder: env['MUSTER_PROGRAMS'] || undefined,
+    cluster: env['MUSTER_CLUSTER'] || undefined,
+    platform,
+    ...userFolders(platform, env, home),
+    childEnv: childEnvironment(platform, env),
     hostname,
     home,
     command,

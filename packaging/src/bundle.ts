@@ -29,9 +29,30 @@ const INSIDE = join(import.meta.dirname, 'inside/unpacked-assets.ts')
  * never evaluates libp2p.
  */
 export async function bundleProgram(input: BundleInput): Promise<Bundle> {
-  const { root, program } = input
+  const { program } = input
   const version = input.version ?? versionOf(input)
-  const options: BuildOptions = {
+  const options = optionsOf(input, version)
+  const bundle = program.isInParts ? await bundleLean(options, input) : await bundleWhole(options, input)
+  return { ...bundle, version }
+}
+
+/** Bundles a program into ES modules for an installed Node, with `main.js` as the entry. @returns its version */
+export async function bundleModules(input: Omit<BundleInput, 'outfile'>, outdir: string): Promise<string> {
+  const version = input.version ?? versionOf(input)
+  await build({
+    ...optionsOf(input, version),
+    entryPoints: { main: input.program.entry },
+    outdir,
+    format: 'esm',
+    splitting: true,
+    // CommonJS dependencies load Node's built-in modules with `require`.
+    banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
+  })
+  return version
+}
+
+function optionsOf({ root, program }: Omit<BundleInput, 'outfile'>, version: string): BuildOptions {
+  return {
     absWorkingDir: root,
     bundle: true,
     platform: 'node',
@@ -49,8 +70,6 @@ export async function bundleProgram(input: BundleInput): Promise<Bundle> {
       define: { 'import.meta.url': 'bundleUrl', __dirname: 'bundleFolder' },
     }),
   }
-  const bundle = program.isInParts ? await bundleLean(options, input) : await bundleWhole(options, input)
-  return { ...bundle, version }
 }
 
 async function bundleLean(options: BuildOptions, input: BundleInput): Promise<SplitBundle> {
@@ -69,7 +88,7 @@ async function bundleWhole(options: BuildOptions, { program, outfile }: BundleIn
 }
 
 /** Returns the manifest version with the commit as semver build metadata, which comparisons ignore. */
-function versionOf({ root, program, commit }: BundleInput): string {
+function versionOf({ root, program, commit }: Omit<BundleInput, 'outfile'>): string {
   const manifest: unknown = JSON.parse(readFileSync(join(root, program.manifest), 'utf8'))
   const version =
     typeof manifest === 'object' && manifest !== null && 'version' in manifest ? String(manifest.version) : '0'

@@ -8,6 +8,7 @@ import { BUILD_HELP, type BuildOptions, readBuildOptions } from './build-options
 import { type BuildInput, type BuiltProgram, buildPrograms } from './build-program.ts'
 import { checkProgram } from './check-program.ts'
 import { chooseNode } from './node-binary.ts'
+import { makeCliPackage, makeCompanionPackage, UPLOADED_PROGRAMS } from './npm-packages.ts'
 import { makeDebianPackage, makeTarball } from './packages.ts'
 import { makeRpmPackage } from './rpm-package.ts'
 import { runTool } from './run-tool.ts'
@@ -58,7 +59,16 @@ async function buildAll(
         makeRpmPackage(input, built),
       ])
     : []
-  const files = [...programs.flatMap(({ file, sbom }) => [file, sbom]), ...packages]
+  const uploaded = programs.filter(({ program }) => UPLOADED_PROGRAMS.some((name) => name === program.name))
+  const version = programs.find(({ program }) => program.name === 'muster')?.version ?? ''
+  const npmPackages = [
+    await makeCliPackage(input),
+    makeCompanionPackage(
+      uploaded.map(({ file }) => file),
+      { out: input.out, version, gzipLevel: 4 },
+    ),
+  ]
+  const files = [...programs.flatMap(({ file, sbom }) => [file, sbom]), ...npmPackages, ...packages]
   const sums = join(input.out, 'SHA256SUMS')
   writeFileSync(sums, files.map((file) => `${sha256(file)}  ${basename(file)}\n`).join(''))
   return { programs, files: [...files, sums] }

@@ -117,7 +117,7 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
 ]
 
 /** Finds a shipped program by name. */
-export function shippedProgram(name: ShippedProgram['name']): ShippedProgram {
+export function shippedProgram(name: string): ShippedProgram {
   const program = SHIPPED_PROGRAMS.find((candidate) => candidate.name === name)
   if (program === undefined)
     throw new BuildError(`${name} is not a shipped program`, 'See packaging/src/shipped-program.ts.')

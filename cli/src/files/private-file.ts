@@ -4,10 +4,10 @@ import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import type { Static, TSchema } from 'typebox'
 import { CliError } from '../cli-error.ts'
+import { isSharedWithOthers } from '../platform/platform.ts'
 
 /** Maximum file size. Anything larger was not written by this CLI. */
 const MAX_FILE_BYTES = 1024 * 1024
-const GROUP_AND_OTHER_BITS = 0o077
 
 /**
  * Reads a JSON file that contains secrets, or returns undefined if it does not exist.
@@ -25,7 +25,7 @@ export async function readPrivateFile<S extends TSchema>(
     throw error
   })
   if (info === undefined) return undefined
-  if ((info.mode & GROUP_AND_OTHER_BITS) !== 0) {
+  if (isSharedWithOthers(info.mode)) {
     throw new CliError('bad-credentials-file', `Other users of this machine can read ${path}`, {
       hint: `Run: chmod 600 ${path}`,
     })

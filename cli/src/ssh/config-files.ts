@@ -1,4 +1,4 @@
-import { mkdir, readFile, realpath, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, realpath, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
@@ -19,6 +19,15 @@ export interface SshFiles {
 export function sshFilesOf(config: string, host: string): SshFiles {
   const path = (ending: string) => join(dirname(config), 'muster', `${host}.${ending}`)
   return { entry: path('conf'), hosts: path('hosts'), knownHosts: path('known_hosts'), refreshed: path('refreshed') }
+}
+
+/** Lists the names of the clusters that are set up for ssh, sorted. @param config - the user's ssh configuration */
+export async function listSshHosts(config: string): Promise<readonly string[]> {
+  const names = await readdir(dirname(sshFilesOf(config, '').entry)).catch((error: unknown) => {
+    if (systemCode(error) === 'ENOENT') return []
+    throw error
+  })
+  return names.flatMap((name) => /^([a-z0-9][a-z0-9_-]*)\.conf$/.exec(name)?.[1] ?? []).toSorted()
 }
 
 /** Reads a file; empty if it does not exist. */

@@ -117,8 +117,8 @@ async function ownSource(signal: AbortSignal): Promise<Source> {
 }
 
 async function buildFromCheckout(signal: AbortSignal): Promise<string> {
-  const builder = join(import.meta.dirname, '../../../packaging/src/print-agent.ts')
-  const { stdout } = await promisify(execFile)(process.execPath, [builder], { signal }).catch(
+  const builder = join(import.meta.dirname, '../../../packaging/src/print-program.ts')
+  const { stdout } = await promisify(execFile)(process.execPath, [builder, 'muster-agent'], { signal }).catch(
     (cause: Error & { readonly stderr?: string }) => {
       throw new Error(`the build from the checkout failed: ${cause.stderr || cause.message}`, { cause })
     },

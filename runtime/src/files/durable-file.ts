@@ -45,6 +45,8 @@ export async function clearTemporaryFiles(directory: string): Promise<void> {
 
 /** Calls fsync on a file or directory. @throws system errors */
 export async function syncPath(path: string): Promise<void> {
+  // Windows cannot flush a directory, or a file that is open only for reading.
+  if (process.platform === 'win32') return
   const directory = await open(path, 'r')
   try {
     await directory.sync()

@@ -12,6 +12,7 @@ import { withClusterControl } from '../../clusters/control/select-control.ts'
 import { findSshTarget } from '../../clusters/ssh-target.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
+import { requirePosix } from '../../platform/platform.ts'
 import { includeClusters, readIfPresent, removeSshFiles, sshFilesOf, updateFile } from '../../ssh/config-files.ts'
 import { formatHosts, formatKnownHosts, formatRefreshing, isQuotable, type SshTarget } from '../../ssh/format-config.ts'
 
@@ -120,6 +121,7 @@ async function writeHosts(deps: CliDeps, reference: string, { host, config, ...f
 
 async function install(deps: CliDeps, reference: string, settings: Settings): Promise<void> {
   const { terminal, environment } = deps
+  requirePosix(environment, 'muster cluster ssh-config')
   const { host, config } = settings
   const { user, head, hostKeys } = await writeHosts(deps, reference, settings)
   const options = {

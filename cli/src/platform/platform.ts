@@ -1,0 +1,108 @@
+import { spawn } from 'node:child_process'
+import { isAbsolute, join } from 'node:path'
+import { CliError } from '../cli-error.ts'
+
+/** The kind of computer that the CLI runs on. Other Unix systems count as Linux. */
+export type Platform = 'linux' | 'wsl' | 'macos' | 'windows'
+
+/** The parts of the CLI's environment that this module needs. */
+interface Computer {
+  readonly platform: Platform
+  readonly childEnv: Readonly<Record<string, string>>
+}
+
+/** Identifies the platform. @param system - `process.platform` */
+export function detectPlatform(system: NodeJS.Platform, env: NodeJS.ProcessEnv): Platform {
+  if (system === 'win32') return 'windows'
+  if (system === 'darwin') return 'macos'
+  return env['WSL_DISTRO_NAME'] ? 'wsl' : 'linux'
+}
+
+/** Returns Muster's own folders. macOS follows XDG too, as most command-line tools do there. */
+export function userFolders(
+  platform: Platform,
+  env: NodeJS.ProcessEnv,
+  home: string,
+): { readonly configFolder: string; readonly stateFolder: string } {
+  // The XDG specification requires ignoring relative paths.
+  const folder = (name: string, usual: string) => {
+    const given = env[name] ?? ''
+    return join(isAbsolute(given) ? given : usual, 'muster')
+  }
+  // Not the roaming profile, which would copy this device's keys to other computers.
+  const local = platform === 'windows' ? env['LOCALAPPDATA'] || join(home, 'AppData', 'Local') : undefined
+  return {
+    configFolder: folder('XDG_CONFIG_HOME', local ?? join(home, '.config')),
+    stateFolder: folder('XDG_STATE_HOME', local ?? join(home, '.local', 'state')),
+  }
+}
+
+const FOR_PROGRAMS = ['PATH', 'HOME', 'LANG', 'TMPDIR', 'SSH_AUTH_SOCK']
+const FOR_PROGRAMS_ON: Readonly<Record<Platform, readonly string[]>> = {
+  linux: [
+    'DISPLAY',
+    'WAYLAND_DISPLAY',
+    'XAUTHORITY',
+    'XDG_RUNTIME_DIR',
+    'XDG_CURRENT_DESKTOP',
+    'DBUS_SESSION_BUS_ADDRESS',
+    'BROWSER',
+  ],
+  wsl: ['WSL_DISTRO_NAME', 'WSL_INTEROP', 'BROWSER'],
+  macos: ['BROWSER'],
+  windows: ['SystemRoot', 'ProgramData', 'USERPROFILE', 'PATHEXT', 'TEMP'],
+}
+
+/** Selects the variables that ssh, a browser and other child processes need. */
+export function childEnvironment(platform: Platform, env: NodeJS.ProcessEnv): Readonly<Record<string, string>> {
+  const names = [...FOR_PROGRAMS, ...FOR_PROGRAMS_ON[platform]]
+  return Object.fromEntries(names.map((name) => [name, env[name] ?? '']).filter(([, value]) => value !== ''))
+}
+
+/** Whether a file's mode gives other users access. Windows reports 0666 for every file, and protects the profile by ACL. */
+export function isSharedWithOthers(mode: number, system: NodeJS.Platform = process.platform): boolean {
+  return system !== 'win32' && (mode & 0o077) !== 0
+}
+
+/** Refuses a command that needs rsync, or a shell in the ssh configuration. @throws {CliError} unsupported-platform */
+export function requirePosix({ platform }: Pick<Computer, 'platform'>, command: string): void {
+  if (platform !== 'windows') return
+  throw new CliError('unsupported-platform', `On Windows, "${command}" needs WSL`, {
+    hint: 'Run "wsl --install", then install Node.js and Muster inside WSL, and run the command there.',
+  })
+}
+
+/** Returns the next step for a user who lacks ssh or rsync. */
+export function installHint({ platform }: Pick<Computer, 'platform'>, program: 'ssh' | 'rsync'): string {
+  const name = program === 'ssh' ? 'openssh-client' : program
+  return platform === 'macos'
+    ? `macOS includes ${program}. Check that /usr/bin is in your PATH.`
+    : `Install it, for example with: sudo apt install ${name}`
+}
+
+/**
+ * rsync options that rsync 3, and the rsync 2.6.9 and openrsync of macOS, all have: recursive, with links, modes and
+ * times. These disagree on how to quote a remote path, so remote paths must need no quoting.
+ */
+export const PORTABLE_RSYNC = ['-r', '-l', '-p', '-t', '-z'] as const
+
+/** Returns the command that opens a URL or a file, or undefined if there is no desktop. */
+export function browserCommand(
+  { platform, childEnv }: Computer,
+  url: string,
+): readonly [string, ...string[]] | undefined {
+  if (childEnv['BROWSER'] !== undefined) return [childEnv['BROWSER'], url]
+  if (platform === 'macos') return ['open', url]
+  // Unlike "start", this needs no shell, which would interpret the ampersands in a URL.
+  if (platform === 'windows' || platform === 'wsl') return ['rundll32.exe', 'url.dll,FileProtocolHandler', url]
+  return (childEnv['DISPLAY'] ?? childEnv['WAYLAND_DISPLAY']) === undefined ? undefined : ['xdg-open', url]
+}
+
+/** Opens the user's browser. The URL becomes an argument, so it must have no secret. @returns whether one was started */
+export async function openBrowser(environment: Computer, url: string): Promise<boolean> {
+  const [program, ...args] = browserCommand(environment, url) ?? []
+  if (program === undefined) return false
+  const child = spawn(program, args, { env: environment.childEnv, stdio: 'ignore', detached: true })
+  child.unref()
+  return await new Promise((resolve) => child.once('spawn', () => resolve(true)).once('error', () => resolve(false)))
+}
