@@ -160,7 +160,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     whyNotInCatalog,
     awaitedVolumeOf,
   })
-  const agentTag = agentTagOf(enrollment.agent)
+  const agentTag = agentTagOf(deps.settings, enrollment.agent)
   const coordinator = createCoordinatorMesh(deps.api, journal, log)
   const scaling = openScalingTargets(journal)
   const deployments: Deployments = await openDeployments({
@@ -184,12 +184,13 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const base = { changeNotifier, instanceCache, events, launchPolicy, users, owner, agentTag, coordinator }
   const notices = openContextNotices(journal)
   const shared = { ...base, deployments, keyrings, signedUsers, scaling, notices, deploymentRejections: new Map() }
-  const { listIntervalMs, livenessTimeoutMs } = deps.settings
+  const { listIntervalMs, livenessTimeoutMs, minBootTimeoutMs } = deps.settings
   const reconcilerDeps = {
     cloud: instanceCache.cloud,
     agentTag,
     listIntervalMs,
     livenessTimeoutMs,
+    minBootTimeoutMs,
     limits: launchPolicy.limits,
   }
   const reconciler = createReconciler({

@@ -1,10 +1,10 @@
+import { type ImageSettings, type RankedImages, rankImages } from '@muster/clouds/cloud/catalog-images.ts'
 import type { CloudCatalog } from '@muster/clouds/cloud/cloud.ts'
 import { findSuccessorImage } from '@muster/clusters/planning/choose-image.ts'
 import type { CatalogImage } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ImageSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { MachineSize } from '../lifecycle/instance-record.ts'
-import { type ImageSettings, type RankedImages, rankImages } from './catalog-images.ts'
 
 /** The flavor and image that a deployment requests for a service. */
 export interface Requested extends Pick<DeployedMachines, 'cloud' | 'flavor' | 'image' | 'resolvedImage'> {

@@ -111,7 +111,7 @@ async function listWithoutAgent(
   const instances = await (await driver.open(driver.settings, context)).list(io.signal)
   const journal = openJournal(join(folder, JOURNAL_FILE))
   try {
-    return listMachines(journal.load(), instances, agentTagOf(agent))
+    return listMachines(journal.load(), instances, agentTagOf(settings, agent))
   } finally {
     journal.close()
   }

@@ -1,8 +1,11 @@
+import { isIPv4 } from 'node:net'
 import { isAbsolute, join, resolve } from 'node:path'
+import { GATEWAY_PORTS } from '@muster/clouds/cloud/infrastructure.ts'
 import type { Driver } from '@muster/clouds/drivers/driver.ts'
 import { DRIVERS } from '@muster/clouds/drivers/drivers.ts'
 import { type FlavorGpus, flavorGpus } from '@muster/clouds/drivers/settings/gpu-settings.ts'
 import { currency, type FlavorPrices, flavorPrices, names } from '@muster/clouds/drivers/settings/setting-decoders.ts'
+import { MIN_BOOT_TIMEOUT_MS } from '@muster/clusters/autoscaler/boot-timeout.ts'
 import { readMultiaddr } from '@muster/contexts/join/multiaddr.ts'
 import {
   decodeConfigText,
@@ -33,6 +36,8 @@ import {
 /** Configuration of a cloud agent. */
 export interface AgentSettings {
   readonly stateFolder: string
+  /** The agent tag of its instances and volumes. Undefined if it derives from the cloud's ID. */
+  readonly tag: string | undefined
   /** Undefined if no driver is configured. */
   readonly driver: ConfiguredDriver | undefined
   /** ID, name or distribution of the image for services that do not specify one. */
@@ -52,6 +57,10 @@ export interface AgentSettings {
   readonly listIntervalMs: number
   /** A machine that is unreachable for this long is replaced. */
   readonly livenessTimeoutMs: number
+  /** Lower bound of the boot timeout. */
+  readonly minBootTimeoutMs: number
+  /** Undefined if machines with public access get public addresses of their own. */
+  readonly forwarding: ForwardingSettings | undefined
   /** Multiaddrs to listen on for machines and other members. */
   readonly listen: readonly string[]
   /** Multiaddrs to advertise instead of the detected ones, for an agent behind port forwarding. */
@@ -64,6 +73,13 @@ export interface AgentSettings {
   /** Whether the agent relays traffic between members that cannot reach each other directly. */
   readonly isRelay: boolean
   readonly log: { readonly level: 'debug' | 'info' | 'warn' | 'error'; readonly format: 'json' | 'human' }
+}
+
+/** How this host forwards ports to machines with public access. */
+export interface ForwardingSettings {
+  /** The IPv4 address at which users and other clouds reach this host. */
+  readonly address: string
+  readonly ports: { readonly first: number; readonly last: number }
 }
 
 /** The configured driver and the settings from its section. */
@@ -84,6 +100,7 @@ const DEFAULT_STATE_FOLDER = '/var/lib/muster-cloud-agent'
 const DEFAULT_LISTEN = '/ip4/0.0.0.0/tcp/4002'
 /** Maximum number of addresses. More would not fit into a machine's user-data. */
 const MAX_ADDRESSES = 8
+const MAX_FORWARDED_PORTS = 512
 
 const absolutePath: FieldDecoder<string> = (value) =>
   isAbsolute(value) ? { value } : { problem: 'must be an absolute path' }
@@ -104,9 +121,23 @@ const vmAgents: FieldDecoder<readonly string[] | 'off'> = (value) => {
     : { problem: 'must be off, or the absolute paths of muster-agent executables, one for each architecture' }
 }
 
+const agentTag: FieldDecoder<string> = (value) =>
+  /^[a-z0-9]{1,26}$/.test(value) ? { value } : { problem: 'must be 1 to 26 lowercase letters and digits' }
+
+const ipv4Address: FieldDecoder<string> = (value) =>
+  isIPv4(value) ? { value } : { problem: 'must be an IPv4 address' }
+
+const portRange: FieldDecoder<ForwardingSettings['ports']> = (value) => {
+  const [first = 0, last = 0] = /^(\d{4,5})-(\d{4,5})$/.exec(value)?.slice(1).map(Number) ?? []
+  return first >= 1024 && last > first && last <= 65_535 && last - first < MAX_FORWARDED_PORTS
+    ? { value: { first, last } }
+    : { problem: `must be a range of 2 to ${MAX_FORWARDED_PORTS} ports above 1023, such as 42000-42031` }
+}
+
 const FIELDS = {
   driver: { decode: oneOf(...DRIVERS.keys()), default: undefined } as Field<string | undefined>,
   state: { decode: absolutePath, default: DEFAULT_STATE_FOLDER } as Field<string>,
+  tag: { decode: agentTag, default: undefined } as Field<string | undefined>,
   default_image: { decode: text, default: undefined } as Field<string | undefined>,
   guest_images: { decode: names, default: [] } as Field<readonly string[]>,
   ...ALLOWANCE_FIELDS,
@@ -118,6 +149,9 @@ const FIELDS = {
   requests_at_once: { decode: integer(1, 100), default: DEFAULT_LIMITS.maxConcurrentRequests } as Field<number>,
   list_every_seconds: { decode: integer(1, 3600), default: 60 } as Field<number>,
   silent_seconds: { decode: integer(30, 86_400), default: DEFAULT_LIVENESS_TIMEOUT_MS / 1000 } as Field<number>,
+  boot_timeout_seconds: { decode: integer(60, 86_400), default: MIN_BOOT_TIMEOUT_MS / 1000 } as Field<number>,
+  forward_address: { decode: ipv4Address, default: undefined } as Field<string | undefined>,
+  forward_ports: { decode: portRange, default: GATEWAY_PORTS.forwarded } as Field<ForwardingSettings['ports']>,
   listen: { decode: multiaddrs, default: [DEFAULT_LISTEN] } as Field<readonly string[]>,
   announce: { decode: multiaddrs, default: [] } as Field<readonly string[]>,
   vm_agent: { decode: vmAgents, default: [] } as Field<readonly string[] | 'off'>,
@@ -149,6 +183,7 @@ export function decodeAgentSettings(content: string, path: string): AgentSetting
   const values: Readonly<Record<string, unknown>> = file
   return {
     stateFolder: file.state,
+    tag: file.tag,
     driver: driver && { ...driver, name, settings: sectionValues(name, driver.fields, values) },
     defaultImage: file.default_image,
     guestImages: file.guest_images,
@@ -163,6 +198,9 @@ export function decodeAgentSettings(content: string, path: string): AgentSetting
     gpus: file.gpus,
     listIntervalMs: file.list_every_seconds * 1000,
     livenessTimeoutMs: file.silent_seconds * 1000,
+    minBootTimeoutMs: file.boot_timeout_seconds * 1000,
+    forwarding:
+      file.forward_address === undefined ? undefined : { address: file.forward_address, ports: file.forward_ports },
     listen: file.listen,
     announce: file.announce,
     // The `process` driver has no images: it runs the VM agent itself.

@@ -1,4 +1,5 @@
 import type { InstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
+import { toWireCatalog } from '@muster/clouds/cloud/wire-catalog.ts'
 import {
   type CloudReport,
   type ClusterReport,
@@ -16,7 +17,6 @@ import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
 import type { SignedUsers } from '../access/signed-users.ts'
 import type { Assignments } from '../assignments/assignments.ts'
 import type { CatalogPoller } from '../catalog/catalog-poller.ts'
-import { toWireCatalog } from '../catalog/wire-catalog.ts'
 import { PROGRAM } from '../config/agent-version.ts'
 import { amendmentNumberOf } from '../deployments/effective-deployment.ts'
 import { type Deployment, isAutoscaled } from '../deployments/open-deployment.ts'

@@ -68,9 +68,12 @@ export function agentReplacedError({ agent, coordinatorUrl }: Enrollment): Agent
 }
 
 /**
- * The agent tag for created resources. It derives from the cloud ID, so a replacement agent finds this agent's
- * machines.
+ * The agent tag for created resources. Unless it is configured, it derives from the cloud ID, so a replacement agent
+ * finds this agent's machines.
  */
-export function agentTagOf({ cloudId }: Pick<EnrolledAgent, 'cloudId'>): string {
-  return cloudId.replace(/^cld_/, '')
+export function agentTagOf(
+  { tag }: { readonly tag: string | undefined },
+  { cloudId }: Pick<EnrolledAgent, 'cloudId'>,
+): string {
+  return tag ?? cloudId.replace(/^cld_/, '')
 }

@@ -12,11 +12,11 @@ export interface BootTimes {
 }
 
 /** Loads the boot times from the journal, so that they survive a restart. */
-export function createBootTimes(journal: Pick<Journal, 'getEntry' | 'setEntry'>): BootTimes {
+export function createBootTimes(journal: Pick<Journal, 'getEntry' | 'setEntry'>, minMs?: number): BootTimes {
   const stored = journal.getEntry(JOURNAL_KEY)
   const previous = Array.isArray(stored) ? stored.filter((value) => typeof value === 'number') : []
   let boots: readonly Boot[] = previous.map((ms) => ({ sequence: 0, ms }))
-  let timeoutMs = bootTimeoutMs(previous)
+  let timeoutMs = bootTimeoutMs(previous, minMs)
   return {
     observe({ before, after }, now) {
       // Skip adopted machines, which joined long ago.
@@ -24,7 +24,7 @@ export function createBootTimes(journal: Pick<Journal, 'getEntry' | 'setEntry'>)
       if (after.phase !== 'joined' || after.requestedAt === undefined || wasMember) return
       boots = addBootSample(boots, { sequence: after.requestedAt, ms: now - after.requestedAt })
       const times = boots.map(({ ms }) => ms)
-      const next = bootTimeoutMs(times)
+      const next = bootTimeoutMs(times, minMs)
       // Write only when the timeout changes, because thousands of machines may join within minutes.
       if (next !== timeoutMs) journal.setEntry(JOURNAL_KEY, times)
       timeoutMs = next

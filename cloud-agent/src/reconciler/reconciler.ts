@@ -40,6 +40,8 @@ export interface ReconcilerDeps {
   readonly listIntervalMs: number
   /** A machine that is unreachable for this long is replaced. */
   readonly livenessTimeoutMs: number
+  /** Replaces the default lower bound of the boot timeout. */
+  readonly minBootTimeoutMs?: number
   /** Returns the cloud owner's current limits, which may change at any time. */
   limits(): CloudLimits
   readonly hooks: ReconcilerHooks
@@ -69,7 +71,7 @@ const ACCOUNT_TRIES = 3
 /** Creates a reconciler that resumes from the state in the journal. @throws {JournalError} damaged */
 export function createReconciler(deps: ReconcilerDeps): Reconciler {
   const { journal, clock, random, log, hooks } = deps
-  const bootTimes = createBootTimes(journal)
+  const bootTimes = createBootTimes(journal, deps.minBootTimeoutMs)
   const changeNotifier = createNotifier()
   let state = journal.load()
   /** The persisted state. It lags behind `state` only after a failed write. */

@@ -1,6 +1,5 @@
+import { formatVolumeLabel, parseVolumeLabel } from '@muster/clouds/cloud/volume-label.ts'
 import type { Volume, VolumeAttachment, VolumeRequest } from '@muster/clouds/cloud/volumes.ts'
-import { VolumeName } from '@muster/protocol/wire/clusters/volumes.ts'
-import { Value } from 'typebox/value'
 import type { ClusterOwner } from '../access/cloud-users.ts'
 
 /** The agent's record of one volume. It is persisted, and outlives the clusters that use the volume. */
@@ -50,14 +49,13 @@ export type VolumePhase = 'pending' | 'requested' | 'creating' | 'found' | 'read
 
 /** The label that identifies a volume's account and name in its tags, for an agent that has lost its journal. */
 export function labelOf({ account, name }: Pick<VolumeRecord, 'account' | 'name'>): string {
-  return `${account.owner}/${name}`
+  return formatVolumeLabel({ owner: account.owner, name })
 }
 
 /** The inverse of `labelOf`. Undefined for any other text. */
 export function parseLabel(label: string): Pick<VolumeRecord, 'account' | 'name'> | undefined {
-  const [, owner, name] = /^(acc_[0-9a-z]{26})\/(.+)$/.exec(label) ?? []
-  if (owner === undefined || !Value.Check(VolumeName, name)) return undefined
-  return { account: { owner, login: '', groups: [] }, name }
+  const identity = parseVolumeLabel(label)
+  return identity && { account: { owner: identity.owner, login: '', groups: [] }, name: identity.name }
 }
 
 /** The size that counts against limits, in GiB. */

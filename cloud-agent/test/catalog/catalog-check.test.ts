@@ -1,8 +1,8 @@
+import { type ImageSettings, rankImages } from '@muster/clouds/cloud/catalog-images.ts'
 import type { CloudCatalog, Image } from '@muster/clouds/cloud/cloud.ts'
+import { toWireCatalog } from '@muster/clouds/cloud/wire-catalog.ts'
 import { describe, expect, test } from 'vitest'
 import { CATALOG_PENDING, createCatalogCheck, type Requested } from '../../src/catalog/catalog-check.ts'
-import { type ImageSettings, rankImages } from '../../src/catalog/catalog-images.ts'
-import { toWireCatalog } from '../../src/catalog/wire-catalog.ts'
 
 const imageOf = (name: string, isPublic = false): Image => ({
   id: `id-${name}`,

@@ -1,7 +1,7 @@
 /**
- * Lower bound of the boot timeout. A timeout that is too short would replace machines forever without letting any join.
+ * Default lower bound of the boot timeout. A timeout that is too short would replace machines forever without letting any join.
  */
-const MIN_TIMEOUT_MS = 900_000
+export const MIN_BOOT_TIMEOUT_MS = 900_000
 const TIMEOUT_FACTOR = 3
 /** Number of recent boots from which the timeout is computed. */
 const MAX_BOOTS = 50
@@ -28,8 +28,8 @@ export function addBootSample(boots: readonly Boot[], boot: Boot): readonly Boot
  *
  * @param boots - milliseconds from each create request until the machine joined
  */
-export function bootTimeoutMs(boots: readonly number[]): number {
-  return Math.max(MIN_TIMEOUT_MS, TIMEOUT_FACTOR * (quantileOf(boots, 0.9) ?? 0))
+export function bootTimeoutMs(boots: readonly number[], minMs = MIN_BOOT_TIMEOUT_MS): number {
+  return Math.max(minMs, TIMEOUT_FACTOR * (quantileOf(boots, 0.9) ?? 0))
 }
 
 /**

@@ -1,5 +1,5 @@
-import { toWireCatalog } from '@muster/cloud-agent/catalog/wire-catalog.ts'
 import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
+import { toWireCatalog } from '@muster/clouds/cloud/wire-catalog.ts'
 import { chooseFlavorAndImage } from '@muster/clusters/planning/choose-flavor-and-image.ts'
 import type { ImageSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 

@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Cloud, CloudCatalog, Instance, Reservation } from '@muster/clouds/cloud/cloud.ts'
+import { toWireCatalog } from '@muster/clouds/cloud/wire-catalog.ts'
 import { chooseFlavorAndImage } from '@muster/clusters/planning/choose-flavor-and-image.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
@@ -8,7 +9,6 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import type { BootstrapServer } from '../../bootstrap/bootstrap-server.ts'
 import { lastErrorIn } from '../../bootstrap/bootstrap-watch.ts'
 import { prepareVmAgents } from '../../bootstrap/vm-agent-files.ts'
-import { toWireCatalog } from '../../catalog/wire-catalog.ts'
 import { type AgentSettings, cloudFolder, requireDriver } from '../../config/agent-settings.ts'
 import { type AgentKeys, requireAgentKeys } from '../../enrollment/agent-keys.ts'
 import { agentTagOf, requireEnrollment } from '../../enrollment/enrollment.ts'
@@ -58,7 +58,7 @@ export async function checkMachine(
   const driver = requireDriver(settings)
   const cloud = await driver.open(driver.settings, { clock: systemClock, environment: io.environment, stateFolder })
   // Use a separate tag, so that the real agent does not treat the test machine as an orphan.
-  const agentTag = `doctor${agentTagOf(enrollment.agent)}`
+  const agentTag = `doctor${agentTagOf(settings, enrollment.agent)}`
   const leftover = await deleteLeftoverMachines(cloud, agentTag, io)
   // Launch no further machine in a cloud that cannot delete the last one.
   if (leftover !== undefined) return [leftover]

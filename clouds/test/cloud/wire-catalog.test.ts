@@ -1,9 +1,9 @@
-import type { CloudCatalog } from '@muster/clouds/cloud/cloud.ts'
 import { CloudCatalog as WireCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import fc from 'fast-check'
 import { Value } from 'typebox/value'
 import { expect, test } from 'vitest'
-import { toWireCatalog } from '../../src/catalog/wire-catalog.ts'
+import type { CloudCatalog } from '../../src/cloud/cloud.ts'
+import { toWireCatalog } from '../../src/cloud/wire-catalog.ts'
 
 const IMAGE = { id: 'i-1', name: 'Debian', tags: [], minDiskGiB: undefined, minMemoryMiB: undefined }
 const CATALOG: CloudCatalog = {

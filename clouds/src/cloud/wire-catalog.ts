@@ -1,7 +1,7 @@
-import type { CloudCatalog, Flavor } from '@muster/clouds/cloud/cloud.ts'
 import type { Price, CloudCatalog as WireCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { type ImageSettings, rankImages } from './catalog-images.ts'
+import type { CloudCatalog, Flavor } from './cloud.ts'
 
 /** Catalog fields that come from the settings and the driver's traits. */
 export interface CatalogExtras extends ImageSettings {

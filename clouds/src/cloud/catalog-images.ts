@@ -1,7 +1,7 @@
-import type { Image } from '@muster/clouds/cloud/cloud.ts'
 import { chooseImage, findStockImage } from '@muster/clusters/planning/choose-image.ts'
 import type { CatalogImage } from '@muster/protocol/wire/clusters/clouds.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import type { Image } from './cloud.ts'
 
 /** The settings that decide which image is the default, and which images guests may use. */
 export interface ImageSettings {
