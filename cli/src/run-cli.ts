@@ -1,4 +1,7 @@
+import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
+import type { Fetch } from '@muster/protocol/api/requester.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { createFetch } from '@muster/runtime/http/create-fetch.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, CommanderError } from 'commander'
 import { exitCodeOf } from './cli-error.ts'
@@ -26,7 +29,7 @@ export async function runCli(inputs: CliInputs): Promise<ExitCode> {
         isQuiet: options.quiet === true,
       })
       try {
-        exitCode = await work({ ...inputs, terminal, server: options.server })
+        exitCode = await work({ ...inputs, fetch: withPinning(inputs.fetch), terminal, server: options.server })
       } catch (error) {
         reportError(terminal, error)
         exitCode = exitCodeOf(error)
@@ -54,6 +57,12 @@ export async function runCli(inputs: CliInputs): Promise<ExitCode> {
     return error.exitCode === 0 ? EXIT.done : EXIT.usage
   }
   return exitCode
+}
+
+/** Adds support for pinned URLs, which the global `fetch` cannot verify. */
+function withPinning(fetch: Fetch): Fetch {
+  const pinning = createFetch()
+  return (url, init) => (splitPinnedUrl(url) === undefined ? fetch(url, init) : pinning(url, init))
 }
 
 /** Returns the subcommand that the parsed arguments selected. */

@@ -22,9 +22,12 @@ const DEFAULT_MESH_LISTEN = '/ip4/0.0.0.0/tcp/4001'
 /** Default data folder when running as root. Other users get `LOCAL_DATA` in the working directory. */
 const SYSTEM_DATA = '/var/lib/muster-coordinator'
 const LOCAL_DATA = 'muster-data'
+/** File name of the self-signed certificate and its key in the data folder. */
+const TLS_FILE = 'tls.pem'
 
 const FIELDS = {
   listen: { decode: text, default: '' },
+  'tls-listen': { decode: text, default: '' },
   data: { decode: text, default: '' },
   'public-url': { decode: httpUrl, default: '' },
   'web-root': { decode: text, default: '' },
@@ -50,6 +53,8 @@ const FIELDS = {
 /** The coordinator's resolved configuration. */
 export interface CoordinatorConfig {
   readonly listen: ListenAddress
+  /** The additional HTTPS port with a self-signed certificate, if any. */
+  readonly tls: TlsConfig | undefined
   readonly store: StoreLocation
   readonly publicUrl: string | undefined
   readonly webRoot: string
@@ -74,6 +79,13 @@ export interface CoordinatorConfig {
   readonly hasProcessMetrics: boolean
   /** Undefined if the mesh is off. */
   readonly mesh: MeshConfig | undefined
+}
+
+/** Where to listen with HTTPS. */
+export interface TlsConfig {
+  readonly listen: ListenAddress
+  /** Path of the key and certificate, which are generated on first use. */
+  readonly file: string
 }
 
 /** The location of the agent releases. */
@@ -124,6 +136,7 @@ export async function readConfig(options: CommandOptions, facts: ProcessFacts): 
   const store = locateStore(options.data ?? file.data, facts)
   return {
     listen: decodeListen(options.listen ?? (file.listen || DEFAULT_LISTEN)),
+    tls: tlsOf(file['tls-listen'], store, publicUrl),
     store,
     publicUrl: publicUrl === '' ? undefined : publicUrl,
     webRoot: file['web-root'] || facts.builtPages,
@@ -142,6 +155,14 @@ export async function readConfig(options: CommandOptions, facts: ProcessFacts): 
     hasProcessMetrics: file['process-metrics'],
     mesh: meshOf(file, store, options, facts),
   }
+}
+
+function tlsOf(listen: string, store: StoreLocation, publicUrl: string): TlsConfig | undefined {
+  if (listen === '') return undefined
+  if (store.kind !== 'sqlite')
+    throw invalid('"tls-listen" requires a data folder; with PostgreSQL, use a reverse proxy')
+  if (!publicUrl.startsWith('https:')) throw invalid('"tls-listen" requires a "public-url" that starts with https://')
+  return { listen: decodeListen(listen, 'tls-listen'), file: join(store.folder, TLS_FILE) }
 }
 
 function releasesOf(folder: string, keysFile: string): ReleaseConfig | undefined {
@@ -174,10 +195,10 @@ function locateStore(data: string, facts: ProcessFacts): StoreLocation {
 }
 
 /** `HOST:PORT`, `[IPV6]:PORT` or `:PORT` for all addresses. */
-function decodeListen(value: string): ListenAddress {
+function decodeListen(value: string, key = 'listen'): ListenAddress {
   const match = /^(?:\[([0-9a-f:.]+)\]|([^:[\]]*)):(\d{1,5})$/i.exec(value)
   const port = Number(match?.[3])
-  if (match === null || port > 65_535) throw invalid(`"listen" must be HOST:PORT, not "${value}"`)
+  if (match === null || port > 65_535) throw invalid(`"${key}" must be HOST:PORT, not "${value}"`)
   return { host: match[1] ?? (match[2] || '::'), port }
 }
 

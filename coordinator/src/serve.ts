@@ -6,6 +6,7 @@ import { buildApp } from './app.ts'
 import { openKeyFile } from './clusters/mesh/key-file.ts'
 import { openMeshes } from './clusters/mesh/open-meshes.ts'
 import type { CoordinatorConfig } from './config.ts'
+import { openTlsIdentity } from './http/tls.ts'
 import { createIds } from './ids.ts'
 import { createBuiltInPublisher } from './market/built-in-publisher.ts'
 import { createSweeper } from './operator/sweep.ts'
@@ -36,6 +37,7 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
       : openMeshes(await openKeyFile(config.mesh.keyFile, random), config.mesh, { store, clock, random, log })
   if (mesh === undefined) log.info({}, 'mesh disabled')
   const releases = config.releases === undefined ? undefined : await openReleases(config.releases)
+  const tls = config.tls && { listen: config.tls.listen, identity: await openTlsIdentity(config.tls.file) }
   const app = await buildApp(
     {
       store,
@@ -48,6 +50,7 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
     },
     {
       webRoot: config.webRoot,
+      hasOwnTls: tls !== undefined,
       isRegistrationOpen: config.isRegistrationOpen,
       isFirstAccountOpen: config.isFirstAccountOpen,
       areMetricsOpen: config.areMetricsOpen,
@@ -63,10 +66,15 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
     ...(store.follow === undefined ? [] : [createFollower(store.follow, { clock, random, log })]),
     createSweeper(() => app.sweep().then(store.keepReserve), { clock, random, log }),
     ...(mesh === undefined ? [] : [mesh.service]),
-    createCoordinatorService(app, config.listen, (origin) => {
-      log.info({ origin, publicUrl: config.publicUrl ?? origin }, 'listening')
-      deps.onListening(origin)
-    }),
+    createCoordinatorService(
+      app,
+      config.listen,
+      (origin) => {
+        log.info({ origin, publicUrl: config.publicUrl ?? origin, pin: tls?.identity.pin }, 'listening')
+        deps.onListening(origin)
+      },
+      tls,
+    ),
     createBuiltInPublisher(config.readyTexts, { store, clock, random, log, ids: createIds({ clock, random }) }),
   ]
   await runServices(services, { signal, stopTimeoutMs: config.stopTimeoutMs, clock, log })

@@ -4,6 +4,7 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { repeat } from '@muster/runtime/time/repeat.ts'
+import { listenWithTls, type TlsIdentity, type TlsListener } from './http/tls.ts'
 import type { App } from './parts.ts'
 import type { Store } from './store/store.ts'
 
@@ -18,22 +19,26 @@ export interface ListenAddress {
  * requests in progress are completed.
  *
  * @param onListening - called with the origin
+ * @param tls - an additional HTTPS port
  */
 export function createCoordinatorService(
   app: App,
   address: ListenAddress,
   onListening: (origin: string) => void,
+  tls?: { readonly listen: ListenAddress; readonly identity: TlsIdentity },
 ): Service {
   return {
     name: 'http',
     async run({ signal, ready }) {
+      let secure: TlsListener | undefined
       try {
         const origin = await app.listen(address)
+        secure = tls && (await listenWithTls(app.server, tls.listen, tls.identity))
         onListening(origin)
         ready()
         await aborted(signal)
       } finally {
-        await app.close()
+        await Promise.all([secure?.close(), app.close()])
       }
     },
   }

@@ -1,4 +1,7 @@
+import { pinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import { Credentials } from '@muster/protocol/wire/accounts/accounts.ts'
+import type { Bootstrapped } from '@muster/protocol/wire/coordinator/bootstrap.ts'
+import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { Argument, type Command } from 'commander'
@@ -8,9 +11,12 @@ import { createAccount } from './accounts/sign-in.ts'
 import { appointOperator, dismissOperator } from './administration/operators.ts'
 import { resumeAccount, suspendAccount } from './administration/suspension.ts'
 import { type CommandEnvironment, withStore, withStoreOptions } from './command-environment.ts'
-import type { CommandOptions } from './config.ts'
+import { type CommandOptions, readConfig } from './config.ts'
 import { ApiError } from './http/errors/api-error.ts'
+import { openTlsIdentity } from './http/tls.ts'
 import { createIds } from './ids.ts'
+import { DEFAULT_LIMITS } from './limits.ts'
+import { type BootstrapRequest, bootstrapOwner } from './operator/bootstrap.ts'
 import { randomLetters } from './pairing/locator.ts'
 import { createArgon2Hasher } from './password.ts'
 import type { StoredAccount } from './store/accounts/accounts.ts'
@@ -19,8 +25,14 @@ import type { Repositories } from './store/repositories.ts'
 /** The actor recorded in events caused by this CLI. */
 const OPERATOR = 'operator'
 
-/** Adds the `user` commands for managing and recovering accounts. */
+/** Adds `bootstrap` and the `user` commands for managing and recovering accounts. */
 export function addUserCommands(program: Command, world: CommandEnvironment): void {
+  withStoreOptions(program.command('bootstrap'))
+    .description('set up a gateway’s owner, and print the pinned URL and a new token as JSON; "muster up" runs this')
+    .requiredOption('--gateway <id>', 'ID of the gateway, from which the account’s ID is derived')
+    .option('--login <name>', 'name of the account, if it is new', 'owner')
+    .option('--token-name <name>', 'name of the token; replaces a token with that name', 'muster')
+    .action((options: CommandOptions & BootstrapRequest) => runBootstrap(world, options))
   const user = program.command('user').description('accounts')
   withStoreOptions(user.command('add'))
     .description('create an account; the password is read from standard input, or generated and printed')
@@ -48,6 +60,23 @@ export function addUserCommands(program: Command, world: CommandEnvironment): vo
     .argument('<login>')
     .argument('<code>')
     .action((login: string, code: string, options: CommandOptions) => runApprove(world, login, code, options))
+}
+
+async function runBootstrap(world: CommandEnvironment, options: CommandOptions & BootstrapRequest): Promise<void> {
+  const { tls, publicUrl } = await readConfig(options, world.facts)
+  if (tls === undefined || publicUrl === undefined) {
+    throw new ConfigError('invalid', 'bootstrap requires "tls-listen"', {
+      hint: 'Set it in the file given with --config.',
+    })
+  }
+  await withStore(world, options, async (store) => {
+    await store.migrate()
+    const { pin } = await openTlsIdentity(tls.file)
+    const system = { clock: systemClock, random: systemRandom }
+    const deps = { ...system, ids: createIds(system), limits: DEFAULT_LIMITS }
+    const owner = await bootstrapOwner(deps, store, { ...options, tokenName: options.tokenName.slice(0, 100) })
+    world.print(JSON.stringify({ url: pinnedUrl(publicUrl, pin), pin, ...owner } satisfies Bootstrapped))
+  })
 }
 
 async function runAdd(world: CommandEnvironment, login: string, options: CommandOptions): Promise<void> {

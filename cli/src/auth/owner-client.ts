@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import {
   type ClientKeys,
   ClientRecord,
@@ -47,7 +48,7 @@ export async function openReadingClient(deps: CliDeps, api: ApiClient): Promise<
 /** Opens the keys in this CLI's configuration folder. @param keys - used if it has none for the account */
 export async function openStoredClient(deps: CliDeps, api: ApiClient, keys?: ClientKeys): Promise<OwnerClient> {
   const options = await optionsOf(deps, api)
-  const store = createStore(deps.environment.configFolder, `${api.baseUrl} ${options.accountId}`)
+  const store = createStore(deps.environment.configFolder, `${coordinatorIdentity(api.baseUrl)} ${options.accountId}`)
   return await openClient({ ...options, name: nameOf(deps), store, keys })
 }
 
@@ -64,7 +65,7 @@ export async function openOfflineClient(deps: CliDeps, accountId: string): Promi
   }
   const { random, clock, environment } = deps
   const api = connect(deps, await findServer(deps))
-  const store = createStore(environment.configFolder, `${api.baseUrl} ${accountId}`)
+  const store = createStore(environment.configFolder, `${coordinatorIdentity(api.baseUrl)} ${accountId}`)
   return await openClient({ api, accountId, random, now: () => isoTime(clock.now()), name: nameOf(deps), store })
 }
 
@@ -107,7 +108,7 @@ function nameOf({ environment }: CliDeps): string {
 async function storedRecords({ environment }: CliDeps, server: string): Promise<readonly ClientRecord[]> {
   const stored = await readKeys(environment.configFolder)
   return Object.entries(stored?.clients ?? {}).flatMap(([entry, record]) =>
-    entry.startsWith(`${server} `) ? [record] : [],
+    entry.startsWith(`${coordinatorIdentity(server)} `) ? [record] : [],
   )
 }
 

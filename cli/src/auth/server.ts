@@ -1,4 +1,5 @@
 import { type ApiClient, createApiClient } from '@muster/protocol/api/client.ts'
+import { hasBrokenPin } from '@muster/protocol/api/pinned-url.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
@@ -21,6 +22,11 @@ export function decodeServer(input: string): string {
   if (url === null || !isWeb || url.username !== '' || url.search !== '' || url.hash !== '') {
     throw new CliError('usage', `"${input}" is not a valid coordinator URL`, {
       hint: 'Use a URL such as https://muster.example.org.',
+    })
+  }
+  if (hasBrokenPin(url)) {
+    throw new CliError('usage', `"${input}" is not a valid pinned URL`, {
+      hint: 'Copy the whole URL from "muster whoami". It starts with https:// and ends with a pin of 43 characters.',
     })
   }
   return url.origin + url.pathname.replace(/\/+$/, '')

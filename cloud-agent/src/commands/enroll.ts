@@ -1,6 +1,7 @@
 import { agentFingerprint } from '@muster/clusters/deploy/agent-pins.ts'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
+import { hasBrokenPin } from '@muster/protocol/api/pinned-url.ts'
 import { splitEnrollmentToken } from '@muster/protocol/orders/keyring-pin.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import type { EnrolledAgent, Enrollment } from '@muster/protocol/wire/clusters/cloud-agents.ts'
@@ -102,5 +103,6 @@ function parseCoordinatorUrl(value: string): string {
   const url = URL.parse(value)
   const isValid = url !== null && /^https?:$/.test(url.protocol) && url.username === '' && url.search === ''
   if (!isValid) throw new InvalidArgumentError('It must be a URL such as https://muster.example.org.')
-  return value.replace(/\/+$/, '')
+  if (hasBrokenPin(url)) throw new InvalidArgumentError('Its pin is incomplete, or it does not use https.')
+  return url.origin + url.pathname.replace(/\/+$/, '')
 }

@@ -37,7 +37,12 @@ export function createSignIn(parts: Parts, checkPassword: CheckPassword, joinGro
       return store.write(async (tx) => {
         // Check again: another request may have taken the first account, or the invitation's last use.
         const used = await requireAdmission(parts, tx, invitation)
-        const started = await startSession(parts, tx, await insertAccount(parts, tx, login, passwordHash), from)
+        const started = await startSession(
+          parts,
+          tx,
+          await insertAccount(parts, tx, parts.ids('acc'), login, passwordHash),
+          from,
+        )
         if (used !== undefined) await joinGroup(parts, tx, used, started.principal)
         return started
       })
@@ -96,22 +101,23 @@ export async function createAccount(
   password: string,
 ): Promise<StoredAccount> {
   const passwordHash = await deps.passwordHasher.hash(password)
-  return deps.store.write((tx) => insertAccount(deps, tx, login, passwordHash))
+  return deps.store.write((tx) => insertAccount(deps, tx, deps.ids('acc'), login, passwordHash))
 }
 
-async function insertAccount(
-  { ids, clock }: Pick<Parts, 'ids' | 'clock'>,
+/** Like `createAccount`, inside a transaction and with an optional password. @throws {ApiError} login-taken */
+export async function insertAccount(
+  { clock }: Pick<Parts, 'clock'>,
   tx: Repositories,
+  id: string,
   login: string,
-  passwordHash: string,
+  passwordHash?: string,
 ): Promise<StoredAccount> {
-  const account = { id: ids('acc'), login, createdAt: clock.now() }
+  const account = { id, login, createdAt: clock.now() }
   if (!(await tx.accounts.insert(account))) throw new ApiError('login-taken')
-  const { id, createdAt } = account
-  await tx.identities.setPassword(id, passwordHash)
+  if (passwordHash !== undefined) await tx.identities.setPassword(id, passwordHash)
   await tx.events.append({
     accountId: id,
-    at: createdAt,
+    at: account.createdAt,
     type: 'account-created',
     subject: id,
     actor: id,

@@ -8,6 +8,9 @@ import type { Repositories } from '../store/repositories.ts'
 import { hashToken, issueToken } from '../token.ts'
 import { wireTime } from '../wire-time.ts'
 
+/** What issuing and revoking tokens needs. */
+export type TokenDeps = Pick<Parts, 'clock' | 'random' | 'ids' | 'limits'>
+
 /** The properties of a new API token. */
 export interface TokenSpec {
   readonly name: string
@@ -21,7 +24,7 @@ export interface TokenSpec {
  * @throws {ApiError} too-many
  */
 export async function issueApiToken(
-  parts: Parts,
+  parts: TokenDeps,
   tx: Repositories,
   accountId: string,
   input: TokenSpec,
@@ -57,7 +60,12 @@ export async function issueApiToken(
  *
  * @returns false if the account has no such token
  */
-export async function revokeApiToken(parts: Parts, tx: Repositories, accountId: string, id: string): Promise<boolean> {
+export async function revokeApiToken(
+  parts: TokenDeps,
+  tx: Repositories,
+  accountId: string,
+  id: string,
+): Promise<boolean> {
   const removed = await tx.apiTokens.remove(accountId, id)
   if (removed === undefined) return false
   await tx.events.append({

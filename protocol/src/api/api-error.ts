@@ -1,6 +1,7 @@
 import type { Static } from 'typebox'
 import { CodedError, type CodedErrorOptions } from '../errors/coded-error.ts'
 import type { ProblemItem } from '../wire/common.ts'
+import { PIN_MISMATCH } from './pinned-url.ts'
 
 /**
  * Why no response arrived. `dns`: name resolution failed. `refused`: nothing is listening, or a firewall rejected the
@@ -87,6 +88,14 @@ const TLS_CODE = /^(CERT_|ERR_TLS|ERR_SSL|UNABLE_TO_|SELF_SIGNED|DEPTH_ZERO)/
 /** Converts a `fetch` rejection into an `unreachable` error. */
 export function unreachable(baseUrl: string, cause: unknown): ApiError {
   const kind = kindOf(cause)
+  if (causeChain(cause).some((error) => 'code' in error && error.code === PIN_MISMATCH)) {
+    return new ApiError('unreachable', `The key of the server does not match the pin in ${baseUrl}`, {
+      cause,
+      kind,
+      hint: 'Nothing was sent. Either the connection is being intercepted, or another server has this address now. "muster whoami" on a working laptop shows the current URL.',
+      details: { kind },
+    })
+  }
   return new ApiError('unreachable', `The coordinator at ${baseUrl} cannot be reached (${kind})`, {
     cause,
     kind,

@@ -1,4 +1,5 @@
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http'
+import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 
 /** The supported subset of the `fetch` options. */
 export interface FetchOptions {
@@ -15,17 +16,24 @@ const NO_BODY = new Set([204, 205, 304])
 
 type Send = (url: URL, options: RequestOptions, onResponse: (response: IncomingMessage) => void) => ClientRequest
 
+interface Transport {
+  readonly send: Send
+  /** Delays writing the request until the server is verified. */
+  readonly whenVerified?: (request: ClientRequest, write: () => void) => void
+}
+
 /**
  * Implements the subset of `fetch` that the API client needs, on Node's HTTP client. The global `fetch` adds 15 MB to
  * an idle daemon, mostly for a WebAssembly parser. This one follows no redirects, uses no compression, and shares
- * Node's global connection pool and proxy settings.
+ * Node's global connection pool and proxy settings. A pinned URL is verified by its pin instead of a certificate authority.
  */
 export function createFetch() {
   return async (url: string, init: FetchOptions) => {
     init.signal?.throwIfAborted()
-    const target = new URL(url)
-    const send = await senderFor(target)
-    return toResponse(await exchange(send, target, init), init.signal)
+    const pinned = splitPinnedUrl(url)
+    const target = new URL(pinned?.url ?? url)
+    const transport = pinned === undefined ? { send: await senderFor(target) } : await pinnedTransport(pinned.pin)
+    return toResponse(await exchange(transport, target, init), init.signal)
   }
 }
 
@@ -41,15 +49,25 @@ async function senderFor({ protocol }: URL): Promise<Send> {
   }
 }
 
+async function pinnedTransport(pin: string): Promise<Transport> {
+  const { requestUnverified, whenPinMatches } = await import('./pinned-request.ts')
+  return { send: requestUnverified, whenVerified: (request, write) => whenPinMatches(request, pin, write) }
+}
+
 /** Sends the request and resolves once the response headers arrive. */
-function exchange(send: Send, url: URL, { method, headers, body, signal }: FetchOptions): Promise<IncomingMessage> {
+function exchange(
+  { send, whenVerified }: Transport,
+  url: URL,
+  { method, headers, body, signal }: FetchOptions,
+): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const options = { method, headers, timeout: IDLE_TIMEOUT_MS, ...(signal === undefined ? {} : { signal }) }
     const request = send(url, options, resolve)
     request.on('timeout', () => request.destroy(silence()))
     // On abort, reject with the caller's reason instead of Node's own error.
     request.on('error', (error) => reject(signal?.aborted === true ? signal.reason : error))
-    request.end(body)
+    if (whenVerified === undefined) request.end(body)
+    else whenVerified(request, () => request.end(body))
   })
 }
 

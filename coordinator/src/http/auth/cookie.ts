@@ -14,10 +14,11 @@ const SECURE_ORIGIN = /^(https:|http:\/\/(localhost|127\.[\d.]+|\[::1\])(:\d+)?$
 
 /**
  * Returns the strictest cookie that browsers accept at this origin: `__Host-` with Secure on HTTPS and loopback, or a
- * plain cookie on other HTTP origins, where a secure one would be dropped.
+ * plain cookie on other HTTP origins, where a secure one would be dropped. Safari also drops it on loopback, so an
+ * ssh tunnel to the HTTP port gets the plain one.
  */
-function cookieStyle(origin: string): CookieStyle {
-  const secure = SECURE_ORIGIN.test(origin)
+function cookieStyle(request: FastifyRequest): CookieStyle {
+  const secure = request.hasOwnTls ? request.protocol === 'https' : SECURE_ORIGIN.test(request.publicOrigin())
   return {
     name: secure ? '__Host-muster' : 'muster',
     options: { path: '/', httpOnly: true, sameSite: 'strict', secure },
@@ -34,27 +35,27 @@ export function readBrowserCookie(request: FastifyRequest): string | undefined {
 
 /** Sets the cookie that identifies a returning browser. */
 export function setBrowserCookie(request: FastifyRequest, reply: FastifyReply, token: string): void {
-  const { options } = cookieStyle(request.publicOrigin())
+  const { options } = cookieStyle(request)
   reply.setCookie(browserCookieName(request), token, { ...options, maxAge: BROWSER_MAX_MS / 1000 })
 }
 
 function browserCookieName(request: FastifyRequest): string {
-  return `${cookieStyle(request.publicOrigin()).name}-browser`
+  return `${cookieStyle(request).name}-browser`
 }
 
 /** The session token that the browser sent. */
 export function readSessionCookie(request: FastifyRequest): string | undefined {
-  return request.cookies[cookieStyle(request.publicOrigin()).name]
+  return request.cookies[cookieStyle(request).name]
 }
 
 /** Sets the session cookie. */
 export function setSessionCookie(request: FastifyRequest, reply: FastifyReply, token: string): void {
-  const { name, options } = cookieStyle(request.publicOrigin())
+  const { name, options } = cookieStyle(request)
   reply.setCookie(name, token, { ...options, maxAge: SESSION_MAX_MS / 1000 })
 }
 
 /** Clears the session cookie. */
 export function clearSessionCookie(request: FastifyRequest, reply: FastifyReply): void {
-  const { name, options } = cookieStyle(request.publicOrigin())
+  const { name, options } = cookieStyle(request)
   reply.clearCookie(name, options)
 }

@@ -1,5 +1,4 @@
-import type { Server } from 'node:http'
-import type { Socket } from 'node:net'
+import type { Server, Socket } from 'node:net'
 import { createFairSlots } from '../../fairness/fair-slots.ts'
 import { groupsOf } from '../../fairness/groups.ts'
 
