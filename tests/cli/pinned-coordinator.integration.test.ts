@@ -21,7 +21,7 @@ let owner: Bootstrapped
 
 async function bootstrap(name: string, gateway: string, login: string): Promise<Bootstrapped> {
   const config = join(folder, `${name}.ini`)
-  const settings = `listen = 127.0.0.1:0\ntls-listen = 127.0.0.1:${port}\npublic-url = https://127.0.0.1:${port}\nmesh = off`
+  const settings = `listen = 127.0.0.1:0\ntls-listen = 127.0.0.1:${port}\npublic-url = https://127.0.0.1:${port}\nmesh-listen = /ip4/127.0.0.1/tcp/0`
   await writeFile(config, `${settings}\ndata = ${join(folder, name)}\n`)
   const args = ['bootstrap', '--config', config, '--gateway', gateway, '--login', login]
   return JSON.parse(await outputOf(startMuster('muster-coordinator', args)))
@@ -48,7 +48,7 @@ test('the CLI and a cloud agent use the pinned URL that bootstrap prints', async
   )
   const { token } = JSON.parse((await muster(['cloud', 'add', 'lab', '--json'])).stdout)
   const enroll = ['enroll', '--coordinator', owner.url, '--state', join(folder, 'agent')]
-  expect(await runMuster('muster-cloud-agent', enroll, { stdin: token })).toMatchObject({ code: 0 })
+  expect(await outputOf(startMuster('muster-cloud-agent', enroll, { stdin: token }))).toContain('is now enrolled')
 })
 
 test('a server with another key receives nothing', async () => {
@@ -87,7 +87,7 @@ test('bootstrap replaces only the token, and a new coordinator of the gateway ha
   const again = await bootstrap('first', 'gw0123456789', 'other')
   expect({ ...again, token: owner.token }).toEqual(owner)
   const statusWith = async ({ token }: Bootstrapped) =>
-    (await createFetch()(`${owner.url}/api/v1/clouds`, { ...GET, headers: { authorization: `Bearer ${token}` } }))
+    (await createFetch()(`${owner.url}/api/v2/clouds`, { ...GET, headers: { authorization: `Bearer ${token}` } }))
       .status
   expect([await statusWith(owner), await statusWith(again)]).toEqual([401, 200])
   const rebuilt = await bootstrap('second', 'gw0123456789', '1')
