@@ -15,7 +15,11 @@ export interface Provider {
 export const PROVIDERS: Readonly<Record<string, () => Promise<Provider>>> = {
   // openstack
   // ec2
-  // incus
+  incus: async () => ({
+    title: 'Incus or LXD',
+    findAccounts: (await import('./incus/find-accounts.ts')).findIncusAccounts,
+    openInfrastructure: (await import('./incus/incus-infrastructure.ts')).openIncusInfrastructure,
+  }),
   // opennebula
   // cloudstack
 }

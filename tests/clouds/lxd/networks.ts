@@ -11,7 +11,8 @@ export const PORT = 8443
 
 /** Address of the control network, in which coordinators and cloud agents run. */
 export const CONTROL_ADDRESS = '10.81.0.2'
-const CONTROL_GATEWAY = '10.81.0.1'
+/** The address of the server's host in the control network. */
+export const CONTROL_GATEWAY = '10.81.0.1'
 
 /** A project's default quota. */
 const QUOTA = { 'limits.instances': '8', 'limits.cpu': '8', 'limits.memory': '8GiB' }

@@ -36,10 +36,14 @@ export interface IncusClient {
 
 const Server = Type.Object({
   auth: Type.String(),
+  config: Type.Optional(Type.Union([Type.Null(), Type.Record(Type.String(), Type.Unknown())])),
   environment: Type.Optional(
     Type.Object({
       /** `incus` or `lxd`. */
       server: Type.Optional(Type.String()),
+      /** Where it listens, each as `HOST:PORT`. */
+      addresses: Type.Optional(Type.Union([Type.Null(), Type.Array(Type.String())])),
+      certificate_fingerprint: Type.Optional(Type.String()),
       server_name: Type.Optional(Type.String()),
       server_clustered: Type.Optional(Type.Boolean()),
       /** Those that it can run, its own first. */

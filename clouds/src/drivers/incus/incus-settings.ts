@@ -1,3 +1,4 @@
+import { isIPv4 } from 'node:net'
 import { type ConfigOf, type Field, type FieldDecoder, flag, oneOf, text } from '@muster/runtime/config/config.ts'
 import type { Flavor } from '../../cloud/cloud.ts'
 import { checkPermissions } from '../settings/credentials-file.ts'
@@ -29,6 +30,14 @@ const imageServers: FieldDecoder<readonly string[]> = (value) => {
   const isValid = urls.every((url) => url.startsWith('https://') && 'value' in apiUrl(url))
   return isValid ? { value: urls } : { problem: 'must be "none" or URLs such as https://images.linuxcontainers.org' }
 }
+
+const hostAddress: FieldDecoder<string> = (value) =>
+  value === 'none' || isIPv4(value) ? { value } : { problem: 'must be an IPv4 address or "none"' }
+
+const hostPort: FieldDecoder<number> = (value) =>
+  /^\d{4,5}$/.test(value) && Number(value) >= 1024 && Number(value) <= 65_000
+    ? { value: Number(value) }
+    : { problem: 'must be a port from 1024 to 65000' }
 
 const MIB = { MiB: 1, GiB: 1024 } as const
 const FLAVOR =
@@ -85,10 +94,14 @@ export const INCUS_FIELDS = {
   profiles: { decode: names, default: ['default'] } as Field<readonly string[]>,
   /** Replaces `profiles` for the machines of guests. */
   guest_profiles: guestNames,
-  /** Network to attach machines to. Defaults to that of the profiles. */
-  network: optionalText,
+  /** Network to attach machines to. If it is missing or empty, they get that of the profiles. */
+  network: { decode: (value) => ({ value: value || undefined }), default: undefined } as Field<string | undefined>,
   /** Network for public machines. */
   public_network: optionalText,
+  /** For `muster up`: the host's address on which the gateway's ports are published, or `none` to publish none. */
+  host_address: { decode: hostAddress, default: undefined } as Field<string | undefined>,
+  /** For `muster up`: the first of those ports. */
+  host_port: { decode: hostPort, default: undefined } as Field<number | undefined>,
   /** Simplestreams servers whose stock images appear in the catalog. Defaults to the product's own remotes. */
   image_servers: { decode: imageServers, default: undefined } as Field<readonly string[] | undefined>,
   /** The kind of stock images. By default, those from image servers are containers, and local ones can be either. */
@@ -98,7 +111,9 @@ export const INCUS_FIELDS = {
   /** Flavors for the catalog. Incus has none of its own. */
   flavors: {
     decode: flavors,
-    default: ['small 1 2GiB', 'medium 2 4GiB', 'large 4 8GiB'].map(flavorOf).filter((item) => item !== undefined),
+    default: ['micro 1 1GiB', 'small 1 2GiB', 'medium 2 4GiB', 'large 4 8GiB']
+      .map(flavorOf)
+      .filter((item) => item !== undefined),
   } as Field<readonly FlavorLine[]>,
   /** Storage pool for volumes. Defaults to that of the profiles' root disk. */
   volume_pool: optionalText,

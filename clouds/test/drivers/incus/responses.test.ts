@@ -110,7 +110,7 @@ describe("the Incus driver's settings", () => {
       },
       { ...common, id: 'free', name: 'free', cpus: 2, memoryMiB: 1024, price: { amount: 0.5, currency: 'CHF' } },
     ])
-    expect(flavorsOf(decode('')).map(({ name }) => name)).toEqual(['small', 'medium', 'large'])
+    expect(flavorsOf(decode('')).map(({ name }) => name)).toEqual(['micro', 'small', 'medium', 'large'])
   })
 
   test.each(['small', 'small 0 1GiB', 'small 1 1GB', 'a 1 1GiB, a 2 2GiB', 'a 1 1GiB,'])(

@@ -1,0 +1,60 @@
+import { lookup } from 'node:dns/promises'
+import { type Static, Type } from 'typebox'
+import { decodeResponse } from '../../http/decode-response.ts'
+import { ProfileRow } from './decode.ts'
+import type { IncusClient, IncusServer } from './incus-client.ts'
+import type { IncusSettings } from './incus-settings.ts'
+
+const Config = Type.Optional(Type.Union([Type.Record(Type.String(), Type.String()), Type.Null()]))
+const Profile = Type.Object({ name: Type.String(), ...ProfileRow.properties })
+/** Some releases show `config` only to administrators. */
+const Network = Type.Object({ name: Type.String(), type: Type.String(), managed: Type.Boolean(), config: Config })
+const Project = Type.Object({ config: Config })
+const SERVER_LABEL = 'the server'
+
+/** What decides how a gateway is set up on a server. */
+export interface Survey {
+  readonly server: IncusServer
+  /** The project's configuration. */
+  readonly project: Readonly<Record<string, string>>
+  readonly profiles: readonly Static<typeof Profile>[]
+  readonly networks: readonly Static<typeof Network>[]
+  /** The IPv4 address at which this computer reaches the server. Undefined for a socket, or if it has none. */
+  readonly endpointAddress: string | undefined
+}
+
+/** Reads the state of a server and a project. */
+export async function surveyServer(client: IncusClient, settings: IncusSettings, signal: AbortSignal): Promise<Survey> {
+  const server = await client.server(signal)
+  const { url, socketPath } = settings.endpoint
+  const [profiles, networks, project, found] = await Promise.all([
+    listProfiles(client, signal),
+    listNetworks(client, signal),
+    client.call({ path: `/projects/${encodeURIComponent(settings.project)}` }, signal),
+    socketPath === undefined ? lookup(new URL(url).hostname, 4).catch(() => undefined) : undefined,
+  ])
+  const { config } = decodeResponse(Project, project, SERVER_LABEL)
+  return { server, project: config ?? {}, profiles, networks, endpointAddress: found?.address }
+}
+
+/** Lists the project's profiles. */
+export async function listProfiles(client: IncusClient, signal: AbortSignal): Promise<Survey['profiles']> {
+  const rows = await client.call({ path: '/profiles', query: { recursion: '1' } }, signal)
+  return decodeResponse(Type.Array(Profile), rows, SERVER_LABEL)
+}
+
+/** Lists the networks that the project can see. */
+export async function listNetworks(client: IncusClient, signal: AbortSignal): Promise<Survey['networks']> {
+  const rows = await client.call({ path: '/networks', query: { recursion: '1' } }, signal)
+  return decodeResponse(Type.Array(Network), rows, SERVER_LABEL)
+}
+
+/** Whether this client may change the server. The server shows its own settings to no other. */
+export function isAdministrator({ config }: IncusServer): boolean {
+  return Object.keys(config ?? {}).some((key) => key.startsWith('core.'))
+}
+
+/** The name of the server's command-line client, for hints. */
+export function commandOf({ environment }: IncusServer): string {
+  return environment?.server === 'lxd' ? 'lxc' : 'incus'
+}

@@ -1,0 +1,90 @@
+import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { createSelfSignedCertificate } from '@muster/runtime/http/certificate.ts'
+import { stringify } from 'yaml'
+import { runTool } from '../image/run-tool.ts'
+import { outputOf, PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
+import { inNamespace } from '../rig/namespaces.ts'
+import { SITE_URL, type Site } from './site.ts'
+
+/** The computer of Ada, an ordinary user. It has Node.js, ssh, rsync and the configuration of `lxc`. */
+export interface Laptop extends Disposable {
+  readonly home: string
+  /** A script that runs its arguments as Ada, or else a shell. */
+  readonly shell: string
+  /** Installs npm packages from tarballs, without a registry. */
+  install(tarballs: readonly string[]): Promise<void>
+  /** Starts a command line in her home. The last command replaces the shell if it begins with `exec`. */
+  start(command: string): RunningProgram
+  /** Runs a command line in her home. @returns its standard output @throws if it fails */
+  run(command: string): Promise<string>
+  /** Drops all of its packets until the result is disposed. */
+  disconnect(): Disposable
+}
+
+const UID = 1500
+const OFFLINE = 'table inet offline { chain output { type filter hook output priority 0; oifname eth0 drop; }; }'
+
+/** Creates the laptop in the site's control network. Each project is a remote of the same name. */
+export async function createLaptop(site: Site): Promise<Laptop> {
+  const folder = mkdtempSync(join(tmpdir(), 'muster-laptop-'))
+  const [home, prefix, shell] = [join(folder, 'home'), join(folder, 'usr'), join(folder, 'shell')]
+  const { namespace } = site.control
+  chmodSync(folder, 0o755)
+  mkdirSync(join(prefix, 'bin'), { recursive: true })
+  copyFileSync(process.execPath, join(prefix, 'bin/node'))
+  await addRemotes(site, join(home, '.config/lxc'))
+  await runTool('chown', ['-R', `${UID}:${UID}`, home])
+  // OpenSSH takes the home folder from the account rather than from $HOME.
+  writeFileSync(join(folder, 'passwd'), `root:x:0:0::/root:/bin/sh\nada:x:${UID}:${UID}::${home}:/bin/bash\n`)
+  writeFileSync(shell, shellScript(folder, namespace), { mode: 0o755 })
+  const start = (command: string) => startProgram(shell, ['sh', '-ec', command], { cwd: '/' })
+  return {
+    home,
+    shell,
+    async install(tarballs) {
+      const options = ['--global', '--offline', '--no-audit', '--prefix', prefix, '--cache', join(folder, 'npm')]
+      await outputOf(startProgram('npm', ['install', ...options, ...tarballs], { cwd: dirname(prefix) }))
+    },
+    start,
+    async run(command) {
+      const { code, stdout, stderr } = await start(command).ended
+      if (code !== 0) throw new Error(`${command}\nended with ${code}:\n${stdout}${stderr}`)
+      return stdout.trim()
+    },
+    disconnect() {
+      inNamespace(namespace, 'nft -f -', OFFLINE)
+      return { [Symbol.dispose]: () => void inNamespace(namespace, 'nft delete table inet offline') }
+    },
+    [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true }),
+  }
+}
+
+/** Writes what `lxc remote add` leaves behind, and makes the server trust the client. */
+async function addRemotes(site: Site, folder: string): Promise<void> {
+  mkdirSync(join(folder, 'servercerts'), { recursive: true })
+  const { cert, key } = createSelfSignedCertificate('ada@laptop')
+  writeFileSync(join(folder, 'client.crt'), cert)
+  writeFileSync(join(folder, 'client.key'), key.reveal(), { mode: 0o600 })
+  await site.lxc(['config', 'trust', 'add', join(folder, 'client.crt'), '--name', 'ada'])
+  const names = site.clouds.map(({ name }) => name)
+  for (const name of names) copyFileSync(join(site.folder, 'lxd/server.crt'), join(folder, `servercerts/${name}.crt`))
+  const remotes = names.map((name) => [name, { addr: SITE_URL, auth_type: 'tls', project: name, protocol: 'lxd' }])
+  const config = { 'default-remote': names[0], remotes: Object.fromEntries(remotes) }
+  writeFileSync(join(folder, 'config.yml'), stringify(config))
+}
+
+/** The checkout is hidden, so that the installed packages must be complete. */
+function shellScript(folder: string, namespace: string): string {
+  return `#!/bin/sh
+[ $# -gt 0 ] || set -- bash
+exec nsenter --net=/run/netns/${namespace} unshare --mount --uts sh -ec '
+  echo laptop > /proc/sys/kernel/hostname
+  mount --bind "$0/passwd" /etc/passwd
+  cd "$0/home"
+  mount -t tmpfs tmpfs "${PROJECT_ROOT}"
+  exec setpriv --reuid ${UID} --regid ${UID} --clear-groups --pdeathsig KILL \\
+    env -i HOME="$0/home" USER=ada LANG=C.UTF-8 TERM="$TERM" PATH="$0/usr/bin:/usr/bin:/bin" "$@"' '${folder}' "$@"
+`
+}
