@@ -68,9 +68,9 @@ export const DRIVERS: ReadonlyMap<string, Driver> = new Map([
   ],
   [
     'incus',
-    driverOf(INCUS_FIELDS, async (settings, { clock }) => {
+    driverOf(INCUS_FIELDS, async (settings, { clock, environment }) => {
       const { openIncusCloud } = await import('./incus/incus-cloud.ts')
-      return openIncusCloud(settings, clock)
+      return openIncusCloud(settings, clock, environment)
     }),
   ],
 ])

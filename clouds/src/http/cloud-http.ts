@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto'
-import { Agent as HttpAgent, type IncomingHttpHeaders, type IncomingMessage, request as requestPlain } from 'node:http'
-import { Agent as HttpsAgent, request as requestTls } from 'node:https'
+import { type Agent, type IncomingHttpHeaders, type IncomingMessage, request as requestPlain } from 'node:http'
+import { type AgentOptions, request as requestTls } from 'node:https'
 import type { TLSSocket } from 'node:tls'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { CloudError } from '../cloud/cloud-error.ts'
+import { createAgent, type ProxyEnvironment, proxyFor } from './proxy.ts'
 
 /** Maximum response size, enough for 100,000 machines in any cloud's format. */
 const MAX_RESPONSE_BYTES = 64 * 1024 * 1024
@@ -20,6 +21,10 @@ export interface CloudHttpOptions {
   readonly fingerprint?: string
   /** Client certificate and key (PEM), for clouds that use mutual TLS. */
   readonly clientCertificate?: { readonly certificate: string; readonly key: string }
+  /** Whether to accept any server certificate, because the user's own configuration says so. */
+  readonly isInsecure?: boolean
+  /** The variables that name a proxy. Without them, every connection is direct. */
+  readonly environment?: ProxyEnvironment | undefined
   /** Unix socket to connect to instead of the URL's host and port. */
   readonly socketPath?: string
 }
@@ -57,39 +62,44 @@ export type CloudHttp = (request: CloudRequest) => Promise<CloudResponse>
 
 /** Creates an HTTP client for one cloud, with a small connection pool. */
 export function createCloudHttp(options: CloudHttpOptions): CloudHttp {
-  // Writes always use a new connection. The server may close a kept-alive one just as a request is sent, leaving the
-  // outcome unknown.
-  const agents = { read: agentsFor(options, true), write: agentsFor(options, false) }
+  const agents = new Map<string, Agent>()
+  const agentFor = (request: CloudRequest, proxy: URL | undefined) => {
+    // Writes always use a new connection. The server may close a kept-alive one just as a request is sent, leaving the
+    // outcome unknown.
+    const keepAlive = isReadOnly(request)
+    const isTls = request.url.startsWith('https:')
+    const key = `${keepAlive} ${isTls} ${proxy?.href}`
+    const pool = { keepAlive, maxSockets: MAX_CONNECTIONS, timeout: RESPONSE_TIMEOUT_MS }
+    const agent = agents.get(key) ?? createAgent(isTls, proxy, { ...pool, ...(isTls ? tlsOptions(options) : {}) })
+    agents.set(key, agent)
+    return agent
+  }
   return async (request) => {
+    const proxy = options.socketPath === undefined ? proxyFor(request.url, options.environment ?? {}) : undefined
     const deadline = timeoutSignal(options.clock, RESPONSE_TIMEOUT_MS, request.signal)
     const sent = { isSent: false }
     try {
-      const { plain, tls } = isReadOnly(request) ? agents.read : agents.write
-      const agent = request.url.startsWith('https:') ? tls : plain
-      return await exchange(request, { agent, signal: deadline.signal, options, sent })
+      return await exchange(request, { agent: agentFor(request, proxy), signal: deadline.signal, options, sent })
     } catch (error) {
       request.signal.throwIfAborted()
-      throw error instanceof CloudError ? error : toConnectionError(request, sent.isSent, error)
+      throw error instanceof CloudError ? error : toConnectionError(request, sent.isSent, proxy, error)
     } finally {
       deadline.cancel()
     }
   }
 }
 
-function agentsFor(options: CloudHttpOptions, keepAlive: boolean) {
-  const common = { keepAlive, maxSockets: MAX_CONNECTIONS, timeout: RESPONSE_TIMEOUT_MS }
-  const plain = new HttpAgent(common)
-  const tls = new HttpsAgent({
-    ...common,
+function tlsOptions(options: CloudHttpOptions): AgentOptions {
+  return {
     ...(options.ca === undefined ? {} : { ca: options.ca }),
     ...(options.clientCertificate === undefined
       ? {}
       : { cert: options.clientCertificate.certificate, key: options.clientCertificate.key }),
+    ...(options.isInsecure === true ? { rejectUnauthorized: false } : {}),
     // `verifyFingerprint` checks the fingerprint before anything is sent. Session caching is off because a resumed
     // session presents no certificate.
     ...(options.fingerprint === undefined ? {} : { rejectUnauthorized: false, maxCachedSessions: 0 }),
-  })
-  return { plain, tls }
+  }
 }
 
 function isReadOnly({ method }: CloudRequest): boolean {
@@ -97,7 +107,7 @@ function isReadOnly({ method }: CloudRequest): boolean {
 }
 
 interface Exchange {
-  readonly agent: HttpAgent | HttpsAgent
+  readonly agent: Agent
   readonly signal: AbortSignal
   readonly options: CloudHttpOptions
   /** Whether the cloud may have received the request. */
@@ -112,6 +122,10 @@ function exchange({ method, url, headers, body }: CloudRequest, deps: Exchange):
     const location = options.socketPath === undefined ? {} : { socketPath: options.socketPath }
     const request = send(url, { method, headers: { ...headers, ...length }, agent, signal, ...location })
     request.on('error', reject)
+    // Node reports an abort only once the request has a socket, which a silent proxy never provides.
+    const onAbort = () => request.socket === null && reject(signal.reason)
+    signal.addEventListener('abort', onAbort, { once: true })
+    request.once('close', () => signal.removeEventListener('abort', onAbort))
     request.on('response', (response) => readResponse(response).then(resolve, reject))
     // Write nothing until the connection is established and the server is verified.
     request.on('socket', (socket) => {
@@ -152,12 +166,18 @@ async function readResponse(response: IncomingMessage): Promise<CloudResponse> {
   return { status: response.statusCode ?? 0, headers: response.headers, text: Buffer.concat(chunks).toString('utf8') }
 }
 
-function toConnectionError(request: CloudRequest, isSent: boolean, cause: unknown): CloudError {
-  const reason = cause instanceof Error ? cause.message : 'the connection failed'
+function toConnectionError(request: CloudRequest, isSent: boolean, proxy: URL | undefined, cause: unknown): CloudError {
+  // Node quotes the proxy's URL, which may contain a password.
+  const reason = cause instanceof Error ? cause.message.replaceAll(/\/\/\S*@/g, '//') : 'the connection failed'
   const { host } = new URL(request.url)
   const { isRepeatable = isReadOnly(request) } = request
   if (isSent && !isRepeatable)
     return new CloudError('ambiguous', `No complete response from ${host}: ${reason}`, { cause })
+  if (proxy !== undefined) {
+    return new CloudError('unavailable', `Cannot reach the cloud API at ${host} through ${proxy.host}: ${reason}`, {
+      hint: 'Check the proxy, the URL and the certificate. To bypass the proxy, add the host to NO_PROXY.',
+    })
+  }
   return new CloudError('unavailable', `Cannot reach the cloud API at ${host}: ${reason}`, {
     cause,
     hint: 'Check the URL, the network connection and the certificate.',

@@ -9,7 +9,8 @@ import { unlessGone } from '../../cloud/deletion.ts'
 import { architectureOf } from '../../cloud/identify-image.ts'
 import { powerOperations } from '../../cloud/power.ts'
 import { RecentIds } from '../../cloud/recent-ids.ts'
-import { createCloudHttp } from '../../http/cloud-http.ts'
+import { type CloudHttpOptions, createCloudHttp } from '../../http/cloud-http.ts'
+import type { ProxyEnvironment } from '../../http/proxy.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { readCredentialsFile } from '../settings/credentials-file.ts'
 import { checkSettings } from './check-settings.ts'
@@ -41,21 +42,22 @@ const SERVER_LABEL = 'the server'
  *
  * @throws {ConfigError} if the credentials or certificates are unreadable or incomplete
  */
-export async function openIncusCloud(settings: IncusSettings, clock: Clock): Promise<Cloud> {
+export async function openIncusCloud(settings: IncusSettings, clock: Clock, environment?: ProxyEnvironment): Promise<Cloud> {
   const { image_servers: urls, image_type: type = 'container' } = settings
-  const imageServers = createImageServers(urls, type, createCloudHttp({ clock }), clock)
-  return createIncusCloud(await connectIncus(settings, { clock }), settings, imageServers)
+  const imageServers = createImageServers(urls, type, createCloudHttp({ clock, environment }), clock)
+  return createIncusCloud(await connectIncus(settings, { clock, environment }), settings, imageServers)
 }
 
 /** Creates the client for the configured server and project. @throws {ConfigError} as `openIncusCloud` */
 export async function connectIncus(
   settings: IncusSettings,
-  { clock }: { readonly clock: Clock },
+  { clock, environment }: Pick<CloudHttpOptions, 'clock' | 'environment'>,
 ): Promise<IncusClient> {
   const { endpoint, certificates, fingerprint, project } = settings
   const clientCertificate = await readClientCertificate(settings)
   const http = createCloudHttp({
     clock,
+    environment,
     ...(certificates === undefined ? {} : { ca: await readFile(certificates, 'utf8') }),
     ...withoutUndefined({ clientCertificate, fingerprint, socketPath: endpoint.socketPath }),
   })

@@ -3,9 +3,11 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { createMutex } from '@muster/runtime/async/mutex.ts'
 import { type Static, Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'
-import type { CloudHttp } from '../../http/cloud-http.ts'
+import { type CloudHttp, type CloudResponse, createCloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
-import type { KeystoneRef, OpenstackCredentials, PasswordLogin } from './openstack-credentials.ts'
+import type { DriverContext } from '../driver.ts'
+import { type CredentialSettings, type KeystoneRef, type Login, loadCredentials, type OidcLogin, type OpenstackCredentials, type Scope } from './openstack-credentials.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { toCloudError } from './openstack-error.ts'
 import { diagnoseProjectAccess } from './usable-projects.ts'
 
@@ -19,6 +21,7 @@ const VOLUME_TYPES = ['block-storage', 'volumev3', 'block-store']
 
 const Token = Type.Object({
   token: Type.Object({
+    user: Type.Optional(Type.Object({ id: Type.String(), name: Type.Optional(Type.String()) })),
     project: Type.Optional(Type.Object({ id: Type.String(), name: Type.String() })),
     roles: Type.Optional(Type.Array(Type.Object({ name: Type.String() }))),
     catalog: Type.Optional(
@@ -43,6 +46,8 @@ type Catalog = NonNullable<Static<typeof Token>['token']['catalog']>
 /** An authenticated Keystone session. */
 export interface Session {
   readonly token: Secret
+  /** Both are empty if Keystone does not report them. */
+  readonly user: { readonly id: string; readonly name: string }
   readonly project: { readonly id: string; readonly name: string }
   /** The user's roles in the project. Empty if Keystone does not report them. */
   readonly roles: readonly string[]
@@ -54,7 +59,15 @@ export interface Session {
 /** Selects which endpoints in the Keystone catalog to use. */
 export interface EndpointFilter {
   readonly region: string | undefined
-  readonly interface: 'public' | 'internal' | 'admin'
+  readonly interface: OpenstackCredentials['interface']
+  /** URLs that replace those of the catalog, by service type. */
+  readonly overrides?: OpenstackCredentials['endpointOverrides']
+}
+
+/** The settings that take precedence over the credentials file. */
+export interface EndpointSettings {
+  readonly region: string | undefined
+  readonly interface: OpenstackCredentials['interface'] | undefined
 }
 
 /** Shares one session among all requests. */
@@ -63,8 +76,26 @@ export interface Keystone {
   session(rejectedSession: Session | undefined, signal: AbortSignal): Promise<Session>
 }
 
+/** Reads the credentials and prepares a session. It sends no request. @throws {ConfigError} unreadable, invalid, missing */
+export async function connectOpenstack(
+  settings: CredentialSettings & EndpointSettings,
+  { clock, environment }: Pick<DriverContext, 'clock' | 'environment'>,
+): Promise<{ readonly credentials: OpenstackCredentials; readonly http: CloudHttp; readonly keystone: Keystone }> {
+  const loaded = await loadCredentials(settings, environment)
+  const credentials = { ...loaded, ...filterOf(loaded, settings) }
+  const { ca, client, isInsecure } = credentials.tls ?? {}
+  const clientCertificate = client && { certificate: client.reveal(), key: client.reveal() }
+  const http = createCloudHttp({ clock, environment, ...withoutUndefined({ ca, clientCertificate, isInsecure }) })
+  return { credentials, http, keystone: createKeystone(credentials, settings, http) }
+}
+
+function filterOf(credentials: OpenstackCredentials, settings: EndpointSettings) {
+  return { region: settings.region ?? credentials.region, interface: settings.interface ?? credentials.interface }
+}
+
 /** Creates the session cache. @throws {CloudError} auth; denied - no project; invalid - the catalog lacks a service */
-export function createKeystone(credentials: OpenstackCredentials, filter: EndpointFilter, http: CloudHttp): Keystone {
+export function createKeystone(credentials: OpenstackCredentials, settings: EndpointSettings, http: CloudHttp): Keystone {
+  const filter = { ...filterOf(credentials, settings), overrides: credentials.endpointOverrides }
   const mutex = createMutex()
   let current: Session | undefined
   return {
@@ -92,20 +123,27 @@ async function signIn(
       isRepeatable: true,
       signal,
     })
-  const response = await requestToken(signInBody(credentials))
-  const { login } = credentials
-  const secret = login.type === 'password' ? login.password : login.secret
+  const login =
+    credentials.login.type === 'oidc-access-token'
+      ? await exchangeAccessToken(credentials.authUrl, credentials.login, http, signal)
+      : credentials.login
+  const response = await requestToken(signInBody(login))
   if (response.status !== 201) {
-    if (response.status === 401 && login.type === 'password') {
-      const signInUnscoped = () => requestToken({ auth: { identity: passwordOf(login), scope: 'unscoped' } })
-      const reason = await diagnoseProjectAccess(credentials, login, signInUnscoped, http, signal)
+    if (response.status === 401 && login.type !== 'application-credential' && login.project !== undefined) {
+      const signInUnscoped = () => requestToken({ auth: { identity: identityOf(login), scope: 'unscoped' } })
+      const reason = await diagnoseProjectAccess(credentials, login.project, signInUnscoped, http, signal)
       if (reason !== undefined) throw reason
     }
+    // Keystone reports a token that it does not know as not found.
+    if (login.type === 'token' && [401, 404].includes(response.status)) {
+      throw new CloudError('auth', 'Keystone rejected the token, which may have expired', {
+        hint: 'Get a new one: openstack token issue',
+      })
+    }
+    const secret = 'password' in login ? login.password : 'secret' in login ? login.secret : login.token
     throw toCloudError(response, { service: 'keystone', isRepeatable: true, secrets: [secret.reveal()] })
   }
   const { token } = decodeResponse(Token, parseJson(response.text), 'keystone')
-  const text = response.headers['x-subject-token']
-  if (typeof text !== 'string') throw new CloudError('unavailable', 'keystone returned no token')
   if (token.project === undefined) {
     throw new CloudError('denied', 'These credentials are not scoped to a project', {
       hint: 'Set OS_PROJECT_NAME or OS_PROJECT_ID.',
@@ -113,20 +151,56 @@ async function signIn(
   }
   const roles = (token.roles ?? []).map(({ name }) => name)
   const endpoints = chooseServices(token.catalog ?? [], filter, token.project.id)
-  return { token: new Secret(text), project: token.project, roles, ...endpoints }
+  const user = { id: '', name: '', ...token.user }
+  return { token: tokenIn(response), user, project: token.project, roles, ...endpoints }
 }
 
-/** Builds the body of `POST /v3/auth/tokens`. */
-export function signInBody({ login }: OpenstackCredentials): unknown {
-  if (login.type === 'application-credential') {
-    const credential = { id: login.id, secret: login.secret.reveal() }
-    return { auth: { identity: { methods: ['application_credential'], application_credential: credential } } }
+function tokenIn({ headers }: CloudResponse): Secret {
+  const text = headers['x-subject-token']
+  if (typeof text !== 'string') throw new CloudError('unavailable', 'keystone returned no token')
+  return new Secret(text)
+}
+
+/** A login that Keystone accepts directly. */
+type DirectLogin = Exclude<Login, OidcLogin>
+
+/** Trades an access token for an unscoped Keystone token. */
+async function exchangeAccessToken(
+  authUrl: string,
+  { identityProvider, protocol, token, project, trust }: OidcLogin,
+  http: CloudHttp,
+  signal: AbortSignal,
+): Promise<DirectLogin> {
+  const provider = `${encodeURIComponent(identityProvider)}/protocols/${encodeURIComponent(protocol)}`
+  const url = `${authUrl}/OS-FEDERATION/identity_providers/${provider}/auth`
+  const headers = { authorization: `Bearer ${token.reveal()}`, accept: 'application/json' }
+  const response = await http({ method: 'POST', url, headers, body: '', isRepeatable: true, signal })
+  if (response.status < 300) return { type: 'token', token: tokenIn(response), project, trust }
+  // A web server in front of Keystone may redirect to a login page instead.
+  if (response.status === 401 || response.status < 400) {
+    throw new CloudError('auth', `Keystone rejected the access token of ${identityProvider}, which may have expired`, {
+      hint: 'Get a new access token, and set OS_ACCESS_TOKEN to it.',
+    })
   }
-  return { auth: { identity: passwordOf(login), scope: { project: toApiRef(login.project) } } }
+  throw toCloudError(response, { service: 'keystone', isRepeatable: true, secrets: [token.reveal()] })
 }
 
-function passwordOf({ user, password }: PasswordLogin): object {
-  return { methods: ['password'], password: { user: { ...toApiRef(user), password: password.reveal() } } }
+function signInBody(login: DirectLogin): unknown {
+  return { auth: { identity: identityOf(login), ...(login.type === 'application-credential' ? {} : scopeOf(login)) } }
+}
+
+function identityOf(login: DirectLogin): object {
+  if (login.type === 'token') return { methods: ['token'], token: { id: login.token.reveal() } }
+  if (login.type === 'password') {
+    return { methods: ['password'], password: { user: { ...toApiRef(login.user), password: login.password.reveal() } } }
+  }
+  const identity = 'id' in login ? { id: login.id } : { name: login.name, user: toApiRef(login.user) }
+  return { methods: ['application_credential'], application_credential: { ...identity, secret: login.secret.reveal() } }
+}
+
+function scopeOf({ project, trust }: Scope): object {
+  if (trust !== undefined) return { scope: { 'OS-TRUST:trust': { id: trust } } }
+  return project === undefined ? {} : { scope: { project: toApiRef(project) } }
 }
 
 function toApiRef(item: KeystoneRef): object {
@@ -152,19 +226,20 @@ export function chooseServices(
     })
   }
   const endpointOf = (type: string) =>
+    filter.overrides?.[type] ??
     endpoints.find(
       (item) => item.type === type && (item.region ?? '') === region && item.interface === filter.interface,
-    )
+    )?.url
   const find = (requested: RequiredService) => {
     const found = endpointOf(requested)
-    if (found !== undefined) return serviceRoot(requested, found.url)
+    if (found !== undefined) return serviceRoot(requested, found)
     throw new CloudError('invalid', `Region ${region} has no ${filter.interface} endpoint for ${requested}`, {
       hint: 'Set "interface" to a different value: public, internal or admin.',
     })
   }
   const cinder = VOLUME_TYPES.map(endpointOf).find((found) => found !== undefined)
   // Before Yoga (2022), Cinder requires the project ID in its URLs.
-  const volume = cinder === undefined ? {} : { volume: `${serviceRoot('volume', cinder.url)}/${projectId}` }
+  const volume = cinder === undefined ? {} : { volume: `${serviceRoot('volume', cinder)}/${projectId}` }
   return { region, services: { compute: find('compute'), network: find('network'), image: find('image'), ...volume } }
 }
 

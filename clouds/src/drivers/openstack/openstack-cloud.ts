@@ -1,20 +1,16 @@
-import { readFile } from 'node:fs/promises'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
 import type { Cloud, CreateRequest } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { asynchronousDelete } from '../../cloud/deletion.ts'
 import { powerOperations } from '../../cloud/power.ts'
-import { type CloudHttp, createCloudHttp } from '../../http/cloud-http.ts'
+import type { CloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
-import { readCredentialsFile } from '../settings/credentials-file.ts'
 import { readCatalog } from './catalog.ts'
 import { createCinderVolumes } from './cinder-volumes.ts'
-import { createKeystone } from './keystone.ts'
+import { connectOpenstack, createKeystone } from './keystone.ts'
 import { createOpenstackClient, type OpenstackClient } from './openstack-client.ts'
 import {
-  credentialsFrom,
-  decodeCredentials,
   type OpenstackCredentials,
   type OpenstackVariables,
 } from './openstack-credentials.ts'
@@ -41,13 +37,8 @@ export async function openOpenstackCloud(
   settings: OpenstackSettings,
   { clock, environment }: { readonly clock: Clock; readonly environment: OpenstackVariables },
 ): Promise<Cloud> {
-  const { credentials: path, cloud, certificates } = settings
-  const credentials =
-    path === undefined
-      ? credentialsFrom(environment, 'the environment')
-      : decodeCredentials(await readCredentialsFile(path), cloud, path)
-  const ca = certificates === undefined ? {} : { ca: await readFile(certificates, 'utf8') }
-  return createOpenstackCloud(credentials, settings, createCloudHttp({ clock, ...ca }))
+  const { credentials, http } = await connectOpenstack(settings, { clock, environment })
+  return createOpenstackCloud(credentials, settings, http)
 }
 
 /**
@@ -56,11 +47,10 @@ export async function openOpenstackCloud(
  */
 export function createOpenstackCloud(
   credentials: OpenstackCredentials,
-  settings: Omit<OpenstackSettings, 'credentials' | 'cloud' | 'certificates'>,
+  settings: Omit<OpenstackSettings, 'credentials' | 'secure_file' | 'profiles_file' | 'check_permissions' | 'cloud' | 'certificates'>,
   http: CloudHttp,
 ): Cloud {
-  const endpointFilter = { region: settings.region ?? credentials.region, interface: settings.interface }
-  const client = createOpenstackClient(createKeystone(credentials, endpointFilter, http), http)
+  const client = createOpenstackClient(createKeystone(credentials, settings, http), http)
   const ports = createPorts(client, settings)
 
   const get = async (id: string, signal: AbortSignal) => {

@@ -1,4 +1,5 @@
 import { type ConfigOf, type Field, oneOf } from '@muster/runtime/config/config.ts'
+import { checkPermissions } from '../settings/credentials-file.ts'
 import { guestNames } from '../settings/guest-settings.ts'
 import { currency, names, optionalText } from '../settings/setting-decoders.ts'
 import { volumePrice } from '../settings/volume-settings.ts'
@@ -7,13 +8,18 @@ import { volumePrice } from '../settings/volume-settings.ts'
 export const OPENSTACK_FIELDS = {
   /** Path of a `clouds.yaml` or openrc file (mode 0600). Defaults to the `OS_*` environment variables. */
   credentials: optionalText,
+  /** Path of a `secure.yaml`, which is merged into `clouds.yaml`. */
+  secure_file: optionalText,
+  /** Path of a `clouds-public.yaml`, for entries with a `profile`. */
+  profiles_file: optionalText,
+  check_permissions: checkPermissions,
   /** The entry to use if `clouds.yaml` has several. */
   cloud: optionalText,
   /** Required if the account has several regions. */
   region: optionalText,
-  /** The endpoint interface that is reachable from this host. */
-  interface: { decode: oneOf('public', 'internal', 'admin'), default: 'public' } as Field<
-    'public' | 'internal' | 'admin'
+  /** The endpoint interface that is reachable from this host. Defaults to that of the credentials, or `public`. */
+  interface: { decode: oneOf('public', 'internal', 'admin'), default: undefined } as Field<
+    'public' | 'internal' | 'admin' | undefined
   >,
   /** Network to attach machines to. Required if the project has several. */
   network: optionalText,

@@ -3,7 +3,7 @@ import { Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import type { CloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
-import type { OpenstackCredentials, PasswordLogin } from './openstack-credentials.ts'
+import type { KeystoneRef, OpenstackCredentials } from './openstack-credentials.ts'
 
 const Projects = Type.Object({ projects: Type.Array(Type.Object({ name: Type.String() })) })
 const MAX_NAMES = 20
@@ -17,7 +17,7 @@ const MAX_NAMES = 20
  */
 export async function diagnoseProjectAccess(
   { authUrl }: Pick<OpenstackCredentials, 'authUrl'>,
-  { project }: PasswordLogin,
+  project: KeystoneRef,
   signInUnscoped: () => ReturnType<CloudHttp>,
   http: CloudHttp,
   signal: AbortSignal,
@@ -31,7 +31,7 @@ export async function diagnoseProjectAccess(
   const { projects } = decodeResponse(Projects, parseJson(response.text), 'keystone')
   const names = projects.slice(0, MAX_NAMES).map(({ name }) => name)
   const requested = 'id' in project ? project.id : project.name
-  return new CloudError('denied', `The password is correct, but this user has no role in project ${requested}`, {
+  return new CloudError('denied', `The credentials are valid, but this user has no role in project ${requested}`, {
     hint:
       names.length === 0
         ? 'Ask an administrator for the `member` role in that project.'

@@ -1,0 +1,153 @@
+import { readdir } from 'node:fs/promises'
+import { basename, dirname, join } from 'node:path'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import type { AccountSearch, FindAccounts, LocalAccount } from '../../cloud/accounts.ts'
+import type { DriverSettings } from '../../cloud/infrastructure.ts'
+import { decodeSettings } from '../driver.ts'
+import { absolutePath, parseClientYaml, readClientFile, stringOf, unusableAccount } from '../settings/client-files.ts'
+import { cloudNames } from './clouds-yaml.ts'
+import { isOpenrc } from './openrc.ts'
+import { loadCredentials, readVariables, secretOf } from './openstack-credentials.ts'
+import { OPENSTACK_FIELDS } from './openstack-settings.ts'
+
+const VARIABLES = 'OS_* variables'
+const OPENRC_NAME = /openrc|^keystonerc/i
+const MAX_ACCOUNTS = 100
+
+/** A file that exists. */
+interface FoundFile {
+  readonly path: string
+  readonly text: string
+}
+
+/**
+ * Finds what openstacksdk would: the `OS_*` variables, and the entries of the first `clouds.yaml` in its search path.
+ * `OS_CLOUD` selects one. If there are none, it looks for openrc files that have not been sourced.
+ */
+export const findOpenstackAccounts: FindAccounts = async (search) => {
+  const { environment, folder, home } = search
+  if (search.file !== undefined) {
+    const path = absolutePath(search.file, search)
+    return { accounts: await accountsInFile(path, search), searched: [path] }
+  }
+  const folders = searchPath(search)
+  const openrcFolders = [...new Set([folder, home, join(home, '.config', 'openstack')])]
+  const searched = [
+    VARIABLES,
+    ...(environment['OS_CLIENT_CONFIG_FILE'] ? [environment['OS_CLIENT_CONFIG_FILE']] : []),
+    ...folders.map((at) => join(at, 'clouds.yaml')),
+    ...openrcFolders.map((at) => join(at, '*openrc*')),
+  ]
+  const name = environment['OS_CLOUD_NAME'] || 'envvars'
+  const selected = stringOf(environment['OS_CLOUD'])
+  const hasVariables = Boolean(environment['OS_AUTH_URL']) && (selected ?? name) === name
+  const file = await firstFile('clouds', environment['OS_CLIENT_CONFIG_FILE'], folders, search)
+  const accounts = [
+    ...(hasVariables ? [await accountOf(name, VARIABLES, {}, search)] : []),
+    ...(file === undefined || selected === name ? [] : await entriesOf(file, folders, selected, search)),
+  ]
+  if (accounts.length > 0) return { accounts, searched }
+  const scripts = await Promise.all(openrcFolders.map(openrcFilesIn))
+  const found = await Promise.all(scripts.flat().map((path) => accountsInFile(path, search)))
+  return { accounts: found.flat(), searched }
+}
+
+/** The folders that openstacksdk searches on Linux, macOS and Windows, in its order. */
+function searchPath({ environment, folder, home }: AccountSearch): readonly string[] {
+  const under = (variable: string, ...parts: readonly string[]) =>
+    environment[variable] ? [join(environment[variable], ...parts)] : []
+  return [
+    ...new Set([
+      folder,
+      ...under('XDG_CONFIG_HOME', 'openstack'),
+      ...under('LOCALAPPDATA', 'OpenStack', 'openstack'),
+      join(home, 'Library', 'Application Support', 'openstack'),
+      join(home, '.config', 'openstack'),
+      ...under('PROGRAMDATA', 'OpenStack', 'openstack'),
+      '/etc/xdg/openstack',
+      '/etc/openstack',
+    ]),
+  ]
+}
+
+/** Like openstacksdk, it skips a file that this user cannot read. */
+async function firstFile(
+  name: string,
+  override: string | undefined,
+  folders: readonly string[],
+  search: AccountSearch,
+): Promise<FoundFile | undefined> {
+  const paths = folders.flatMap((at) => ['yaml', 'yml', 'json'].map((suffix) => join(at, `${name}.${suffix}`)))
+  for (const path of override ? [absolutePath(override, search), ...paths] : paths) {
+    const text = await readClientFile(path).catch(() => undefined)
+    if (text !== undefined) return { path, text }
+  }
+  return undefined
+}
+
+async function openrcFilesIn(folder: string): Promise<readonly string[]> {
+  const names = await readdir(folder).catch(() => [])
+  const matches = names.filter((name) => OPENRC_NAME.test(name)).toSorted()
+  return matches.slice(0, MAX_ACCOUNTS).map((name) => join(folder, name))
+}
+
+async function accountsInFile(path: string, search: AccountSearch): Promise<readonly LocalAccount[]> {
+  const text = (await readClientFile(path).catch(() => undefined)) ?? ''
+  if (isOpenrc(text)) {
+    const name = basename(path).replace(/([-_.]?openrc)?(\.sh)?$/i, '') || 'openrc'
+    return [await accountOf(name, path, { credentials: path, check_permissions: 'false' }, search)]
+  }
+  if (!/^\uFEFF?clouds:|"clouds"\s*:/m.test(text)) return []
+  return entriesOf({ path, text }, [dirname(path)], undefined, search)
+}
+
+/** @param folders - where to look for `secure.yaml` and `clouds-public.yaml` */
+async function entriesOf(
+  { path, text }: FoundFile,
+  folders: readonly string[],
+  selected: string | undefined,
+  search: AccountSearch,
+): Promise<readonly LocalAccount[]> {
+  const { environment } = search
+  try {
+    const secure = await firstFile('secure', environment['OS_CLIENT_SECURE_FILE'], folders, search)
+    const profiles = await firstFile('clouds-public', undefined, folders, search)
+    const all = cloudNames({
+      clouds: parseClientYaml(text, path),
+      secure: secure === undefined ? {} : parseClientYaml(secure.text, secure.path),
+    })
+    const settings = withoutUndefined({
+      credentials: path,
+      secure_file: secure?.path,
+      profiles_file: profiles?.path,
+      check_permissions: 'false',
+      // Next to `OS_AUTH_URL`, the region is that of the variables' own cloud.
+      region: environment['OS_AUTH_URL'] ? undefined : stringOf(environment['OS_REGION_NAME']),
+    })
+    const names = selected === undefined ? all.slice(0, MAX_ACCOUNTS) : [selected]
+    return await Promise.all(names.map((cloud) => accountOf(cloud, path, { ...settings, cloud }, search)))
+  } catch (error) {
+    return [unusableAccount(selected ?? basename(path), path, error)]
+  }
+}
+
+/** Reads the credentials as the driver will, to learn whether a secret is missing or anything is wrong. */
+async function accountOf(
+  name: string,
+  source: string,
+  settings: DriverSettings,
+  { environment }: AccountSearch,
+): Promise<LocalAccount> {
+  try {
+    const decoded = decodeSettings(OPENSTACK_FIELDS, settings)
+    const variables = await readVariables(decoded, environment)
+    const { target, variable, label } = secretOf(variables, environment, source)
+    const { authUrl } = await loadCredentials(decoded, { ...environment, [variable]: 'placeholder' })
+    if (variables[target] || environment[variable]) return { name, source, settings }
+    const user = variables['OS_USERNAME'] ? `${variables['OS_USERNAME']} at ` : ''
+    const prompt = `OpenStack ${label} for ${user}${new URL(authUrl).hostname}`
+    return { name, source, settings, secret: { variable, prompt } }
+  } catch (error) {
+    return unusableAccount(name, source, error)
+  }
+}
