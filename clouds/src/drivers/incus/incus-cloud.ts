@@ -10,8 +10,8 @@ import { architectureOf } from '../../cloud/identify-image.ts'
 import { powerOperations } from '../../cloud/power.ts'
 import { RecentIds } from '../../cloud/recent-ids.ts'
 import { type CloudHttpOptions, createCloudHttp } from '../../http/cloud-http.ts'
-import type { ProxyEnvironment } from '../../http/proxy.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
+import type { ProxyEnvironment } from '../../http/proxy.ts'
 import { readCredentialsFile } from '../settings/credentials-file.ts'
 import { checkSettings } from './check-settings.ts'
 import { createCustomVolumes } from './custom-volumes.ts'
@@ -42,7 +42,11 @@ const SERVER_LABEL = 'the server'
  *
  * @throws {ConfigError} if the credentials or certificates are unreadable or incomplete
  */
-export async function openIncusCloud(settings: IncusSettings, clock: Clock, environment?: ProxyEnvironment): Promise<Cloud> {
+export async function openIncusCloud(
+  settings: IncusSettings,
+  clock: Clock,
+  environment?: ProxyEnvironment,
+): Promise<Cloud> {
   const { image_servers: urls, image_type: type = 'container' } = settings
   const imageServers = createImageServers(urls, type, createCloudHttp({ clock, environment }), clock)
   return createIncusCloud(await connectIncus(settings, { clock, environment }), settings, imageServers)

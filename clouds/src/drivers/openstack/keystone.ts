@@ -1,13 +1,21 @@
 import { parseJson } from '@muster/protocol/encoding/json.ts'
 import { Secret } from '@muster/protocol/secret.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { createMutex } from '@muster/runtime/async/mutex.ts'
 import { type Static, Type } from 'typebox'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { type CloudHttp, type CloudResponse, createCloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import type { DriverContext } from '../driver.ts'
-import { type CredentialSettings, type KeystoneRef, type Login, loadCredentials, type OidcLogin, type OpenstackCredentials, type Scope } from './openstack-credentials.ts'
-import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import {
+  type CredentialSettings,
+  type KeystoneRef,
+  type Login,
+  loadCredentials,
+  type OidcLogin,
+  type OpenstackCredentials,
+  type Scope,
+} from './openstack-credentials.ts'
 import { toCloudError } from './openstack-error.ts'
 import { diagnoseProjectAccess } from './usable-projects.ts'
 
@@ -94,7 +102,11 @@ function filterOf(credentials: OpenstackCredentials, settings: EndpointSettings)
 }
 
 /** Creates the session cache. @throws {CloudError} auth; denied - no project; invalid - the catalog lacks a service */
-export function createKeystone(credentials: OpenstackCredentials, settings: EndpointSettings, http: CloudHttp): Keystone {
+export function createKeystone(
+  credentials: OpenstackCredentials,
+  settings: EndpointSettings,
+  http: CloudHttp,
+): Keystone {
   const filter = { ...filterOf(credentials, settings), overrides: credentials.endpointOverrides }
   const mutex = createMutex()
   let current: Session | undefined

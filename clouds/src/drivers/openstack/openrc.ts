@@ -6,8 +6,8 @@ const VARIABLE = String.raw`\$\{[^}]*\}|\$\w+`
 /** The parts of a shell word that are not literal text. */
 const EXPANSION = String.raw`\\.|${COMMAND}|${VARIABLE}`
 /** The lookahead keeps an unclosed quote from being matched in exponentially many ways. */
-const DOUBLE_QUOTED = String.raw`"(?:(?=(${EXPANSION}|[^"\\]))\1)*"`
-const PART = new RegExp(String.raw`'[^']*'|${DOUBLE_QUOTED}|${EXPANSION}|[^\s;&|'"\\]`, 'sy')
+const QUOTED = String.raw`"(?:(?=(${EXPANSION}|[^"\\]))\1)*"`
+const PART = new RegExp(String.raw`'[^']*'|${QUOTED}|${EXPANSION}|[^\s;&|'"\\]`, 'sy')
 const ASSIGNMENT = /^[ \t]*(?:(?:export|declare[ \t]+-x)[ \t]+)?(?=\w+=)|^[ \t]*unset[ \t]+([\w \t]+)/gm
 /** Stands for text that only a running shell would know. */
 const UNKNOWN = '\0'
@@ -28,7 +28,7 @@ export function isOpenrc(text: string): boolean {
 export function readOpenrc(script: string, environment: Variables): Variables {
   const text = script.replace(/^\uFEFF/, '').replaceAll('\r\n', '\n')
   const values = new Map<string, string>()
-  const lookUp = (name: string) => values.get(name) ?? (name.startsWith('OS_') ? undefined : environment[name])
+  const lookup = (name: string) => values.get(name) ?? (name.startsWith('OS_') ? undefined : environment[name])
   let at = 0
   for (const statement of text.matchAll(ASSIGNMENT)) {
     if (statement.index < at) continue
@@ -36,45 +36,45 @@ export function readOpenrc(script: string, environment: Variables): Variables {
     at = statement.index + statement[0].length
     const next = /(?:[ \t]*;[ \t]*(?:export[ \t]+)?|[ \t]*)(\w+)=/y
     for (let found = matchAt(next, text, at); found !== null; found = matchAt(next, text, at)) {
-      const word = readWord(text, at + found[0].length, lookUp)
-      values.set(found[1] ?? '', word.value.length > MAX_VALUE_CHARS ? UNKNOWN : word.value)
-      at = word.end
+      const parsed = readValue(text, at + found[0].length, lookup)
+      values.set(found[1] ?? '', parsed.value.length > MAX_VALUE_CHARS ? UNKNOWN : parsed.value)
+      at = parsed.end
     }
   }
   return Object.fromEntries([...values].filter(([name, value]) => name.startsWith('OS_') && !value.includes(UNKNOWN)))
 }
 
-type LookUp = (name: string) => string | undefined
+type Lookup = (name: string) => string | undefined
 
 function matchAt(pattern: RegExp, text: string, at: number): RegExpExecArray | null {
   pattern.lastIndex = at
   return pattern.exec(text)
 }
 
-function readWord(text: string, start: number, lookUp: LookUp): { readonly value: string; readonly end: number } {
+function readValue(text: string, start: number, lookup: Lookup): { readonly value: string; readonly end: number } {
   let [value, end] = ['', start]
   for (let found = matchAt(PART, text, end); found !== null; found = matchAt(PART, text, end)) {
     const [part] = found
     end += part.length
     if (part.startsWith("'")) value += part.slice(1, -1)
-    else if (part.startsWith('"')) value += expandQuoted(part.slice(1, -1), lookUp)
-    else value += expand(part, lookUp)
+    else if (part.startsWith('"')) value += expandQuoted(part.slice(1, -1), lookup)
+    else value += expand(part, lookup)
   }
   return { value, end }
 }
 
 /** Inside double quotes, a backslash escapes only a few characters. */
-function expandQuoted(text: string, lookUp: LookUp): string {
+function expandQuoted(text: string, lookup: Lookup): string {
   return text.replaceAll(new RegExp(EXPANSION, 'gs'), (part) =>
-    /^\\[^$`"\\\n]/.test(part) ? part : expand(part, lookUp),
+    /^\\[^$`"\\\n]/.test(part) ? part : expand(part, lookup),
   )
 }
 
-function expand(part: string, lookUp: LookUp): string {
+function expand(part: string, lookup: Lookup): string {
   if (part.length === 1) return part
   if (part.startsWith('\\')) return part === '\\\n' ? '' : part.slice(1)
   const [, name, fallback] = /^\$\{?(\w+)(?::?[-=](.*))?(?<!\})\}?$/s.exec(part) ?? []
   if (name === undefined) return UNKNOWN
-  if (fallback === undefined) return lookUp(name) ?? UNKNOWN
-  return lookUp(name) || fallback.replace(/^(["'])(.*)\1$/s, '$2').replaceAll(/[$`]/g, UNKNOWN)
+  if (fallback === undefined) return lookup(name) ?? UNKNOWN
+  return lookup(name) || fallback.replace(/^(["'])(.*)\1$/s, '$2').replaceAll(/[$`]/g, UNKNOWN)
 }

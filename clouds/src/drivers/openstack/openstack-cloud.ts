@@ -10,10 +10,7 @@ import { readCatalog } from './catalog.ts'
 import { createCinderVolumes } from './cinder-volumes.ts'
 import { connectOpenstack, createKeystone } from './keystone.ts'
 import { createOpenstackClient, type OpenstackClient } from './openstack-client.ts'
-import {
-  type OpenstackCredentials,
-  type OpenstackVariables,
-} from './openstack-credentials.ts'
+import type { OpenstackCredentials, OpenstackVariables } from './openstack-credentials.ts'
 import type { OpenstackSettings } from './openstack-settings.ts'
 import { createPorts } from './ports.ts'
 import { instanceOf, MUSTER_TAG, novaTagsOf, powerRequest } from './servers.ts'
@@ -47,7 +44,10 @@ export async function openOpenstackCloud(
  */
 export function createOpenstackCloud(
   credentials: OpenstackCredentials,
-  settings: Omit<OpenstackSettings, 'credentials' | 'secure_file' | 'profiles_file' | 'check_permissions' | 'cloud' | 'certificates'>,
+  settings: Omit<
+    OpenstackSettings,
+    'credentials' | 'secure_file' | 'profiles_file' | 'check_permissions' | 'cloud' | 'certificates'
+  >,
   http: CloudHttp,
 ): Cloud {
   const client = createOpenstackClient(createKeystone(credentials, settings, http), http)

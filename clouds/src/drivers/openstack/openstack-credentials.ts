@@ -247,8 +247,10 @@ async function readTls(
   }
   const isInsecure =
     certificates === undefined &&
-    (/^(false|no|off)$/i.test(variables['OS_VERIFY'] ?? '') || /^(true|yes|on|1)$/i.test(variables['OS_INSECURE'] ?? ''))
-  const bundle = certificates ?? (variables['OS_CACERT'] || environment['OS_CACERT'] || environment['REQUESTS_CA_BUNDLE'])
+    (/^(false|no|off)$/i.test(variables['OS_VERIFY'] ?? '') ||
+      /^(true|yes|on|1)$/i.test(variables['OS_INSECURE'] ?? ''))
+  const bundle =
+    certificates ?? (variables['OS_CACERT'] || environment['OS_CACERT'] || environment['REQUESTS_CA_BUNDLE'])
   const certificate = await read(variables['OS_CERT'])
   const client = certificate && `${certificate}\n${(await read(variables['OS_KEY'])) ?? ''}`
   if (client?.includes('ENCRYPTED')) {
@@ -256,7 +258,11 @@ async function readTls(
       hint: 'Use a copy without one: openssl pkey -in KEY -out COPY',
     })
   }
-  return { ca: isInsecure ? undefined : await read(bundle), client: client ? new Secret(client) : undefined, isInsecure }
+  return {
+    ca: isInsecure ? undefined : await read(bundle),
+    client: client ? new Secret(client) : undefined,
+    isInsecure,
+  }
 }
 
 /**

@@ -22,13 +22,19 @@ const application = (credential: object) => ({
   identity: { methods: ['application_credential'], application_credential: { ...credential, secret: 'hush' } },
 })
 const token = (id: string) => ({ identity: { methods: ['token'], token: { id } }, scope: { project: { id: '77aa' } } })
-const entry = (name: string, auth: string, rest = '') => `  ${name}: {auth: {auth_url: "$KEYSTONE/v3", ${auth}}, ${rest}}\n`
+const entry = (name: string, auth: string, rest = '') =>
+  `  ${name}: {auth: {auth_url: "$KEYSTONE/v3", ${auth}}, ${rest}}\n`
 const lab = (auth: string, rest = '') => `clouds:\n${entry('lab', auth, rest)}`
 const USER = 'username: ada, user_domain_name: Default'
 const LOGIN = `${USER}, project_id: 77aa`
 const YAML = '.config/openstack/clouds.yaml'
 const USUAL = password('hush', { id: '77aa' })
-const VARIABLES = { OS_AUTH_URL: '$KEYSTONE', OS_USERNAME: 'ada', OS_USER_DOMAIN_NAME: 'Default', OS_PROJECT_ID: '77aa' }
+const VARIABLES = {
+  OS_AUTH_URL: '$KEYSTONE',
+  OS_USERNAME: 'ada',
+  OS_USER_DOMAIN_NAME: 'Default',
+  OS_PROJECT_ID: '77aa',
+}
 
 export const CREDENTIAL_CASES: readonly CredentialCase[] = [
   {
@@ -78,7 +84,13 @@ export const CREDENTIAL_CASES: readonly CredentialCase[] = [
       'a.json': JSON.stringify({
         clouds: {
           lab: {
-            auth: { auth_url: '$KEYSTONE', username: 'ada', password: 'hush', 'tenant-name': 'hep', domain_name: 'Default' },
+            auth: {
+              auth_url: '$KEYSTONE',
+              username: 'ada',
+              password: 'hush',
+              'tenant-name': 'hep',
+              domain_name: 'Default',
+            },
             region_name: 'One',
             endpoint_type: 'internal',
           },

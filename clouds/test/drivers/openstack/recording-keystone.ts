@@ -13,7 +13,9 @@ export async function startRecordingKeystone() {
   const requests: unknown[] = []
   const server = createServer(async (request, response) => {
     const reply = (status: number, body: unknown, token = 'scoped') =>
-      response.writeHead(status, { 'content-type': 'application/json', 'x-subject-token': token }).end(JSON.stringify(body))
+      response
+        .writeHead(status, { 'content-type': 'application/json', 'x-subject-token': token })
+        .end(JSON.stringify(body))
     const endpoints = ['One', 'Two'].flatMap((region) =>
       ['public', 'internal'].map((kind) => ({ region, interface: kind, url: `${url}/${region}/${kind}` })),
     )
