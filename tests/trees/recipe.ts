@@ -118,11 +118,11 @@ export const INCUS: TreeRecipe = {
   packages: ['incus-base', 'incus-client', 'dnsmasq-base', 'nftables', 'iproute2', 'xz-utils'],
 }
 
-/** moto, an independent implementation of the EC2 API. */
+/** moto, an independent implementation of the EC2 API, and the AWS CLI. */
 export const MOTO: TreeRecipe = {
   ...NO_FIXTURES,
   name: 'moto',
-  packages: ['iproute2'],
+  packages: ['iproute2', 'awscli'],
   conda: { folder: '/opt/moto', packages: ['moto=5.1.22', 'flask', 'flask-cors'], links: {} },
 }
 

@@ -14,7 +14,13 @@ export interface Provider {
 /** The kinds of cloud that `muster up` supports, by the name of their driver. Each is imported when it is needed. */
 export const PROVIDERS: Readonly<Record<string, () => Promise<Provider>>> = {
   // openstack
-  // ec2
+  ec2: async () => ({
+    title: 'AWS',
+    findAccounts: (await import('./ec2/aws-profiles.ts')).findEc2Accounts,
+    // The SDK's EC2 client takes long to load, so a search for accounts does without it.
+    openInfrastructure: async (settings, context) =>
+      (await import('./ec2/infrastructure/ec2-infrastructure.ts')).openEc2Infrastructure(settings, context),
+  }),
   incus: async () => ({
     title: 'Incus or LXD',
     findAccounts: (await import('./incus/find-accounts.ts')).findIncusAccounts,

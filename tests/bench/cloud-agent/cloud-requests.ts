@@ -34,7 +34,7 @@ async function openEc2(): Promise<CountedCloud> {
   const text = `region = eu-west-1\nflavors = ${EC2_TYPE} 0.0208\nsubnet = subnet-1\nsecurity_groups = sg-1`
   const settings = decodeConfigText(text, 'ec2.conf', EC2_FIELDS)
   const credentials = { accessKeyId: EC2_KEY.id, secretAccessKey: EC2_KEY.secret }
-  const access = { region: settings.region, endpoint: server.url, credentials, profile: undefined }
+  const access = { region: settings.region, endpoint: server.url, credentials }
   const cloud = createEc2Cloud(await createEc2Client(access, counter.http, systemClock), settings, systemClock)
   const order = { flavor: EC2_TYPE, image: EC2_IMAGE }
   return { name: 'EC2', cloud, order, ...counter, [Symbol.asyncDispose]: server.close }

@@ -25,7 +25,7 @@ const SETTINGS = `region = eu-west-1\nflavors = ${EC2_TYPE} 0.0208\nsubnet = sub
 async function openCloud({ url }: Ec2Server, { id, secret }: AwsKey = EC2_KEY, clock: Clock = systemClock, line = '') {
   const settings = decodeConfigText(withSetting(SETTINGS, line), 'ec2.conf', EC2_FIELDS)
   const credentials = { accessKeyId: id, secretAccessKey: secret }
-  const access = { region: settings.region, endpoint: url, credentials, profile: undefined }
+  const access = { region: settings.region, endpoint: url, credentials }
   return createEc2Cloud(await createEc2Client(access, createCloudHttp({ clock }), clock), settings, clock)
 }
 
@@ -234,7 +234,7 @@ test('without a subnet, a volume and its instance go to a zone that has the inst
   onTestFinished(() => server.close())
   const settings = decodeConfigText(`region = eu-west-1\nflavors = ${EC2_TYPE}`, 'ec2.conf', EC2_FIELDS)
   const credentials = { accessKeyId: EC2_KEY.id, secretAccessKey: EC2_KEY.secret }
-  const access = { region: settings.region, endpoint: server.url, credentials, profile: undefined }
+  const access = { region: settings.region, endpoint: server.url, credentials }
   const client = await createEc2Client(access, createCloudHttp({ clock: systemClock }), systemClock)
   const cloud = createEc2Cloud(client, settings, systemClock)
   const steps = volumeSteps({ cloud, flavor: EC2_TYPE, image: EC2_IMAGE }, AbortSignal.timeout(300_000))

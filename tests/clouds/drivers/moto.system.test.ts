@@ -6,15 +6,9 @@ import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, describe } from 'vitest'
 import { canBuildTrees, canUseConda } from '../../capabilities.ts'
-import { type RunningProgram, startProgram } from '../../program.ts'
-import { freePort } from '../../running/free-port.ts'
-import { debianTree } from '../../trees/debian-tree.ts'
-import { MOTO } from '../../trees/recipe.ts'
-import { until } from '../../until.ts'
 import { type CloudBed, describeCloud, withSetting } from './conformance.ts'
+import { INSTALL_LIMIT_MS, type Moto, startMoto } from './moto.ts'
 
-/** Timeout for installing moto, on the first run on a host. */
-const INSTALL_LIMIT_MS = 900_000
 const REGION = 'eu-west-1'
 const FLAVOR = 't3.small'
 
@@ -30,26 +24,19 @@ const DEVIATIONS = {
 }
 
 describe.skipIf(!canBuildTrees() || !canUseConda())('an EC2 API that was written independently', () => {
-  let server: RunningProgram
-  let endpoint: string
+  let server: Moto
   beforeAll(async () => {
-    const tree = await debianTree(MOTO)
-    const port = await freePort()
-    endpoint = `http://127.0.0.1:${port}`
-    const command = [tree, '/opt/moto/bin/moto_server', '--host', '127.0.0.1', '--port', String(port)]
-    // The tree is shared, so nothing may be written to it.
-    server = startProgram('chroot', command, { env: { PYTHONDONTWRITEBYTECODE: '1' } })
-    await until('moto to listen', () => (server.stderr().includes('Running on') ? true : undefined))
+    server = await startMoto()
   }, INSTALL_LIMIT_MS)
   afterAll(() => server?.stop())
 
-  describeCloud('moto', () => openBed(endpoint), DEVIATIONS)
+  describeCloud('moto', () => openBed(server.endpoint), DEVIATIONS)
 })
 
 async function openBed(endpoint: string): Promise<CloudBed> {
   const signal = AbortSignal.timeout(INSTALL_LIMIT_MS)
   const credentials = { accessKeyId: 'any', secretAccessKey: 'any' }
-  const access = { region: REGION, endpoint, credentials, profile: undefined }
+  const access = { region: REGION, endpoint, credentials }
   const client = await createEc2Client(access, createCloudHttp({ clock: systemClock }), systemClock)
   const call = <T>(
     request: (ec2: Parameters<Parameters<typeof client>[0]>[0], options: { abortSignal: AbortSignal }) => Promise<T>,

@@ -11,13 +11,22 @@ export async function checkNetwork(
   settings: Ec2Settings,
   signal: AbortSignal,
 ): Promise<readonly SettingProblem[]> {
-  const { subnet: subnetId } = settings
+  const { subnet: ids } = settings
   // Without a page size, EC2 returns everything at once.
   const { Subnets: subnets = [] } = await call((ec2, options) => ec2.describeSubnets({}, options), signal)
-  const subnet = subnets.find(({ SubnetId, DefaultForAz }) => (subnetId ? SubnetId === subnetId : DefaultForAz))
-  if (subnet === undefined) return unknownValues('subnet', [subnetId ?? 'a default subnet'], subnets.map(subnetIdOf))
+  const subnet = subnets.find(({ SubnetId, DefaultForAz }) => (ids[0] ? SubnetId === ids[0] : DefaultForAz))
+  const required = ids.length === 0 && subnet === undefined ? ['a default subnet'] : ids
+  const unknown = unknownValues('subnet', required, subnets.map(subnetIdOf))
+  if (subnet === undefined || unknown.length > 0) return unknown
   const { SecurityGroups: all = [] } = await call((ec2, options) => ec2.describeSecurityGroups({}, options), signal)
-  return securityGroupLists(settings).flatMap(([setting, ids]) => checkGroups(setting, ids, all, subnet))
+  return securityGroupLists(settings).flatMap(([setting, groups]) =>
+    checkGroups(
+      setting,
+      setting === 'security_groups' ? [...groups, ...settings.public_security_groups] : groups,
+      all,
+      subnet,
+    ),
+  )
 }
 
 function checkGroups(

@@ -16,8 +16,8 @@ import type { Ec2Settings } from './ec2-settings.ts'
 /** Tag key for the owning agent. The instance name is in the `Name` tag. */
 export const AGENT_TAG = 'muster-agent'
 
-/** The currency of AWS spot prices. They are ignored if another currency is configured, to avoid mixing the two. */
-const SPOT_CURRENCY = 'USD'
+/** The currency of AWS's prices. They are ignored if another currency is configured, to avoid mixing the two. */
+export const AWS_CURRENCY = 'USD'
 
 /** An EC2 instance. Terminated instances stay listed for about an hour. */
 export interface ListedInstance extends Instance {
@@ -103,17 +103,18 @@ export function decodeFlavors(
   types: readonly InstanceTypeInfo[] = [],
   { flavors, currency, disk_gib: diskGiB }: Pick<Ec2Settings, 'flavors' | 'currency' | 'disk_gib'>,
   spotPrices: ReadonlyMap<string, number>,
+  listPrices?: ReadonlyMap<string, number>,
 ): readonly Flavor[] {
   return types.flatMap(({ InstanceType: id, VCpuInfo, MemoryInfo, ProcessorInfo, GpuInfo }) => {
     const cpus = VCpuInfo?.DefaultVCpus
     const memoryMiB = MemoryInfo?.SizeInMiB
     if (id === undefined || cpus === undefined || memoryMiB === undefined) return []
-    const amount = flavors.get(id)
+    const amount = flavors?.get(id) ?? listPrices?.get(id)
     const price = amount === undefined ? undefined : { amount, currency }
     const tags = ProcessorInfo?.SupportedArchitectures ?? []
     const spotAmount = spotPrices.get(id)
     const spotPrice =
-      spotAmount === undefined || currency !== SPOT_CURRENCY ? undefined : { amount: spotAmount, currency }
+      spotAmount === undefined || currency !== AWS_CURRENCY ? undefined : { amount: spotAmount, currency }
     const architecture = tags.map(architectureOf).find((one) => one !== 'other') ?? architectureOf(tags[0])
     // A fraction of a GPU has the count 0, and appears in the instance as one device.
     const count = GpuInfo?.Gpus?.reduce((sum, { Count }) => sum + (Count || 1), 0) ?? 0

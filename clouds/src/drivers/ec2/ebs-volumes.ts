@@ -13,6 +13,7 @@ import {
   volumeTagsOf,
 } from '../../cloud/volumes.ts'
 import { volumePriceOf } from '../settings/volume-settings.ts'
+import type { AwsPrices } from './aws-prices.ts'
 import { AGENT_TAG, type ListedInstance } from './decode.ts'
 import type { SendEc2Request } from './ec2-client.ts'
 import { ignoreError, PROPAGATION_MS } from './ec2-error.ts'
@@ -49,6 +50,7 @@ export function createEbsVolumes(
   settings: Ec2Settings,
   getInstance: (id: string, signal: AbortSignal) => Promise<ListedInstance | undefined>,
   clock: Pick<Clock, 'now'>,
+  prices: AwsPrices | undefined,
 ): CloudVolumes {
   /** New volumes that EC2 has not shown yet. */
   const created = new RecentIds<Volume & { readonly createdAt: number }>()
@@ -65,7 +67,10 @@ export function createEbsVolumes(
 
   return volumeOperations({
     isCreateRepeatable: true,
-    catalog: async () => ({ price: volumePriceOf(settings), quota: { volumes: undefined, sizeGiB: undefined } }),
+    catalog: async (signal) => ({
+      price: volumePriceOf(settings) ?? (await prices?.volume(signal)),
+      quota: { volumes: undefined, sizeGiB: undefined },
+    }),
     async create({ tags, sizeGiB, flavor, zone: requested }, signal) {
       // The zone that would be chosen can change between attempts, and EC2 rejects a token with other parameters.
       const [previous] = await list({ Name: 'tag:Name', Values: [tags.name] }, signal)
@@ -126,10 +131,12 @@ export function createEbsVolumes(
   })
 }
 
-/** Returns the zone of the configured subnet, or else the first zone with a default subnet that has the flavor. */
+/** Returns the first zone that has the flavor, among those of the configured subnets or else of the default ones. */
 async function chooseZone(call: SendEc2Request, { subnet }: Ec2Settings, flavor: string, signal: AbortSignal) {
   const { Subnets = [] } = await call((ec2, options) => ec2.describeSubnets({}, options), signal)
-  const usable = Subnets.filter(({ SubnetId, DefaultForAz }) => (subnet ? SubnetId === subnet : DefaultForAz))
+  const usable = Subnets.filter(({ SubnetId = '', DefaultForAz }) =>
+    subnet.length > 0 ? subnet.includes(SubnetId) : DefaultForAz,
+  )
   let zones = usable.flatMap(({ AvailabilityZone }) => AvailabilityZone ?? []).sort()
   if (zones.length > 1) {
     const request = {
@@ -142,7 +149,9 @@ async function chooseZone(call: SendEc2Request, { subnet }: Ec2Settings, flavor:
   if (zones[0] !== undefined) return zones[0]
   throw new CloudError(
     'invalid',
-    subnet ? `There is no subnet ${subnet}` : `No zone with a default subnet has ${flavor}`,
+    subnet.length > 0 && usable.length === 0
+      ? `There is no subnet ${subnet.join(', ')}`
+      : `No zone with a usable subnet has ${flavor}`,
     {
       hint: 'Set "subnet" to a subnet in the zone where the volume should be.',
     },

@@ -5,12 +5,11 @@ import { CloudError, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
 import type { CloudHttp, CloudResponse } from '../../http/cloud-http.ts'
 import { toCloudError } from './ec2-error.ts'
 
-/** Endpoint and credentials. Without `credentials`, the SDK uses its default provider chain. */
+/** Endpoint and credentials. */
 export interface Ec2Access {
   readonly region: string
   readonly endpoint: string | undefined
-  readonly credentials: EC2ClientConfig['credentials'] | undefined
-  readonly profile: string | undefined
+  readonly credentials: NonNullable<EC2ClientConfig['credentials']>
 }
 
 /** Sends one request to EC2, without retries. */
@@ -22,7 +21,9 @@ export type SendEc2Request = <T>(
 type Handler = NonNullable<EC2ClientConfig['requestHandler']>
 
 /** A signed request as the SDK passes it to the request handler. */
-interface SignedRequest {
+export interface SignedRequest {
+  readonly method: string
+  readonly query?: Readonly<Record<string, string>>
   readonly protocol: string
   readonly hostname: string
   readonly port?: number
@@ -31,19 +32,26 @@ interface SignedRequest {
   readonly body?: string
 }
 
+/** The URL that a signed request is for. */
+export function urlOf({ protocol, hostname, port, path, query }: SignedRequest): string {
+  const search = String(new URLSearchParams(query))
+  return `${protocol}//${hostname}${port === undefined ? '' : `:${port}`}${path}${search === '' ? '' : `?${search}`}`
+}
+
 /**
  * Creates an EC2 client. The AWS SDK serializes, signs and parses messages, but they are sent with the agent's own HTTP
  * client, which limits response sizes and tracks whether a request was sent. The SDK needs 90 MB of memory, so only the
  * EC2 driver imports this file.
  */
 export async function createEc2Client(
-  { region, credentials, profile, endpoint }: Ec2Access,
+  { region, credentials, endpoint }: Ec2Access,
   http: CloudHttp,
   clock: Clock,
 ): Promise<SendEc2Request> {
   const client = new EC2({
     region,
-    ...withoutUndefined({ profile, credentials, endpoint }),
+    credentials,
+    ...withoutUndefined({ endpoint }),
     maxAttempts: 1,
     // Surface clock skew instead of hiding it, because it also breaks the cluster's certificates and tokens.
     disableClockSkewCorrection: true,
@@ -75,13 +83,12 @@ function fromSdkError(error: unknown): CloudError {
 function createHandler(http: CloudHttp, clock: Clock): Handler {
   return {
     async handle(request: SignedRequest, { abortSignal: signal }: { readonly abortSignal: AbortSignal }) {
-      const { protocol, hostname, port, path, headers, body = '' } = request
+      const { headers, body = '' } = request
       const action = new URLSearchParams(body).get('Action') ?? ''
-      const isRepeatable = action !== 'RunInstances' && action !== 'CreateVolume'
-      const location = `${hostname}${port === undefined ? '' : `:${port}`}`
+      const isRepeatable = !/^(Run|Create|Allocate)/.test(action)
       const response = await http({
         method: 'POST',
-        url: `${protocol}//${location}${path}`,
+        url: urlOf(request),
         headers,
         body,
         isRepeatable,
@@ -89,7 +96,7 @@ function createHandler(http: CloudHttp, clock: Clock): Handler {
       })
       // Some EC2-compatible servers send errors with a success status.
       const isError = response.status !== 200 || /<Errors?>/.test(response.text.slice(0, 500))
-      if (isError) throw toCloudError(response, isRepeatable, clock.now())
+      if (isError) throw toCloudError(response, isRepeatable, clock.now(), `ec2:${action}`)
       requireCompleteResponse(response, action, isRepeatable)
       return { response: { statusCode: 200, headers: {}, body: Buffer.from(response.text) } }
     },

@@ -1,5 +1,4 @@
-import { readFile } from 'node:fs/promises'
-import type { Image as Ec2Image, InstanceTypeInfo } from '@aws-sdk/client-ec2'
+import type { Image as Ec2Image } from '@aws-sdk/client-ec2'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Cloud, InstanceTags } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
@@ -7,24 +6,23 @@ import { powerOperations } from '../../cloud/power.ts'
 import { cachePublishedImages } from '../../cloud/published-images.ts'
 import { RecentIds } from '../../cloud/recent-ids.ts'
 import { unknownValues } from '../../cloud/setting-problems.ts'
-import { createCloudHttp } from '../../http/cloud-http.ts'
 import type { DriverContext } from '../driver.ts'
+import { createAwsPrices } from './aws-prices.ts'
+import { type AwsServices, connectAws, readCaller } from './aws-services.ts'
 import { checkNetwork } from './check-settings.ts'
 import { AGENT_TAG, decodeFlavors, decodeImages, decodeInstances, type ListedInstance } from './decode.ts'
 import { createEbsVolumes } from './ebs-volumes.ts'
-import { createEc2Client, type SendEc2Request } from './ec2-client.ts'
-import { openCredentials } from './ec2-credentials.ts'
+import type { SendEc2Request } from './ec2-client.ts'
 import { ignoreError, PROPAGATION_MS } from './ec2-error.ts'
 import type { Ec2Settings } from './ec2-settings.ts'
+import { createInstanceTypes } from './instance-types.ts'
+import { launchInstance } from './launch.ts'
 import { readTokenPages } from './read-pages.ts'
-import { runInstancesRequest } from './run-request.ts'
 import { readSpotPrices } from './spot-prices.ts'
 import { describeImages, listStockImages } from './stock-images.ts'
 
 const MAX_USER_DATA_BYTES = 16 * 1024
 const PAGE_SIZE = 1000
-/** Page size for instance types, which have a lower maximum. */
-const INSTANCE_TYPE_PAGE_SIZE = 100
 const CONSOLE_LINES = 40
 const LISTED_STATES = ['pending', 'running', 'stopping', 'stopped', 'shutting-down']
 
@@ -37,15 +35,23 @@ export async function openEc2Cloud(
   settings: Ec2Settings,
   context: Pick<DriverContext, 'clock' | 'environment'>,
 ): Promise<Cloud> {
-  const { region, endpoint, certificates } = settings
-  const { clock } = context
-  const ca = certificates === undefined ? {} : { ca: await readFile(certificates, 'utf8') }
-  const access = { region, endpoint, ...(await openCredentials(settings, context)) }
-  return createEc2Cloud(await createEc2Client(access, createCloudHttp({ clock, ...ca }), clock), settings, clock)
+  const { call, services } = await connectAws(settings, context)
+  return createEc2Cloud(call, settings, context.clock, services)
 }
 
-/** Creates the driver. The client token makes creates idempotent, so they can be retried after a lost response. */
-export function createEc2Cloud(call: SendEc2Request, settings: Ec2Settings, clock: Pick<Clock, 'now'>): Cloud {
+/**
+ * Creates the driver. The client token makes creates idempotent, so they can be retried after a lost response.
+ *
+ * @param services - for list prices, and for identifying an account without a VPC
+ */
+export function createEc2Cloud(
+  call: SendEc2Request,
+  settings: Ec2Settings,
+  clock: Pick<Clock, 'now'>,
+  services?: AwsServices,
+): Cloud {
+  const prices = services && createAwsPrices(services, settings, clock)
+  const listTypes = createInstanceTypes(call, settings, clock)
   const createdIds = new RecentIds<{ readonly tags: InstanceTags; readonly createdAt: number }>()
   const deletedIds = new RecentIds<true>()
   const stockImages = cachePublishedImages(
@@ -74,16 +80,18 @@ export function createEc2Cloud(call: SendEc2Request, settings: Ec2Settings, cloc
 
   return {
     traits: { maxUserDataBytes: MAX_USER_DATA_BYTES, isCreateRepeatable: true, hasConsoles: true, hasSpot: true },
-    volumes: createEbsVolumes(call, settings, get, clock),
-    account: async (signal) => ({ id: await readAccountId(call, settings, signal), region: settings.region }),
+    volumes: createEbsVolumes(call, settings, get, clock, prices),
+    account: async (signal) => ({ id: await readAccountId(call, settings, services, signal), region: settings.region }),
     async catalog(signal) {
-      const [types, configured, stock, spotPrices] = await Promise.all([
-        listTypes(call, settings, signal),
+      const [types, configured, stock, listPrices] = await Promise.all([
+        listTypes(signal),
         describeImages(call, settings.image_owners, settings.images, signal),
         stockImages.list(signal),
-        readSpotPrices(call, settings, clock, signal),
+        prices?.instances(signal),
       ])
-      const flavors = decodeFlavors(types, settings, spotPrices)
+      const ids = types.flatMap(({ InstanceType }) => InstanceType ?? [])
+      const spotPrices = await readSpotPrices(call, ids, clock, signal)
+      const flavors = decodeFlavors(types, settings, spotPrices, listPrices)
       const bootable = stock.filter((image) => flavors.some(({ architecture }) => architecture === image.architecture))
       const stockIds = new Set(bootable.map(({ id }) => id))
       return {
@@ -93,13 +101,14 @@ export function createEc2Cloud(call: SendEc2Request, settings: Ec2Settings, cloc
       }
     },
     async checkSettings(signal) {
-      const types = (await listTypes(call, settings, signal)).map(({ InstanceType = '' }) => InstanceType)
-      await stockImages.list(signal)
+      const types = (await listTypes(signal)).map(({ InstanceType = '' }) => InstanceType)
+      await Promise.all([stockImages.list(signal), prices?.instances(signal)])
       const message = stockImages.error()?.message
       const hint = 'If this cloud does not have the distributions\' AWS accounts, set "stock_images = off".'
       return [
         ...(message === undefined ? [] : [{ setting: 'stock_images', message, hint }]),
-        ...unknownValues('flavors', settings.flavors.keys(), types, []),
+        ...unknownValues('flavors', settings.flavors?.keys() ?? [], types, []),
+        ...(prices?.problems() ?? []),
         ...(await checkNetwork(call, settings, signal)),
       ]
     },
@@ -108,10 +117,7 @@ export function createEc2Cloud(call: SendEc2Request, settings: Ec2Settings, cloc
         if (error instanceof CloudError && error.code === 'invalid') stockImages.expire()
         throw error
       })
-      const input = runInstancesRequest(request, image, settings)
-      const { Instances } = await call((ec2, options) => ec2.runInstances(input, options), signal)
-      const id = Instances?.[0]?.InstanceId
-      if (!id) throw new CloudError('ambiguous', 'EC2 accepted the request but did not return an instance ID')
+      const id = await launchInstance(call, request, image, settings, signal)
       createdIds.set(id, { tags: request.tags, createdAt: clock.now() })
       return id
     },
@@ -199,6 +205,7 @@ async function describeImage(call: SendEc2Request, id: string, signal: AbortSign
 async function readAccountId(
   call: SendEc2Request,
   { security_groups: ids }: Ec2Settings,
+  services: AwsServices | undefined,
   signal: AbortSignal,
 ): Promise<string> {
   // Filters ignore a group that does not exist. Deletions must be possible even then.
@@ -209,22 +216,8 @@ async function readAccountId(
     const owner = SecurityGroups?.find(({ OwnerId }) => OwnerId)?.OwnerId
     if (owner !== undefined) return owner
   }
+  if (services !== undefined) return (await readCaller(services, signal)).account
   throw new CloudError('invalid', 'The account has no VPC with a default security group in this region', {
     hint: 'Create a default VPC, or set "subnet" and "security_groups".',
   })
-}
-
-async function listTypes(
-  call: SendEc2Request,
-  settings: Ec2Settings,
-  signal: AbortSignal,
-): Promise<readonly InstanceTypeInfo[]> {
-  const Filters = [{ Name: 'instance-type', Values: [...settings.flavors.keys()] }]
-  const rows = await readTokenPages(async (NextToken) => {
-    const request = { Filters, MaxResults: INSTANCE_TYPE_PAGE_SIZE, ...(NextToken === undefined ? {} : { NextToken }) }
-    const page = await call((ec2, options) => ec2.describeInstanceTypes(request, options), signal)
-    const types = (page.InstanceTypes ?? []).map((type) => ({ id: type.InstanceType ?? '', type }))
-    return { rows: types, next: page.NextToken || undefined }
-  })
-  return rows.map(({ type }) => type)
 }

@@ -1,28 +1,72 @@
-import { readFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
-import { join } from 'node:path'
+import { fromIni } from '@aws-sdk/credential-provider-ini'
+import { defaultProvider } from '@aws-sdk/credential-provider-node'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import { CloudError, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
+import type { CloudHttp } from '../../http/cloud-http.ts'
 import type { DriverContext } from '../driver.ts'
-import { parseProfiles, readKeys } from '../settings/credentials-file.ts'
-import type { Ec2Access } from './ec2-client.ts'
-import type { Ec2Settings } from './ec2-settings.ts'
+import { readKeys } from '../settings/credentials-file.ts'
+import {
+  type AwsProfile,
+  hasCredentials,
+  keyInEnvironment,
+  readProfiles,
+  selectedProfile,
+  sharedFilesOf,
+} from './aws-profiles.ts'
+import { type SignedRequest, urlOf } from './ec2-client.ts'
+import { type Ec2Settings, foreignEndpointOf } from './ec2-settings.ts'
 
 /** Credential lifetime reported to the SDK. It is short so that the SDK rereads the file and picks up rotated keys. */
 const CREDENTIALS_TTL_MS = 1000
 
+/** Returns the current access key. It has a session token if it is temporary. @throws {CloudError} auth */
+export type AwsCredentials = () => Promise<{
+  readonly accessKeyId: string
+  readonly secretAccessKey: string
+  readonly sessionToken?: string
+}>
+
 /**
- * Resolves the `credentials` and `profile` settings for the SDK.
+ * Chooses the source of credentials as the AWS CLI does, with the `profile` setting in the place of `--profile`.
  *
  * @throws {ConfigError} if the file is unreadable, lacks a key or is readable by other users, or the profile is unknown
  */
 export async function openCredentials(
-  { credentials: path, profile }: Pick<Ec2Settings, 'credentials' | 'profile'>,
+  settings: Ec2Settings,
   { clock, environment }: Pick<DriverContext, 'clock' | 'environment'>,
-): Promise<Pick<Ec2Access, 'credentials' | 'profile'>> {
-  if (path !== undefined) return { credentials: await openKeyFile(path, profile, clock), profile: undefined }
-  if (profile !== undefined) await requireSharedProfile(profile, environment)
-  return { credentials: undefined, profile }
+  http: CloudHttp,
+): Promise<AwsCredentials> {
+  if (settings.credentials !== undefined) return openKeyFile(settings.credentials, settings.profile, clock)
+  const key = settings.profile === undefined ? keyInEnvironment(environment) : undefined
+  if (key !== undefined) return async () => key
+  const files = sharedFilesOf(environment, environment['HOME'] ?? homedir())
+  const profiles = await readProfiles(files)
+  const named = settings.profile ?? selectedProfile(environment)
+  if (named !== undefined && !profiles.has(named)) {
+    throw new ConfigError('missing', `Profile ${named} was not found in ${files.filepath} or ${files.configFilepath}`, {
+      hint: 'Check "profile", or set "credentials" to the file that has it.',
+    })
+  }
+  const profile = named ?? 'default'
+  const endpoint = environment['AWS_ENDPOINT_URL_STS'] || foreignEndpointOf(settings)
+  const options = {
+    ...files,
+    ignoreCache: true,
+    parentClientConfig: { region: settings.region },
+    clientConfig: { requestHandler: signInHandler(http), ...(endpoint === undefined ? {} : { endpoint }) },
+  }
+  // If a profile fails, the whole chain would go on to the instance role, which may be another account's.
+  const isInProfile = hasCredentials(profiles.get(profile))
+  const provider = isInProfile ? fromIni({ ...options, profile }) : defaultProvider(options)
+  return () =>
+    provider().catch((error: unknown) => {
+      if (error instanceof CloudError) throw error
+      const reason = sanitizeCloudMessage(error instanceof Error ? error.message : String(error))
+      const message = isInProfile ? `Cannot sign in with AWS profile ${profile}` : 'No credentials for EC2'
+      throw new CloudError('auth', `${message}: ${reason}`, { hint: signInHint(profile, profiles) })
+    })
 }
 
 async function openKeyFile(path: string, profile: string | undefined, clock: Clock) {
@@ -40,16 +84,33 @@ async function openKeyFile(path: string, profile: string | undefined, clock: Clo
   return read
 }
 
-/** For an unknown profile the SDK would silently fall back to the instance role, which may be another account's. */
-async function requireSharedProfile(profile: string, environment: DriverContext['environment']): Promise<void> {
-  const folder = join(environment['HOME'] ?? homedir(), '.aws')
-  const paths = [
-    environment['AWS_SHARED_CREDENTIALS_FILE'] ?? join(folder, 'credentials'),
-    environment['AWS_CONFIG_FILE'] ?? join(folder, 'config'),
-  ]
-  const texts = await Promise.all(paths.map((path) => readFile(path, 'utf8').catch(() => '')))
-  if (texts.some((text) => parseProfiles(text).has(profile))) return
-  throw new ConfigError('missing', `Profile ${profile} was not found in ${paths.join(' or ')}`, {
-    hint: 'Check "profile", or set "credentials" to the file that has it.',
-  })
+function signInHint(name: string, profiles: ReadonlyMap<string, AwsProfile>): string {
+  if (!hasCredentials(profiles.get(name))) {
+    return 'Set "credentials" or "profile" in the [ec2] section, or attach an IAM role to this machine.'
+  }
+  const source = profiles.get(name)?.['source_profile'] ?? name
+  if (profiles.get(source)?.['sso_account_id'] !== undefined) return `Run: aws sso login --profile ${source}`
+  if (profiles.get(source)?.['login_session'] !== undefined) return `Run: aws login --profile ${source}`
+  return `Check the profile with: aws sts get-caller-identity --profile ${name}`
+}
+
+/** Sends the SDK's requests to STS and IAM Identity Center with the driver's proxy and CA certificates. */
+function signInHandler(http: CloudHttp) {
+  return {
+    async handle(request: SignedRequest) {
+      const { method, headers, body } = request
+      const response = await http({
+        method: method === 'GET' ? 'GET' : 'POST',
+        url: urlOf(request),
+        headers,
+        ...(body === undefined ? {} : { body: Buffer.from(body).toString('utf8') }),
+        isRepeatable: true,
+        // Several requests wait for one sign-in, so none of them may cancel it. The HTTP client has a timeout.
+        signal: new AbortController().signal,
+      })
+      return { response: { statusCode: response.status, headers: response.headers, body: Buffer.from(response.text) } }
+    },
+    updateHttpClientConfig: () => undefined,
+    httpHandlerConfigs: () => ({}),
+  }
 }

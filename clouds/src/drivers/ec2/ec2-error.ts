@@ -10,7 +10,7 @@ const CODES: readonly (readonly [code: CloudErrorCode, pattern: RegExp])[] = [
   ['conflict', /^(IdempotentParameterMismatch|IdempotentInstanceToken\w*)$/],
   [
     'auth',
-    /^(AuthFailure|SignatureDoesNotMatch|RequestExpired|ExpiredToken|Invalid(ClientTokenId|AccessKeyId|SecurityToken)|MissingAuthenticationToken|IncompleteSignature|UnrecognizedClient)(Exception)?$/,
+    /^(AuthFailure|SignatureDoesNotMatch|RequestExpired|ExpiredToken|Invalid(ClientTokenId|AccessKeyId|SecurityToken)|MissingAuthenticationToken|IncompleteSignature|UnrecognizedClient|InvalidSignature)(Exception)?$/,
   ],
   [
     'denied',
@@ -33,31 +33,46 @@ const PROTECTION_HINT = "Turn off the instance's termination or stop protection 
 /** How long after its creation EC2 may still deny that a resource exists. Its API is eventually consistent. */
 export const PROPAGATION_MS = 300_000
 
-/** Returns the response, or undefined if EC2 returns the error with this code. */
-export async function ignoreError<T>(code: string, response: Promise<T>): Promise<T | undefined> {
+/** Whether an error is AWS's response with this code, such as `InvalidVolume.NotFound`. */
+export function isAwsError(error: unknown, code: string | RegExp): boolean {
+  const name = error instanceof CloudError ? /^\w+ returned ([\w.]+):/.exec(error.message)?.[1] : undefined
+  return name !== undefined && (typeof code === 'string' ? name === code : code.test(name))
+}
+
+/** Returns the response, or undefined if AWS returns the error with this code. */
+export async function ignoreError<T>(code: string | RegExp, response: Promise<T>): Promise<T | undefined> {
   try {
     return await response
   } catch (error) {
-    if (error instanceof CloudError && error.message.startsWith(`EC2 returned ${code}:`)) return undefined
+    if (isAwsError(error, code)) return undefined
     throw error
   }
 }
 
-/** Converts an unsuccessful response to a `CloudError`. */
-export function toCloudError(response: CloudResponse, isRepeatable: boolean, now: number): CloudError {
+/** Converts an unsuccessful response to a `CloudError`. @param action - as in a policy: `iam:GetRole` */
+export function toCloudError(response: CloudResponse, isRepeatable: boolean, now: number, action?: string): CloudError {
+  const service = action?.split(':')[0]?.toUpperCase() ?? 'EC2'
   const name = /<Code>([\w.]{1,100})<\/Code>/.exec(response.text)?.[1]
   // An instance shows the device name of a new attachment only after a while.
   const isDeviceTaken = /Attachment point \S+ is already in use/.test(response.text)
-  const code = isDeviceTaken ? 'unavailable' : codeOf(name, response.status, isRepeatable)
+  const isNotInZone = name === 'Unsupported' && /Availability Zone/i.test(response.text)
+  const code = isDeviceTaken ? 'unavailable' : isNotInZone ? 'capacity' : codeOf(name, response.status, isRepeatable)
   const skew = code === 'auth' ? clockSkew(response, now) : undefined
   if (skew !== undefined) {
-    return new CloudError('auth', `EC2 rejected the signature because ${skew} (${name})`, {
+    return new CloudError('auth', `${service} rejected the signature because ${skew} (${name})`, {
       hint: 'Enable NTP, for example with: timedatectl set-ntp true',
     })
   }
-  const hint = name === 'OperationNotPermitted' ? PROTECTION_HINT : HINTS[code]
-  const message = `EC2 returned ${name ?? response.status}: ${extractMessage(response.text)}`
+  const isUnauthorized = action !== undefined && /^(UnauthorizedOperation|AccessDenied)/.test(name ?? '')
+  const general = isUnauthorized ? permissionHint([action]) : HINTS[code]
+  const hint = name === 'OperationNotPermitted' ? PROTECTION_HINT : general
+  const message = `${service} returned ${name ?? response.status}: ${extractMessage(response.text)}`
   return new CloudError(code, message, hint === undefined ? {} : { hint })
+}
+
+/** The next step for a user who lacks these permissions. */
+export function permissionHint(actions: readonly string[]): string {
+  return `Ask the account's administrator to allow ${actions.join(', ')}. All permissions are listed in docs/guides/clouds/ec2.md.`
 }
 
 function codeOf(name: string | undefined, status: number, isRepeatable: boolean): CloudErrorCode {

@@ -20,8 +20,8 @@ export const EC2_FIELDS = {
    * environment variables, the `default` profile and the instance role.
    */
   profile: optionalText,
-  /** Instance types to use, with optional hourly prices. */
-  flavors: { decode: flavorPrices } as Field<ReadonlyMap<string, number | undefined>>,
+  /** Instance types to use instead of the current general-purpose ones, with hourly prices that replace AWS's. */
+  flavors: { decode: flavorPrices, default: undefined } as Field<ReadonlyMap<string, number | undefined> | undefined>,
   currency: { decode: currency, default: 'USD' } as Field<string>,
   /** Whether the catalog has the images that the distributions publish on AWS. */
   stock_images: { decode: flag, default: true } as Field<boolean>,
@@ -29,10 +29,16 @@ export const EC2_FIELDS = {
   image_owners: { decode: names, default: ['self'] } as Field<readonly string[]>,
   /** Name patterns of the images in the catalog. `*` is a wildcard. */
   images: { decode: names, default: ['*'] } as Field<readonly string[]>,
-  /** Subnet ID. Defaults to the account's default subnet. */
-  subnet: optionalText,
+  /** For `muster up`: the ID of the VPC to use, or `new`. Defaults to the default VPC, if there is one. */
+  vpc: optionalText,
+  /** IDs of subnets in one VPC, tried in this order. By default EC2 chooses among the default subnets. */
+  subnet: { decode: names, default: [] } as Field<readonly string[]>,
+  /** Whether every machine gets a public address, for subnets whose only way out is an internet gateway. */
+  public_addresses: { decode: flag, default: false } as Field<boolean>,
   /** Security group IDs. Defaults to the VPC's default group. */
   security_groups: { decode: names, default: [] } as Field<readonly string[]>,
+  /** Added to `security_groups` for machines with public access. */
+  public_security_groups: { decode: names, default: [] } as Field<readonly string[]>,
   /** Replaces `security_groups` for the machines of guests, who are refused without it. */
   guest_security_groups: guestNames,
   /** Root volume size. Defaults to the size of the image. */
@@ -51,3 +57,9 @@ export const EC2_FIELDS = {
 
 /** The decoded settings. */
 export type Ec2Settings = ConfigOf<typeof EC2_FIELDS>
+
+/** The endpoint, unless it belongs to AWS. Such an API is expected to serve IAM and the other services too. */
+export function foreignEndpointOf({ endpoint }: Pick<Ec2Settings, 'endpoint'>): string | undefined {
+  const isAws = endpoint === undefined || /\.(amazonaws\.com(\.cn)?|api\.aws)$/.test(new URL(endpoint).hostname)
+  return isAws ? undefined : endpoint
+}

@@ -15,6 +15,7 @@ export function runInstancesRequest(
   request: CreateRequest,
   image: Ec2Image,
   settings: Ec2Settings,
+  subnet?: string,
 ): RunInstancesCommandInput {
   const { tags, flavor, userData, isSpot, keepsDisk = false } = request
   if (keepsDisk && isSpot) throw new CloudError('invalid', 'A machine that keeps its disk cannot be a spot instance')
@@ -35,8 +36,8 @@ export function runInstancesRequest(
     // Require IMDSv2: the user-data contains a join token, which a misconfigured proxy on the machine could otherwise
     // leak.
     MetadataOptions: { HttpTokens: 'required' },
-    BlockDeviceMappings: disksOf(image, settings),
-    NetworkInterfaces: [networkOf(request, settings)],
+    BlockDeviceMappings: disksOf(image, settings, Math.max(request.diskGiB ?? 0, settings.disk_gib ?? 0)),
+    NetworkInterfaces: [networkOf(request, settings, subnet)],
     TagSpecifications: tagSpecificationsOf(request),
     ...(request.zone === undefined ? {} : { Placement: { AvailabilityZone: request.zone } }),
     ...(isSpot ? { InstanceMarketOptions: spotOptions(settings) } : {}),
@@ -44,12 +45,12 @@ export function runInstancesRequest(
 }
 
 /** Sets `DeleteOnTermination` on all of the image's disks, because some images would leave billable volumes behind. */
-function disksOf(image: Ec2Image, { disk_gib: size, disk_type: type }: Ec2Settings) {
+function disksOf(image: Ec2Image, { disk_type: type }: Ec2Settings, minGiB: number) {
   return (image.BlockDeviceMappings ?? []).flatMap(({ DeviceName, Ebs }) => {
     if (DeviceName === undefined || Ebs === undefined) return []
     const isRoot = DeviceName === image.RootDeviceName
     const overrides = {
-      ...(isRoot && size !== undefined ? { VolumeSize: size } : {}),
+      ...(isRoot && minGiB > 0 ? { VolumeSize: Math.max(minGiB, Ebs.VolumeSize ?? 0) } : {}),
       ...(isRoot && type !== undefined ? { VolumeType: type } : {}),
     }
     return [{ DeviceName, Ebs: { DeleteOnTermination: true, ...overrides } }]
@@ -60,15 +61,15 @@ function disksOf(image: Ec2Image, { disk_gib: size, disk_type: type }: Ec2Settin
  * For private machines the subnet decides whether to assign a public IP, since many subnets have no other route to the
  * internet.
  */
-function networkOf(request: CreateRequest, settings: Ec2Settings) {
-  const { subnet } = settings
-  const groups = securityGroupsFor(request, settings)
+function networkOf(request: CreateRequest, settings: Ec2Settings, subnet: string | undefined) {
+  const isOwnHead = request.isPublic && request.isGuest !== true
+  const groups = [...securityGroupsFor(request, settings), ...(isOwnHead ? settings.public_security_groups : [])]
   return {
     DeviceIndex: 0,
     DeleteOnTermination: true,
     ...(subnet === undefined ? {} : { SubnetId: subnet }),
-    ...(groups.length === 0 ? {} : { Groups: [...groups] }),
-    ...(request.isPublic ? { AssociatePublicIpAddress: true } : {}),
+    ...(groups.length === 0 ? {} : { Groups: groups }),
+    ...(request.isPublic || settings.public_addresses ? { AssociatePublicIpAddress: true } : {}),
   }
 }
 

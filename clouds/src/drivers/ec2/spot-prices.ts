@@ -2,7 +2,6 @@ import type { SpotPrice } from '@aws-sdk/client-ec2'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { CloudError, type CloudErrorCode } from '../../cloud/cloud-error.ts'
 import type { SendEc2Request } from './ec2-client.ts'
-import type { Ec2Settings } from './ec2-settings.ts'
 import { readTokenPages } from './read-pages.ts'
 
 const PAGE_SIZE = 1000
@@ -15,13 +14,14 @@ const NO_PRICES: ReadonlySet<CloudErrorCode> = new Set(['denied', 'invalid'])
 /** Fetches the current hourly spot prices by flavor. Flavors without a price are omitted. */
 export async function readSpotPrices(
   call: SendEc2Request,
-  { flavors }: Pick<Ec2Settings, 'flavors'>,
+  flavors: readonly string[],
   clock: Pick<Clock, 'now'>,
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, number>> {
+  if (flavors.length === 0) return new Map()
   const now = new Date(clock.now())
   const query = {
-    InstanceTypes: [...flavors.keys()] as NonNullable<SpotPrice['InstanceType']>[],
+    InstanceTypes: [...flavors] as NonNullable<SpotPrice['InstanceType']>[],
     ProductDescriptions: ['Linux/UNIX'],
     // An empty time range returns the current prices without history.
     StartTime: now,

@@ -37,7 +37,7 @@ async function openWith(responses: Readonly<Record<string, string>>) {
     return { status: 200, headers: {}, text }
   }
   const credentials = { accessKeyId: 'id', secretAccessKey: 'secret' }
-  const access = { region: 'eu-west-1', endpoint: undefined, credentials, profile: undefined }
+  const access = { region: 'eu-west-1', endpoint: undefined, credentials }
   const clock = createVirtualClock()
   return { requests, cloud: createEc2Cloud(await createEc2Client(access, http, clock), SETTINGS, clock) }
 }
@@ -176,7 +176,7 @@ describe('an EC2 error', () => {
 })
 
 test.each([
-  ['region = eu-west-1', 'flavors is missing'],
+  ['flavors = t3.small', 'region is missing'],
   ['region = eu west\nflavors = t3.small', 'region must be a region such as eu-west-1'],
   ['region = eu-west-1\nflavors = t3.small,,', 'flavors must be a comma-separated list of flavors'],
   ['region = eu-west-1\nflavors = t3.small\nendpoint = ftp://x', 'endpoint must be a URL'],

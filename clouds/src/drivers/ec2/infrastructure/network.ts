@@ -1,0 +1,155 @@
+import type { RouteTable, Subnet } from '@aws-sdk/client-ec2'
+import { CloudError } from '../../../cloud/cloud-error.ts'
+import { resourceName } from '../../../cloud/gateway-names.ts'
+import type { PlannedResource } from '../../../cloud/infrastructure.ts'
+import { ignoreError } from '../ec2-error.ts'
+import type { Ec2Settings } from '../ec2-settings.ts'
+import type { Inventory } from './inventory.ts'
+import { gatewayOf, type Report, type Session, tagged, whenVisible } from './session.ts'
+
+/** The range of a new VPC. It has room for 16 subnets of 4,096 addresses. */
+export const VPC_RANGE = '172.30.0.0/16'
+const ANYWHERE = '0.0.0.0/0'
+
+/** A VPC, and its subnets that machines are launched in. */
+export interface Network {
+  readonly vpc: string
+  readonly subnets: readonly string[]
+}
+
+/**
+ * Chooses an existing network of the account. Returns undefined if the gateway has or needs a VPC of its own.
+ *
+ * @throws {CloudError} invalid - the settings name a network that cannot be used
+ */
+export function chooseNetwork(inventory: Inventory, settings: Ec2Settings, gateway: string): Network | undefined {
+  const own = inventory.vpcs.find((vpc) => gatewayOf(vpc) === gateway)?.VpcId
+  const current = own ?? inventory.groups.find((group) => gatewayOf(group) === gateway)?.VpcId
+  const named = settings.vpc ?? inventory.subnets.find(({ SubnetId }) => SubnetId === settings.subnet[0])?.VpcId
+  if (current !== undefined && named !== undefined && (named === 'new' ? own : named) !== current) {
+    throw new CloudError('invalid', `The gateway is in ${current}, and cannot move to another VPC`, {
+      hint: 'Leave out "vpc" and "subnet", or run "muster down" first.',
+    })
+  }
+  if (own !== undefined || named === 'new') return undefined
+  const vpc = current ?? named ?? inventory.vpcs.find(({ IsDefault }) => IsDefault)?.VpcId
+  const usable = inventory.subnets
+    .filter((subnet) => subnet.VpcId === vpc && isPublic(subnet, inventory.routeTables))
+    .filter(
+      ({ SubnetId = '', DefaultForAz }) =>
+        (current ?? named) !== undefined || DefaultForAz || settings.subnet.includes(SubnetId),
+    )
+    .flatMap(({ SubnetId }) => SubnetId ?? [])
+    .sort()
+  const unusable = settings.subnet.filter((id) => !usable.includes(id))
+  const hint =
+    'Name a VPC or subnets with a route to an internet gateway, or let Muster create them with: --set vpc=new'
+  if (unusable.length > 0)
+    throw new CloudError('invalid', `Not a public subnet of the VPC: ${unusable.join(', ')}`, { hint })
+  if (vpc !== undefined && usable.length > 0)
+    return { vpc, subnets: settings.subnet.length > 0 ? settings.subnet : usable }
+  if ((current ?? named) === undefined) return undefined
+  const exists = inventory.vpcs.some(({ VpcId }) => VpcId === vpc)
+  throw new CloudError('invalid', exists ? `${vpc} has no public subnet` : `There is no VPC ${vpc}`, { hint })
+}
+
+function isPublic({ SubnetId, VpcId }: Subnet, tables: readonly RouteTable[]): boolean {
+  const table =
+    tables.find(({ Associations }) => Associations?.some((one) => one.SubnetId === SubnetId)) ??
+    tables.find((one) => one.VpcId === VpcId && one.Associations?.some(({ Main }) => Main))
+  return table !== undefined && hasInternetRoute(table)
+}
+
+function hasInternetRoute({ Routes = [] }: RouteTable): boolean {
+  return Routes.some(
+    ({ DestinationCidrBlock, GatewayId, State }) =>
+      DestinationCidrBlock === ANYWHERE && GatewayId?.startsWith('igw-') && State !== 'blackhole',
+  )
+}
+
+/** The lines of the plan for the result of `chooseNetwork`. */
+export function planNetwork(network: Network | undefined, inventory: Inventory, gateway: string): PlannedResource[] {
+  if (network !== undefined) {
+    return [{ kind: 'VPC', name: network.vpc, action: 'reuse', detail: `public subnets: ${network.subnets.length}` }]
+  }
+  const line = (kind: string, all: readonly Parameters<typeof gatewayOf>[0][], detail?: string): PlannedResource => {
+    const action = all.some((one) => gatewayOf(one) === gateway) ? 'keep' : 'create'
+    return { kind, name: resourceName(gateway), action, detail }
+  }
+  return [
+    line('VPC', inventory.vpcs, VPC_RANGE),
+    line('subnet', inventory.subnets, 'one in each zone'),
+    line('internet gateway', inventory.internetGateways),
+  ]
+}
+
+/** Creates what is missing of the gateway's own VPC. */
+export async function ensureVpc(
+  session: Session,
+  inventory: Inventory,
+  gateway: string,
+  report: Report,
+): Promise<Network> {
+  let vpc = inventory.vpcs.find((one) => gatewayOf(one) === gateway)?.VpcId
+  if (vpc === undefined) {
+    report(`Creating VPC ${resourceName(gateway)}`)
+    const request = { CidrBlock: VPC_RANGE, ...tagged('vpc', gateway) }
+    vpc = requireId((await session.ec2((api, options) => api.createVpc(request, options))).Vpc?.VpcId)
+  }
+  await ensureInternetRoute(session, inventory, gateway, vpc)
+  return { vpc, subnets: await ensureSubnets(session, inventory, gateway, vpc) }
+}
+
+/** Uses the VPC's main route table, which applies to all its subnets and is deleted with it. */
+async function ensureInternetRoute(session: Session, inventory: Inventory, gateway: string, VpcId: string) {
+  const { ec2 } = session
+  const found =
+    inventory.internetGateways.find((one) => gatewayOf(one) === gateway) ??
+    (await ec2((api, options) => api.createInternetGateway(tagged('internet-gateway', gateway), options)))
+      .InternetGateway
+  const InternetGatewayId = requireId(found?.InternetGatewayId)
+  if (!found?.Attachments?.length) {
+    const attach = () => ec2((api, options) => api.attachInternetGateway({ InternetGatewayId, VpcId }, options))
+    await ignoreError('Resource.AlreadyAssociated', whenVisible(session, attach))
+  }
+  const table = await whenVisible(session, async () => {
+    const Filters = [{ Name: 'vpc-id', Values: [VpcId] }]
+    const { RouteTables = [] } = await ec2((api, options) => api.describeRouteTables({ Filters }, options))
+    const main = RouteTables.find(({ Associations }) => Associations?.some(({ Main }) => Main))
+    if (main !== undefined) return main
+    throw new CloudError('unavailable', `EC2 returned RouteTable.NotFound: ${VpcId} has no main route table yet`)
+  })
+  if (hasInternetRoute(table)) return
+  const route = { RouteTableId: table.RouteTableId, DestinationCidrBlock: ANYWHERE, GatewayId: InternetGatewayId }
+  const create = () => ec2((api, options) => api.createRoute(route, options))
+  await ignoreError('RouteAlreadyExists', whenVisible(session, create))
+}
+
+/** Covers every zone, because capacity differs between them and a kept volume may be in any of them. */
+async function ensureSubnets(session: Session, inventory: Inventory, gateway: string, VpcId: string) {
+  const { AvailabilityZones = [] } = await session.ec2((api, options) => api.describeAvailabilityZones({}, options))
+  const zones = AvailabilityZones.filter(
+    ({ ZoneType = 'availability-zone', State }) => ZoneType === 'availability-zone' && State === 'available',
+  )
+  const existing = inventory.subnets.filter((subnet) => subnet.VpcId === VpcId)
+  const free = Array.from({ length: 16 }, (_, index) => VPC_RANGE.replace('0.0/16', `${index * 16}.0/20`)).filter(
+    (range) => !existing.some(({ CidrBlock }) => CidrBlock === range),
+  )
+  const ids: string[] = []
+  for (const zone of zones.flatMap(({ ZoneName }) => ZoneName ?? []).sort()) {
+    let subnet = existing.find((one) => one.AvailabilityZone === zone && gatewayOf(one) === gateway)
+    if (subnet === undefined) {
+      const request = { VpcId, AvailabilityZone: zone, CidrBlock: free.shift(), ...tagged('subnet', gateway, zone) }
+      subnet = (await whenVisible(session, () => session.ec2((api, options) => api.createSubnet(request, options))))
+        .Subnet
+    }
+    ids.push(requireId(subnet?.SubnetId))
+  }
+  return ids
+}
+
+/** Returns the ID in the response to a create request. @throws {CloudError} ambiguous - there is none */
+export function requireId(id: string | undefined): string {
+  if (id) return id
+  throw new CloudError('ambiguous', 'EC2 accepted the request but did not return an ID')
+}

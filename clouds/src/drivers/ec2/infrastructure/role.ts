@@ -1,0 +1,156 @@
+import { CloudError } from '../../../cloud/cloud-error.ts'
+import { gatewayInName, resourceName } from '../../../cloud/gateway-names.ts'
+import type { InfrastructureResource } from '../../../cloud/infrastructure.ts'
+import { elementTexts, readCaller } from '../aws-services.ts'
+import { ignoreError, isAwsError } from '../ec2-error.ts'
+import { readTokenPages } from '../read-pages.ts'
+import { agentPolicy, type PolicyScope } from './agent-policy.ts'
+import { GATEWAY_TAG, type Session, whenVisible } from './session.ts'
+
+const PolicyName = 'cloud-agent'
+const ROLE_ACTIONS = ['CreateRole', 'TagRole', 'PutRolePolicy', 'PassRole'].map((name) => `iam:${name}`)
+
+/** Whether a gateway's role exists, and the permissions that the user lacks for it. */
+export interface RoleAccess {
+  readonly exists: boolean
+  readonly missing: readonly string[]
+}
+
+function iam({ services, signal }: Session, action: string, input: Readonly<Record<string, string>>) {
+  return services.query(`iam:${action}`, input, signal)
+}
+
+/** IAM is global and a gateway is not, so the path records the region. */
+function pathOf({ settings }: Session): string {
+  return `/muster/${settings.region}/`
+}
+
+/** Whether the user may not use IAM, or an EC2-compatible API has none. */
+function isRefusal(error: unknown): boolean {
+  return isAwsError(error, /^(AccessDenied|UnauthorizedOperation|InvalidAction)/)
+}
+
+/** Finds out whether the user can give the gateway a role. IAM has no dry run, so this may miss a permission. */
+export async function checkRole(session: Session, gateway: string): Promise<RoleAccess> {
+  try {
+    const role = await ignoreError('NoSuchEntity', iam(session, 'GetRole', { RoleName: resourceName(gateway) }))
+    return role === undefined
+      ? { exists: false, missing: await simulate(session, gateway) }
+      : { exists: true, missing: [] }
+  } catch (error) {
+    if (isRefusal(error)) return { exists: false, missing: ['iam:GetRole', ...ROLE_ACTIONS] }
+    throw error
+  }
+}
+
+/** Returns the actions that IAM's policy simulator denies, or none if it cannot be used. */
+async function simulate(session: Session, gateway: string): Promise<readonly string[]> {
+  const { arn, partition, account } = await readCaller(session.services, session.signal)
+  try {
+    const RoleName = /:assumed-role\/([^/]+)/.exec(arn)?.[1]
+    const [principal = arn] =
+      RoleName === undefined ? [] : elementTexts(await iam(session, 'GetRole', { RoleName }), 'Arn')
+    const xml = await iam(session, 'SimulatePrincipalPolicy', {
+      PolicySourceArn: principal,
+      'ResourceArns.member.1': `arn:${partition}:iam::${account}:role${pathOf(session)}${resourceName(gateway)}`,
+      ...Object.fromEntries(ROLE_ACTIONS.map((action, index) => [`ActionNames.member.${index + 1}`, action])),
+    })
+    // A policy with conditions may allow the real request.
+    if (/<MissingContextValues>\s*<member>/.test(xml)) return []
+    const decisions = elementTexts(xml, 'EvalDecision')
+    return elementTexts(xml, 'EvalActionName').filter((_, index) => decisions[index] !== 'allowed')
+  } catch (error) {
+    if (error instanceof CloudError) return []
+    throw error
+  }
+}
+
+/** Creates the role and its instance profile if they are missing. The role has no permissions yet. */
+export async function ensureRole(session: Session, gateway: string): Promise<void> {
+  const name = resourceName(gateway)
+  const common = { Path: pathOf(session), 'Tags.member.1.Key': GATEWAY_TAG, 'Tags.member.1.Value': gateway }
+  const Service = session.settings.region.startsWith('cn-') ? 'ec2.amazonaws.com.cn' : 'ec2.amazonaws.com'
+  const trust = {
+    Version: '2012-10-17',
+    Statement: [{ Effect: 'Allow', Principal: { Service }, Action: 'sts:AssumeRole' }],
+  }
+  const role = { ...common, RoleName: name, AssumeRolePolicyDocument: JSON.stringify(trust) }
+  await ignoreError('EntityAlreadyExists', iam(session, 'CreateRole', role))
+  const profile = { InstanceProfileName: name }
+  await ignoreError('EntityAlreadyExists', iam(session, 'CreateInstanceProfile', { ...common, ...profile }))
+  const xml = await whenVisible(session, () => iam(session, 'GetInstanceProfile', profile))
+  if (elementTexts(xml, 'RoleName').includes(name)) return
+  await whenVisible(session, () => iam(session, 'AddRoleToInstanceProfile', { ...profile, RoleName: name }))
+}
+
+/** Sets the role's permissions, replacing earlier ones. */
+export async function putPolicy(session: Session, scope: Omit<PolicyScope, 'partition' | 'region'>): Promise<void> {
+  const { partition } = await readCaller(session.services, session.signal)
+  const PolicyDocument = JSON.stringify(agentPolicy({ ...scope, partition, region: session.settings.region }))
+  const input = { RoleName: resourceName(scope.gateway), PolicyName, PolicyDocument }
+  await whenVisible(session, () => iam(session, 'PutRolePolicy', input))
+}
+
+/** Gives an instance the gateway's role. @throws {CloudError} conflict - it has another one */
+export async function attachRole(session: Session, gateway: string, InstanceId: string): Promise<void> {
+  const Name = resourceName(gateway)
+  const Filters = [{ Name: 'instance-id', Values: [InstanceId] }]
+  const { IamInstanceProfileAssociations: all = [] } = await session.ec2((api, options) =>
+    api.describeIamInstanceProfileAssociations({ Filters }, options),
+  )
+  const current = all.find((one) => one.InstanceId === InstanceId && one.State?.startsWith('associat'))
+    ?.IamInstanceProfile?.Arn
+  if (current?.endsWith(`/${Name}`)) return
+  if (current !== undefined) {
+    throw new CloudError(
+      'conflict',
+      `The gateway's instance ${InstanceId} already has the instance profile ${current}`,
+      {
+        hint: 'Detach it in the EC2 console (Actions, Security, Modify IAM role), and try again.',
+      },
+    )
+  }
+  const input = { InstanceId, IamInstanceProfile: { Name } }
+  const associate = () => session.ec2((api, options) => api.associateIamInstanceProfile(input, options))
+  // EC2 calls a profile invalid until it has learned of it.
+  await whenVisible(session, associate, /^InvalidParameterValue$|\.NotFound$/)
+}
+
+/** Lists the instance profiles and roles of this region's gateways. A user without access to IAM has none. */
+export async function listRoles(session: Session): Promise<readonly InfrastructureResource[]> {
+  const list = async (kind: string, type: string) => {
+    const rows = await readTokenPages(async (Marker) => {
+      const xml = await iam(session, `List${type}s`, {
+        PathPrefix: pathOf(session),
+        ...(Marker === undefined ? {} : { Marker }),
+      })
+      const prefix = `:${type === 'Role' ? 'role' : 'instance-profile'}${pathOf(session)}`
+      const names = elementTexts(xml, 'Arn').flatMap((arn) => arn.split(prefix)[1] ?? [])
+      const isTruncated = elementTexts(xml, 'IsTruncated')[0] === 'true'
+      return { rows: names.map((id) => ({ id })), next: isTruncated ? elementTexts(xml, 'Marker')[0] : undefined }
+    }).catch((error: unknown) => {
+      if (isRefusal(error)) return []
+      throw error
+    })
+    return rows.flatMap(({ id }) => {
+      const gateway = gatewayInName(id)
+      return gateway === undefined ? [] : [{ kind, id, name: id, gateway }]
+    })
+  }
+  return (await Promise.all([list('instance profile', 'InstanceProfile'), list('IAM role', 'Role')])).flat()
+}
+
+/** Deletes an instance profile, which must be emptied first. */
+export async function deleteInstanceProfile(session: Session, InstanceProfileName: string): Promise<void> {
+  const xml = await iam(session, 'GetInstanceProfile', { InstanceProfileName })
+  for (const RoleName of elementTexts(xml, 'RoleName')) {
+    await ignoreError('NoSuchEntity', iam(session, 'RemoveRoleFromInstanceProfile', { InstanceProfileName, RoleName }))
+  }
+  await iam(session, 'DeleteInstanceProfile', { InstanceProfileName })
+}
+
+/** Deletes a role with its policy. */
+export async function deleteRole(session: Session, RoleName: string): Promise<void> {
+  await ignoreError('NoSuchEntity', iam(session, 'DeleteRolePolicy', { RoleName, PolicyName }))
+  await iam(session, 'DeleteRole', { RoleName })
+}

@@ -1,0 +1,46 @@
+import type { Filter, InstanceTypeInfo } from '@aws-sdk/client-ec2'
+import type { Clock } from '@muster/runtime/time/clock.ts'
+import { cachePublishedImages } from '../../cloud/published-images.ts'
+import type { SendEc2Request } from './ec2-client.ts'
+import type { Ec2Settings } from './ec2-settings.ts'
+import { readTokenPages } from './read-pages.ts'
+
+/** The largest page that `DescribeInstanceTypes` returns. */
+const PAGE_SIZE = 100
+/** General-purpose, compute, memory and NVIDIA GPU families, from the first Nitro generation on. */
+const STEADY_TYPE = /^([cmr]([5-9]|\d\d)|[gp](?!4ad)([4-9]|\d\d))[a-z0-9-]*\.(?!metal)/
+/** Burstable types suit a gateway. Larger ones would be chosen for workers, and cost extra under constant load. */
+const BURSTABLE_TYPE = /^t[3-9][a-z]?\.(micro|small)$/
+
+/** Returns a function that lists the configured instance types, or else the region's types that suit a cluster. */
+export function createInstanceTypes(
+  call: SendEc2Request,
+  { flavors }: Pick<Ec2Settings, 'flavors'>,
+  clock: Pick<Clock, 'now'>,
+): (signal: AbortSignal) => Promise<readonly InstanceTypeInfo[]> {
+  if (flavors !== undefined) {
+    return (signal) => describeTypes(call, { Name: 'instance-type', Values: [...flavors.keys()] }, signal)
+  }
+  // The whole list takes about ten requests, and rarely changes.
+  const cache = cachePublishedImages(async (signal) => {
+    const types = await describeTypes(call, { Name: 'current-generation', Values: ['true'] }, signal)
+    return types.filter(({ InstanceType: id = '' }) => STEADY_TYPE.test(id) || BURSTABLE_TYPE.test(id))
+  }, clock)
+  return async (signal) => {
+    const types = await cache.list(signal)
+    const error = cache.error()
+    if (types.length > 0 || error === undefined) return types
+    cache.expire()
+    throw error
+  }
+}
+
+async function describeTypes(call: SendEc2Request, filter: Filter, signal: AbortSignal) {
+  const rows = await readTokenPages(async (NextToken) => {
+    const request = { Filters: [filter], MaxResults: PAGE_SIZE, ...(NextToken === undefined ? {} : { NextToken }) }
+    const page = await call((ec2, options) => ec2.describeInstanceTypes(request, options), signal)
+    const types = (page.InstanceTypes ?? []).map((type) => ({ id: type.InstanceType ?? '', type }))
+    return { rows: types, next: page.NextToken || undefined }
+  })
+  return rows.map(({ type }) => type)
+}

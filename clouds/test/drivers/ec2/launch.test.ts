@@ -1,0 +1,105 @@
+import { Secret } from '@muster/protocol/secret.ts'
+import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
+import { expect, test } from 'vitest'
+import type { CreateRequest, Reservation } from '../../../src/cloud/cloud.ts'
+import { decodeSettings } from '../../../src/drivers/driver.ts'
+import { createEc2Client } from '../../../src/drivers/ec2/ec2-client.ts'
+import { EC2_FIELDS } from '../../../src/drivers/ec2/ec2-settings.ts'
+import { launchInstance } from '../../../src/drivers/ec2/launch.ts'
+import { runInstancesRequest } from '../../../src/drivers/ec2/run-request.ts'
+import type { CloudRequest } from '../../../src/http/cloud-http.ts'
+
+const SETTINGS = decodeSettings(EC2_FIELDS, {
+  region: 'eu-west-1',
+  subnet: 'a, b, c',
+  security_groups: 'all',
+  public_security_groups: 'heads',
+  guest_security_groups: 'guests',
+})
+const REQUEST: CreateRequest = {
+  tags: { name: 'muster-abcdefghijklmnopqrst', agent: 'a1' },
+  flavor: 'm7i.large',
+  image: 'ami-1',
+  userData: new Secret(''),
+  isPublic: false,
+  isSpot: false,
+  reservation: undefined,
+  reserve: async () => undefined,
+}
+
+/** EC2 with one subnet in each zone, which fails with the error code that `errors` has for a subnet. */
+async function open(errors: Record<string, string>) {
+  const tried: string[] = []
+  const http = async ({ body }: CloudRequest) => {
+    const request = new URLSearchParams(body)
+    const action = request.get('Action')
+    const respond = (xml: string) => ({
+      status: 200,
+      headers: {},
+      text: `<${action}Response>${xml}</${action}Response>`,
+    })
+    const item = (id: string) =>
+      `<item><subnetId>${id}</subnetId><availabilityZone>zone-${id}</availabilityZone></item>`
+    if (action === 'DescribeSubnets') return respond(`<subnetSet>${SETTINGS.subnet.map(item).join('')}</subnetSet>`)
+    const subnet = request.get('NetworkInterface.1.SubnetId') ?? ''
+    tried.push(subnet)
+    if (errors[subnet] === undefined)
+      return respond(`<instancesSet><item><instanceId>i-${subnet}</instanceId></item></instancesSet>`)
+    return {
+      status: 500,
+      headers: {},
+      text: `<Code>${errors[subnet]}</Code><Message>in your requested Availability Zone</Message>`,
+    }
+  }
+  const access = {
+    region: 'eu-west-1',
+    endpoint: undefined,
+    credentials: { accessKeyId: 'id', secretAccessKey: 'secret' },
+  }
+  const call = await createEc2Client(access, http, createVirtualClock())
+  let reservation: Reservation | undefined
+  const reserve = async (next: Reservation) => {
+    reservation = next
+  }
+  const launch = (zone?: string) =>
+    launchInstance(call, { ...REQUEST, zone, reservation, reserve }, {}, SETTINGS, new AbortController().signal)
+  return { tried, launch }
+}
+
+test('a launch skips zones that lack capacity or the instance type', async () => {
+  const { launch } = await open({ a: 'InsufficientInstanceCapacity', b: 'Unsupported' })
+  expect(await launch()).toBe('i-c')
+})
+
+test('a launch with an unknown outcome is repeated in the same zone, where its token holds', async () => {
+  const errors: Record<string, string> = { a: 'InsufficientInstanceCapacity', b: 'InternalError' }
+  const { launch, tried } = await open(errors)
+  await expect(launch()).rejects.toMatchObject({ code: 'ambiguous' })
+  delete errors['a']
+  delete errors['b']
+  expect(await launch()).toBe('i-b')
+  expect(tried).toEqual(['a', 'b', 'b'])
+})
+
+test("a launch stays in its volume's zone", async () => {
+  const { launch, tried } = await open({ b: 'InsufficientInstanceCapacity' })
+  await expect(launch('zone-b')).rejects.toMatchObject({ code: 'capacity' })
+  expect(tried).toEqual(['b'])
+})
+
+test('the root disk has the requested size, but is never smaller than the image', () => {
+  const image = { RootDeviceName: 'root', BlockDeviceMappings: [{ DeviceName: 'root', Ebs: { VolumeSize: 8 } }] }
+  const sizeOf = (diskGiB: number) =>
+    runInstancesRequest({ ...REQUEST, diskGiB }, image, SETTINGS).BlockDeviceMappings?.[0]?.Ebs?.VolumeSize
+  expect([sizeOf(200), sizeOf(4)]).toEqual([200, 8])
+})
+
+test("only the owner's public machines get the public security groups", () => {
+  const groupsOf = (isPublic: boolean, isGuest: boolean) =>
+    runInstancesRequest({ ...REQUEST, isPublic, isGuest }, {}, SETTINGS).NetworkInterfaces?.[0]?.Groups
+  expect([groupsOf(false, false), groupsOf(true, false), groupsOf(true, true)]).toEqual([
+    ['all'],
+    ['all', 'heads'],
+    ['guests'],
+  ])
+})
