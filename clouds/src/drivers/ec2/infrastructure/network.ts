@@ -33,14 +33,7 @@ export function chooseNetwork(inventory: Inventory, settings: Ec2Settings, gatew
   }
   if (own !== undefined || named === 'new') return undefined
   const vpc = current ?? named ?? inventory.vpcs.find(({ IsDefault }) => IsDefault)?.VpcId
-  const usable = inventory.subnets
-    .filter((subnet) => subnet.VpcId === vpc && isPublic(subnet, inventory.routeTables))
-    .filter(
-      ({ SubnetId = '', DefaultForAz }) =>
-        (current ?? named) !== undefined || DefaultForAz || settings.subnet.includes(SubnetId),
-    )
-    .flatMap(({ SubnetId }) => SubnetId ?? [])
-    .sort()
+  const usable = publicSubnets(inventory, vpc, settings.subnet.length === 0)
   const unusable = settings.subnet.filter((id) => !usable.includes(id))
   const hint =
     'Name a VPC or subnets with a route to an internet gateway, or let Muster create them with: --set vpc=new'
@@ -51,6 +44,16 @@ export function chooseNetwork(inventory: Inventory, settings: Ec2Settings, gatew
   if ((current ?? named) === undefined) return undefined
   const exists = inventory.vpcs.some(({ VpcId }) => VpcId === vpc)
   throw new CloudError('invalid', exists ? `${vpc} has no public subnet` : `There is no VPC ${vpc}`, { hint })
+}
+
+/** Sorted by zone. Volumes go to the first zone, and traffic to machines in another one costs money. */
+function publicSubnets({ subnets, routeTables }: Inventory, vpc: string | undefined, prefersDefault: boolean) {
+  const all = subnets.filter((subnet) => subnet.VpcId === vpc && isPublic(subnet, routeTables))
+  const defaults = all.filter(({ DefaultForAz }) => DefaultForAz)
+  const keyOf = ({ AvailabilityZone, SubnetId }: Subnet) => `${AvailabilityZone} ${SubnetId}`
+  return (prefersDefault && defaults.length > 0 ? defaults : all)
+    .sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))
+    .flatMap(({ SubnetId }) => SubnetId ?? [])
 }
 
 function isPublic({ SubnetId, VpcId }: Subnet, tables: readonly RouteTable[]): boolean {

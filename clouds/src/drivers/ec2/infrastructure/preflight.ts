@@ -38,7 +38,7 @@ export async function checkPermissions(session: Session, draft: Draft): Promise<
     await session.ec2(request).catch((error: unknown) => {
       // Any other error says nothing about the permission. `DryRunOperation` means success.
       if (!(error instanceof CloudError)) throw error
-      if (isAwsError(error, 'UnauthorizedOperation')) denied.push(`ec2:${action}`)
+      if (isAwsError(error, /^(UnauthorizedOperation|AccessDenied)$/)) denied.push(`ec2:${action}`)
     })
   }
   // Other implementations of the API may ignore the flag for some actions, and create the resource.
