@@ -29,6 +29,9 @@ import { GatewayError } from './gateway-error.ts'
  * - `agent-silent`: no cloud agent is reachable
  * - `not-allowed`: the resource's owner has not granted this permission
  * - `unsupported-platform`: the command does not work on this operating system
+ * - `cluster-unreachable`: ssh cannot connect to a cluster
+ * - `job-rejected`: a cluster cannot run a job
+ * - `job-failed`: a job's files or status cannot be transferred
  * - `vm-failed`: a local VM failed to start or to pair
  * - `restore-failed`: a volume's backups cannot be listed or restored
  */
@@ -48,6 +51,9 @@ export type CliErrorCode =
   | 'agent-silent'
   | 'not-allowed'
   | 'unsupported-platform'
+  | 'cluster-unreachable'
+  | 'job-rejected'
+  | 'job-failed'
   | 'vm-failed'
   | 'restore-failed'
 
@@ -70,6 +76,9 @@ const EXIT_BY_CODE: Readonly<Record<CliErrorCode, ExitCode>> = {
   'agent-silent': EXIT.unavailable,
   'not-allowed': EXIT.notPermitted,
   'unsupported-platform': EXIT.failed,
+  'cluster-unreachable': EXIT.unavailable,
+  'job-rejected': EXIT.badInput,
+  'job-failed': EXIT.failed,
   'vm-failed': EXIT.failed,
   'restore-failed': EXIT.failed,
 }

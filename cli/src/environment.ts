@@ -24,6 +24,8 @@ export interface Environment {
   readonly hostname: string
   /** The user's home folder. */
   readonly home: string
+  /** The current folder, which `muster run` copies. */
+  readonly workingFolder: string
   /** The arguments that start this program. */
   readonly command: readonly string[]
 }
@@ -34,8 +36,9 @@ export function readEnvironment(
   {
     home,
     hostname,
+    workingFolder = home,
     command = ['muster'],
-  }: Pick<Environment, 'home' | 'hostname'> & Partial<Pick<Environment, 'command'>>,
+  }: Pick<Environment, 'home' | 'hostname'> & Partial<Pick<Environment, 'command' | 'workingFolder'>>,
 ): Environment {
   const platform = detectPlatform(process.platform, env)
   return {
@@ -51,6 +54,7 @@ export function readEnvironment(
     childEnv: childEnvironment(platform, env),
     hostname,
     home,
+    workingFolder,
     command,
   }
 }

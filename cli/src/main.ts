@@ -14,12 +14,22 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   throw error
 })
 
+/** Most commands also work in a folder that has been deleted. */
+function workingFolder(): string {
+  try {
+    return process.cwd()
+  } catch {
+    return homedir()
+  }
+}
+
 // No top-level await: the single executable is bundled as CommonJS.
 void runCli({
   args: process.argv.slice(2),
   environment: readEnvironment(process.env, {
     home: homedir(),
     hostname: hostname(),
+    workingFolder: workingFolder(),
     command: [process.execPath, ...(isSea() ? [] : process.argv.slice(1, 2))],
   }),
   streams: { input: process.stdin, output: process.stdout, errors: process.stderr },

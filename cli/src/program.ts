@@ -56,6 +56,10 @@ import { addContextShow } from './commands/context/show.ts'
 import { addContextUserData } from './commands/context/user-data.ts'
 import { addContextValidate } from './commands/context/validate.ts'
 import { addGroupCommands } from './commands/group.ts'
+import { addCancel } from './commands/jobs/cancel.ts'
+import { addJobs } from './commands/jobs/list.ts'
+import { addNotebook } from './commands/jobs/notebook.ts'
+import { addLogs, addRun } from './commands/jobs/run.ts'
 import { addLogin } from './commands/login.ts'
 import { addLogout } from './commands/logout.ts'
 import { addMachineAdmit, addMachineDecline, addMachineRequestAccess } from './commands/machine/access-requests.ts'
@@ -119,6 +123,7 @@ export function createProgram(host: CommandHost): Command {
     .addHelpText('after', EXAMPLES)
     .showSuggestionAfterError()
     .configureHelp({ showGlobalOptions: true })
+  for (const add of [addRun, addJobs, addLogs, addCancel, addNotebook]) add(program, host)
   addLogin(program, host)
   addLogout(program, host)
   addWhoami(program, host)

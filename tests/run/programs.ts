@@ -53,6 +53,12 @@ const MACHINE_PROGRAMS: readonly NeededProgram[] = [
   { program: 'gpg', debianPackage: 'gnupg', neededFor: 'signing local package repositories' },
   { program: 'dpkg-scanpackages', debianPackage: 'dpkg-dev', neededFor: 'indexing local package repositories' },
   { program: 'ssh', debianPackage: 'openssh-client', neededFor: 'logging in to machines' },
+  {
+    program: 'sshd',
+    debianPackage: 'openssh-server',
+    neededFor: 'running jobs over ssh',
+    folders: () => ['/usr/sbin'],
+  },
   { program: 'rsync', debianPackage: 'rsync', neededFor: 'copying a project to a cluster' },
   { program: 'nft', debianPackage: 'nftables', neededFor: 'tests with isolated networks and fault injection' },
   { program: 'socat', debianPackage: 'socat', neededFor: 'slow links between networks, where the kernel has no netem' },

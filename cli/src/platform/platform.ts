@@ -67,7 +67,7 @@ export function isSharedWithOthers(mode: number, system: NodeJS.Platform = proce
 /** Refuses a command that needs rsync, or a shell in the ssh configuration. @throws {CliError} unsupported-platform */
 export function requirePosix({ platform }: Pick<Computer, 'platform'>, command: string): void {
   if (platform !== 'windows') return
-  throw new CliError('unsupported-platform', `On Windows, "${command}" needs WSL`, {
+  throw new CliError('unsupported-platform', `${command} needs WSL on Windows`, {
     hint: 'Run "wsl --install", then install Node.js and Muster inside WSL, and run the command there.',
   })
 }
@@ -81,10 +81,10 @@ export function installHint({ platform }: Pick<Computer, 'platform'>, program: '
 }
 
 /**
- * rsync options that rsync 3, and the rsync 2.6.9 and openrsync of macOS, all have: recursive, with links, modes and
- * times. These disagree on how to quote a remote path, so remote paths must need no quoting.
+ * rsync options that rsync 3, and the rsync 2.6.9 and openrsync of macOS, all have: links, modes, times and
+ * compression. These disagree on how to quote a remote path, so remote paths must need no quoting.
  */
-export const PORTABLE_RSYNC = ['-r', '-l', '-p', '-t', '-z'] as const
+export const PORTABLE_RSYNC = ['-l', '-p', '-t', '-z'] as const
 
 /** Returns the command that opens a URL or a file, or undefined if there is no desktop. */
 export function browserCommand(

@@ -83,6 +83,15 @@ Include "${files.hosts}"
 `
 }
 
+/** Reads the cluster and its coordinator back from the text of {@link formatRefreshing}. */
+export function parseRefreshing(text: string): {
+  readonly reference: string | undefined
+  readonly server: string | undefined
+} {
+  const after = (argument: string) => new RegExp(`'${argument}' '([^']+)'`).exec(text)?.[1]?.replaceAll('%%', '%')
+  return { reference: after('ssh-config'), server: after('--server') }
+}
+
 /** Whether a path or an argument can be written into an ssh configuration. */
 export function isQuotable(text: string): boolean {
   return !/["'\\\p{Cc}]|\$\{/u.test(text)

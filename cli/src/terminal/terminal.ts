@@ -36,6 +36,8 @@ export interface Terminal {
   print(text: string): void
   /** Prints text verbatim, without a newline. Does nothing with --json. */
   printText(text: string): void
+  /** Passes on a job's output unchanged. With --json, it becomes `{"stdout": …}` or `{"stderr": …}` on standard error. */
+  relay(stream: 'stdout' | 'stderr', bytes: Uint8Array): void
   /** Prints the machine-readable result. Does nothing without --json. */
   printJson(value: unknown): void
   /** Prints progress; silent with --quiet and --json. */
@@ -62,6 +64,7 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
   // With --json, the output that a prompt refers to is hidden, so prompts are disabled.
   const isInteractive = input.isTTY === true && errors.isTTY === true && !options.isJson
   const isSilent = options.isQuiet || options.isJson
+  const decoders = { stdout: new TextDecoder(), stderr: new TextDecoder() }
 
   function report(text: string, value: Readonly<Record<string, unknown>>): void {
     errors.write(`${options.isJson ? JSON.stringify(value) : text}\n`)
@@ -104,6 +107,10 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
     },
     printText(text) {
       if (!options.isJson) output.write(text)
+    },
+    relay(stream, bytes) {
+      if (options.isJson) report('', { [stream]: decoders[stream].decode(bytes, { stream: true }) })
+      else (stream === 'stdout' ? output : errors).write(bytes)
     },
     printJson(value) {
       if (options.isJson) output.write(`${JSON.stringify(value, undefined, 2)}\n`)

@@ -153,6 +153,11 @@ export const CALLS: Readonly<Record<string, readonly string[]>> = {
   'admin suspend': ['SOMEBODY', '--password-stdin'],
   'admin resume': ['SOMEBODY', '--password-stdin'],
   'admin delete': ['SOMEBODY', '--yes', '--password-stdin'],
+  run: ['true'],
+  jobs: [],
+  logs: [],
+  cancel: ['1'],
+  notebook: [],
   completion: ['bash'],
   logout: [],
 }

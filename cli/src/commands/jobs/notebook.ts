@@ -1,0 +1,106 @@
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { Command } from 'commander'
+import type { CommandHost } from '../../command-host.ts'
+import type { CliDeps } from '../../deps.ts'
+import type { Connection } from '../../jobs/connection.ts'
+import { finishJob } from '../../jobs/finish.ts'
+import { followJob } from '../../jobs/follow.ts'
+import { endOf, type JobStatus } from '../../jobs/job-status.ts'
+import { projectOf } from '../../jobs/local-state.ts'
+import { serveNotebook } from '../../jobs/notebook-tunnel.ts'
+import { listRuns, type Run } from '../../jobs/runs.ts'
+import { NOTEBOOK_COMMAND } from '../../jobs/scripts.ts'
+import { connectToCluster, formatJobCommand } from '../../jobs/select-cluster.ts'
+import { type SubmitFlags, submitJob } from '../../jobs/submit.ts'
+import { addSubmitOptions } from './options.ts'
+import { cancelAndFinish } from './run.ts'
+
+type Flags = SubmitFlags & { readonly browser: boolean }
+
+/** A forgotten notebook would keep its worker, and cost money, forever. */
+const DEFAULT_HOURS = 8
+const SHOWN_ERROR_BYTES = 2000
+
+const HELP = `
+Copies this folder to the cluster, and opens JupyterLab there through an ssh tunnel.
+Ctrl-C ends the job and fetches the files that you have saved. If this command is
+killed, run it again in the same folder to return to the same notebook.`
+
+/** `muster notebook` */
+export function addNotebook(parent: Command, host: CommandHost): void {
+  const command = addSubmitOptions(parent.command('notebook'), `${DEFAULT_HOURS}h`)
+    .description('Open JupyterLab on a worker, with the files in this folder')
+    .option('--no-browser', 'Only print the address')
+    .addHelpText('after', HELP)
+  command.action((flags: Flags) => host.run(command, (deps) => notebook(deps, flags)))
+}
+
+async function notebook(deps: CliDeps, flags: Flags): Promise<ExitCode> {
+  await using connection = await connectToCluster(deps, flags.cluster)
+  const run = await findOrSubmit(deps, connection, flags)
+  const status = await attach(deps, connection, run, flags).catch(async (error: unknown) => {
+    if (deps.signal.aborted) return undefined
+    const cancel = await formatJobCommand(deps, connection.host, `cancel ${run.job}`)
+    deps.terminal.warn(`Job ${run.job} keeps running. Return to it with "muster notebook", or end it with "${cancel}".`)
+    throw error
+  })
+  if (status !== undefined) return await finishJob(deps, connection, run, status)
+  await cancelAndFinish(deps, connection, run)
+  return EXIT.done
+}
+
+async function findOrSubmit(deps: CliDeps, connection: Connection, flags: Flags): Promise<Run> {
+  const { terminal } = deps
+  const here = projectOf(deps, deps.environment.workingFolder)
+  const own = (await listRuns(deps, connection)).filter(({ isNotebook, project }) => isNotebook && project === here)
+  const running = own.find(({ status }) => endOf(status) === undefined && status.state !== 'COMPLETING')
+  if (running !== undefined) {
+    terminal.note(`Returning to this folder's notebook, job ${running.job}. It keeps its files and resources.`)
+    return running
+  }
+  // Otherwise the new notebook would start without the work of one that ended while the laptop was closed.
+  const quiet = { ...deps, terminal: { ...terminal, printJson: () => undefined } }
+  for (const ended of own.filter(({ hasFiles }) => hasFiles).toReversed())
+    await finishJob(quiet, connection, ended, ended.status)
+  const command = { name: 'notebook', script: NOTEBOOK_COMMAND, display: 'notebook', isNotebook: true }
+  const run = await submitJob(deps, connection, command, { time: DEFAULT_HOURS * 60, ...flags })
+  const limit = flags.time === undefined ? ` It ends after ${DEFAULT_HOURS} hours at the latest.` : ''
+  terminal.note(`Submitted job ${run.job} to ${connection.host}.${limit}`)
+  return run
+}
+
+/** Follows the job and keeps a tunnel to its server, which changes if the job is requeued. */
+async function attach(deps: CliDeps, connection: Connection, run: Run, { browser }: Flags): Promise<JobStatus> {
+  const { terminal } = deps
+  const failed = new AbortController()
+  let tunnel: { readonly token: string; readonly stop: AbortController; readonly closed: Promise<void> } | undefined
+  let errors = Buffer.alloc(0)
+  try {
+    const status = await followJob(
+      { ...deps, signal: AbortSignal.any([deps.signal, failed.signal]) },
+      connection,
+      run,
+      {
+        onOutput(stream, bytes) {
+          if (stream === 'stderr') errors = Buffer.concat([errors, bytes]).subarray(-SHOWN_ERROR_BYTES)
+          else if (tunnel === undefined) terminal.note(Buffer.from(bytes).toString().trimEnd())
+        },
+        onNotebook(server) {
+          if (server.token === tunnel?.token) return
+          tunnel?.stop.abort()
+          const stop = new AbortController()
+          const signal = AbortSignal.any([deps.signal, stop.signal])
+          const closed = serveNotebook({ ...deps, signal }, connection, server, browser).catch((error: unknown) => {
+            if (!signal.aborted) failed.abort(error)
+          })
+          tunnel = { token: server.token, stop, closed }
+        },
+      },
+    )
+    if (status.state === 'FAILED') terminal.relay('stderr', errors)
+    return status
+  } finally {
+    tunnel?.stop.abort()
+    await tunnel?.closed
+  }
+}

@@ -1,0 +1,179 @@
+import { spawn } from 'node:child_process'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { devNull, tmpdir, userInfo } from 'node:os'
+import { join } from 'node:path'
+import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { systemCode } from '@muster/runtime/files/system-error.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { installHint, PORTABLE_RSYNC } from '../platform/platform.ts'
+
+/** One line of a script's output: a tag and its fields. See `report` in `scripts.ts`. */
+export type Report = readonly [tag: string, ...fields: string[]]
+
+/** ssh and rsync to one cluster. Every method can throw a {@link CliError}: cluster-unreachable or job-failed. */
+export interface Connection extends AsyncDisposable {
+  /** The name that ssh knows the cluster by. */
+  readonly host: string
+  /** Runs a bash script on the head. It is sent on standard input, so no login shell parses it. */
+  run(script: string, signal: AbortSignal): Promise<readonly Report[]>
+  /** Like `run`, but passes on each report as it arrives. */
+  stream(script: string, signal: AbortSignal, onReport: (report: Report) => void): Promise<void>
+  /** Runs rsync in a local folder. */
+  rsync(args: readonly string[], options: { folder: string; input?: string; signal: AbortSignal }): Promise<void>
+  /** Forwards a local port to a loopback port of a worker. Never resolves. */
+  forward(ports: { local: number; node: string; remote: number }, signal: AbortSignal): Promise<void>
+}
+
+const SSH_FAILED = 255
+/** rsync's exit codes for a broken connection: socket, data stream, signal, timeouts, and ssh's own. */
+const RSYNC_DISCONNECTED = [10, 12, 20, 30, 35, SSH_FAILED]
+/** Errors that a later attempt would meet again, although their exit code is that of a broken connection. */
+const LASTING =
+  /Permission denied|Host key verification failed|Bad configuration|No space left|quota exceeded|not found/i
+/** Socket paths are limited to 104 bytes on macOS, of which ssh needs 17 for a temporary name. */
+const SAFE_SOCKET_PATH = /^[\w./-]{1,86}$/
+const MAX_LINE_CHARS = 4 * 2 ** 20
+const MAX_ERROR_CHARS = 2000
+const MAX_REPORTS = 10_000
+const RETRY_MS = { first: 1000, max: 15_000 } as const
+
+/** Prepares a connection, which is opened on first use and shared, so that a key's passphrase is needed only once. */
+export async function openConnection(deps: CliDeps, host: string): Promise<Connection> {
+  const { environment, terminal } = deps
+  const folder = await mkdtemp(join(tmpdir(), 'muster-'))
+  const socket = join(folder, 's')
+  const common = [
+    // ssh ignores HOME, which "ssh-config" honors.
+    ...(environment.home === accountHome() ? [] : ['-F', join(environment.home, '.ssh', 'config')]),
+    // After a laptop wakes up, the dead connection is noticed within half a minute.
+    ...['-T', '-oServerAliveInterval=10', '-oServerAliveCountMax=3', '-oRemoteCommand=none', '-oLogLevel=ERROR'],
+    ...(terminal.isInteractive ? [] : ['-oBatchMode=yes']),
+  ]
+  const sharing = ['-oControlMaster=auto', `-oControlPath=${socket}`, '-oControlPersist=30']
+  const options = [...common, '-oClearAllForwardings=yes', ...(SAFE_SOCKET_PATH.test(socket) ? sharing : [])]
+
+  async function execute(program: 'ssh' | 'rsync', args: readonly string[], request: ProgramRequest): Promise<void> {
+    const { code, errors } = await start(deps, program, args, request)
+    if (code === 0) return
+    const reason = printable(errors.trim().split(/\r?\n/).slice(-3).join(' ')) || `${program} exited with ${code}`
+    const isBroken = program === 'ssh' ? code === SSH_FAILED : RSYNC_DISCONNECTED.includes(code)
+    if (isBroken && !LASTING.test(errors)) {
+      throw new CliError('cluster-unreachable', `Cannot reach ${host}: ${reason}`, {
+        hint: `Check your network, and that "ssh ${host}" works. Jobs that were submitted keep running.`,
+      })
+    }
+    throw new CliError('job-failed', `${program} to ${host} failed: ${reason}`, {
+      hint: `Check that "ssh ${host}" works, and that both disks have space. A key with a passphrase may need ssh-add.`,
+    })
+  }
+
+  const stream: Connection['stream'] = (script, signal, onReport) =>
+    execute('ssh', [...options, host, 'bash -s'], {
+      signal,
+      // The braces make bash read the whole script first, so that a truncated one does nothing.
+      input: `{\n${script}\n} </dev/null\n`,
+      onLine(line) {
+        // Shell startup files may print text too.
+        const [prefix, tag, ...fields] = line.split('\t')
+        if (prefix?.endsWith('muster') && tag !== undefined) onReport([tag, ...fields])
+      },
+    })
+
+  return {
+    host,
+    stream,
+    async run(script, signal) {
+      const reports: Report[] = []
+      await stream(script, signal, (report) => reports.length < MAX_REPORTS && reports.push(report))
+      return reports
+    },
+    rsync: (args, request) =>
+      execute('rsync', [...PORTABLE_RSYNC, '-e', ['ssh', ...options].map(quoteForDisplay).join(' '), ...args], request),
+    async forward({ local, node, remote }, signal) {
+      const tunnel = ['-oControlPath=none', '-oExitOnForwardFailure=yes', `-L127.0.0.1:${local}:127.0.0.1:${remote}`]
+      // Unlike -N, this ends when standard input closes, so the tunnel cannot outlive a killed CLI.
+      await execute('ssh', [...common, ...tunnel, '--', `${node}.${host}`, 'cat'], { signal, isInputOpen: true })
+      throw new CliError('cluster-unreachable', `${node} closed the connection`)
+    },
+    async [Symbol.asyncDispose]() {
+      await start(deps, 'ssh', ['-F', devNull, '-S', socket, '-O', 'exit', host], {}).catch(() => undefined)
+      await rm(folder, { recursive: true, force: true })
+    },
+  }
+}
+
+/** Repeats `work` until the connection lasts. `work` calls `onConnected` if it has a sign of that before it ends. */
+export async function reconnecting<T>(
+  { terminal, clock, signal }: CliDeps,
+  name: string,
+  work: (onConnected: () => void) => Promise<T>,
+): Promise<T> {
+  let failures = 0
+  const onConnected = () => {
+    if (failures > 0) terminal.note(`Reconnected to ${name}.`)
+    failures = 0
+  }
+  for (;;) {
+    try {
+      return await work(onConnected)
+    } catch (error) {
+      if (!(error instanceof CliError && error.code === 'cluster-unreachable')) throw error
+      // Wait first: Ctrl-C also ends ssh, possibly before this process has seen it.
+      await clock.sleep(Math.min(RETRY_MS.first * 2 ** failures, RETRY_MS.max), signal)
+      if (failures === 0) terminal.note(`Lost the connection to ${name}. Reconnecting…`)
+      if (failures === 3) terminal.note(`Still trying. ${error.message}`)
+      failures += 1
+    }
+  }
+}
+
+function accountHome(): string | undefined {
+  try {
+    return userInfo().homedir
+  } catch {
+    // The user has no entry in the password database, as in some containers.
+    return undefined
+  }
+}
+
+interface ProgramRequest {
+  readonly signal?: AbortSignal
+  readonly folder?: string
+  readonly input?: string
+  readonly isInputOpen?: boolean
+  readonly onLine?: (line: string) => void
+}
+
+/** Unlike `runProgram`, this leaves the program on the terminal, where ssh prompts for a passphrase. */
+async function start(
+  { environment }: CliDeps,
+  program: 'ssh' | 'rsync',
+  args: readonly string[],
+  { signal, folder, input = '', isInputOpen = false, onLine }: ProgramRequest,
+): Promise<{ readonly code: number; readonly errors: string }> {
+  signal?.throwIfAborted()
+  const child = spawn(program, args, { env: environment.childEnv, cwd: folder, signal })
+  let [rest, errors] = ['', '']
+  child.stdout.setEncoding('utf8').on('data', (text: string) => {
+    const lines = (rest + text).split('\n')
+    rest = (lines.pop() ?? '').slice(0, MAX_LINE_CHARS)
+    if (signal?.aborted !== true) for (const line of lines) onLine?.(line)
+  })
+  child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    errors = (errors + text).slice(-MAX_ERROR_CHARS)
+  })
+  child.stdin.on('error', () => undefined).write(input)
+  if (!isInputOpen) child.stdin.end()
+  try {
+    const code = await new Promise<number | null>((resolve, reject) => child.on('error', reject).on('close', resolve))
+    return { code: code ?? SSH_FAILED, errors }
+  } catch (cause) {
+    // The process that shares the connection has these pipes too, and would keep the CLI from exiting.
+    for (const pipe of [child.stdin, child.stdout, child.stderr]) pipe.destroy()
+    signal?.throwIfAborted()
+    if (systemCode(cause) !== 'ENOENT') throw cause
+    throw new CliError('not-found', `${program} is not installed`, { cause, hint: installHint(environment, program) })
+  }
+}

@@ -1,0 +1,44 @@
+import { join } from 'node:path'
+import { explainCluster, type ServiceExplanation } from '@muster/clusters/status/explain-cluster.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { withClusterControl } from '../clusters/control/select-control.ts'
+import type { CliDeps } from '../deps.ts'
+import { readIfPresent, sshFilesOf } from '../ssh/config-files.ts'
+import { parseRefreshing } from '../ssh/format-config.ts'
+
+const TIMEOUT_MS = 10_000
+
+/** Returns what the coordinator knows about new workers, which Slurm does not. Empty if it cannot be reached. */
+export async function explainWait(deps: CliDeps, host: string): Promise<readonly string[]> {
+  const limit = timeoutSignal(deps.clock, TIMEOUT_MS, deps.signal)
+  try {
+    const { entry } = sshFilesOf(join(deps.environment.home, '.ssh', 'config'), host)
+    const { reference = host, server } = parseRefreshing(await readIfPresent(entry))
+    const inner = { ...deps, signal: limit.signal, server: deps.server ?? server }
+    return await withClusterControl(inner, reference, undefined, async (control) => {
+      const { definition } = control.cluster
+      const deployment = await control.deployment()
+      const isWorker = ({ service }: ServiceExplanation) =>
+        definition.services.some(({ name, kind }) => name === service && kind === 'scalable')
+      return formatWait(explainCluster(definition, deployment, deployment.status).filter(isWorker), reference)
+    })
+  } catch {
+    // The job does not depend on the coordinator, and the user may have no account there.
+    return []
+  } finally {
+    limit.cancel()
+  }
+}
+
+/** Formats the workers that are starting, and what keeps more from starting. */
+export function formatWait(workers: readonly ServiceExplanation[], cluster: string): readonly string[] {
+  const starting = workers.reduce((sum, { counts }) => sum + (counts.starting ?? 0), 0)
+  const obstacles = [...new Set(workers.flatMap((service) => service.obstacles))]
+  return [
+    ...(starting === 0 ? [] : [`${formatCount(starting, 'worker')} starting. This usually takes a few minutes.`]),
+    ...obstacles.map((obstacle) => `Limited by: ${printable(obstacle)}`),
+    ...(obstacles.length === 0 ? [] : [`For what you can do, run: muster cluster explain ${cluster}`]),
+  ]
+}

@@ -1,0 +1,74 @@
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { InvalidArgumentError } from 'commander'
+
+/** What a job requests. */
+export interface Resources {
+  readonly cpus?: number
+  /** In MiB. */
+  readonly mem?: number
+  /** `COUNT` or `MODEL:COUNT`. */
+  readonly gpus?: string
+  /** In minutes. */
+  readonly time?: number
+}
+
+/** The size of a worker, running or yet to be launched. */
+export interface WorkerSize {
+  readonly cpus: number
+  readonly memoryMiB: number
+  readonly gpus: number
+  readonly gpuModel: string | undefined
+}
+
+/** Parses `--mem` into MiB. A unit is required, because Slurm would take 16 as megabytes. */
+export function parseMemory(text: string): number {
+  const [, amount, unit = ''] = /^(\d{1,7}(?:\.\d{1,3})?)([MGT])(?:i?B)?$/i.exec(text) ?? []
+  const mib = Math.ceil(Number(amount) * 1024 ** 'MGT'.indexOf(unit.toUpperCase()))
+  if (mib > 0) return mib
+  throw new InvalidArgumentError('Expected a size with a unit, such as 500M or 16G.')
+}
+
+/** Parses `--time` into minutes. Slurm's `A:B` is refused, because it means minutes and seconds. */
+export function parseTime(text: string): number {
+  const match =
+    /^(?:(\d{1,4})d)?(?:(\d{1,5})h)?(?:(\d{1,6})m)?(?:(\d{1,7})s)?$/.exec(text) ??
+    /^(?:(\d{1,4})-)?(\d{1,5}):(\d\d):(\d\d)$/.exec(text)
+  const [days = 0, hours = 0, minutes = 0, seconds = 0] = (match ?? []).slice(1).map((part) => Number(part ?? 0))
+  const total = days * 1440 + hours * 60 + minutes + Math.ceil(seconds / 60)
+  if (total > 0) return total
+  throw new InvalidArgumentError('Expected a duration, such as 30m, 2h, 1d12h or 02:30:00.')
+}
+
+/** Validates `--gpus`. */
+export function parseGpus(text: string): string {
+  if (/^([a-z][\w.-]{0,63}:)?[1-9]\d{0,2}$/i.test(text)) return text
+  throw new InvalidArgumentError('Expected a count, or a model and a count such as a100:2.')
+}
+
+/** Returns the options of `sbatch` for one process on one worker. */
+export function sbatchOptionsOf({ cpus, mem, gpus, time }: Resources): readonly string[] {
+  const options = { 'cpus-per-task': cpus, mem: mem && `${mem}M`, gres: gpus && `gpu:${gpus}`, time }
+  return Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}=${value}`]))
+}
+
+/** Parses CPUTot, RealMemory and Gres of `scontrol show nodes`. */
+export function parseWorkerSize([cpus, memory, gres = '']: readonly string[]): WorkerSize {
+  const [, gpuModel, gpus = 0] = /gpu:(?:([a-z][\w.-]*):)?(\d+)/i.exec(gres) ?? []
+  return { cpus: Number(cpus), memoryMiB: Number(memory), gpus: Number(gpus), gpuModel }
+}
+
+/** Whether a worker is large enough. GPU models are left to Slurm. */
+export function fits({ cpus = 1, mem = 0, gpus = '0' }: Resources, worker: WorkerSize): boolean {
+  return cpus <= worker.cpus && mem <= worker.memoryMiB && Number(gpus.split(':').at(-1)) <= worker.gpus
+}
+
+/** Formats the distinct sizes, largest first. Memory is rounded down, so that it can be passed to `--mem`. */
+export function formatWorkerSizes(workers: readonly WorkerSize[]): string {
+  const texts = workers
+    .toSorted((left, right) => right.cpus - left.cpus || right.memoryMiB - left.memoryMiB)
+    .map(({ cpus, memoryMiB, gpus, gpuModel }) => {
+      const gpuText = gpus === 0 ? [] : [formatCount(gpus, gpuModel === undefined ? 'GPU' : `${gpuModel} GPU`)]
+      return [formatCount(cpus, 'CPU'), `${Math.floor(memoryMiB / 102.4) / 10}G of memory`, ...gpuText].join(', ')
+    })
+  return [...new Set(texts)].slice(0, 8).join('; ')
+}

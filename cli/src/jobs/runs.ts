@@ -1,0 +1,61 @@
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { type Static, Type } from 'typebox'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import type { Connection } from './connection.ts'
+import { type JobStatus, parseStatus } from './job-status.ts'
+import { projectOf } from './local-state.ts'
+import { listScript } from './scripts.ts'
+
+const RunInfo = Type.Object({
+  project: Type.String(),
+  folder: Type.String(),
+  /** For display only. */
+  command: Type.String(),
+  isNotebook: Type.Boolean(),
+  /** Epoch milliseconds. */
+  submittedAt: Type.Integer({ minimum: 0, maximum: 8e15 }),
+})
+
+/** The description of a run that is stored with it on the cluster. */
+export type RunInfo = Static<typeof RunInfo>
+
+/** One submission by `muster run` or `muster notebook`. */
+export interface Run {
+  /** The name of its folder on the cluster. Unlike a job ID, it is known before the submission and never repeats. */
+  readonly name: string
+  /** Slurm's ID. */
+  readonly job: string
+  /** Whether its copy of the folder is still on the cluster. */
+  readonly hasFiles: boolean
+}
+
+/** A run as the cluster lists it. */
+export interface ListedRun extends Run, RunInfo {
+  readonly status: JobStatus
+}
+
+/** Lists the user's runs on a cluster, newest first. @param only - a job ID */
+export async function listRuns(
+  { signal }: CliDeps,
+  connection: Connection,
+  only?: string,
+): Promise<readonly ListedRun[]> {
+  const reports = await connection.run(listScript(only), signal)
+  return reports.flatMap(([, name = '', job = '', status = '', files, text]) => {
+    const info = decodeJson(RunInfo, text)
+    if (info === undefined || !/^\d[\w-]{1,63}$/.test(name) || !/^\d{1,10}$/.test(job)) return []
+    return [{ ...info, name, job, hasFiles: files === 'files', status: parseStatus(status) }]
+  })
+}
+
+/** Finds a job by its ID, or else the latest one from this folder, or else the latest. @throws {CliError} not-found */
+export async function findRun(deps: CliDeps, connection: Connection, job: string | undefined): Promise<ListedRun> {
+  const runs = await listRuns(deps, connection, job)
+  const here = projectOf(deps, deps.environment.workingFolder)
+  const run = runs.find(({ project }) => job === undefined && project === here) ?? runs[0]
+  if (run !== undefined) return run
+  throw new CliError('not-found', `You have no ${job === undefined ? 'jobs' : `job ${job}`} on ${connection.host}`, {
+    hint: 'Run "muster jobs" to list the jobs that "muster run" has submitted.',
+  })
+}

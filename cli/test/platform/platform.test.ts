@@ -1,0 +1,33 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { findLinuxPrograms } from '../../src/platform/linux-programs.ts'
+import { browserCommand, isSharedWithOthers, userFolders } from '../../src/platform/platform.ts'
+
+test('Windows keeps credentials in the local profile, and has no file modes', () => {
+  expect(userFolders('windows', { LOCALAPPDATA: '/local' }, '/home').configFolder).toBe('/local/muster')
+  expect(userFolders('macos', { XDG_CONFIG_HOME: 'relative' }, '/home').configFolder).toBe('/home/.config/muster')
+  expect([isSharedWithOthers(0o666, 'win32'), isSharedWithOthers(0o640, 'darwin')]).toEqual([false, true])
+})
+
+test('no browser is started on a Linux server', () => {
+  expect(browserCommand({ platform: 'linux', childEnv: {} }, 'url')).toBeUndefined()
+  expect(browserCommand({ platform: 'linux', childEnv: { DISPLAY: ':0' } }, 'url')).toEqual(['xdg-open', 'url'])
+})
+
+test('an executable for another architecture is never uploaded', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'muster-programs-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, 'muster-agent'), Buffer.from(`7f454c46${'00'.repeat(14)}b700`, 'hex'))
+  const find = (architecture: 'x64' | 'arm64', programsFolder?: string) => {
+    const environment = { platform: 'macos', programsFolder } as const
+    const deps = { environment, terminal: { note: () => undefined }, signal: new AbortController().signal }
+    return findLinuxPrograms(deps, architecture, ['muster-agent'])
+  }
+  expect(await find('arm64', folder)).toEqual({ 'muster-agent': join(folder, 'muster-agent') })
+  await expect(find('x64', folder)).rejects.toThrow(`muster-agent for Linux on x64 is not in ${folder}`)
+  await expect(find('x64')).rejects.toMatchObject({
+    hint: expect.stringContaining('npm install --global ./muster-linux-x64'),
+  })
+})

@@ -1,0 +1,111 @@
+import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { includeClusters, sshFilesOf, updateFile } from '@muster/cli/ssh/config-files.ts'
+import { formatHosts, formatKnownHosts, formatRefreshing } from '@muster/cli/ssh/format-config.ts'
+import { outputOf, PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
+import { createLab } from '../rig/lab.ts'
+import { until } from '../until.ts'
+import { type SlurmMachine, startSlurmMachine } from './slurm-machine.ts'
+
+/** Name of the only worker, which has 4 CPUs and 3000 MiB. */
+export const WORKER = 'worker-north-0'
+
+/** A laptop on which `ssh lab` reaches a real Slurm cluster. There is no coordinator. */
+export interface Laptop extends AsyncDisposable {
+  readonly head: SlurmMachine
+  readonly worker: SlurmMachine
+  /** The user's home folder on the cluster. */
+  readonly clusterHome: string
+  /** Creates a folder with these files, and returns its path. */
+  project(files: Readonly<Record<string, string>>): string
+  /** The command that runs a program on the laptop. */
+  readonly enter: readonly [string, ...string[]]
+  /** Starts `muster` in a folder. */
+  muster(folder: string, args: readonly string[], env?: Readonly<Record<string, string>>): RunningProgram
+  /** Drops all of the laptop's packets, or stops doing so. */
+  setOffline(isOffline: boolean): void
+}
+
+/** Starts the cluster, and waits until its worker is idle. */
+export async function startLaptop(): Promise<Laptop> {
+  await using stack = new AsyncDisposableStack()
+  const folder = mkdtempSync(join(tmpdir(), 'muster-run-'))
+  stack.defer(() => rmSync(folder, { recursive: true, force: true }))
+  const lab = createLab([{ name: 'north' }])
+  stack.defer(() => lab.remove())
+  const [home, clusterHome, key] = [join(folder, 'Emmy N'), join(folder, 'home'), join(folder, 'key')]
+  mkdirSync(clusterHome)
+  await outputOf(startProgram('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', '', '-f', key]))
+  const settings = [`HostKey ${key}`, `AuthorizedKeysFile ${key}.pub`, 'StrictModes no']
+  writeFileSync(join(folder, 'passwd'), readFileSync('/etc/passwd', 'utf8').replace(':/root:', `:${clusterHome}:`))
+  writeFileSync(join(folder, 'sshd_config'), `${settings.join('\n')}\n`)
+
+  const hosts = {
+    head: lab.addHost('north', 'head-0'),
+    worker: lab.addHost('north', WORKER),
+    laptop: lab.addHost('north', 'laptop'),
+  }
+  const values = {
+    'cluster.secret.munge': '0f'.repeat(32),
+    'service.head.address': hosts.head.address,
+    'self.cloud': 'north',
+  }
+  const start = (role: 'head' | 'worker') => {
+    const machine = startSlurmMachine(hosts[role], folder, {
+      cpus: 4,
+      memoryMiB: 3000,
+      context: `slurm-${role}`,
+      values,
+    })
+    stack.defer(async () => void (await machine.program.stop('SIGKILL')))
+    return machine
+  }
+  const [head, worker] = [start('head'), start('worker')]
+  appendFileSync(join(folder, 'head-0/etc/hosts'), `${hosts.worker.address} ${WORKER}\n`)
+  await until('an idle worker', async () => (await head.run('sinfo -h -N -o %t')).trim() === 'idle' || undefined)
+  for (const machine of [head, worker]) await machine.run(`mount --bind ${folder}/passwd /etc/passwd; mkdir /run/sshd; /usr/sbin/sshd -f ${folder}/sshd_config`)
+
+  const config = join(home, '.ssh/config')
+  const files = sshFilesOf(config, 'lab')
+  const hostKey = readFileSync(`${key}.pub`, 'utf8').trim()
+  const target = {
+    ...{
+      host: 'lab',
+      cluster: 'lab',
+      user: 'root',
+      identity: key,
+      head: { service: 'head', address: hosts.head.address },
+    },
+    hostKeys: new Map(['head', 'worker'].map((service) => [service, hostKey])),
+  }
+  await updateFile(files.knownHosts, formatKnownHosts(target))
+  await updateFile(files.hosts, formatHosts(target, { knownHosts: files.knownHosts, config }))
+  await updateFile(files.entry, formatRefreshing('lab', files, ['false']))
+  await includeClusters(config)
+
+  const variables = [`HOME=${home}`, 'XDG_CONFIG_HOME=', 'XDG_STATE_HOME=', 'MUSTER_SERVER=', 'MUSTER_CLUSTER=']
+  const enter = ['nsenter', `--net=/run/netns/${hosts.laptop.namespace}`, 'env', ...variables] as const
+  const started = stack.move()
+  return {
+    ...{ head, worker, clusterHome, enter },
+    project(contents) {
+      const project = mkdtempSync(join(home, "my project's "))
+      for (const [name, text] of Object.entries(contents)) {
+        mkdirSync(dirname(join(project, name)), { recursive: true })
+        writeFileSync(join(project, name), text)
+      }
+      return project
+    },
+    muster(cwd, args, env = {}) {
+      const more = Object.entries(env).map(([name, value]) => `${name}=${value}`)
+      const program = startProgram(enter[0], [...enter.slice(1), ...more, join(PROJECT_ROOT, 'bin/muster'), ...args], {
+        cwd,
+      })
+      started.defer(async () => void (await program.stop('SIGKILL')))
+      return program
+    },
+    setOffline: (isOffline) => (isOffline ? lab.unplug(hosts.laptop) : lab.heal()),
+    [Symbol.asyncDispose]: () => started.disposeAsync(),
+  }
+}
