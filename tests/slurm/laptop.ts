@@ -64,7 +64,10 @@ export async function startLaptop(): Promise<Laptop> {
   const [head, worker] = [start('head'), start('worker')]
   appendFileSync(join(folder, 'head-0/etc/hosts'), `${hosts.worker.address} ${WORKER}\n`)
   await until('an idle worker', async () => (await head.run('sinfo -h -N -o %t')).trim() === 'idle' || undefined)
-  for (const machine of [head, worker]) await machine.run(`mount --bind ${folder}/passwd /etc/passwd; mkdir /run/sshd; /usr/sbin/sshd -f ${folder}/sshd_config`)
+  for (const machine of [head, worker])
+    await machine.run(
+      `mount --bind ${folder}/passwd /etc/passwd; mkdir /run/sshd; /usr/sbin/sshd -f ${folder}/sshd_config`,
+    )
 
   const config = join(home, '.ssh/config')
   const files = sshFilesOf(config, 'lab')

@@ -62,7 +62,13 @@ async function responds({ clock, signal, fetch }: CliDeps, origin: string): Prom
   const limit = timeoutSignal(clock, PROBE.timeoutMs, signal)
   try {
     // This route needs no token.
-    const response = await fetch(`${origin}/api`, { method: 'GET', headers: {}, redirect: 'manual', credentials: 'same-origin', signal: limit.signal })
+    const response = await fetch(`${origin}/api`, {
+      method: 'GET',
+      headers: {},
+      redirect: 'manual',
+      credentials: 'same-origin',
+      signal: limit.signal,
+    })
     await response.body?.cancel()
     return response.ok
   } catch {
