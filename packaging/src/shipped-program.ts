@@ -66,7 +66,11 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     name: 'muster-cloud-agent',
     entry: 'cloud-agent/src/main.ts',
     manifest: 'cloud-agent/package.json',
-    assets: [],
+    // The units that it installs on a gateway; see cloud-agent/src/gateway/install-gateway.ts.
+    assets: [
+      'packaging/files/muster-cloud-agent/usr/lib/systemd/system',
+      'packaging/files/muster-coordinator/usr/lib/systemd/system',
+    ],
     unpacksAssets: false,
     carriesAgent: true,
     // Only one driver is used at a time, and the EC2 driver is as large as everything else combined.

@@ -36,6 +36,8 @@ export interface GatewayJob {
   /** Used only if an instance or the state volume has to be created. */
   readonly flavor: Pick<Flavor, 'id'>
   readonly image: Pick<Image, 'id'>
+  /** Of the image. */
+  readonly architecture: 'x64' | 'arm64'
   /** Top-level keys of the agent's configuration file, such as `default_image`. */
   readonly agentKeys: Readonly<Record<string, string>>
   readonly coordinator: GatewayCoordinator

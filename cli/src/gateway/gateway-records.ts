@@ -32,6 +32,9 @@ const GatewayRecord = Type.Object({
   launch: Type.Optional(
     Type.Object({
       generation: Type.Integer(),
+      flavor: Type.String(),
+      image: Type.String(),
+      architecture: Type.Enum(['x64', 'arm64']),
       id: Type.Optional(Type.String()),
       reservation: Type.Optional(Settings),
       /** The one-time host key, until the gateway has its lasting one. */

@@ -18,6 +18,7 @@ const EXIT_BY_CODE: Readonly<Record<AgentErrorCode, ExitCode>> = {
   'no-key': EXIT.badConfig,
   replaced: EXIT.notPermitted,
   'not-ready': EXIT.tryAgain,
+  'install-failed': EXIT.failed,
 }
 
 /** Maps an error to an exit code. */

@@ -9,6 +9,7 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
  * - `no-key`: the key that the agent enrolled with is missing
  * - `replaced`: the cloud was removed or has a different agent now
  * - `not-ready`: the running agent is not responding
+ * - `install-failed`: this machine could not be set up as a gateway
  */
 export type AgentErrorCode =
   | 'no-token'
@@ -18,6 +19,7 @@ export type AgentErrorCode =
   | 'no-key'
   | 'replaced'
   | 'not-ready'
+  | 'install-failed'
 
 /** An error that the cloud's owner can fix. `EXIT_BY_CODE` maps it to an exit code. */
 export class AgentError extends CodedError<AgentErrorCode> {}

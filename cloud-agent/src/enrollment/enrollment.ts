@@ -21,7 +21,7 @@ export const Enrollment = Type.Object({
 export type Enrollment = Static<typeof Enrollment>
 
 /** Name of the enrollment file in the state folder (mode 0600). */
-const ENROLLMENT_FILE = 'enrollment.json'
+export const ENROLLMENT_FILE = 'enrollment.json'
 const MAX_BYTES = 64 * 1024
 
 /**

@@ -1,6 +1,73 @@
-import { Type } from 'typebox'
+import { type Static, Type } from 'typebox'
+
+/*
+ * What the CLI and `muster-cloud-agent gateway` agree on: the layout of a gateway, and the JSON that they exchange over
+ * ssh. See docs/reference/gateway.md.
+ */
+
+/** The mount point of the state volume. */
+export const GATEWAY_STATE_FOLDER = '/var/lib/muster-gateway'
+/** The coordinator's `dist-dir`. */
+export const GATEWAY_DIST_FOLDER = '/opt/muster'
+/** Holds the executables, each named by its SHA-256. The coordinator serves them to other gateways. */
+export const GATEWAY_PROGRAMS_FOLDER = `${GATEWAY_DIST_FOLDER}/sha256`
+/** The coordinator's port for plain HTTP, on loopback only. */
+export const GATEWAY_COORDINATOR_PORT = 8080
+/** The configuration file of a gateway's coordinator. */
+export const GATEWAY_COORDINATOR_CONFIG = '/etc/muster/coordinator.ini'
+/** The drop-in for sshd. The first value of a setting wins, so its name sorts first. */
+export const GATEWAY_SSHD_CONFIG = '/etc/ssh/sshd_config.d/00-muster.conf'
+/** Lets root sign in, with a key only. */
+export const GATEWAY_SSHD_SETTINGS = 'PermitRootLogin prohibit-password\nPasswordAuthentication no\n'
+
+/** A program on a gateway. Its systemd unit and its Unix user have the same name. */
+export type GatewayProgram = 'muster-cloud-agent' | 'muster-coordinator'
+
+/** The arguments with which root runs a program as that program's user. */
+export function gatewayUserCommand(program: GatewayProgram, args: readonly string[]): [string, ...string[]] {
+  return ['env', '-C', '/', 'runuser', '-u', program, '--', `/usr/bin/${program}`, ...args]
+}
+
+/** The arguments with which root runs a command of the gateway's coordinator. */
+export function gatewayCoordinatorCommand(args: readonly string[]): [string, ...string[]] {
+  return gatewayUserCommand('muster-coordinator', [...args, '--config', GATEWAY_COORDINATOR_CONFIG])
+}
+
+/** A command that a gateway may lack, and its package for apt and for dnf. */
+const PACKAGES = {
+  sshd: ['openssh-server', 'openssh-server'],
+  nft: ['nftables', 'nftables'],
+  conntrack: ['conntrack', 'conntrack-tools'],
+} as const
+
+/** A shell script that installs those of the commands that are missing. It waits for another run of itself. */
+export function installCommandsScript(commands: readonly (keyof typeof PACKAGES)[]): string {
+  const checks = commands.map((name) => {
+    const [deb, rpm] = PACKAGES[name]
+    return `command -v ${name} >/dev/null || { debs="$debs ${deb}"; rpms="$rpms ${rpm}"; }`
+  })
+  return `PATH=$PATH:/usr/sbin:/sbin debs= rpms=
+exec 9>/run/muster-packages.lock && flock 9
+${checks.join('\n')}
+[ -n "$debs" ] || exit 0
+export DEBIAN_FRONTEND=noninteractive
+apt="apt-get -qq -o DPkg::Lock::Timeout=300 -o Acquire::Languages=none"
+for attempt in 1 2 3; do
+  if command -v apt-get >/dev/null; then $apt update; $apt install -y --no-install-recommends $debs
+  else dnf -qy install --setopt=install_weak_deps=False $rpms; fi 9>&- && exit 0
+  sleep 5
+done
+exit 1
+`
+}
 
 const Port = Type.Integer({ minimum: 1, maximum: 65_535 })
+const Text = Type.String({ maxLength: 4000 })
+const Sha256 = Type.String({ pattern: '^[0-9a-f]{64}$' })
+const Version = Type.String({ maxLength: 40 })
+const Address = Type.String({ pattern: '^\\d{1,3}(\\.\\d{1,3}){3}$' })
+const Settings = Type.Record(Type.String({ pattern: '^[\\w.-]+$' }), Type.String(), { additionalProperties: false })
+const Path = Type.String({ pattern: '^/[\\w./-]+$' })
 
 /** Validates `GatewayPorts`. */
 export const GatewayPortsSchema = Type.Object({
@@ -9,4 +76,82 @@ export const GatewayPortsSchema = Type.Object({
   mesh: Port,
   agent: Port,
   forwarded: Type.Object({ first: Port, last: Port }),
+})
+
+/** The input of `gateway mount`. */
+export const MountRequest = Type.Object({
+  sizeGiB: Type.Integer({ minimum: 1 }),
+  access: Type.Union([
+    Type.Object({ type: Type.Literal('device'), serial: Type.Optional(Text), path: Type.Optional(Path) }),
+    Type.Object({ type: Type.Literal('folder'), path: Path }),
+  ]),
+})
+export type MountRequest = Static<typeof MountRequest>
+
+/** The SHA-256 of each executable. A gateway without a coordinator has only the first. */
+export const GatewayPrograms = Type.Object({
+  'muster-cloud-agent': Sha256,
+  'muster-coordinator': Type.Optional(Sha256),
+})
+export type GatewayPrograms = Static<typeof GatewayPrograms>
+
+/** What a gateway runs, and with which settings. It contains no secret. */
+export const GatewaySetup = Type.Object({
+  gateway: Type.String({ pattern: '^gw[0-9a-f]{10}$' }),
+  programs: GatewayPrograms,
+  addresses: Type.Object({ public: Address, private: Address }),
+  ports: GatewayPortsSchema,
+  forwardsPorts: Type.Boolean(),
+  driver: Type.String({ pattern: '^[a-z0-9]+$' }),
+  driverSettings: Settings,
+  agentKeys: Settings,
+})
+export type GatewaySetup = Static<typeof GatewaySetup>
+
+/** The parts of an `AgentCredential` that are not secret. */
+export const CredentialUse = Type.Object({ settings: Settings, isFromMetadata: Type.Boolean() })
+export type CredentialUse = Static<typeof CredentialUse>
+
+/** The input of `gateway install`. Without a credential, the one on the state volume stays in use. */
+export const InstallRequest = Type.Object({
+  setup: GatewaySetup,
+  credential: Type.Optional(
+    Type.Object({
+      ...CredentialUse.properties,
+      files: Type.Record(Type.String({ pattern: '^\\w[\\w.-]*$' }), Type.String(), { additionalProperties: false }),
+    }),
+  ),
+})
+export type InstallRequest = Static<typeof InstallRequest>
+
+/** The output of `gateway install`. The installation is incomplete if the stored credential is missing or rejected. */
+export const InstallResult = Type.Object({ needsCredential: Type.Boolean() })
+export type InstallResult = Static<typeof InstallResult>
+
+/** The output of `gateway status` and `gateway mount`. */
+export const GatewayStatus = Type.Object({
+  /** The newest version that has used the state volume. */
+  version: Type.Optional(Version),
+  /** Whether the state volume holds a coordinator's data. */
+  hasCoordinator: Type.Boolean(),
+  /** The public half of the lasting host key. */
+  hostKey: Type.Optional(Type.String({ pattern: '^ssh-ed25519 [A-Za-z0-9+/=]{68}$' })),
+  /** What was last installed completely on this instance. */
+  setup: Type.Optional(GatewaySetup),
+  /** Whether all services of that setup are running. */
+  isRunning: Type.Boolean(),
+  /** Absent if the agent has never enrolled, or has been replaced. */
+  enrollment: Type.Optional(Type.Object({ coordinatorUrl: Text, cloudId: Text, peer: Type.Optional(Text) })),
+})
+export type GatewayStatus = Static<typeof GatewayStatus>
+
+/** The input of `gateway connect`. */
+export const ConnectRequest = Type.Object({ coordinatorUrl: Type.String({ pattern: '^https?://', maxLength: 2000 }) })
+
+/** The output of `gateway connect`: the agent's public keys. */
+export const ConnectResult = Type.Object({ peer: Text, sealing: Text })
+
+/** The last line on standard error of a `gateway` command that has failed. */
+export const GatewayFailure = Type.Object({
+  error: Type.Object({ code: Text, message: Type.String(), hint: Type.Optional(Type.String()) }),
 })

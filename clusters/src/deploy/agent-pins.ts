@@ -93,6 +93,11 @@ export function agentPins({ definition, agents }: SignedAgents): Pins {
   return Object.fromEntries(pins)
 }
 
+/** The pin for an agent whose keys were read from the agent itself, instead of from the coordinator. */
+export function verifiedAgentPin(cloud: string, keys: Pick<DeployedAgent, 'peer' | 'sealing'>): Pins {
+  return { [pinOf({ name: cloud })]: agentFingerprint(keys) }
+}
+
 /** Whether the user has accepted an agent. Without a pin to compare with, only its fingerprint counts. */
 export function isAgentAccepted({ cloud, before, after }: AgentChange, accepted: readonly string[]): boolean {
   return accepted.includes(after) || (before !== NOT_PINNED && accepted.includes(cloud))
@@ -121,10 +126,10 @@ function peersOf({ agents = [] }: ClusterCloud): readonly string[] {
   return agents.map(({ peer }) => peer)
 }
 
-function referenceOf({ name, cloud = name }: ClusterCloud): string {
+function referenceOf({ name, cloud = name }: Pick<ClusterCloud, 'name' | 'cloud'>): string {
   return cloud
 }
 
-function pinOf(cloud: ClusterCloud): string {
+function pinOf(cloud: Pick<ClusterCloud, 'name' | 'cloud'>): string {
   return `agent of ${referenceOf(cloud)}`
 }

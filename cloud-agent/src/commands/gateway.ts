@@ -1,0 +1,86 @@
+import { ConnectRequest, InstallRequest, MountRequest } from '@muster/clouds/cloud/gateway-setup.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { print } from '@muster/runtime/commands/command-io.ts'
+import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import type { Command } from 'commander'
+import type { Static, TSchema } from 'typebox'
+import { loadAgentSettings, requireDriver } from '../config/agent-settings.ts'
+import { AgentError } from '../enrollment/agent-error.ts'
+import { requireEnrollment, writeEnrollment } from '../enrollment/enrollment.ts'
+import { readGatewayStatus } from '../gateway/gateway-status.ts'
+import { installGateway } from '../gateway/install-gateway.ts'
+import { storeSshKeys } from '../gateway/ssh-keys.ts'
+import { mountStateVolume } from '../gateway/state-volume.ts'
+import type { AgentIo } from './agent-io.ts'
+import { runCommand } from './run-command.ts'
+
+const MAX_REQUEST_CHARS = 1024 * 1024
+const CHECK_TIMEOUT_MS = 30_000
+
+/** Registers `gateway` and its subcommands. */
+export function registerGateway(program: Command, io: AgentIo): void {
+  const gateway = program
+    .command('gateway')
+    .description('set up this machine as a gateway; "muster up" runs these commands, with JSON on standard input')
+  const add = (name: string, description: string, work: () => Promise<object>) =>
+    gateway
+      .command(name)
+      .description(description)
+      .action(() =>
+        runCommand(io, true, async () => {
+          print(io, JSON.stringify(await work()))
+          return EXIT.done
+        }),
+      )
+  add('status', 'show what is installed and running', readGatewayStatus)
+  add('mount', 'mount the state volume, and format it if it is blank', async () => {
+    await mountStateVolume(await readRequest(io, MountRequest))
+    await storeSshKeys()
+    return await readGatewayStatus()
+  })
+  add('install', 'create users, configuration and services, and start them', async () =>
+    installGateway(await readRequest(io, InstallRequest)),
+  )
+  add('check', "test the cloud credential; run it as the agent's user", () => check(io))
+  add('connect', "set the enrolled coordinator's URL and show the agent's keys; run it as the agent's user", () =>
+    connect(io),
+  )
+}
+
+async function check({ environment, signal }: AgentIo): Promise<object> {
+  const settings = await loadAgentSettings({})
+  const driver = requireDriver(settings)
+  const cloud = await driver.open(driver.settings, { clock: systemClock, environment, stateFolder: settings.stateFolder })
+  const timeout = AbortSignal.timeout(CHECK_TIMEOUT_MS)
+  try {
+    return { instances: (await cloud.list(AbortSignal.any([signal, timeout]))).length }
+  } catch (cause) {
+    if (!timeout.aborted) throw cause
+    throw new AgentError('not-ready', `The API did not respond within ${CHECK_TIMEOUT_MS / 1000} s`, { cause })
+  }
+}
+
+async function connect(io: AgentIo): Promise<object> {
+  const { coordinatorUrl } = await readRequest(io, ConnectRequest)
+  const { stateFolder } = await loadAgentSettings({})
+  const enrollment = await requireEnrollment(stateFolder)
+  if (enrollment.coordinatorUrl !== coordinatorUrl) await writeEnrollment(stateFolder, { ...enrollment, coordinatorUrl })
+  // Imported lazily, because `status` should be fast.
+  const { requireAgentKeys } = await import('../enrollment/agent-keys.ts')
+  const { identity, sealing } = await requireAgentKeys(stateFolder, enrollment)
+  return { peer: identity.peer, sealing }
+}
+
+async function readRequest<S extends TSchema>({ input }: AgentIo, schema: S): Promise<Static<S>> {
+  let text = ''
+  for await (const chunk of input.setEncoding('utf8')) {
+    text += chunk
+    if (text.length > MAX_REQUEST_CHARS) break
+  }
+  const request = text.length > MAX_REQUEST_CHARS ? undefined : decodeJson(schema, text)
+  if (request !== undefined) return request
+  throw new AgentError('install-failed', 'The request on standard input is not valid', {
+    hint: 'Run "muster up" with a CLI that is at least as new as the gateway.',
+  })
+}

@@ -1,0 +1,160 @@
+import {
+  type CredentialUse,
+  GATEWAY_COORDINATOR_CONFIG,
+  GATEWAY_COORDINATOR_PORT,
+  GATEWAY_DIST_FOLDER,
+  GATEWAY_STATE_FOLDER,
+  type GatewayProgram,
+  type GatewaySetup,
+} from '@muster/clouds/cloud/gateway-setup.ts'
+import { formatSettings } from '@muster/clouds/drivers/driver.ts'
+import { DEFAULT_CONFIG_PATH } from '../config/agent-settings.ts'
+import { ON_VOLUME } from './layout.ts'
+
+/** A systemd service of a gateway. */
+export type GatewayService = GatewayProgram | 'muster-forward' | 'muster-metadata-guard'
+
+/** The folder of the gateway's units. */
+export const UNITS_FOLDER = '/etc/systemd/system'
+const GUARD_RULES = '/etc/muster/metadata-guard.nft'
+const HEADER = '# Written by "muster up", which overwrites any changes.\n'
+
+/** The services of a setup, besides the metadata guard. */
+export function servicesOf({ programs, forwardsPorts }: GatewaySetup): readonly GatewayService[] {
+  return [
+    ...(programs['muster-coordinator'] === undefined ? [] : (['muster-coordinator'] as const)),
+    ...(forwardsPorts ? (['muster-forward'] as const) : []),
+    'muster-cloud-agent',
+  ]
+}
+
+/**
+ * The configuration files and units of a gateway, by path. None contains a secret.
+ *
+ * @param packagedUnits - the units of the Debian and RPM packages, which a drop-in adapts
+ */
+export function gatewayFiles(
+  setup: GatewaySetup,
+  credential: CredentialUse,
+  packagedUnits: Readonly<Record<GatewayProgram, string>>,
+): ReadonlyMap<string, string> {
+  const files = new Map([[DEFAULT_CONFIG_PATH, agentConfig(setup, credential)]])
+  const addUnit = (program: GatewayProgram, folder: string) => {
+    files.set(`${UNITS_FOLDER}/${program}.service`, packagedUnits[program])
+    files.set(`${UNITS_FOLDER}/${program}.service.d/gateway.conf`, dropIn(program, folder, credential))
+  }
+  addUnit('muster-cloud-agent', ON_VOLUME.agent)
+  if (setup.programs['muster-coordinator'] !== undefined) {
+    files.set(GATEWAY_COORDINATOR_CONFIG, coordinatorConfig(setup))
+    addUnit('muster-coordinator', ON_VOLUME.coordinator)
+  }
+  if (setup.forwardsPorts) files.set(`${UNITS_FOLDER}/muster-forward.service`, FORWARD_UNIT)
+  if (credential.isFromMetadata) {
+    files.set(GUARD_RULES, GUARD_RULESET)
+    files.set(`${UNITS_FOLDER}/muster-metadata-guard.service`, GUARD_UNIT)
+  }
+  return files
+}
+
+function agentConfig(setup: GatewaySetup, credential: CredentialUse): string {
+  const { gateway, addresses, ports, driver } = setup
+  const forwarding = {
+    forward_address: addresses.public,
+    forward_ports: `${ports.forwarded.first}-${ports.forwarded.last}`,
+  }
+  const keys = {
+    ...setup.agentKeys,
+    driver,
+    state: ON_VOLUME.agent,
+    tag: gateway,
+    listen: `/ip4/0.0.0.0/tcp/${ports.agent}`,
+    announce: announced(setup, ports.agent),
+    ...(setup.forwardsPorts && forwarding),
+  }
+  const section = formatSettings({ ...setup.driverSettings, ...credential.settings })
+  return `${HEADER}${formatSettings(keys)}\n[${driver}]\n${section}`
+}
+
+function coordinatorConfig(setup: GatewaySetup): string {
+  const { addresses, ports } = setup
+  return (
+    HEADER +
+    formatSettings({
+      listen: `127.0.0.1:${GATEWAY_COORDINATOR_PORT}`,
+      'tls-listen': `0.0.0.0:${ports.coordinator}`,
+      'public-url': `https://${addresses.public}:${ports.coordinator}`,
+      data: ON_VOLUME.coordinator,
+      'dist-dir': GATEWAY_DIST_FOLDER,
+      registration: 'closed',
+      'mesh-listen': `/ip4/0.0.0.0/tcp/${ports.mesh}`,
+      'mesh-announce': announced(setup, ports.mesh),
+    })
+  )
+}
+
+/** The private address comes first, because machines in the gateway's cloud may not reach its public one. */
+function announced({ addresses }: GatewaySetup, port: number): string {
+  return [...new Set([addresses.private, addresses.public])].map((address) => `/ip4/${address}/tcp/${port}`).join(', ')
+}
+
+function dropIn(program: GatewayProgram, folder: string, { isFromMetadata }: CredentialUse): string {
+  const guard = 'Requires=muster-metadata-guard.service\nAfter=muster-metadata-guard.service\n'
+  return `${HEADER}[Unit]
+RequiresMountsFor=${GATEWAY_STATE_FOLDER}
+${isFromMetadata ? guard : ''}
+[Service]
+User=${program}
+StateDirectory=
+ReadWritePaths=${folder}
+`
+}
+
+const FORWARD_UNIT = `${HEADER}[Unit]
+Description=Muster port forwarding to cluster machines
+After=network.target nftables.service
+RequiresMountsFor=${GATEWAY_STATE_FOLDER}
+StartLimitIntervalSec=0
+
+[Service]
+Type=exec
+ExecStart=/usr/bin/muster-cloud-agent forward --config ${DEFAULT_CONFIG_PATH}
+Restart=always
+RestartSec=5
+RuntimeDirectory=muster-forward
+CapabilityBoundingSet=CAP_NET_ADMIN CAP_DAC_READ_SEARCH
+NoNewPrivileges=yes
+ProtectSystem=strict
+ProtectHome=yes
+PrivateTmp=yes
+
+[Install]
+WantedBy=multi-user.target
+`
+
+/** Only port 80 is blocked, because some clouds serve DNS and NTP at the same address. */
+const GUARD_RULESET = `${HEADER}table inet muster_metadata
+delete table inet muster_metadata
+table inet muster_metadata {
+  chain output {
+    type filter hook output priority 0;
+    ip daddr 169.254.169.254 tcp dport 80 jump metadata
+    ip6 daddr fd00:ec2::254 tcp dport 80 jump metadata
+  }
+  chain metadata {
+    meta skuid != { 0, "muster-cloud-agent" } reject with tcp reset
+  }
+}
+`
+
+const GUARD_UNIT = `${HEADER}[Unit]
+Description=Blocks the cloud's metadata service for all users but root and the Muster cloud agent
+After=nftables.service
+
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=/usr/sbin/nft -f ${GUARD_RULES}
+
+[Install]
+WantedBy=multi-user.target
+`

@@ -1,0 +1,173 @@
+import { chmod, mkdir, readFile, rename, rm, stat, symlink } from 'node:fs/promises'
+import { join } from 'node:path'
+import { getAsset, isSea } from 'node:sea'
+import {
+  CredentialUse,
+  GATEWAY_COORDINATOR_PORT,
+  GATEWAY_PROGRAMS_FOLDER,
+  GatewayFailure,
+  type GatewayProgram,
+  type GatewaySetup,
+  gatewayUserCommand,
+  type InstallRequest,
+  type InstallResult,
+  installCommandsScript,
+} from '@muster/clouds/cloud/gateway-setup.ts'
+import { GATEWAY_CREDENTIALS_FOLDER } from '@muster/clouds/cloud/infrastructure.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { removeFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { namesIn } from '@muster/runtime/files/read-file.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { decodeAgentSettings, DEFAULT_CONFIG_PATH } from '../config/agent-settings.ts'
+import { VERSION } from '../config/agent-version.ts'
+import { type GatewayService, gatewayFiles, servicesOf } from './gateway-files.ts'
+import { isActive, readAgentEnrollment } from './gateway-status.ts'
+import { installError, lastLines, readText, runTool, tryTool, writePublicFile } from './host.ts'
+import { INSTALLED_SETUP, ON_VOLUME } from './layout.ts'
+import { useLastingHostKey } from './ssh-keys.ts'
+import { isStateMounted } from './state-volume.ts'
+
+const AGENT = 'muster-cloud-agent'
+const COORDINATOR = 'muster-coordinator'
+/** How long a new credential may take to become valid. An IAM role needs about 10 s. */
+const NEW_CREDENTIAL_TIMEOUT_MS = 90_000
+const CHECK_INTERVAL_MS = 2000
+/** The first start of the coordinator creates its database, on a small flavor. */
+const COORDINATOR_TIMEOUT_MS = 120_000
+const POLL_MS = 200
+/** The codes with which `gateway check` fails if a new credential could help. */
+const CREDENTIAL_CODES = new Set(['auth', 'denied', 'unreadable', 'missing'])
+
+/**
+ * Makes this machine run a setup, and checks that it does. The agent is started only if it is enrolled. Every step is
+ * idempotent, so the same request completes an interrupted installation.
+ *
+ * @throws {AgentError} install-failed; {ConfigError} the agent would reject its settings
+ */
+export async function installGateway({ setup, credential }: InstallRequest): Promise<InstallResult> {
+  if (!(await isStateMounted())) throw installError('The state volume is not mounted', 'Run "gateway mount" first.')
+  const stored = decodeJson(CredentialUse, (await readText(ON_VOLUME.credentialUse)) ?? '')
+  const use = credential ? { settings: credential.settings, isFromMetadata: credential.isFromMetadata } : stored
+  if (use === undefined) return { needsCredential: true }
+  await ensureUser(AGENT, ON_VOLUME.agent)
+  if (credential !== undefined) await storeCredential(credential.files, use)
+  await ownCredentials()
+  const files = gatewayFiles(setup, use, { [AGENT]: await readUnit(AGENT), [COORDINATOR]: await readUnit(COORDINATOR) })
+  // Before the running agent's configuration is replaced.
+  decodeAgentSettings(files.get(DEFAULT_CONFIG_PATH) ?? '', DEFAULT_CONFIG_PATH)
+
+  await removeFile(INSTALLED_SETUP)
+  await replaceFile(ON_VOLUME.version, `${VERSION}\n`)
+  await useLastingHostKey()
+  if (setup.programs[COORDINATOR] !== undefined) await ensureUser(COORDINATOR, ON_VOLUME.coordinator)
+  await linkPrograms(setup)
+  for (const [path, content] of files) await writePublicFile(path, content)
+  await runTool(['systemctl', 'daemon-reload'])
+
+  const [isAccepted] = await Promise.all([checkCredential(credential !== undefined), startServices(setup, use)])
+  if (!isAccepted) return { needsCredential: true }
+  if ((await readAgentEnrollment()) !== undefined) await restart(AGENT)
+  await prunePrograms(setup)
+  await writePublicFile(INSTALLED_SETUP, JSON.stringify(setup))
+  return { needsCredential: false }
+}
+
+/** A rebuilt instance may give the user another ID than its files on the volume have. */
+async function ensureUser(name: GatewayProgram, home: string): Promise<void> {
+  if ((await tryTool(['id', '-u', name])).exitCode !== 0) {
+    const options = ['--system', '--user-group', '--no-create-home', '--shell', '/usr/sbin/nologin']
+    await runTool(['useradd', ...options, '--home-dir', home, name])
+  }
+  await mkdir(home, { recursive: true, mode: 0o700 })
+  const uid = Number(await runTool(['id', '-u', name]))
+  if ((await stat(home)).uid !== uid) await runTool(['chown', '-hR', `${name}:`, home])
+}
+
+async function storeCredential(files: Readonly<Record<string, string>>, use: CredentialUse): Promise<void> {
+  await removeFile(ON_VOLUME.credentialUse)
+  await rm(GATEWAY_CREDENTIALS_FOLDER, { recursive: true, force: true })
+  for (const [name, content] of Object.entries(files)) await replaceFile(join(GATEWAY_CREDENTIALS_FOLDER, name), content)
+  await replaceFile(ON_VOLUME.credentialUse, JSON.stringify(use))
+}
+
+async function ownCredentials(): Promise<void> {
+  await mkdir(GATEWAY_CREDENTIALS_FOLDER, { recursive: true, mode: 0o700 })
+  await runTool(['chown', '-hR', `${AGENT}:`, GATEWAY_CREDENTIALS_FOLDER])
+}
+
+async function readUnit(program: GatewayProgram): Promise<string> {
+  const path = `packaging/files/${program}/usr/lib/systemd/system/${program}.service`
+  return isSea() ? getAsset(path, 'utf8') : await readFile(join(import.meta.dirname, '../../..', path), 'utf8')
+}
+
+async function linkPrograms({ programs }: GatewaySetup): Promise<void> {
+  for (const name of [AGENT, COORDINATOR] as const) {
+    const digest = programs[name]
+    if (digest === undefined) continue
+    const [file, draft] = [join(GATEWAY_PROGRAMS_FOLDER, digest), `/usr/bin/.${name}.new`]
+    await chmod(file, 0o755)
+    await rm(draft, { force: true })
+    await symlink(file, draft)
+    await rename(draft, `/usr/bin/${name}`)
+  }
+}
+
+async function prunePrograms({ programs }: GatewaySetup): Promise<void> {
+  const inUse = new Set<string>(Object.values(programs))
+  for (const name of await namesIn(GATEWAY_PROGRAMS_FOLDER)) {
+    if (!inUse.has(name)) await rm(join(GATEWAY_PROGRAMS_FOLDER, name), { force: true })
+  }
+}
+
+/** Signs in to the cloud as the agent's user. Returns false if the cloud rejects a stored credential. */
+async function checkCredential(isNew: boolean): Promise<boolean> {
+  const deadline = systemClock.monotonic() + (isNew ? NEW_CREDENTIAL_TIMEOUT_MS : 0)
+  for (;;) {
+    const { exitCode, text } = await tryTool(gatewayUserCommand(AGENT, ['gateway', 'check']))
+    if (exitCode === 0) return true
+    const error = decodeJson(GatewayFailure, text.split('\n').at(-1) ?? '')?.error
+    const isRejected = error !== undefined && CREDENTIAL_CODES.has(error.code)
+    if (isRejected && !isNew) return false
+    if (error === undefined || error.code === 'invalid' || systemClock.monotonic() >= deadline) {
+      throw installError(
+        `The gateway cannot use its cloud's API: ${error?.message ?? lastLines(text)}`,
+        error?.hint ?? "Check that machines in the gateway's network can resolve and reach the API's address.",
+      )
+    }
+    await systemClock.sleep(CHECK_INTERVAL_MS)
+  }
+}
+
+async function startServices(setup: GatewaySetup, { isFromMetadata }: CredentialUse): Promise<void> {
+  const services = servicesOf(setup)
+  if (setup.forwardsPorts || isFromMetadata) {
+    const script = installCommandsScript(setup.forwardsPorts ? ['nft', 'conntrack'] : ['nft'])
+    await runTool(['sh', '-c', script], "Check that the gateway can reach its distribution's package mirror.")
+  }
+  if (!setup.forwardsPorts) await tryTool(['systemctl', 'disable', '--now', 'muster-forward'])
+  await runTool(['systemctl', 'enable', ...services, ...(isFromMetadata ? ['muster-metadata-guard'] : [])])
+  if (isFromMetadata) await restart('muster-metadata-guard')
+  for (const service of services) if (service !== AGENT) await restart(service)
+  if (services.includes(COORDINATOR)) await waitForCoordinator()
+  if (setup.forwardsPorts && !(await isActive('muster-forward'))) throw await notRunningError('muster-forward')
+}
+
+async function restart(service: GatewayService): Promise<void> {
+  if ((await tryTool(['systemctl', 'restart', service])).exitCode !== 0) throw await notRunningError(service)
+}
+
+async function waitForCoordinator(): Promise<void> {
+  const signal = AbortSignal.timeout(COORDINATOR_TIMEOUT_MS)
+  while (!signal.aborted && (await isActive(COORDINATOR))) {
+    const response = await fetch(`http://127.0.0.1:${GATEWAY_COORDINATOR_PORT}/readyz`, { signal }).catch(() => undefined)
+    await response?.body?.cancel()
+    if (response?.ok) return
+    await systemClock.sleep(POLL_MS)
+  }
+  throw await notRunningError(COORDINATOR)
+}
+
+async function notRunningError(service: GatewayService): Promise<Error> {
+  const { text } = await tryTool(['journalctl', '--unit', service, '--lines=8', '--output=cat', '--no-pager'])
+  return installError(`${service} did not start: ${text.replaceAll('\n', ' | ').slice(-2000)}`)
+}

@@ -1,0 +1,15 @@
+import { GATEWAY_STATE_FOLDER } from '@muster/clouds/cloud/gateway-setup.ts'
+
+/** Folders and files on the state volume, besides `GATEWAY_CREDENTIALS_FOLDER`. */
+export const ON_VOLUME = {
+  agent: `${GATEWAY_STATE_FOLDER}/agent`,
+  coordinator: `${GATEWAY_STATE_FOLDER}/coordinator`,
+  hostKey: `${GATEWAY_STATE_FOLDER}/ssh/host_key`,
+  authorizedKeys: `${GATEWAY_STATE_FOLDER}/ssh/authorized_keys`,
+  /** A `CredentialUse`. It is written after the credential's files. */
+  credentialUse: `${GATEWAY_STATE_FOLDER}/credential.json`,
+  version: `${GATEWAY_STATE_FOLDER}/version`,
+} as const
+
+/** The `GatewaySetup` that this instance runs. It is absent while an installation is incomplete. */
+export const INSTALLED_SETUP = '/etc/muster/gateway.json'
