@@ -121,20 +121,26 @@ export function sshError({ id, addresses }: SshTarget, errors: string): GatewayE
       'gateway-intercepted',
       `Refused to connect: ${address} does not have the gateway's host key`,
       {
-        hint: 'Nothing was sent to it. Someone may be intercepting the connection, or the address belongs to another machine. Try again from another network.',
+        hint: 'Nothing was sent to it. Someone may be intercepting the connection, the address may belong to another machine, or the image may not run cloud-init. Try again from another network.',
       },
     )
   }
+  const isDenied = /Permission denied \(/.test(errors)
   const reason = printable(errors.trim().split('\n').at(-1) ?? '').slice(0, 300) || 'the connection was lost'
   return new GatewayError('gateway-unreachable', `Cannot reach the gateway at ${address} over ssh: ${reason}`, {
-    hint: /Permission denied/.test(errors)
+    details: { isDenied },
+    hint: isDenied
       ? "The gateway does not accept this computer's key. Its image may not run cloud-init, or may forbid root to sign in."
       : `Check that this network allows connections to port ${(addresses?.ports ?? GATEWAY_PORTS).ssh} of ${address}. A private address may need a VPN, or a ProxyJump in ~/.ssh/config.`,
   })
 }
 
-/** Returns the public key with which this computer signs in to gateways, or undefined if it has none. */
-export async function readLoginKey(deps: Deps): Promise<string | undefined> {
+/** Whether a gateway proved its identity, and then rejected this computer's key. */
+export function isLoginDenied(error: unknown): boolean {
+  return error instanceof GatewayError && error.details['isDenied'] === true
+}
+
+async function readLoginKey(deps: Deps): Promise<string | undefined> {
   const path = join(gatewaysFolder(deps), LOGIN_KEY)
   const hasKey = await readFile(path).then(Boolean, () => false)
   return hasKey ? await sshKeygen(deps, ['-y', '-f', path]) : undefined
