@@ -10,6 +10,7 @@ export const COMMAND_LINE: CommandLine<AgentIo> = {
   commands: new Map([
     ['enroll', async () => (await import('./commands/enroll.ts')).registerEnroll],
     ['run', async () => (await import('./commands/run.ts')).registerRun],
+    ['forward', async () => (await import('./commands/forward.ts')).registerForward],
     ['instances', async () => (await import('./commands/instances.ts')).registerInstances],
     ['machines', async () => (await import('./commands/machines.ts')).registerMachines],
     ['trust', async () => (await import('./commands/trust.ts')).registerTrust],

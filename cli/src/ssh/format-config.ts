@@ -14,7 +14,7 @@ export interface SshTarget {
   /** Path of the private key, unless ssh finds it by itself. */
   readonly identity?: string | undefined
   /** The machine that people log in to. */
-  readonly head: { readonly service: string; readonly address: string }
+  readonly head: { readonly service: string; readonly address: string; readonly port?: number }
   /** The public host key of each service. */
   readonly hostKeys: ReadonlyMap<string, string>
 }
@@ -38,7 +38,12 @@ export function formatHosts({ host, cluster, user, identity, head, hostKeys }: S
     ...lines.map((line) => `  ${line}`),
   ]
   const lines = [
-    ...block(host, `HostName ${head.address}`, `HostKeyAlias ${hostKeyAlias(cluster, head.service)}`),
+    ...block(
+      host,
+      `HostName ${head.address}`,
+      ...(head.port === undefined ? [] : [`Port ${head.port}`]),
+      `HostKeyAlias ${hostKeyAlias(cluster, head.service)}`,
+    ),
     ...services.flatMap((service) =>
       block(`${service}-*.${host}`, proxy, `HostKeyAlias ${hostKeyAlias(cluster, service)}`),
     ),

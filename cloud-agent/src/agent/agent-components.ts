@@ -39,6 +39,7 @@ import { type EventLog, openEventLog } from '../events/event-log.ts'
 import { eventOfStatus } from '../events/instance-events.ts'
 import { createFailoverFence, type FailoverFence } from '../failover/failover-fence.ts'
 import { capacityFor } from '../failover/singleton-capacity.ts'
+import { createForwardingController, type ForwardingController } from '../forwarding/forwarding-controller.ts'
 import type { Journal } from '../journal/journal.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
 import { clusterCosts } from '../lifecycle/costs.ts'
@@ -88,6 +89,8 @@ export interface AgentComponents {
   readonly deployments: Deployments
   readonly reconciler: Reconciler
   readonly volumes: VolumeController
+  /** Undefined unless `forward_address` is set. */
+  readonly forwarding: ForwardingController | undefined
   readonly notices: ContextNotices
   readonly assignments: Assignments
   readonly scaling: ScalingTargets
@@ -199,7 +202,8 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     hooks: createReconcilerHooks(deps, shared, () => components),
   })
   const volumes = openVolumes(deps, { ...shared, reconciler })
-  const assignments = openAssignments(deps, { ...shared, reconciler, volumes })
+  const forwarding = openForwarding(deps, { ...shared, reconciler })
+  const assignments = openAssignments(deps, { ...shared, reconciler, volumes, forwarding })
   const clusterNodes = openClusterNodes(deps, { ...shared, reconciler, assignments }, () => components)
   const catalogPoller = openCatalogPoller(deps, { changeNotifier, instanceCache, launchPolicy, reconciler })
   const readConsole = createConsoleReader({ ...deps, cloud: instanceCache.cloud, state: reconciler.state })
@@ -226,6 +230,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     bootstrap: openBootstrap(deps, { ...shared, reconciler, clusterNodes }),
     reconciler,
     volumes,
+    forwarding,
     assignments,
     clusterNodes,
     catalogPoller,
@@ -344,6 +349,22 @@ function openVolumes(
   })
 }
 
+function openForwarding(
+  deps: AgentDeps,
+  components: Pick<AgentComponents, 'changeNotifier' | 'instanceCache' | 'deployments' | 'reconciler'>,
+): ForwardingController | undefined {
+  const { forwarding: settings, stateFolder } = deps.settings
+  if (settings === undefined) return undefined
+  return createForwardingController({
+    ...deps,
+    ...components,
+    settings,
+    stateFolder,
+    records: () => components.reconciler.state().records,
+    deploymentOf: (cluster) => components.deployments.all().get(cluster),
+  })
+}
+
 function openAssignments(
   { journal, clock }: AgentDeps,
   {
@@ -355,9 +376,18 @@ function openAssignments(
     scaling,
     instanceCache,
     volumes,
+    forwarding,
   }: Pick<
     AgentComponents,
-    'volumes' | 'changeNotifier' | 'events' | 'deployments' | 'reconciler' | 'notices' | 'scaling' | 'instanceCache'
+    | 'forwarding'
+    | 'volumes'
+    | 'changeNotifier'
+    | 'events'
+    | 'deployments'
+    | 'reconciler'
+    | 'notices'
+    | 'scaling'
+    | 'instanceCache'
   >,
 ): Assignments {
   return createAssignments({
@@ -369,6 +399,7 @@ function openAssignments(
     deploymentOf: (cluster) => deployments.all().get(cluster),
     instanceOf: instanceCache.instance,
     volumes,
+    forwarding,
     onStatus(record, status) {
       const event = eventOfStatus(record, status)
       if (event !== undefined) events.add(event)

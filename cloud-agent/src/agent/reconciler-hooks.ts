@@ -20,7 +20,7 @@ const QUOTA_CHANGING_PHASES: ReadonlySet<Phase> = new Set(['booting', 'gone'])
  * @param getComponents - must not be called until all components exist
  */
 export function createReconcilerHooks(
-  { clock, log }: AgentDeps,
+  { clock, log, settings }: AgentDeps,
   {
     changeNotifier,
     instanceCache,
@@ -80,6 +80,7 @@ export function createReconcilerHooks(
       return {
         ...(await buildLaunchSpec(record, deployment, endpoint)),
         ...(deployment && launchVolumes(volumes.records(), deployment, record)),
+        ...(settings.forwarding && { isPublic: false }),
         image: decision.image.id,
         isGuest,
       }

@@ -63,6 +63,7 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
     clusterNodes.service,
     reconciler.service,
     components.volumes.service,
+    ...(components.forwarding === undefined ? [] : [components.forwarding.service]),
     catalogPoller.service,
     remoteReadinessPoller.service,
     remoteDependents.service,

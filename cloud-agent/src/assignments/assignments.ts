@@ -15,6 +15,7 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
+import type { ForwardingController } from '../forwarding/forwarding-controller.ts'
 import type { AgentState } from '../lifecycle/agent-state.ts'
 import { type InstanceRecord, isWorking } from '../lifecycle/instance-record.ts'
 import { machineStorage } from '../volumes/machine-volumes.ts'
@@ -52,6 +53,8 @@ export interface AssignmentsDeps {
   deploymentOf(cluster: string): Deployment | undefined
   /** An instance as the cloud last reported it. */
   instanceOf(id: string): Pick<Instance, 'addresses'> | undefined
+  /** Present if machines with public access are reached through this host. */
+  readonly forwarding?: Pick<ForwardingController, 'endpointOf'> | undefined
   /** Called when a machine reports a new context state. */
   onStatus(record: InstanceRecord, status: MachineStatus): void
   /** Called on every poll with the machine's eviction notice, if any. */
@@ -130,12 +133,15 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     if (!assignment.isDraining && !cachedAssignmentOf(deployment, record).isComplete) return undefined
     const moveStatus = request.moveStatus === undefined ? undefined : deps.moveResponseFor(record, deployment)
     const instance = record.instance === undefined ? undefined : deps.instanceOf(record.instance)
-    const publicAddress = publicAddressOf(deployment, record.slot.service, instance)
+    const forwarded = deployment.network && deps.forwarding?.endpointOf(record)
+    const publicPort = forwarded?.port
+    const publicAddress =
+      deps.forwarding === undefined ? publicAddressOf(deployment, record.slot.service, instance) : forwarded?.address
     const isCurrent =
       assignment.digest === request.received &&
       moveStatus?.state === request.moveStatus?.state &&
-      (publicAddress === undefined || publicAddress === request.publicAddress)
-    return isCurrent ? undefined : { ...assignment, ...withoutUndefined({ moveStatus, publicAddress }) }
+      (publicAddress === undefined || (publicAddress === request.publicAddress && publicPort === request.publicPort))
+    return isCurrent ? undefined : { ...assignment, ...withoutUndefined({ moveStatus, publicAddress, publicPort }) }
   }
 
   const isOutdated = (record: InstanceRecord) => {
@@ -226,9 +232,9 @@ function printableHealth({ health }: AssignmentRequest): AssignmentRequest['heal
   )
 }
 
-function printableNetwork({ implementation, publicAddress, peers }: NetworkReport): NetworkReport {
+function printableNetwork({ implementation, publicAddress, publicPort, peers }: NetworkReport): NetworkReport {
   return {
-    ...withoutUndefined({ implementation, publicAddress }),
+    ...withoutUndefined({ implementation, publicAddress, publicPort }),
     peers: peers.map(({ service, cloud, slot, path, isHub, latencyMs, mtu, blocked }) => ({
       ...{ service, cloud, slot, path },
       ...withoutUndefined({

@@ -19,6 +19,7 @@ const EXIT_BY_CODE: Readonly<Record<AgentErrorCode, ExitCode>> = {
   replaced: EXIT.notPermitted,
   'not-ready': EXIT.tryAgain,
   'install-failed': EXIT.failed,
+  'cannot-forward': EXIT.failed,
 }
 
 /** Maps an error to an exit code. */

@@ -80,6 +80,8 @@ export interface ForwardingSettings {
   /** The IPv4 address at which users and other clouds reach this host. */
   readonly address: string
   readonly ports: { readonly first: number; readonly last: number }
+  /** Where `muster-cloud-agent forward` lists the ports that it forwards. */
+  readonly statusFile: string
 }
 
 /** The configured driver and the settings from its section. */
@@ -152,6 +154,7 @@ const FIELDS = {
   boot_timeout_seconds: { decode: integer(60, 86_400), default: MIN_BOOT_TIMEOUT_MS / 1000 } as Field<number>,
   forward_address: { decode: ipv4Address, default: undefined } as Field<string | undefined>,
   forward_ports: { decode: portRange, default: GATEWAY_PORTS.forwarded } as Field<ForwardingSettings['ports']>,
+  forward_status_file: { decode: absolutePath, default: '/run/muster-forward/applied.json' } as Field<string>,
   listen: { decode: multiaddrs, default: [DEFAULT_LISTEN] } as Field<readonly string[]>,
   announce: { decode: multiaddrs, default: [] } as Field<readonly string[]>,
   vm_agent: { decode: vmAgents, default: [] } as Field<readonly string[] | 'off'>,
@@ -200,7 +203,9 @@ export function decodeAgentSettings(content: string, path: string): AgentSetting
     livenessTimeoutMs: file.silent_seconds * 1000,
     minBootTimeoutMs: file.boot_timeout_seconds * 1000,
     forwarding:
-      file.forward_address === undefined ? undefined : { address: file.forward_address, ports: file.forward_ports },
+      file.forward_address === undefined
+        ? undefined
+        : { address: file.forward_address, ports: file.forward_ports, statusFile: file.forward_status_file },
     listen: file.listen,
     announce: file.announce,
     // The `process` driver has no images: it runs the VM agent itself.

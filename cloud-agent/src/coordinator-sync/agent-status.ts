@@ -7,7 +7,7 @@ import {
   MAX_AGENT_CLUSTERS,
 } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
-import { type CloudCondition, MAX_CONDITIONS } from '@muster/protocol/wire/clusters/status.ts'
+import { type CloudCondition, type Condition, MAX_CONDITIONS } from '@muster/protocol/wire/clusters/status.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
@@ -21,6 +21,7 @@ import { PROGRAM } from '../config/agent-version.ts'
 import { amendmentNumberOf } from '../deployments/effective-deployment.ts'
 import { type Deployment, isAutoscaled } from '../deployments/open-deployment.ts'
 import type { EventLog } from '../events/event-log.ts'
+import type { ForwardingController } from '../forwarding/forwarding-controller.ts'
 import { clusterCosts, reportedUntil } from '../lifecycle/costs.ts'
 import { type InstanceRecord, mayExist } from '../lifecycle/instance-record.ts'
 import { type CloudLimits, isSpent, whyOverSpendingLimit } from '../lifecycle/limits.ts'
@@ -54,6 +55,7 @@ export interface StatusSources {
   readonly clusterNodes: Pick<ClusterNodes, 'addresses' | 'problemOf' | 'nodeOf'>
   readonly assignments: Pick<Assignments, 'statusOf' | 'isOutdated'>
   readonly firstSeen: FirstSeen
+  readonly forwarding: Pick<ForwardingController, 'endpointOf' | 'whyNotForwarded'> | undefined
   readonly catalogPoller: Pick<CatalogPoller, 'current' | 'problem'>
   readonly events: Pick<EventLog, 'pending'>
   readonly keyrings: Pick<OwnerKeyrings, 'latestVersions'>
@@ -183,6 +185,7 @@ export type ReportSources = Pick<
   | 'scaling'
   | 'assignments'
   | 'firstSeen'
+  | 'forwarding'
   | 'allowances'
   | 'volumes'
   | 'clusterNodes'
@@ -214,13 +217,19 @@ export function buildClusterReport(
   const observation = sources.firstSeen.observe(cluster, now)
   const { services } = deployment.definition
   const conditionsOf = machineConditions({ state, usage, limits, services, mesh, assignments, observation, now })
+  const forwardingConditions = (record: InstanceRecord): readonly Condition[] => {
+    const [type, message] = ['not-forwarded', sources.forwarding?.whyNotForwarded(record)] as const
+    return message === undefined ? [] : [{ type, message, since: isoTime(observation.since(`${record.name} ${type}`)) }]
+  }
   const inputs: MachineLookups = {
     instance: instanceCache.instance,
     contextOf,
     conditionOf: (record) => conditionOf(record, state.unreachableSince.get(record.name), sources.now()),
     unchangedSince: ({ name, since }, summary) => observation.since(`${name} ${summary}`, since),
     whyPending: (record) => whyPending(state, usage, record, { limits, now: sources.now() }),
+    forwardedOf: (record) => sources.forwarding?.endpointOf(record),
     conditionsOf: (record) => [
+      ...forwardingConditions(record),
       ...conditionsOf(record),
       ...scaling.workers.conditionsOf(record, { deployment, statusOf: assignments.statusOf }),
     ],

@@ -24,6 +24,8 @@ export interface MachineLookups {
   conditionOf?(record: InstanceRecord): RecordCondition | undefined
   /** What keeps a machine from being ready. */
   conditionsOf?(record: InstanceRecord): readonly Condition[]
+  /** Where a gateway forwards ports to a machine. */
+  forwardedOf?(record: InstanceRecord): MachineReport['forwarded']
   /** Since when a machine has been as the summary describes it, in epoch milliseconds. */
   unchangedSince?(record: InstanceRecord, summary: string): number
 }
@@ -72,7 +74,7 @@ function machineReport(record: InstanceRecord, lookups: MachineLookups): Machine
     ...(changedAt > since ? { changedAt: isoTime(changedAt) } : {}),
     ...(instance === undefined ? {} : { instance }),
     addresses: addresses.filter(({ length }) => length <= MAX_ADDRESS_CHARS).slice(0, MAX_ADDRESSES),
-    ...withoutUndefined({ peer, context }),
+    ...withoutUndefined({ peer, context, forwarded: lookups.forwardedOf?.(record) }),
     ...(reason === undefined ? {} : { reason: reason.slice(0, MAX_MESSAGE_LENGTH) }),
     ...(conditions.length === 0 ? {} : { conditions }),
   }

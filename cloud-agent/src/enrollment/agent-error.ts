@@ -10,6 +10,7 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
  * - `replaced`: the cloud was removed or has a different agent now
  * - `not-ready`: the running agent is not responding
  * - `install-failed`: this machine could not be set up as a gateway
+ * - `cannot-forward`: the kernel's NAT rules cannot be changed
  */
 export type AgentErrorCode =
   | 'no-token'
@@ -20,6 +21,7 @@ export type AgentErrorCode =
   | 'replaced'
   | 'not-ready'
   | 'install-failed'
+  | 'cannot-forward'
 
 /** An error that the cloud's owner can fix. `EXIT_BY_CODE` maps it to an exit code. */
 export class AgentError extends CodedError<AgentErrorCode> {}

@@ -6,6 +6,8 @@ export interface LoginMachine {
   readonly name: string
   readonly service: string
   readonly address: string
+  /** Present if ssh is reached through a port of a gateway. */
+  readonly port?: number
   /** False if the address is reachable only from inside its cloud. */
   readonly isPublic: boolean
 }
@@ -26,10 +28,17 @@ export function findLogins(
     .filter(({ phase }) => phase === 'joined')
     .toSorted((left, right) => left.slot - right.slot || right.generation - left.generation)
   return fixed.flatMap(({ name: own, access }) =>
-    joined.flatMap(({ service, name, addresses }) => {
+    joined.flatMap(({ service, name, addresses, forwarded, conditions = [] }) => {
+      if (service !== own || conditions.some(({ type }) => type === 'not-forwarded')) return []
       // The public address is listed last.
-      const address = addresses.at(access === 'public' ? -1 : 0) ?? ''
-      return service === own && ADDRESS.test(address) ? [{ name, service, address, isPublic: access === 'public' }] : []
+      const address = forwarded?.address ?? addresses.at(access === 'public' ? -1 : 0) ?? ''
+      const port = forwarded === undefined ? {} : { port: forwarded.port }
+      return ADDRESS.test(address) ? [{ name, service, address, ...port, isPublic: access === 'public' }] : []
     }),
   )
+}
+
+/** Formats the command that logs in to a machine, such as `ssh -p 42000 ada@203.0.113.7`. */
+export function formatLogin({ address, port }: LoginMachine, user: string | undefined): string {
+  return `ssh ${port === undefined ? '' : `-p ${port} `}${user === undefined ? '' : `${user}@`}${address}`
 }

@@ -36,6 +36,9 @@ export const PATIENCE_MS = 5 * MINUTE_MS
 /** How long a service may take to pass its probe once its context is applied. */
 const FIRST_PROBE_TIMEOUT_MS = MINUTE_MS
 
+/** How long a gateway may take to forward ports to a machine that has joined. */
+const FORWARDING_TIMEOUT_MS = MINUTE_MS
+
 /** Builds an assessment. */
 export function assess(
   state: State,
@@ -268,6 +271,13 @@ function assessHealth(machine: MachineReport, { service, cloud, steps, now }: Ma
   if (offline !== undefined) {
     const text = 'Fix the cause, or set "network: native" if the clouds can reach each other without an overlay.'
     return assess('degraded', 'fault', offline.message, offline.since, { text }, steps.console(slot))
+  }
+  const closed = conditionOf(machine, 'not-forwarded')
+  if (closed !== undefined) {
+    const text = `On the gateway of ${cloud.name}, check "systemctl status muster-forward" and the agent's "forward_ports".`
+    return now - Date.parse(closed.since) < FORWARDING_TIMEOUT_MS
+      ? assess('starting', 'progress', closed.message, closed.since)
+      : assess('degraded', 'fault', closed.message, closed.since, { text })
   }
   const pending = conditionOf(machine, 'probe-pending', 'queue-pending')
   const timeoutMs = pending?.type === 'probe-pending' ? FIRST_PROBE_TIMEOUT_MS : PATIENCE_MS

@@ -31,6 +31,7 @@ export interface OwnStatus {
   health: ServicePayload['health']
   /** See `MeshTunnels.setPublicAddress`. */
   publicAddress?: string
+  publicPort?: number | undefined
 }
 
 /** State that the parts of one node share; changed in this folder only. */

@@ -1,3 +1,4 @@
+import { forwardedMeshPort } from '@muster/protocol/wire/clusters/network.ts'
 import type { MemberStatement } from '../membership/member-messages.ts'
 import { MeshError } from '../mesh-error.ts'
 import { MAX_ADDRESSES, type PresencePayload, type ServicePayload } from '../records/payloads.ts'
@@ -45,8 +46,8 @@ export function createOwnStatements(node: NodeState): OwnStatements {
 
 function presenceOf(node: NodeState, cloud: string): PresencePayload {
   const { host, program } = node.deps
-  const { publicAddress } = node.own
-  const addresses = withPublicAddress(host.addresses(), publicAddress).filter(
+  const { publicAddress, publicPort } = node.own
+  const addresses = withPublicAddress(host.addresses(), node.own).filter(
     (address) => Buffer.byteLength(address) <= MAX_ADDRESS_BYTES,
   )
   const address = addressOf(node)
@@ -57,12 +58,17 @@ function presenceOf(node: NodeState, cloud: string): PresencePayload {
     program: Buffer.from(program).subarray(0, MAX_PROGRAM_BYTES).toString(),
     ...(address === undefined ? {} : { address }),
     ...(publicAddress === undefined ? {} : { publicAddress }),
+    ...(publicPort === undefined ? {} : { publicPort }),
   }
 }
 
-/** A floating address is on no interface, but forwards the same port. */
-function withPublicAddress(addresses: readonly string[], publicAddress: string | undefined): readonly string[] {
-  const port = addresses.map((address) => /^\/ip4\/[^/]+\/tcp\/(\d+)$/.exec(address)?.[1]).find(Boolean)
+/** A floating address is on no interface, but forwards the same port. A gateway forwards another one. */
+function withPublicAddress(
+  addresses: readonly string[],
+  { publicAddress, publicPort }: NodeState['own'],
+): readonly string[] {
+  const ownPort = addresses.map((address) => /^\/ip4\/[^/]+\/tcp\/(\d+)$/.exec(address)?.[1]).find(Boolean)
+  const port = publicPort === undefined ? ownPort : forwardedMeshPort(publicPort)
   if (publicAddress === undefined || port === undefined) return addresses
   return [...new Set([`/ip4/${publicAddress}/tcp/${port}`, ...addresses])]
 }

@@ -59,6 +59,7 @@ export interface TunnelMember {
         readonly issuedAt: number
         readonly privateAddress: string | undefined
         readonly publicAddress: string | undefined
+        readonly publicPort?: number | undefined
         readonly multiaddrs: readonly string[]
       }
     | undefined
@@ -69,8 +70,12 @@ export interface TunnelMember {
  * It makes a worker known to a machine that does not follow the workers' topics.
  */
 export interface MeshTunnels {
-  /** Publishes the IPv4 address at which other clouds reach this machine, for both WireGuard and the mesh. */
-  setPublicAddress(address: string): void
+  /**
+   * Publishes the IPv4 address at which other clouds reach this machine, for both WireGuard and the mesh.
+   *
+   * @param port - if the address is a gateway's; see `ForwardedEndpoint`
+   */
+  setPublicAddress(address: string, port?: number): void
   /** All other machines with a valid certificate. */
   members(): readonly TunnelMember[]
   /** Whether a membership has been revoked or has lost its admission. Expiry does not count. */
@@ -168,7 +173,8 @@ export function createTunnels(node: NodeState, streams: Streams, statements: Own
   }
 
   return {
-    setPublicAddress(address) {
+    setPublicAddress(address, port) {
+      node.own.publicPort = port
       node.own.publicAddress = address
       statements.refresh()
     },
@@ -233,8 +239,8 @@ function required<T>(value: T | undefined): T {
 
 function tunnelMemberOf(member: Membership, record: MeshRecord | undefined): TunnelMember {
   if (record === undefined || !isKind(record, 'presence')) return { member, presence: undefined }
-  const { address: privateAddress, publicAddress, addresses: multiaddrs } = record.payload
-  return { member, presence: { issuedAt: record.issuedAt, privateAddress, publicAddress, multiaddrs } }
+  const { address: privateAddress, publicAddress, publicPort, addresses: multiaddrs } = record.payload
+  return { member, presence: { issuedAt: record.issuedAt, privateAddress, publicAddress, publicPort, multiaddrs } }
 }
 
 function isExpelled({ roster }: NodeState, member: Membership): boolean {

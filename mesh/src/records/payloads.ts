@@ -22,6 +22,8 @@ const presence = struct({
   program: optional(4, text(24)),
   /** IPv4 address at which other clouds reach this machine's WireGuard port. */
   publicAddress: optional(5, text(15)),
+  /** That port, if the address is a gateway's. */
+  publicPort: optional(6, uint(MAX_PORT)),
 })
 
 const port = struct({ name: field(0, name), port: field(1, uint(MAX_PORT)) })

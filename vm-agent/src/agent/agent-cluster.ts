@@ -190,7 +190,7 @@ function openNetwork(
     ...{ clock, random, log, membership, stateDirectory: settings.stateDir },
     hasLeft: async () => (await readJoinFile(settings.root)).kind === 'absent',
     isEnabled: settings.isWireguardUsed === true,
-    publicAddress: () => assignments().publicAddress(),
+    publicEndpoint: () => assignments().publicEndpoint(),
     async install(signal) {
       if (settings.root !== '/' || membership.mesh()?.membership()?.admission === undefined) return undefined
       const { installWireguard } = await import('../network/install-wireguard.ts')

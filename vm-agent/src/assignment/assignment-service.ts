@@ -1,6 +1,7 @@
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { shorten } from '@muster/protocol/encoding/printable.ts'
 import { hasSucceeded, notDoneReasons } from '@muster/protocol/format/apply-result.ts'
+import { type PublicEndpoint, publicEndpointOf } from '@muster/protocol/network/public-endpoint.ts'
 import type {
   Assignment,
   AssignmentRequest,
@@ -73,8 +74,8 @@ export interface Assignments {
   view(): AssignmentView | undefined
   /** Undefined without an assignment. */
   record(): AssignmentRecord | undefined
-  /** This machine's public address, if the cloud agent has sent one since this agent started. */
-  publicAddress(): string | undefined
+  /** This machine's public endpoint, if the cloud agent has sent one since this agent started. */
+  publicEndpoint(): PublicEndpoint | undefined
   /** Requests that this machine be moved; undefined withdraws the request. Does nothing without an assignment. */
   move(request: MoveRequest | undefined): Promise<void>
   /** Applies the assignment's context again now, unless that is in progress or was given up. */
@@ -103,7 +104,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
   listeners.change.add(notifier.notify)
   let running: TaskGroup | undefined
   let progress: number | undefined
-  let publicAddress: string | undefined
+  let publicEndpoint: PublicEndpoint | undefined
   const assignment = () => store.state().record?.assignment
 
   async function take(event: AssignmentEvent, tasks: TaskGroup): Promise<void> {
@@ -173,7 +174,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
       ...reportOf(store.state()),
       ...(progress === undefined ? {} : { progress }),
       ...moveOf(store.state().record),
-      ...(publicAddress === undefined ? {} : { publicAddress }),
+      ...publicEndpoint,
       isDrained,
       ...(eviction === undefined ? {} : { eviction }),
     }
@@ -190,7 +191,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     const send = async (combined: AbortSignal) => {
       const response = await pollAssignment({ node: session.node, agents, request: requested }, combined)
       if (response === undefined) return
-      publicAddress = response.publicAddress ?? publicAddress
+      publicEndpoint = publicEndpointOf(response) ?? publicEndpoint
       if (response.digest !== requested.received)
         log.info(factsOf(response), 'received a new assignment from the cloud agent')
       await take({ type: 'received', cluster: session.mesh.cluster, assignment: response }, tasks)
@@ -240,7 +241,7 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     backupSpec: () => (store.state().record?.isRestored === true ? assignment()?.keep : undefined),
     view: () => assignmentViewOf(store.state().record),
     record: () => (running === undefined ? undefined : store.state().record),
-    publicAddress: () => publicAddress,
+    publicEndpoint: () => publicEndpoint,
     async move(request) {
       if (running === undefined) return
       await take({ type: 'move', move: request && { ...request, since: isoTime(clock.now()) } }, running)

@@ -106,7 +106,7 @@ function noteReapply(state: AssignmentState, now: number): AssignmentState {
 
 function noteResponse(state: AssignmentState, event: Extract<AssignmentEvent, { type: 'received' }>) {
   const { cluster } = event
-  const { moveStatus, publicAddress: _, ...received } = event.assignment
+  const { moveStatus, publicAddress: _address, publicPort: _port, ...received } = event.assignment
   // A cluster that is ending sends no context. Its jobs still need their users and their home.
   const setup = received.context === undefined ? state.record?.assignment.setup : undefined
   const assignment = setup === undefined ? received : { ...received, setup }

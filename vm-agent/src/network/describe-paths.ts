@@ -91,7 +91,9 @@ function pathTo(
 
 function whyBlocked({ link }: LinkedPeer, path: NetworkPath, port: number): string | undefined {
   const failed = link.isUp ? link.candidates.slice(0, link.fallback ?? link.index) : link.candidates
-  const endpoints = failed.flatMap((one) => (one.path === 'mesh' ? [] : [formatEndpoint(one.address, port)]))
+  const endpoints = failed.flatMap((one) =>
+    one.path === 'mesh' ? [] : [formatEndpoint(one.address, one.port ?? port)],
+  )
   if (endpoints.length > 0) return `UDP to ${endpoints.join(' and ')} gets no response`
   const isMeshOnly = link.candidates[0]?.path === 'mesh'
   return isMeshOnly && (path === 'mesh' || path === 'none') ? 'it has no public address' : undefined

@@ -198,7 +198,7 @@ export function createOverlay(deps: OverlayDeps, start: PeerSnapshot): Overlay {
     const [key, spec] = [wireguardKeyOf(peer.member.peer), specOf(peer)]
     const { endpoint, allowed = [], handshakeAt = 0, bytes = 0 } = inherited?.get(key) ?? {}
     const index = spec.candidates.findIndex((one) =>
-      one.path === 'mesh' ? isCarried(endpoint) : formatEndpoint(one.address, port) === endpoint,
+      one.path === 'mesh' ? isCarried(endpoint) : formatEndpoint(one.address, one.port ?? port) === endpoint,
     )
     const isWorking = allowed.includes(`${peer.address}/32`) && clock.now() - handshakeAt < SESSION_MS
     const isYielding = isRequested && !(spec.isLeader && requests.has(peer.address))
@@ -269,7 +269,7 @@ export function createOverlay(deps: OverlayDeps, start: PeerSnapshot): Overlay {
     if (candidate?.path !== 'mesh') {
       entry.outbound?.close()
       entry.outbound = undefined
-      return candidate && formatEndpoint(candidate.address, port)
+      return candidate && formatEndpoint(candidate.address, candidate.port ?? port)
     }
     if (entry.outbound === undefined) {
       entry.outbound = await openCarrier(port)

@@ -1,8 +1,9 @@
 import type { Mesh, MeshTunnels, TunnelMember } from '@muster/mesh/mesh.ts'
 import { CERTIFICATE_TTL_MS, MAX_CLOCK_SKEW_MS, type Membership } from '@muster/mesh/trust/membership.ts'
+import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import { overlayAddress } from '@muster/protocol/network/addresses.ts'
+import { type PublicEndpoint, publicEndpointOf } from '@muster/protocol/network/public-endpoint.ts'
 import type { OverlayNetwork } from '@muster/protocol/wire/clusters/network.ts'
-import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Occupant } from './datagrams.ts'
@@ -19,8 +20,8 @@ export interface RegistryDeps {
   readonly stateDirectory: string
   readonly mesh: Pick<Mesh, 'definition' | 'membership' | 'self'>
   readonly tunnels: Pick<MeshTunnels, 'members' | 'isExpelled' | 'setPublicAddress'>
-  /** This machine's public address, if its cloud agent or its settings provide one. */
-  publicAddress(): string | undefined
+  /** This machine's public endpoint, if its cloud agent or its settings provide one. */
+  publicEndpoint(): PublicEndpoint | undefined
 }
 
 /** This machine and its peers. */
@@ -70,10 +71,10 @@ export function createPeerRegistry(deps: RegistryDeps, file: SavedNetwork | unde
       // Without a definition, there are only saved peers, which have been checked.
       const mayBePublic = ({ slot }: Membership) =>
         services?.some(({ name, isPublic }) => name === slot.service && isPublic === true) ?? true
-      const publicAddress = mayBePublic(member) ? (deps.publicAddress() ?? saved?.publicAddress) : undefined
-      if (publicAddress !== undefined && publicAddress !== snapshot?.self.publicAddress)
-        tunnels.setPublicAddress(publicAddress)
-      const self = { member, address, statedAt: 0, ...withoutUndefined({ publicAddress }) }
+      const endpoint = mayBePublic(member) ? (deps.publicEndpoint() ?? publicEndpointOf(saved)) : undefined
+      if (endpoint !== undefined && !isSameJson(endpoint, publicEndpointOf(snapshot?.self)))
+        tunnels.setPublicAddress(endpoint.publicAddress, endpoint.publicPort)
+      const self = { member, address, statedAt: 0, ...endpoint }
       const refused = new Set(replaced.map((one) => one.member.peer))
       const isCutOff = (one: Membership) => refused.has(one.peer) || tunnels.isExpelled(one)
       const merged = mergePeers({ network, self, known, seen: tunnels.members(), introduced, isCutOff, mayBePublic })
@@ -101,7 +102,7 @@ export function createPeerRegistry(deps: RegistryDeps, file: SavedNetwork | unde
     async save() {
       if (snapshot === undefined) return
       const { network, self } = snapshot
-      const content = { network, self: self.member, ...withoutUndefined({ publicAddress: self.publicAddress }) }
+      const content = { network, self: self.member, ...publicEndpointOf(self) }
       const all = { ...content, peers: known.map(toSaved), replaced: [...replaced] }
       // Records are refreshed all the time without any change.
       const text = JSON.stringify({ ...all, peers: known.map((peer) => ({ ...peer, statedAt: 0 })) })

@@ -3,6 +3,7 @@ import type { TunnelMember } from '@muster/mesh/mesh.ts'
 import type { Membership, PeerId } from '@muster/mesh/trust/membership.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { isInRange, overlayAddress, parseAddress, UNUSABLE_RANGES } from '@muster/protocol/network/addresses.ts'
+import { publicEndpointOf } from '@muster/protocol/network/public-endpoint.ts'
 import type { OverlayNetwork } from '@muster/protocol/wire/clusters/network.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 
@@ -16,6 +17,8 @@ export interface Peer {
   readonly address: string
   readonly privateAddress?: string
   readonly publicAddress?: string
+  /** Its WireGuard port at the public address, if that is not the network's. */
+  readonly publicPort?: number
   /** Where its agent listens, for the path through the mesh. Absent for a worker, which nobody dials. */
   readonly multiaddrs?: readonly string[]
   /** When it signed these addresses, in epoch milliseconds by its own clock. */
@@ -23,7 +26,9 @@ export interface Peer {
 }
 
 /** One way to reach a peer's WireGuard port. */
-export type Candidate = { readonly path: 'private' | 'public'; readonly address: string } | { readonly path: 'mesh' }
+export type Candidate =
+  | { readonly path: 'private' | 'public'; readonly address: string; readonly port?: number }
+  | { readonly path: 'mesh' }
 
 /** Inputs of `mergePeers`. */
 export interface PeerSources {
@@ -80,7 +85,7 @@ export function mergePeers({ network, self, known, seen, introduced, isCutOff, m
   }
   for (const one of seen) merge(one, !isWorker(self) || !isWorker(one))
   for (const one of introduced) merge(one, !isWorker(self) || !isWorker(one) || isSameCloud(self, one))
-  for (const [address, { publicAddress, ...peer }] of peers)
+  for (const [address, { publicAddress, publicPort: _, ...peer }] of peers)
     if (publicAddress !== undefined && !mayBePublic(peer.member)) peers.set(address, peer)
   return { peers, replaced }
 }
@@ -90,14 +95,17 @@ function updatedPeer(peer: Peer, update: TunnelMember, { range }: OverlayNetwork
   const { presence } = update
   if (presence === undefined || presence.issuedAt <= peer.statedAt) return { ...peer, member }
   const usable = (address: string | undefined) => (isUsable(address, range) ? address : undefined)
+  const { publicPort: _, ...rest } = peer
+  // WireGuard refuses port 0, and with it the whole configuration.
+  const isPublic = !isWorker(peer) && isUsable(presence.publicAddress, range) && presence.publicPort !== 0
   return {
-    ...peer,
+    ...rest,
+    ...publicEndpointOf(isPublic ? presence : peer),
     member,
     statedAt: presence.issuedAt,
     // The first record after a restart may lack an address, which does not mean that it is gone.
     ...withoutUndefined({
       privateAddress: usable(presence.privateAddress),
-      publicAddress: isWorker(peer) ? undefined : usable(presence.publicAddress),
       multiaddrs: isWorker(peer) || presence.multiaddrs.length === 0 ? undefined : presence.multiaddrs,
     }),
   }
@@ -146,11 +154,13 @@ export function upstreamHubs(hubs: readonly PeerId[], self: PeerId): readonly Pe
  */
 export function candidatesFor(self: Peer, peer: Peer, isMeshAllowed: boolean): readonly Candidate[] {
   if (!isWorker(self) && isWorker(peer)) return []
-  const { privateAddress, publicAddress } = peer
+  const { privateAddress, publicAddress, publicPort: port } = peer
   const isNear = isSameCloud(self, peer) && privateAddress !== undefined && privateAddress !== publicAddress
   return [
     ...(isNear ? [{ path: 'private', address: privateAddress } as const] : []),
-    ...(publicAddress === undefined ? [] : [{ path: 'public', address: publicAddress } as const]),
+    ...(publicAddress === undefined
+      ? []
+      : [{ path: 'public', address: publicAddress, ...withoutUndefined({ port }) } as const]),
     ...(isMeshAllowed ? [{ path: 'mesh' } as const] : []),
   ]
 }

@@ -1,6 +1,7 @@
 import { NETWORK_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
 import { encodeJson, isSameJson } from '@muster/protocol/encoding/json.ts'
 import { shorten } from '@muster/protocol/encoding/printable.ts'
+import { type PublicEndpoint, publicEndpointOf } from '@muster/protocol/network/public-endpoint.ts'
 import type { NetworkHealth } from '@muster/protocol/wire/clusters/member-networks.ts'
 import type { NetworkReport } from '@muster/protocol/wire/clusters/network-report.ts'
 import { MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
@@ -42,7 +43,7 @@ export interface NetworkRunnerDeps {
   readonly log: Log
   readonly stateDirectory: string
   /** From the cloud agent. */
-  publicAddress(): string | undefined
+  publicEndpoint(): PublicEndpoint | undefined
   /** Whether the machine's packages may be yet to come. */
   isInstalling(): boolean
   /** Installs WireGuard's packages, unless they come with the machine's assignment. @returns why that failed */
@@ -75,7 +76,7 @@ export function createNetworkRunner(deps: NetworkRunnerDeps, session: NetworkSes
   const factsOf = () =>
     withoutUndefined({
       implementation: running?.implementation,
-      publicAddress: (measurements ?? snapshot)?.self.publicAddress,
+      ...publicEndpointOf((measurements ?? snapshot)?.self),
     })
 
   const publish = (problems: readonly NetworkProblem[]) => {
@@ -143,9 +144,10 @@ export function createNetworkRunner(deps: NetworkRunnerDeps, session: NetworkSes
           throw new Error('there is no report for this peer')
         return encodeJson(health)
       })
-      const publicAddress = () => wireguard.announcedAddress ?? deps.publicAddress()
+      const publicEndpoint = () =>
+        publicEndpointOf({ publicAddress: wireguard.announcedAddress }) ?? deps.publicEndpoint()
       const saved = await readSavedNetwork(deps.stateDirectory)
-      const registry = createPeerRegistry({ ...deps, mesh, tunnels: wireguard.tunnels, publicAddress }, saved)
+      const registry = createPeerRegistry({ ...deps, mesh, tunnels: wireguard.tunnels, publicEndpoint }, saved)
       let hasFailed = false
       for (snapshot = registry.refresh(); snapshot !== undefined && !signal.aborted; snapshot = registry.refresh()) {
         const startedAt = clock.monotonic()

@@ -26,11 +26,13 @@ const SavedNetwork = Type.Object({
   network: OverlayNetwork,
   self: Member,
   publicAddress: Type.Optional(Type.String()),
+  publicPort: Type.Optional(Type.Integer()),
   peers: Type.Array(
     Type.Object({
       member: Member,
       privateAddress: Type.Optional(Type.String()),
       publicAddress: Type.Optional(Type.String()),
+      publicPort: Type.Optional(Type.Integer()),
       multiaddrs: Type.Optional(Type.Array(Type.String())),
       statedAt: Type.Number(),
     }),

@@ -89,6 +89,20 @@ test('a private address is tried only within its cloud', () => {
   expect(pathsTo('b')).toEqual(['public', 'mesh'])
 })
 
+test("a gateway's port applies only to the public address, and goes when a newer record has none", () => {
+  const member = memberOf('head', 'a')
+  const presence = { issuedAt: 2, privateAddress: '10.0.0.7', publicAddress: '203.0.113.7', multiaddrs: [] }
+  const known = [...merge({ seen: [{ member, presence: { ...presence, publicPort: 42_002 } }] }).peers.values()]
+  expect(known.flatMap((head) => candidatesFor(self, head, false))).toEqual([
+    { path: 'private', address: '10.0.0.7' },
+    { path: 'public', address: '203.0.113.7', port: 42_002 },
+  ])
+  const portAfter = (publicAddress: string | undefined) =>
+    [...merge({ known, seen: [{ member, presence: { ...presence, issuedAt: 3, publicAddress } }] }).peers.values()][0]
+      ?.publicPort
+  expect([portAfter(undefined), portAfter('203.0.113.8')]).toEqual([42_002, undefined])
+})
+
 test('the hubs are two public machines, then the head', () => {
   const logins = [2, 1, 0].map((slot) => peerOf(memberOf('login', 'a', slot), { publicAddress: '203.0.113.7' }))
   expect(chooseHubs([self, ...logins, peerOf(memberOf('head', 'a'))], true)).toEqual([

@@ -3,7 +3,7 @@ import { formatPhase } from '@muster/clusters/definition/cloud-phase.ts'
 import { formatEnd } from '@muster/clusters/operations/data-loss.ts'
 import { volumesOfCluster, volumeTable } from '@muster/clusters/operations/volumes.ts'
 import { neededMachines } from '@muster/clusters/status/desired-counts.ts'
-import { findLogins } from '@muster/clusters/status/logins.ts'
+import { findLogins, formatLogin } from '@muster/clusters/status/logins.ts'
 import { networkStatus } from '@muster/clusters/status/network-status.ts'
 import { formatContextNotices, formatDeprecation } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -120,7 +120,7 @@ function statusParts(
   const isRunning = deployment?.state === 'running'
   const logins = (deployment === undefined ? [] : findLogins({ services }, deployment))
     .filter(({ isPublic }) => isPublic)
-    .map((machine) => `ssh ${user === undefined ? '' : `${user}@`}${machine.address}    # ${machine.name}`)
+    .map((machine) => `${formatLogin(machine, user)}    # ${machine.name}`)
   const scaling = isRunning
     ? [
         ...neededMachines(deployment, services).map((needed) => neededText(needed, serviceOf(needed))),

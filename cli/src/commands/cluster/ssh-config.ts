@@ -149,14 +149,28 @@ async function install(deps: CliDeps, reference: string, settings: Settings): Pr
     )
   }
   terminal.print(`Log in as ${user} with "ssh ${host}". To reach another machine, use "ssh MACHINE.${host}".`)
-  terminal.printJson({ host, user, address: head.address, hostKeys: Object.fromEntries(hostKeys), file: files.entry })
+  terminal.printJson({
+    host,
+    user,
+    address: head.address,
+    port: head.port,
+    hostKeys: Object.fromEntries(hostKeys),
+    file: files.entry,
+  })
 }
 
 function print({ terminal }: CliDeps, target: SshTarget): void {
   const path = `~/.ssh/${target.host}.known_hosts`
   const [config, knownHosts] = [formatHosts(target, { knownHosts: path }), formatKnownHosts(target)]
   terminal.printText(`# Add this to the top of ~/.ssh/config:\n${config}\n# Save this as ${path}:\n${knownHosts}`)
-  terminal.printJson({ host: target.host, user: target.user, address: target.head.address, config, knownHosts })
+  terminal.printJson({
+    host: target.host,
+    user: target.user,
+    address: target.head.address,
+    port: target.head.port,
+    config,
+    knownHosts,
+  })
 }
 
 /** @throws {CliError} usage */

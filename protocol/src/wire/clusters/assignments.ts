@@ -4,6 +4,7 @@ import { EntryNotice } from '../contexts/entry-notices.ts'
 import { ApplySummary } from '../machines/machines.ts'
 import { ClusterLabel } from './clusters.ts'
 import { MachineSetup } from './machine-setup.ts'
+import { Port } from './network.ts'
 import { Ipv4Address, NetworkReport } from './network-report.ts'
 import { Condition, MAX_CONDITIONS } from './status.ts'
 import { MAX_MACHINE_VOLUMES, VolumeId } from './volumes.ts'
@@ -112,8 +113,9 @@ export const AssignmentRequest = Type.Object({
    * machines omit this and receive no status.
    */
   moveStatus: Type.Optional(Type.Union([Type.Null(), MoveStatus])),
-  /** The last `publicAddress` received. A different one ends the long poll. */
+  /** The last `publicAddress` and `publicPort` received. Different ones end the long poll. */
   publicAddress: Type.Optional(Ipv4Address),
+  publicPort: Type.Optional(Port),
   waitMs: Type.Integer({ minimum: 0, maximum: MAX_ASSIGNMENT_WAIT_MS }),
 })
 export type AssignmentRequest = Static<typeof AssignmentRequest>
@@ -163,5 +165,7 @@ export const AssignmentResponse = Type.Object({
    * the agent does not know it.
    */
   publicAddress: Type.Optional(Ipv4Address),
+  /** Present if `publicAddress` is a gateway's; see `ForwardedEndpoint`. */
+  publicPort: Type.Optional(Port),
 })
 export type AssignmentResponse = Static<typeof AssignmentResponse>

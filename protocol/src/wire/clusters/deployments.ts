@@ -3,7 +3,7 @@ import { idSchema, MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH, Timestamp } from '../c
 import { CatalogImage } from './clouds.ts'
 import { ClusterId, ClusterLabel, ClusterSlot, PeerId } from './clusters.ts'
 import { MachineName } from './labels.ts'
-import { CloudNetwork } from './network-report.ts'
+import { CloudNetwork, ForwardedEndpoint } from './network-report.ts'
 import { CloudPhase, Reasons } from './scaling.ts'
 import { CloudCondition, Condition, MAX_CONDITIONS } from './status.ts'
 import { Roster } from './users.ts'
@@ -235,6 +235,8 @@ export const MachineReport = Type.Object({
   instance: Type.Optional(CloudText),
   /** Private addresses first, then public ones. */
   addresses: Type.Array(Type.String({ maxLength: 100 }), { maxItems: 8 }),
+  /** Present while a gateway forwards ports to it. */
+  forwarded: Type.Optional(ForwardedEndpoint),
   peer: Type.Optional(PeerId),
   /** The apply status of its context, once the machine has reported it. */
   context: Type.Optional(

@@ -1,13 +1,17 @@
 import { type Static, Type } from 'typebox'
 import { MAX_REASON_LENGTH } from '../common.ts'
 import { ClusterLabel, MachineName } from './labels.ts'
-import { OverlayNetwork } from './network.ts'
+import { OverlayNetwork, Port } from './network.ts'
 
 /** Maximum number of peers in one machine's report. */
 export const MAX_REPORTED_PEERS = 32
 
 /** A dotted IPv4 address. */
 export const Ipv4Address = Type.String({ pattern: '^[0-9]{1,3}(\\.[0-9]{1,3}){3}$', description: 'an IPv4 address' })
+
+/** A gateway's public address, and its port that is forwarded to one machine: TCP to ssh, and UDP to WireGuard. */
+export const ForwardedEndpoint = Type.Object({ address: Ipv4Address, port: Port })
+export type ForwardedEndpoint = Static<typeof ForwardedEndpoint>
 
 /**
  * How packets travel between two machines, best first.
@@ -44,6 +48,8 @@ export const NetworkReport = Type.Object({
   implementation: Type.Optional(Type.Enum(['kernel', 'wireguard-go'])),
   /** The address at which other clouds reach this machine. Absent unless it is public. */
   publicAddress: Type.Optional(Ipv4Address),
+  /** Its WireGuard port there, if a gateway forwards one. */
+  publicPort: Type.Optional(Port),
   /** Its hub first, then the other fixed machines that it connects to, then the worker with the worst path in each cloud. */
   peers: Type.Array(PeerPath, { maxItems: MAX_REPORTED_PEERS }),
 })

@@ -8,17 +8,23 @@ export const DEFAULT_WIREGUARD_PORT = 51_820
 /** The TCP port of the mesh on public machines. Other machines use any free port. */
 export const PUBLIC_MESH_PORT = 4001
 
+/** The gateway's TCP port for a machine's mesh node, given the port for its ssh and WireGuard. */
+export function forwardedMeshPort(port: number): number {
+  return port + 1
+}
+
 /** An IPv4 range in CIDR notation. `parseRange` checks what the pattern cannot. */
 export const AddressRange = Type.String({
   pattern: '^[0-9]{1,3}(\\.[0-9]{1,3}){3}/[0-9]{1,2}$',
   description: 'an IPv4 range such as 10.200.0.0/16',
 })
-const UdpPort = Type.Integer({ minimum: 1, maximum: 65_535 })
+/** A TCP or UDP port. */
+export const Port = Type.Integer({ minimum: 1, maximum: 65_535 })
 
 /** The definition's `network`. `native` uses the clouds' own addresses. Anything else is a WireGuard overlay. */
 export const NetworkSpec = Type.Union([
   Type.Enum(['wireguard', 'native']),
-  Type.Object({ range: Type.Optional(AddressRange), port: Type.Optional(UdpPort) }),
+  Type.Object({ range: Type.Optional(AddressRange), port: Type.Optional(Port) }),
 ])
 export type NetworkSpec = Static<typeof NetworkSpec>
 
@@ -42,7 +48,7 @@ export const MAX_BLOCKS = 2048
 /** A cluster's overlay network, as its owner has signed it. Every machine's address follows from it and the slot. */
 export const OverlayNetwork = Type.Object({
   range: AddressRange,
-  port: UdpPort,
+  port: Port,
   blocks: Type.Array(AddressBlock, { maxItems: MAX_BLOCKS }),
 })
 export type OverlayNetwork = Static<typeof OverlayNetwork>

@@ -37,6 +37,7 @@ function conditionOf<const Types extends string[]>(types: readonly [...Types]) {
  * - `backup-scheduled`: says when a volume was last backed up; the machine is ready nevertheless
  * - `network-unavailable`: it has no WireGuard interface, or cannot reach any hub of the overlay network
  * - `network-slow`: its packets to other clouds travel through the mesh
+ * - `not-forwarded`: it has public access through a gateway, which does not forward ports to it
  * - `storage-unavailable`: the shared home or a volume is not mounted, or does not respond
  * - `storage-full`: the shared home or a volume has no space left
  * - `powered-off`: the cloud reports it as stopped, although it should be running
@@ -59,6 +60,7 @@ export const Condition = conditionOf([
   'backup-scheduled',
   'network-unavailable',
   'network-slow',
+  'not-forwarded',
   'storage-unavailable',
   'storage-full',
   'powered-off',

@@ -4,11 +4,19 @@ import type { NetworkMessage } from '../../control/messages.ts'
 import type { NetworkStatus } from '../../network/network-status.ts'
 
 /** Summarizes the overlay network: the interface and the way to the hub in one line, then one line per problem. */
-export function networkSummary({ address, implementation, publicAddress, port, peers, problems }: NetworkStatus) {
+export function networkSummary({
+  address,
+  implementation,
+  publicAddress,
+  publicPort,
+  port,
+  peers,
+  problems,
+}: NetworkStatus) {
   const hub = peers.find(({ isHub }) => isHub === true)
   const parts = [
     implementation === undefined ? `${address} (no WireGuard interface yet)` : `${address} (${implementation})`,
-    ...(publicAddress === undefined ? [] : [`public at ${publicAddress}:${port}`]),
+    ...(publicAddress === undefined ? [] : [`public at ${publicAddress}:${publicPort ?? port}`]),
     ...(hub === undefined ? [] : [`${hub.path} path to the hub ${hub.name}`]),
   ]
   return [parts.join(', '), ...problems].map(printable)

@@ -3,7 +3,7 @@ import { formatKey } from '@muster/clusters/definition/format-users.ts'
 import { changeUsers } from '@muster/clusters/deploy/change-users.ts'
 import { readCluster } from '@muster/clusters/deploy/read-cluster.ts'
 import { keyAccessPrompt, withoutKey, withoutUser, withUser } from '@muster/clusters/planning/plan-users.ts'
-import { findLogins } from '@muster/clusters/status/logins.ts'
+import { findLogins, formatLogin } from '@muster/clusters/status/logins.ts'
 import { rolloutOf } from '@muster/clusters/status/rollout.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
@@ -93,8 +93,8 @@ function Users({ cluster, deployment }: UsersProps) {
         Each user has an account on every machine.{' '}
         {login !== undefined && (
           <>
-            They log in with <Code>ssh NAME@{login.address}</Code>. To have ssh know the address and the host keys, run{' '}
-            <Code>muster cluster ssh-config {referenceOf(cluster)}</Code>.
+            They log in with <Code>{formatLogin(login, 'NAME')}</Code>. To have ssh know the address and the host keys,
+            run <Code>muster cluster ssh-config {referenceOf(cluster)}</Code>.
           </>
         )}
       </Text>
