@@ -1,3 +1,4 @@
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { CloudOrderError } from '@muster/clusters/operations/cloud-machines.ts'
 import { ConsoleError } from '@muster/clusters/operations/read-console.ts'
 import { DeployError, type DeployErrorCode } from '@muster/clusters/planning/deploy-error.ts'
@@ -8,6 +9,7 @@ import { OrderError, type OrderErrorCode } from '@muster/protocol/orders/order-e
 import { ReleaseError } from '@muster/protocol/release/release-error.ts'
 import type { CloudOrderRefusal } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import type { ConsoleRefusal } from '@muster/protocol/wire/clusters/consoles.ts'
+import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { GatewayError } from './gateway-error.ts'
 
@@ -33,6 +35,9 @@ import { GatewayError } from './gateway-error.ts'
  * - `job-rejected`: a cluster cannot run a job
  * - `job-failed`: a job's files or status cannot be transferred
  * - `vm-failed`: a local VM failed to start or to pair
+ * - `no-credentials`: this computer has no usable credentials for a cloud
+ * - `plan-refused`: the plan of `muster up` cannot work
+ * - `not-removed`: a cloud still has something that was to be deleted
  * - `restore-failed`: a volume's backups cannot be listed or restored
  */
 export type CliErrorCode =
@@ -55,6 +60,9 @@ export type CliErrorCode =
   | 'job-rejected'
   | 'job-failed'
   | 'vm-failed'
+  | 'no-credentials'
+  | 'plan-refused'
+  | 'not-removed'
   | 'restore-failed'
 
 /** An expected command failure. */
@@ -80,6 +88,9 @@ const EXIT_BY_CODE: Readonly<Record<CliErrorCode, ExitCode>> = {
   'job-rejected': EXIT.badInput,
   'job-failed': EXIT.failed,
   'vm-failed': EXIT.failed,
+  'no-credentials': EXIT.badConfig,
+  'plan-refused': EXIT.failed,
+  'not-removed': EXIT.tryAgain,
   'restore-failed': EXIT.failed,
 }
 
@@ -155,6 +166,9 @@ export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof ConsoleError) return EXIT_BY_CONSOLE[error.code]
   if (error instanceof DeployError) return EXIT_BY_DEPLOY[error.code]
   if (error instanceof GatewayError) return EXIT.unavailable
+  if (error instanceof CloudError)
+    return error.code === 'auth' || error.code === 'denied' ? EXIT.notPermitted : EXIT.unavailable
+  if (error instanceof ConfigError) return EXIT.badConfig
   if (error instanceof ApiError) return exitCodeOfApi(error)
   return isAbort(error) ? EXIT.failed : EXIT.internal
 }

@@ -20,6 +20,8 @@ export interface Environment {
   readonly stateFolder: string
   /** Minimal environment for child processes. It never includes the token. */
   readonly childEnv: Readonly<Record<string, string>>
+  /** All variables, in which the clouds' clients keep credentials. Never pass them to a child process. */
+  readonly variables: Readonly<Record<string, string | undefined>>
   /** Hostname of this machine, used to name its tokens and keys. */
   readonly hostname: string
   /** The user's home folder. */
@@ -52,6 +54,7 @@ export function readEnvironment(
     platform,
     ...userFolders(platform, env, home),
     childEnv: childEnvironment(platform, env),
+    variables: env,
     hostname,
     home,
     workingFolder,

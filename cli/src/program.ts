@@ -87,6 +87,7 @@ import { addClusterOrigin, addContextOrigin } from './commands/origin.ts'
 import { addPair } from './commands/pair.ts'
 import { addSessionCommands } from './commands/session.ts'
 import { addTokenCommands } from './commands/token.ts'
+import { addDown, addUp } from './commands/up.ts'
 import { addVmDelete } from './commands/vm/delete.ts'
 import { addVmList } from './commands/vm/list.ts'
 import { addVmRun } from './commands/vm/run.ts'
@@ -99,21 +100,18 @@ import { version } from './version.ts'
 
 const EXAMPLES = `
 Getting started:
-  muster context new                                 # List context templates
-  muster context validate my.context                 # Validate a context offline
-  muster login --server https://muster.example.org   # Sign in
-  muster context save my.context --name mine         # Save the context
-  muster pair WDJB-MJHT --context mine               # Apply it to the machine that shows this PIN
-  muster vm run mine --image debian.qcow2            # Or apply it to a new local VM
-  muster cluster deploy analysis.yaml                # Deploy a cluster to your clouds
+  muster up                                          # From your cloud credentials to a Slurm cluster
+  muster run -- python analyze.py                    # Run a job in a copy of this folder, and get its results
+  muster down                                        # Remove the cluster; your files are kept
+  muster pair WDJB-MJHT --context muster/desktop     # Configure the machine that shows this PIN
 
-Exit codes: 0 success · 1 failure · 2 differences found · 64 usage error · 65 bad input · 69 coordinator unavailable ·
+Exit codes: 0 success · 1 failure · 2 differences found · 64 usage error · 65 bad input · 69 service unavailable ·
 70 internal error · 75 try again · 77 not permitted · 78 bad configuration`
 
 /** Builds the `muster` command tree. Parsing runs the selected command through `host`. */
 export function createProgram(host: CommandHost): Command {
   const program = new Command('muster')
-    .description('Turn VM images into configured machines, and machines into clusters.')
+    .description('Run Slurm clusters in your clouds, and turn VM images into configured machines.')
     .version(version, '-V, --version', 'Print the version')
     .helpOption('-h, --help', 'Show help')
     .helpCommand('help [command]', 'Show help for a command')
@@ -123,7 +121,7 @@ export function createProgram(host: CommandHost): Command {
     .addHelpText('after', EXAMPLES)
     .showSuggestionAfterError()
     .configureHelp({ showGlobalOptions: true })
-  for (const add of [addRun, addJobs, addLogs, addCancel, addNotebook]) add(program, host)
+  for (const add of [addUp, addRun, addDown, addPair, addJobs, addLogs, addCancel, addNotebook]) add(program, host)
   addLogin(program, host)
   addLogout(program, host)
   addWhoami(program, host)
@@ -132,7 +130,6 @@ export function createProgram(host: CommandHost): Command {
   addTokenCommands(program.command('token').description('Manage API tokens'), host)
   const context = program.command('context').description('Manage contexts')
   for (const add of CONTEXT_COMMANDS) add(context, host)
-  addPair(program, host)
   const machine = program.command('machine').description('Manage paired machines')
   for (const add of MACHINE_COMMANDS) add(machine, host)
   const vm = program.command('vm').description('Run virtual machines on this computer')

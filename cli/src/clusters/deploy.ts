@@ -46,6 +46,8 @@ export interface DeployOptions extends DataFlags {
   readonly prompt: string | undefined
   /** Whether to wait until all machines are ready. */
   readonly isWaiting: boolean
+  /** Whether the caller sets up ssh, so that the user needs no instructions. */
+  readonly isLoginSetUp?: boolean
 }
 
 /** Confirms a draft, signs and starts the deployment, and shows its progress. */
@@ -84,7 +86,7 @@ export async function deploy(
   const source = coordinatorSource(deps, api, cluster.id, known.at(-1)?.number ?? 0)
   try {
     const code = await waitUntilReady(deps, source, cluster.name, result)
-    if (draft.running === undefined && draft.users.roster !== undefined)
+    if (draft.running === undefined && draft.users.roster !== undefined && options.isLoginSetUp !== true)
       terminal.print(`\nTo log in: muster cluster ssh-config ${referenceOf(draft)} && ssh ${cluster.name}`)
     return code
   } catch (error) {

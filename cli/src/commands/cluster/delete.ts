@@ -25,8 +25,10 @@ import { findOwnUser } from '../../ssh/own-user.ts'
 interface DeleteOptions {
   readonly forget: readonly string[]
   readonly keepDefinition?: boolean
-  readonly yes?: boolean
-  readonly deleteData?: boolean
+  readonly yes?: boolean | undefined
+  readonly deleteData?: boolean | undefined
+  /** Set by `muster down`, which has asked already. Unlike `yes`, it leaves the prompt about data loss. */
+  readonly isConfirmed?: boolean
   readonly via?: Via
 }
 
@@ -49,16 +51,18 @@ export function addClusterDelete(parent: Command, host: CommandHost): void {
     .addHelpText('after', HELP)
   addDeleteData(command)
   command.action((reference: string, options: DeleteOptions) =>
-    host.run(command, (deps) => remove(deps, reference, options)),
+    host.run(command, (deps) => deleteCluster(deps, reference, options)),
   )
 }
 
-async function remove(deps: CliDeps, reference: string, options: DeleteOptions): Promise<ExitCode> {
+/** Terminates a cluster's machines, waits until they are gone, and deletes its definition. */
+export async function deleteCluster(deps: CliDeps, reference: string, options: DeleteOptions): Promise<ExitCode> {
   const { forget, keepDefinition = false, yes, via } = options
   if (via !== undefined && forget.length > 0) {
     throw new CliError('usage', '--forget requires the coordinator and cannot be combined with --via')
   }
   const { terminal } = deps
+  const isAsked = yes !== true && options.isConfirmed !== true
   return await withClusterControl(deps, reference, via, async (control) => {
     const { cluster, deleteDefinition } = control
     const { id, name } = cluster
@@ -69,7 +73,8 @@ async function remove(deps: CliDeps, reference: string, options: DeleteOptions):
     const isDeployed = deployment !== undefined && deployment.state !== 'ended'
     const deleteData = isDeployed ? await confirmDeletion(deps, deployment, [], options) : []
     if (isDeleted) await warnAboutUsers(deps, control)
-    if (yes !== true) await requireYes(deps, formatPrompt(cluster, deployment, isDeleted), deployment)
+    if (isAsked)
+      await requireYes(deps, formatPrompt(cluster, deployment, isDeleted), deployment)
     const kept = isDeployed
       ? await terminateMachines(deps, control, { before: deployment, deleteData }, options)
       : keptVolumes(deployment)

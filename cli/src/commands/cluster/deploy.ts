@@ -6,6 +6,7 @@ import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
 import { contextNotices, formatContextNotices } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openOwnerClient } from '../../auth/owner-client.ts'
@@ -35,6 +36,8 @@ interface DeployFlags extends DeployerFlags {
   readonly deleteData?: boolean
   readonly wait: boolean
   readonly yes?: boolean
+  /** Set by `muster up`, which has its own plan and its own last words. */
+  readonly step?: { readonly isPlanAccepted: boolean }
 }
 
 const MAX_SECRET_FILE_BYTES = 8192
@@ -95,6 +98,27 @@ export function addClusterDeploy(parent: Command, host: CommandHost): void {
   command.action((file: string, flags: DeployFlags) => host.run(command, (deps) => run(deps, file, flags)))
 }
 
+/** Deploys a file as a step of `muster up`. If the user has accepted its plan, it shows none and does not ask. */
+export async function deployFile(
+  deps: CliDeps,
+  file: string,
+  options: Pick<DeployFlags, 'user' | 'sshKey' | 'acceptAgent' | 'deleteData' | 'yes'> & {
+    readonly isPlanAccepted: boolean
+  },
+): Promise<void> {
+  const { user, sshKey, acceptAgent, deleteData, yes, isPlanAccepted } = options
+  const optional = withoutUndefined({ user, deleteData, yes })
+  await run(deps, file, {
+    ...optional,
+    sshKey,
+    acceptAgent,
+    secret: [],
+    acceptContext: [],
+    wait: true,
+    step: { isPlanAccepted },
+  })
+}
+
 async function run(deps: CliDeps, file: string, flags: DeployFlags): Promise<ExitCode> {
   const read = await requireClusterWithOrigin(deps, file)
   for (;;) {
@@ -129,20 +153,21 @@ async function planAndDeploy(
   const { terminal } = deps
   const { deleteData, yes } = flags
   const deleteDataAtEnd = deleteData === true && definition.endsAt !== undefined
-  terminal.note(planText(terminal, draft, deleteDataAtEnd))
+  const isAccepted = flags.step?.isPlanAccepted === true && draft.deployment?.state !== 'running'
+  if (!isAccepted) terminal.note(planText(terminal, draft, deleteDataAtEnd))
   noteOtherSigner(terminal, draft, client.accountId)
   if (draft.deployment?.state === 'running') terminal.note(changeText(terminal, draft.steps, changes))
   const notices = await contextNotices(api, copyDefinition(draft), { signal: deps.signal })
   for (const notice of formatContextNotices(notices)) terminal.note(printable(notice))
   warnAboutDraft(terminal, draft)
-  warnAboutDeployerFlags(deps, draft, flags)
+  if (flags.step === undefined) warnAboutDeployerFlags(deps, draft, flags)
   requireDeployable(draft)
   const { passphraseFile, newSecrets, force, acceptAgent: acceptedAgents, wait: isWaiting } = flags
   if (newSecrets === true && draft.running !== undefined) terminal.note('All generated cluster secrets are replaced.')
   const howTo = newSecrets === true ? '' : ' To do so, deploy with --new-secrets.'
   for (const advice of formatRotationAdvice(draft)) terminal.note(advice + howTo)
   const isSame = isNoOp(draft.steps) && changes.length === 0 && !newSecrets && !force && flags.secret.length === 0
-  const prompt = flags.yes === true || isSame ? undefined : formatPrompt(draft)
+  const prompt = flags.yes === true || isSame || isAccepted ? undefined : formatPrompt(draft)
   return await deploy(deps, client, draft, {
     passphraseFile,
     newSecrets,
@@ -156,6 +181,7 @@ async function planAndDeploy(
     notices,
     prompt,
     isWaiting,
+    isLoginSetUp: flags.step !== undefined,
   })
 }
 

@@ -79,6 +79,13 @@ async function run(deps: CliDeps, reference: string, flags: Flags): Promise<Exit
   return EXIT.done
 }
 
+/** Sets up `ssh NAME` without printing instructions. @returns the user that it logs in as */
+export async function installSshConfig(deps: CliDeps, name: string, user: string | undefined): Promise<string> {
+  const config = join(deps.environment.home, '.ssh', 'config')
+  const quiet = { ...deps, terminal: { ...deps.terminal, print: () => undefined } }
+  return await install(quiet, name, { host: name, config, ...(user === undefined ? {} : { user }) })
+}
+
 type Settings = Flags & { readonly host: string; readonly config: string }
 
 function findTarget(deps: CliDeps, reference: string, { via, user }: Flags) {
@@ -119,7 +126,7 @@ async function writeHosts(deps: CliDeps, reference: string, { host, config, ...f
   return target
 }
 
-async function install(deps: CliDeps, reference: string, settings: Settings): Promise<void> {
+async function install(deps: CliDeps, reference: string, settings: Settings): Promise<string> {
   const { terminal, environment } = deps
   requirePosix(environment, 'muster cluster ssh-config')
   const { host, config } = settings
@@ -157,6 +164,7 @@ async function install(deps: CliDeps, reference: string, settings: Settings): Pr
     hostKeys: Object.fromEntries(hostKeys),
     file: files.entry,
   })
+  return user
 }
 
 function print({ terminal }: CliDeps, target: SshTarget): void {

@@ -1,4 +1,3 @@
-import { CloudOrderError } from '@muster/clusters/operations/cloud-machines.ts'
 import {
   deleteVolume,
   isInUse,
@@ -12,15 +11,14 @@ import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openOwnerClient } from '../../auth/owner-client.ts'
-import { openServer } from '../../auth/server.ts'
 import { CliError, isAbort } from '../../cli-error.ts'
-import { fetchVolumes } from '../../clouds/volumes.ts'
+import { confirmVolumeLoss, fetchVolumes, findVolumeSource, type VolumeSourceFlags } from '../../clouds/volumes.ts'
 import { addDeleteData } from '../../clusters/confirm-data-loss.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
+import { addAccountFlags } from '../up.ts'
 
-interface DeleteOptions {
-  readonly cloud?: string
+interface DeleteOptions extends VolumeSourceFlags {
   readonly deleteData?: boolean
   readonly yes?: boolean
   readonly wait?: boolean
@@ -35,7 +33,8 @@ Examples:
   muster volume delete lab.home --delete-data         # In a script
   muster volume delete alice/lab.home --delete-data   # A guest's volume in your cloud
 
-A volume that a cluster uses cannot be deleted. The order is signed locally and verified by the cloud agent.`
+A volume that a cluster uses cannot be deleted. The order is signed locally and verified by the cloud agent.
+After "muster down", the volume is deleted with your cloud credentials instead.`
 
 /** `muster volume delete` */
 export function addVolumeDelete(parent: Command, host: CommandHost): void {
@@ -46,6 +45,7 @@ export function addVolumeDelete(parent: Command, host: CommandHost): void {
     .option('-y, --yes', 'Never prompt; the volume is still deleted only with --delete-data')
     .option('--no-wait', 'Return once the agent has accepted the order')
     .addHelpText('after', EXAMPLES)
+  addAccountFlags(command)
   command.action((reference: string, options: DeleteOptions) =>
     host.run(command, (deps) => remove(deps, reference, options)),
   )
@@ -53,12 +53,14 @@ export function addVolumeDelete(parent: Command, host: CommandHost): void {
 
 async function remove(deps: CliDeps, reference: string, options: DeleteOptions): Promise<ExitCode> {
   const { terminal, clock, signal } = deps
-  const api = await openServer(deps)
+  const api = await findVolumeSource(deps, options)
+  if (api === undefined)
+    return await (await import('../../up/kept-volumes.ts')).deleteVolumeInCloud(deps, reference, options)
   const volume = selectVolume(await fetchVolumes(deps, api, options.cloud), reference)
   // The agent would refuse too, but only after the prompt.
   if (isInUse(volume)) throw volumeInUseError(volume.name, volume.cluster?.name ?? '')
   const client = await openOwnerClient(deps, api)
-  if (mayHaveData(volume)) await confirm(deps, volume, options)
+  if (mayHaveData(volume)) await confirmVolumeLoss(deps, volume, options)
   await deleteVolume(client, volume, clock.now(), signal)
   const isGone = options.wait !== false
   if (isGone) await waitUntilGone(deps, api, volume)
@@ -68,24 +70,6 @@ async function remove(deps: CliDeps, reference: string, options: DeleteOptions):
   )
   terminal.printJson({ volume, isGone })
   return EXIT.done
-}
-
-/** @throws {CloudOrderError} data-loss - no prompt is possible; {CliError} declined */
-async function confirm(
-  { terminal, signal }: CliDeps,
-  volume: ListedVolume,
-  { deleteData, yes }: DeleteOptions,
-): Promise<void> {
-  if (deleteData === true) return
-  const loss = printable(
-    `This permanently destroys all files on ${volume.reference} (${volume.sizeGiB} GiB in ${volume.cloud})`,
-  )
-  if (yes === true || !terminal.isInteractive) {
-    throw new CloudOrderError('data-loss', loss, {
-      hint: 'Nothing was changed. Copy the files that you still need, then add --delete-data.',
-    })
-  }
-  if (!(await terminal.confirm(`${loss}. Delete it?`, signal))) throw new CliError('declined', 'Nothing was changed')
 }
 
 /** The agent reports a volume until the cloud confirms that it is gone. @throws {CliError} agent-silent */

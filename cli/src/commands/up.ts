@@ -1,0 +1,103 @@
+import { isIPv4 } from 'node:net'
+import { isGatewayId } from '@muster/clouds/cloud/gateway-names.ts'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { addDeleteData } from '../clusters/confirm-data-loss.ts'
+import { addDeployerFlags } from '../clusters/deployer.ts'
+import type { CommandHost } from '../command-host.ts'
+import { integerOption } from '../option-parsers.ts'
+import type { UpFlags } from '../up/propose.ts'
+import type { DownFlags } from '../up/take-down.ts'
+
+const UP_HELP = `
+Examples:
+  muster up                                  # A Slurm cluster named "lab" in the only cloud that you have credentials for
+  muster up --cloud cern --cpus 8 --dry-run  # Show the plan and its cost, and change nothing
+  muster up lab.yaml                         # Apply your edits
+  muster up muster/htcondor --name pool      # Start from a market entry
+  muster up --add-cloud aws                  # Extend the cluster to another cloud
+
+Credentials are found where the clients of OpenStack, AWS, Incus, LXD, OpenNebula and CloudStack look for them.
+It is safe to interrupt this command and to run it again. It also repairs and upgrades the gateways.`
+
+const DOWN_HELP = `
+Examples:
+  muster down                # Remove the cluster, its gateways and their networks. Volumes are kept
+  muster down --all --yes    # The same for all clusters, in a script
+  muster down --cloud cern   # From another computer, or after the gateway was lost
+
+It removes only what carries your gateway's ID, and then verifies with the cloud that it is gone.`
+
+/** `muster up` */
+export function addUp(parent: Command, host: CommandHost): void {
+  const command = parent
+    .command('up')
+    .description('Create a cluster from your cloud credentials, or update it')
+    .argument('[cluster]', 'A name (default: "lab"), a definition file, or a market entry as OWNER/NAME')
+    .option('--cloud <name>', 'An entry of clouds.yaml, an AWS profile, an Incus remote, or a connected cloud')
+    .option('--add-cloud <name>', 'Extend the cluster to this cloud; the other options then apply to it')
+  addAccountFlags(command)
+  command
+    .option('--set <key=value>', "A setting of the cloud's driver, such as network=NAME (repeatable)", collectSetting)
+    .option('--name <name>', 'Name of a cluster that starts from a market entry')
+    .option('--image <image>', 'A distribution such as ubuntu-24.04, or the name or ID of an image')
+    .option('--cpus <count>', 'Minimum CPUs of each worker', integerOption(1, 4096))
+    .option('--memory <GiB>', 'Minimum memory of each worker', integerOption(1, 65_536))
+    .option('--gpus <count>', 'GPUs of each worker', integerOption(1, 64))
+    .option('--flavor <name>', 'Flavor of the workers (default: the cheapest that is large enough)')
+    .option('--head-flavor <name>', 'Flavor of the head')
+    .option('--gateway-flavor <name>', 'Flavor of the gateway')
+    .option('--max-workers <count>', 'Maximum number of workers', integerOption(1, 10_000))
+    .option('--home-size <GiB>', 'Size of the volume for /home', integerOption(1, 65_536))
+    .option('--ssh-from <cidrs>', 'Comma-separated address ranges that may use ssh (default: all)', parseRanges)
+    .option('--copy-credentials', 'Let the gateway have your own credential if the cloud can issue no other')
+    .addOption(new Option('--dry-run', 'Show the plan, and change nothing').conflicts('yes'))
+    .option('-y, --yes', 'Skip the confirmation prompt')
+    .addHelpText('after', UP_HELP)
+  addDeployerFlags(command)
+  addDeleteData(command, 'Confirm that a change destroys the disks of stateful machines')
+  // The drivers are imported lazily, to keep them out of startup.
+  command.action((cluster: string | undefined, flags: UpFlags) =>
+    host.run(command, async (deps) => (await import('../up/bring-up.ts')).bringUp(deps, cluster, flags)),
+  )
+}
+
+/** `muster down` */
+export function addDown(parent: Command, host: CommandHost): void {
+  const command = parent
+    .command('down')
+    .description('Remove what "muster up" created, except the volumes with your files')
+    .argument('[cluster]', 'Cluster name (default: your only one)')
+    .option('--all', 'Remove all your clusters and gateways')
+    .option('--cloud <name>', 'The cloud to search, if this computer does not know the cluster')
+  addAccountFlags(command)
+  command.option('-y, --yes', 'Skip the confirmation prompt').addHelpText('after', DOWN_HELP)
+  addDeleteData(command, 'Confirm that data which is on no volume is destroyed')
+  command.action((cluster: string | undefined, flags: DownFlags) =>
+    host.run(command, async (deps) => (await import('../up/take-down.ts')).takeDown(deps, cluster, flags)),
+  )
+}
+
+/** Adds `--credentials` and `--gateway` to a command that talks to a cloud directly. */
+export function addAccountFlags(command: Command): void {
+  command
+    .option('--credentials <file>', "Read the cloud's credentials from this file only")
+    .option('--gateway <id>', 'Your gateway, if this computer does not know it', parseGateway)
+}
+
+function parseGateway(text: string): string {
+  if (isGatewayId(text)) return text
+  throw new InvalidArgumentError('Expected an ID such as gw0123456789.')
+}
+
+function collectSetting(text: string, previous: Readonly<Record<string, string>> = {}): Record<string, string> {
+  const [, key, value] = /^([a-z_]{1,40})=(.{1,2000})$/.exec(text) ?? []
+  if (key === undefined || value === undefined) throw new InvalidArgumentError('Expected KEY=VALUE.')
+  return { ...previous, [key]: value }
+}
+
+function parseRanges(text: string): readonly string[] {
+  const ranges = text.split(',').map((range) => (range.includes('/') ? range.trim() : `${range.trim()}/32`))
+  const isRange = (range: string) => isIPv4(/^(.*)\/(\d|[12]\d|3[0-2])$/.exec(range)?.[1] ?? '')
+  if (ranges.length <= 8 && ranges.every(isRange)) return ranges
+  throw new InvalidArgumentError('Expected up to 8 IPv4 ranges such as 192.0.2.0/24.')
+}

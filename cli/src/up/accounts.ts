@@ -1,0 +1,119 @@
+import { resolve } from 'node:path'
+import type { LocalAccount } from '@muster/clouds/cloud/accounts.ts'
+import { PROVIDERS } from '@muster/clouds/drivers/providers.ts'
+import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+
+/** A cloud account on this computer. */
+export interface NamedAccount {
+  /** Its name in definitions and at the coordinator. */
+  readonly cloud: string
+  readonly driver: string
+  /** The kind of cloud, such as `OpenStack`. */
+  readonly title: string
+  readonly local: LocalAccount
+}
+
+/** The accounts of all kinds of cloud, and where each kind was searched. */
+export interface AccountList {
+  readonly accounts: readonly NamedAccount[]
+  readonly searched: readonly string[]
+}
+
+const MAX_CLOUD_NAME_CHARS = 30
+
+/** Finds credentials where the official clients do. @param file - the only file to read */
+export async function findAccounts({ environment }: CliDeps, file?: string): Promise<AccountList> {
+  const search = {
+    environment: environment.variables,
+    home: environment.home,
+    folder: environment.workingFolder,
+    file: file === undefined ? undefined : resolve(file),
+  }
+  const kinds = await Promise.all(
+    Object.entries(PROVIDERS).map(async ([driver, load]) => {
+      const { title, findAccounts: find } = await load()
+      return { driver, title, ...(await find(search)) }
+    }),
+  )
+  return {
+    accounts: nameAccounts(
+      kinds.flatMap(({ driver, title, accounts }) => accounts.map((local) => ({ driver, title, local }))),
+    ),
+    searched: kinds.flatMap(({ title, searched }) => (searched.length === 0 ? [] : `${title}: ${searched.join(', ')}`)),
+  }
+}
+
+/** Gives each account a distinct name that is valid in a host name, and as close as possible to its client's. */
+export function nameAccounts(accounts: readonly Omit<NamedAccount, 'cloud'>[]): readonly NamedAccount[] {
+  const used = new Set<string>()
+  return accounts.map((account) => {
+    const own = account.local.name
+      .toLowerCase()
+      .replaceAll(/[^a-z0-9]+/g, '-')
+      .slice(0, MAX_CLOUD_NAME_CHARS)
+      .replaceAll(/^-+|-+$/g, '')
+    const kind = account.driver === 'ec2' ? 'aws' : account.driver
+    const base = own === '' || own === 'default' ? kind : own
+    let cloud = used.has(base) ? `${kind}-${base}` : base
+    for (let number = 2; used.has(cloud); number += 1) cloud = `${kind}-${base}-${number}`
+    used.add(cloud)
+    return { ...account, cloud }
+  })
+}
+
+/** Finds an account by our name or by its client's. */
+export function accountNamed({ accounts }: AccountList, name: string): NamedAccount | undefined {
+  return accounts.find(({ cloud }) => cloud === name) ?? accounts.find(({ local }) => local.name === name)
+}
+
+/**
+ * Chooses the account with this name, or else the only usable one, or else prompts.
+ *
+ * @throws {CliError} no-credentials; usage - there are several, and no terminal to choose one
+ */
+export async function chooseAccount(deps: CliDeps, list: AccountList, name?: string): Promise<NamedAccount> {
+  const { accounts } = list
+  if (accounts.length === 0) throw noCredentialsError(deps, list)
+  if (name !== undefined) {
+    const names = accounts.map(({ cloud }) => cloud)
+    const named = accountNamed(list, name)
+    if (named !== undefined) return named
+    throw new CliError('no-credentials', `There are no credentials for a cloud named "${name}"`, {
+      hint: didYouMean(name, names) ?? `This computer has ${names.join(', ')}. To read a file, use --credentials FILE.`,
+    })
+  }
+  const usable = accounts.filter(({ local }) => local.problem === undefined)
+  const [only, other] = usable.length === 0 ? accounts : usable
+  return only !== undefined && other === undefined ? only : await promptForAccount(deps, accounts)
+}
+
+async function promptForAccount({ terminal, signal }: CliDeps, accounts: readonly NamedAccount[]) {
+  const names = accounts.map(({ cloud }) => cloud)
+  if (!terminal.isInteractive) {
+    throw new CliError('usage', `This computer has credentials for several clouds: ${names.join(', ')}`, {
+      hint: 'Choose one with --cloud NAME.',
+    })
+  }
+  const lines = accounts.map(({ cloud, title, local }, index) =>
+    printable(
+      `  ${index + 1}. ${cloud} (${title}, from ${local.source})${local.problem ? `: ${local.problem.message}` : ''}`,
+    ),
+  )
+  terminal.report(['This computer has credentials for several clouds:', ...lines].join('\n'), {})
+  for (;;) {
+    const reply = (await terminal.prompt(`Which one? [1-${accounts.length}] `, signal)).trim()
+    const chosen = accounts[Number(reply) - 1] ?? accounts[names.indexOf(reply)]
+    if (chosen !== undefined) return chosen
+  }
+}
+
+function noCredentialsError({ terminal }: CliDeps, { searched }: AccountList): CliError {
+  terminal.note(['Searched for credentials in:', ...searched.map((line) => `  ${printable(line)}`)].join('\n'))
+  return new CliError('no-credentials', 'No cloud credentials were found', {
+    hint: 'Download clouds.yaml or an openrc file from your cloud\'s dashboard and pass it with --credentials FILE, or run "aws configure" or "incus remote add".',
+    details: { searched },
+  })
+}

@@ -1,0 +1,230 @@
+import { relative } from 'node:path'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
+import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
+import { isForPeople } from '@muster/clusters/planning/plan-users.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { CliError, exitCodeOf, isAbort } from '../cli-error.ts'
+import { deployFile } from '../commands/cluster/deploy.ts'
+import { installSshConfig } from '../commands/cluster/ssh-config.ts'
+import type { CliDeps } from '../deps.ts'
+import { ensureGateway } from '../gateway/ensure-gateway.ts'
+import { updateUpState } from '../gateway/up-state.ts'
+import { requirePosix } from '../platform/platform.ts'
+import { readIfPresent } from '../ssh/config-files.ts'
+import { findLocalKeys, readKeyArguments } from '../ssh/public-keys.ts'
+import { reportError } from '../terminal/report-error.ts'
+import { formatPlan } from './format-plan.ts'
+import { ownerOf, userOf } from './inventory.ts'
+import { type Proposal, propose, type UpFlags } from './propose.ts'
+import { ensureSshKey, newKeyPath, requireSsh, verifyLogin } from './ssh-login.ts'
+import { asStep, startSteps } from './steps.ts'
+import { architectureOf, specOf } from './survey.ts'
+import { removeUnusedGateways } from './take-down.ts'
+import type { GatewayTarget } from './targets.ts'
+
+/** `muster up`: plans, asks once, sets up the gateways, deploys the cluster, and verifies that ssh works. */
+export async function bringUp(deps: CliDeps, argument: string | undefined, flags: UpFlags): Promise<ExitCode> {
+  const { terminal } = deps
+  requirePosix(deps.environment, 'muster up')
+  await requireSsh(deps)
+  const proposal = await propose(deps, argument, flags)
+  const { plan, cluster, definition } = proposal
+  // For a running cluster with healthy gateways, the deployment shows what changes, and asks by itself.
+  const isOnlyChange = proposal.isRunning && plan.lines.every(({ action }) => action === 'keep' || action === 'reuse')
+  if (!isOnlyChange || flags.dryRun === true) await showPlan(deps, proposal, flags)
+  requireFeasible(deps, proposal)
+  if (flags.dryRun === true) {
+    terminal.note('Nothing was changed (--dry-run).')
+    terminal.printJson({ name: cluster.name, file: definition.file, definition: definition.text, ...plan })
+    return EXIT.done
+  }
+  const accepted = await withCredentialConsent(deps, proposal, flags)
+  if (!isOnlyChange && flags.yes !== true && !(await terminal.confirm(`Bring up ${cluster.name}?`, deps.signal)))
+    throw new CliError('declined', 'Nothing was changed')
+  try {
+    return await carryOut(deps, accepted, flags)
+  } catch (error) {
+    return await offerCleanup(deps, accepted, flags, error)
+  }
+}
+
+async function showPlan(deps: CliDeps, { plan, clouds, cluster, definition, isRunning }: Proposal, flags: UpFlags) {
+  const { terminal } = deps
+  const headings = clouds.map(({ target }) => {
+    const about =
+      target.type === 'gateway' ? `${target.account.title}, ${target.account.identity}` : 'already connected'
+    return [target.cloud, `${target.cloud} (${about})`] as const
+  })
+  const credentials = clouds.flatMap(({ survey: { cloud, gateway } }) =>
+    gateway?.inspection.action === 'create'
+      ? `The gateway signs in to ${cloud} with ${gateway.infrastructure.credential.description}.`
+      : [],
+  )
+  const notes = [
+    ...credentials,
+    ...(isForPeople(cluster) && !isRunning ? [`You log in with ${await describeKey(deps, flags)}.`] : []),
+    `The definition is saved as ${relative('.', definition.file)}. To change the cluster later, edit it and run "muster up" again.`,
+  ]
+  terminal.note(
+    `${formatPlan(terminal, plan, new Map(headings))}\n\n${notes.map((note) => printable(note)).join('\n')}\n`,
+  )
+  for (const { severity, message, hint } of plan.problems)
+    if (severity === 'warning') terminal.warn(printable(`${message}. ${hint}`))
+}
+
+async function describeKey(deps: CliDeps, { sshKey }: UpFlags): Promise<string> {
+  if (sshKey.length > 0) return `the key ${(await readKeyArguments(deps, sshKey)).map(keyFingerprint).join(' or ')}`
+  const [local] = await findLocalKeys(deps)
+  return local === undefined ? `a new key, ${newKeyPath(deps)}` : `your key ${local.identity}`
+}
+
+/** Reports all errors of the plan at once. @throws {CliError} plan-refused */
+function requireFeasible({ terminal }: CliDeps, { plan }: Proposal): void {
+  const errors = plan.problems
+    .filter(({ severity }) => severity === 'error')
+    .map(({ message, hint }) => new CliError('plan-refused', message, { hint }))
+  const last = errors.pop()
+  for (const error of errors) reportError(terminal, error)
+  if (last === undefined) return
+  terminal.note('This plan cannot work, so nothing was created.')
+  throw last
+}
+
+/** `--yes` does not cover copying the user's own credential. @throws {CliError} not-allowed, declined */
+async function withCredentialConsent(deps: CliDeps, proposal: Proposal, flags: UpFlags): Promise<Proposal> {
+  const { terminal, signal } = deps
+  const clouds: Proposal['clouds'][number][] = []
+  for (const { target, survey } of proposal.clouds) {
+    const { infrastructure, inspection } = survey.gateway ?? {}
+    const isNeeded = infrastructure?.credential.isCopy === true && inspection?.action !== 'keep'
+    if (target.type !== 'gateway' || !isNeeded || target.choices.mayCopyCredential) {
+      clouds.push({ target, survey })
+      continue
+    }
+    const reason = `${target.cloud} cannot issue a narrower credential, so the gateway needs a copy of your own`
+    if (flags.yes === true || !terminal.isInteractive)
+      throw new CliError('not-allowed', reason, { hint: 'To agree, add --copy-credentials. Nothing was created.' })
+    if (!(await terminal.confirm(`${reason}. Copy it?`, signal))) throw new CliError('declined', 'Nothing was changed')
+    clouds.push({ target: { ...target, choices: { ...target.choices, mayCopyCredential: true } }, survey })
+  }
+  return { ...proposal, clouds }
+}
+
+async function carryOut(outer: CliDeps, proposal: Proposal, flags: UpFlags): Promise<ExitCode> {
+  const { terminal } = outer
+  const { cluster, definition, isRunning, plan } = proposal
+  const { name } = cluster
+  const step = startSteps(outer)
+  await remember(outer, proposal)
+  if (isForPeople(cluster) && flags.sshKey.length === 0) await ensureSshKey(outer)
+  const deps = asStep({ ...outer, server: await ensureGateways(outer, proposal, flags, step) })
+  step(`Deploying ${name}`)
+  await deployFile(deps, definition.file, {
+    ...flags,
+    // The keys of these agents came over ssh with a known host key, not from the coordinator.
+    acceptAgent: gatewayTargets(proposal).map(({ cloud }) => cloud),
+    isPlanAccepted: !isRunning,
+  })
+  const result = { name, file: definition.file, server: deps.server, cost: { now: plan.now, most: plan.most } }
+  if (!isForPeople(cluster)) {
+    terminal.print(
+      `\n${name} is up. See its machines with "muster cluster show ${name}", and remove it with "muster down".`,
+    )
+    terminal.printJson(result)
+    return EXIT.done
+  }
+  step(`Checking "ssh ${name}"`)
+  const user = await installSshConfig(deps, name, flags.user)
+  const isSlurm = cluster.services.some(({ demand }) => demand?.source === 'slurm')
+  const isLoginVerified = await verifyLogin(deps, name, isSlurm ? 'sinfo' : 'true', flags.sshKey.length > 0)
+  if (!isLoginVerified)
+    terminal.warn(
+      `the head responds, but logging in was not tested, because your key is locked or elsewhere. Try "ssh-add".`,
+    )
+  step('Done')
+  const commands = [
+    ...(isSlurm ? [['muster run -- COMMAND', 'Run a job in a copy of this folder, and get its results']] : []),
+    [`ssh ${name}`, `Log in as ${user}`],
+    ['muster open', 'Open the web pages'],
+    ['muster down', 'Remove everything except your volumes'],
+  ]
+  const width = Math.max(...commands.map(([command = '']) => command.length))
+  terminal.print(
+    `\n${name} is up.\n${commands.map(([command = '', what]) => `  ${command.padEnd(width)}   # ${what}`).join('\n')}`,
+  )
+  terminal.printJson({ ...result, user, isLoginVerified })
+  return EXIT.done
+}
+
+/** Saves the gateways' IDs before anything carries them, so that an interrupted run continues with the same ones. */
+async function remember(deps: CliDeps, proposal: Proposal): Promise<void> {
+  const { cluster, definition } = proposal
+  const { file, text } = definition
+  if ((await readIfPresent(file)) !== text) {
+    await replaceFile(file, text).catch((cause: unknown) => {
+      throw new CliError('bad-file', `Cannot write ${file}`, {
+        cause,
+        hint: 'Run this in a folder that you can write to.',
+      })
+    })
+  }
+  const choices = Object.fromEntries(gatewayTargets(proposal).map((target) => [target.cloud, target.choices]))
+  const clouds = cluster.clouds.map(({ name, cloud = name }) => cloud)
+  await updateUpState(deps, (state) => {
+    // A cloud that was taken out of the definition still has its gateway, which `down` has to find.
+    const all = [...new Set([...(state.clusters[cluster.name]?.clouds ?? []), ...clouds])]
+    const clusters = { ...state.clusters, [cluster.name]: { file, clouds: all } }
+    return { ...state, clouds: { ...state.clouds, ...choices }, clusters }
+  })
+}
+
+/** @returns the coordinator's URL */
+async function ensureGateways(deps: CliDeps, proposal: Proposal, flags: UpFlags, step: (text: string) => void) {
+  const { coordinator } = proposal
+  let server = coordinator.state === 'none' ? undefined : coordinator.server
+  for (const { target, survey } of proposal.clouds) {
+    const machine = survey.gateway?.machine
+    if (target.type !== 'gateway' || machine === undefined || 'refusal' in machine) continue
+    const { account, cloud } = target
+    const { name, source, settings } = account.local
+    const job = {
+      ...{ spec: specOf(target), cloudName: cloud, driver: account.driver, owner: ownerOf(deps), agentKeys: {} },
+      ...{ account: { name, source, settings }, openCloud: account.openCloud, infrastructure: account.infrastructure },
+      ...{ flavor: machine.flavor, image: machine.image, architecture: architectureOf(machine.image) },
+      coordinator:
+        target.choices.hasCoordinator || server === undefined
+          ? ({ type: 'own', login: flags.user ?? userOf(deps) } as const)
+          : ({ type: 'signed-in', server } as const),
+    }
+    server = (await ensureGateway({ ...deps, server }, job, (text) => step(`${cloud}: ${text}`))).server
+  }
+  return server
+}
+
+function gatewayTargets({ clouds }: Proposal): readonly GatewayTarget[] {
+  return clouds.flatMap(({ target }) => (target.type === 'gateway' ? [target] : []))
+}
+
+/** Says that what was created still costs money, and offers to remove gateways that have no machines yet. */
+async function offerCleanup(deps: CliDeps, proposal: Proposal, flags: UpFlags, error: unknown): Promise<ExitCode> {
+  const { terminal, signal } = deps
+  const { name } = proposal.cluster
+  if (!(error instanceof CodedError || isAbort(error))) throw error
+  reportError(terminal, error)
+  const added = gatewayTargets(proposal).filter(({ inventory }) => inventory.machines.length === 0)
+  const isSetupError = error instanceof CloudError || (error instanceof CodedError && error.code.startsWith('gateway-'))
+  const canAsk = isSetupError && added.length > 0 && terminal.isInteractive && flags.yes !== true
+  if (
+    canAsk &&
+    (await terminal.confirm(`Remove what was created in ${added.map(({ cloud }) => cloud).join(', ')}?`, signal))
+  )
+    await removeUnusedGateways(deps, added)
+  else if (!proposal.isRunning)
+    terminal.note(
+      `What was created so far is still there. "muster up ${name}" carries on, and "muster down ${name}" removes it.`,
+    )
+  return exitCodeOf(error)
+}

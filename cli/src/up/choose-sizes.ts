@@ -1,0 +1,116 @@
+import type { ServiceEdits } from '@muster/clusters/definition/edit-definition.ts'
+import { findHomeVolume } from '@muster/clusters/definition/volumes.ts'
+import { chooseFlavorAndImage, type FlavorAndImageResult } from '@muster/clusters/planning/choose-flavor-and-image.ts'
+import { DISTRIBUTION_IDS } from '@muster/contexts/distributions/distribution.ts'
+import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
+import type {
+  ClusterDefinition,
+  ClusterService,
+  FlavorSpec,
+  ImageSpec,
+} from '@muster/protocol/wire/clusters/clusters.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { CliError } from '../cli-error.ts'
+import { GATEWAY_MINIMUM } from '../gateway/gateway-job.ts'
+
+/** The flags that change a definition. Sizes are in GiB. */
+export interface SizeFlags {
+  readonly image?: string
+  readonly cpus?: number
+  readonly memory?: number
+  readonly gpus?: number
+  readonly flavor?: string
+  readonly headFlavor?: string
+  readonly maxWorkers?: number
+  readonly homeSize?: number
+}
+
+/** A cloud's name and catalog. */
+export interface NamedCatalog {
+  readonly cloud: string
+  readonly catalog: CloudCatalog
+}
+
+/** Sizes for a fixed service that asks for none, best first. The smallest flavor of most clouds cannot run a head. */
+const FIXED_SIZES: readonly FlavorSpec[] = [{ memoryMiB: 1800, diskGiB: 10 }, { memoryMiB: 1800 }, { memoryMiB: 1000 }]
+const WORKER_DISK_GIB = 10
+
+/** Chooses the flavor and image of a gateway. @param flags - `image` is a distribution, or an image's name or ID */
+export function chooseGatewayMachine(
+  { cloud, catalog }: NamedCatalog,
+  flags: { readonly image?: string; readonly gatewayFlavor?: string },
+): FlavorAndImageResult {
+  const { diskGiB: _diskGiB, ...withoutDisk } = GATEWAY_MINIMUM
+  const image = flags.image === undefined ? {} : imageSpecOf(flags.image, cloud)
+  const choose = (flavor: FlavorSpec) =>
+    chooseFlavorAndImage({ name: 'gateway', kind: 'singleton', flavor, image }, cloud, catalog)
+  if (flags.gatewayFlavor !== undefined) return choose({ names: { [cloud]: flags.gatewayFlavor } })
+  const choice = choose(GATEWAY_MINIMUM)
+  return 'refusal' in choice && catalog.flavors.every(({ diskGiB }) => diskGiB === undefined)
+    ? choose(withoutDisk)
+    : choice
+}
+
+/**
+ * Turns the flags into changes of a definition's services. A new definition is also fitted to the flavors of its cloud.
+ *
+ * @param target - the cloud that names of flavors and images refer to
+ * @throws {CliError} usage - a flag has no service to apply to
+ */
+export function chooseServiceEdits(
+  definition: ClusterDefinition,
+  target: NamedCatalog | { readonly cloud: string; readonly catalog?: undefined },
+  flags: SizeFlags,
+  isNew: boolean,
+): Record<string, ServiceEdits> {
+  const home = findHomeVolume(definition)
+  const { cpus, memory, gpus, maxWorkers, homeSize } = flags
+  const hasWorkerFlags = [cpus, memory, gpus, maxWorkers, flags.flavor].some((value) => value !== undefined)
+  if (hasWorkerFlags && definition.services.filter(({ kind }) => kind === 'scalable').length !== 1)
+    throw new CliError('usage', 'The options for workers need exactly one scalable service', EDIT_INSTEAD)
+  if (homeSize !== undefined && home === undefined)
+    throw new CliError('usage', 'This cluster has no home volume for --home-size', EDIT_INSTEAD)
+  const { cloud, catalog } = target
+  const editsOf = (service: ClusterService): ServiceEdits => {
+    const isWorker = service.kind === 'scalable'
+    const name = isWorker ? flags.flavor : service.access === 'public' ? flags.headFlavor : undefined
+    const requested: FlavorSpec = {
+      ...(isWorker ? withoutUndefined({ cpus, memoryMiB: memory && memory * 1024, gpus }) : {}),
+      ...(name === undefined ? {} : { names: { ...service.flavor?.names, [cloud]: name } }),
+    }
+    const image = flags.image === undefined ? undefined : imageSpecOf(flags.image, cloud, service.image)
+    const changed = { ...service, flavor: { ...service.flavor, ...requested }, ...withoutUndefined({ image }) }
+    const isFitted = isNew && catalog !== undefined && name === undefined
+    return {
+      flavor: { ...requested, ...(isFitted ? fitFlavor(changed, { cloud, catalog }, cpus !== undefined) : {}) },
+      image,
+      max: isWorker ? maxWorkers : undefined,
+      volumes: homeSize !== undefined && home?.service === service ? { [home.volume.name]: homeSize } : undefined,
+    }
+  }
+  return Object.fromEntries(definition.services.map((service) => [service.name, editsOf(service)]))
+}
+
+const EDIT_INSTEAD = { hint: 'Edit the definition file instead, and run "muster up" again.' }
+
+/** Returns the first addition to a service's flavor that the cloud can provide. */
+function fitFlavor(service: ClusterService, { cloud, catalog }: NamedCatalog, isCpusRequested: boolean): FlavorSpec {
+  const { flavor = {} } = service
+  const counts = [...new Set(catalog.flavors.map(({ cpus }) => cpus))].toSorted((left, right) => right - left)
+  const fewer = isCpusRequested ? [] : counts.filter((cpus) => cpus < (flavor.cpus ?? 1)).map((cpus) => ({ cpus }))
+  const disk = { diskGiB: flavor.diskGiB ?? WORKER_DISK_GIB }
+  const workerSizes = [{}, ...fewer].flatMap((size) => [{ ...size, ...disk }, size])
+  const candidates: readonly FlavorSpec[] =
+    service.kind === 'scalable' ? workerSizes : FIXED_SIZES.map((size) => ({ ...size, ...flavor }))
+  const isAvailable = (size: FlavorSpec) =>
+    !('refusal' in chooseFlavorAndImage({ ...service, flavor: { ...flavor, ...size } }, cloud, catalog))
+  const { diskGiB, ...rest } = candidates.find(isAvailable) ?? {}
+  // A minimum disk matters only where some flavors have less, and would needlessly restrict other clouds.
+  const isDiskNeeded = diskGiB !== undefined && catalog.flavors.some((one) => (one.diskGiB ?? diskGiB) < diskGiB)
+  return isDiskNeeded ? { ...rest, diskGiB } : rest
+}
+
+function imageSpecOf(image: string, cloud: string, before: ImageSpec = {}): ImageSpec {
+  if (DISTRIBUTION_IDS.some((id) => id === image)) return { os: image }
+  return { ...before, names: { ...before.names, [cloud]: image } }
+}

@@ -1,0 +1,53 @@
+import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatTable } from '../terminal/table.ts'
+import type { Terminal } from '../terminal/terminal.ts'
+import { type Cost, MONTH_HOURS, type PlanLine, type UpPlan } from './plan.ts'
+
+/**
+ * Formats a plan: one table for each cloud, then the cost.
+ *
+ * @param headings - by cloud
+ */
+export function formatPlan(terminal: Terminal, plan: UpPlan, headings: ReadonlyMap<string, string>): string {
+  // Details name the ports that are opened, so they wrap instead of being truncated.
+  const unlimited = { paint: terminal.paint, columns: undefined }
+  const tables = Array.from(
+    Map.groupBy(plan.lines, ({ cloud }) => cloud),
+    ([cloud, lines]) => {
+      const isPriced = lines.some(({ price }) => price !== undefined)
+      const rows = lines.map((line) => [
+        line.action,
+        line.kind,
+        line.name,
+        ...(isPriced ? [formatLinePrice(line)] : []),
+        line.detail ?? '',
+      ])
+      const table = formatTable(
+        unlimited,
+        ['ACTION', 'RESOURCE', 'NAME', ...(isPriced ? ['PER HOUR'] : []), 'DETAILS'],
+        rows,
+      )
+      return `${terminal.paint('bold', printable(headings.get(cloud) ?? cloud), 'errors')}\n${table.replaceAll(/^/gm, '  ')}\n`
+    },
+  )
+  return [...tables, ...formatCosts(plan)].join('\n')
+}
+
+function formatLinePrice({ price, isBilled, max }: PlanLine): string {
+  if (price === undefined) return isBilled ? 'unknown' : ''
+  return formatPrice(price) + (max > 1 ? ' each' : '')
+}
+
+function formatCosts({ now, most }: UpPlan): readonly string[] {
+  if (most.prices.length === 0) return ['Cost: unknown, because no prices are published for these machines.']
+  return [`Cost now:     ${formatCost(now)}`, `Cost at most: ${formatCost(most)}`]
+}
+
+function formatCost({ prices, unpriced }: Cost): string {
+  const sum = (hours: number) =>
+    prices.map((price) => formatPrice({ ...price, amount: price.amount * hours })).join(' + ')
+  const unknown = `${unpriced} ${unpriced === 1 ? 'item' : 'items'} without a known price`
+  if (prices.length === 0) return unknown
+  return `${sum(1)} per hour (${sum(MONTH_HOURS)} a month)${unpriced === 0 ? '' : `, plus ${unknown}`}`
+}

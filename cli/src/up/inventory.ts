@@ -1,0 +1,106 @@
+import type { Instance } from '@muster/clouds/cloud/cloud.ts'
+import { gatewayOfTag } from '@muster/clouds/cloud/gateway-names.ts'
+import type { InfrastructureResource } from '@muster/clouds/cloud/infrastructure.ts'
+import type { Volume } from '@muster/clouds/cloud/volumes.ts'
+import type { CliDeps } from '../deps.ts'
+import type { OpenAccount } from './open-account.ts'
+import { withRetries } from './retries.ts'
+
+/** Everything in a cloud account that carries one gateway's ID. */
+export interface Inventory {
+  readonly gateway: string
+  /** Who set it up, such as `ada@laptop`. Unknown while it has no state volume. */
+  readonly owner: string | undefined
+  /** The gateway's own instance and state volume. There are several only after a lost response. */
+  readonly instances: readonly Instance[]
+  readonly stateVolumes: readonly Volume[]
+  /** The machines and volumes of its clusters. */
+  readonly machines: readonly Instance[]
+  readonly volumes: readonly Volume[]
+  readonly infrastructure: readonly InfrastructureResource[]
+}
+
+/** The cloud's lists of resources that have Muster's tags. */
+export interface TaggedResources {
+  readonly instances: readonly Instance[]
+  readonly volumes: readonly Volume[]
+  readonly infrastructure: readonly InfrastructureResource[]
+}
+
+/** The parts of an account that are needed to list and to remove gateways. */
+export type AccountApis = Pick<OpenAccount, 'cloud' | 'api' | 'infrastructure'>
+
+/** Lists what each gateway has in an account. @throws {CloudError} */
+export async function listInventories(
+  deps: Pick<CliDeps, 'clock' | 'signal'>,
+  { api, infrastructure }: AccountApis,
+): Promise<readonly Inventory[]> {
+  const [instances, volumes, resources] = await Promise.all([
+    withRetries(deps, (signal) => api.list(signal)),
+    withRetries(deps, (signal) => api.volumes.list(signal)),
+    withRetries(deps, (signal) => infrastructure.list(signal)),
+  ])
+  return groupByGateway({ instances, volumes, infrastructure: resources })
+}
+
+/** Groups resources by their gateway. Those of agents that were installed by hand belong to none. */
+export function groupByGateway({ instances, volumes, infrastructure }: TaggedResources): readonly Inventory[] {
+  const existing = instances.filter(({ isDestroyed }) => isDestroyed !== true)
+  const ids = new Set([
+    ...[...existing, ...volumes].flatMap(({ tags }) => gatewayOfTag(tags?.agent ?? '')?.gateway ?? []),
+    ...infrastructure.map(({ gateway }) => gateway),
+  ])
+  return [...ids].toSorted().map((gateway) => {
+    const select = <T extends Instance | Volume>(all: readonly T[], isOwn: boolean) =>
+      all.filter(({ tags }) => {
+        const found = gatewayOfTag(tags?.agent ?? '')
+        return found?.gateway === gateway && found.isOwn === isOwn
+      })
+    const stateVolumes = select(volumes, true)
+    return {
+      gateway,
+      owner: stateVolumes[0]?.tags?.label.replace(/^gateway:/, ''),
+      instances: select(existing, true),
+      stateVolumes,
+      machines: select(existing, false),
+      volumes: select(volumes, false),
+      infrastructure: infrastructure.filter((resource) => resource.gateway === gateway),
+    }
+  })
+}
+
+/** The inventory of one gateway, which is empty if the account has nothing with its ID. */
+export function inventoryOf(all: readonly Inventory[], gateway: string): Inventory {
+  const nothing = { instances: [], stateVolumes: [], machines: [], volumes: [], infrastructure: [] }
+  return all.find((one) => one.gateway === gateway) ?? { gateway, owner: undefined, ...nothing }
+}
+
+/** Whether a gateway has anything left that `down` would remove. */
+export function hasRemovable({ instances, stateVolumes, machines, infrastructure }: Inventory): boolean {
+  return instances.length + stateVolumes.length + machines.length + infrastructure.length > 0
+}
+
+/** The name of a cluster's volume, such as `lab.home`. Its label has the account's ID in front. */
+export function nameOfVolume({ id, tags }: Volume): string {
+  return tags?.label.replace(/^[^/]*\//, '') ?? id
+}
+
+/** Who runs this command, in the form of `Inventory.owner`. */
+export function ownerOf({ environment }: Pick<CliDeps, 'environment'>): string {
+  return `${userOf({ environment })}@${environment.hostname}`.replaceAll(/[^\w.@-]/g, '-').slice(0, 100)
+}
+
+/** The name of the local user, as a valid login. */
+export function userOf({ environment: { variables } }: Pick<CliDeps, 'environment'>): string {
+  const name = (variables['USER'] || variables['LOGNAME'] || variables['USERNAME'] || '').toLowerCase()
+  const login = name
+    .replaceAll(/[^a-z0-9_-]+/g, '-')
+    .replaceAll(/^[^a-z]+|[^a-z0-9]+$/g, '')
+    .slice(0, 27)
+  return login.length < 2 || login === 'root' ? 'researcher' : login
+}
+
+/** Formats a gateway with its owner. */
+export function formatGateway({ gateway, owner }: Inventory): string {
+  return owner === undefined ? gateway : `${gateway} (set up by ${owner})`
+}

@@ -1,0 +1,293 @@
+import type { InfrastructurePlan, PlannedResource } from '@muster/clouds/cloud/infrastructure.ts'
+import type { VolumeCatalog } from '@muster/clouds/cloud/volumes.ts'
+import { monthlyPrice } from '@muster/clusters/costs/volume-costs.ts'
+import { volumeNameOf } from '@muster/clusters/definition/volumes.ts'
+import type { FlavorAndImageResult } from '@muster/clusters/planning/choose-flavor-and-image.ts'
+import { formatImage, formatQuota, formatSize } from '@muster/clusters/planning/format-catalog.ts'
+import { type CatalogResult, type DeploymentPlan, planDeployment } from '@muster/clusters/planning/plan-deployment.ts'
+import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
+import { findServiceSoftware } from '@muster/clusters/planning/service-software.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import type { CatalogFlavor, CloudCatalog, CloudQuota, Price } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import { type GatewayInspection, STATE_VOLUME_GIB } from '../gateway/gateway-job.ts'
+
+/** What was read from one cloud for the plan. */
+export interface CloudSurvey {
+  readonly cloud: string
+  readonly catalog: CloudCatalog
+  /** Undefined for a cloud that is connected already. */
+  readonly gateway?: GatewaySurvey | undefined
+}
+
+/** What was read about a cloud's gateway. */
+export interface GatewaySurvey {
+  readonly id: string
+  readonly hasCoordinator: boolean
+  readonly machine: FlavorAndImageResult
+  readonly inspection: GatewayInspection
+  /** Whether it has an instance, which the remaining quota already accounts for. */
+  readonly hasInstance: boolean
+  readonly infrastructure: InfrastructurePlan
+  /** Undefined if the account has no volume service. */
+  readonly volumes: VolumeCatalog | undefined
+  /** The names of its clusters' volumes that exist. */
+  readonly keptVolumes: readonly string[]
+}
+
+/** One line of the plan. */
+export interface PlanLine extends Omit<PlannedResource, 'action'> {
+  readonly cloud: string
+  readonly action: PlannedResource['action'] | GatewayInspection['action']
+  /** How many exist after `up`, and at most. `price` is for one, per hour. */
+  readonly count: number
+  readonly max: number
+  /** Set for a volume. */
+  readonly sizeGiB?: number
+  /** Set for a cluster's machines. */
+  readonly service?: string
+  /** Whether it probably costs money, so that a missing price is not zero. */
+  readonly isBilled: boolean
+}
+
+/** An hourly cost. */
+export interface Cost {
+  readonly prices: readonly Price[]
+  /** The number of machines and volumes whose price is unknown. */
+  readonly unpriced: number
+}
+
+/** Everything that `muster up` will create, and what it costs. */
+export interface UpPlan {
+  readonly lines: readonly PlanLine[]
+  readonly now: Cost
+  /** With the maximum number of workers, each in the cloud where it is most expensive. */
+  readonly most: Cost
+  readonly problems: readonly PlanProblem[]
+}
+
+/** The hours of an average month. */
+export const MONTH_HOURS = 730
+
+/**
+ * Plans gateways and cluster together. The machines come from the planner that the deployment uses afterwards.
+ *
+ * @param isRunning - whether the cluster's machines exist, so that they need no further quota
+ */
+export function planUp(
+  name: string,
+  definition: ClusterDefinition,
+  surveys: readonly CloudSurvey[],
+  isRunning: boolean,
+): UpPlan {
+  const catalogs = new Map<string, CatalogResult>(
+    definition.clouds.flatMap(({ name: key, cloud = key }) => {
+      const survey = surveys.find((one) => one.cloud === cloud)
+      if (survey === undefined) return []
+      return [[key, { catalog: { ...survey.catalog, quota: isRunning ? {} : quotaAfterGateway(survey) } }] as const]
+    }),
+  )
+  const machines = planDeployment(definition, catalogs, { software: findServiceSoftware(definition, new Map()) })
+  const lines = surveys.flatMap((survey) => [
+    ...gatewayLines(survey),
+    ...clusterLines(name, definition, machines, survey, isRunning),
+  ])
+  return {
+    lines,
+    now: costOf(lines),
+    most: costOf(withMostWorkers(lines, definition)),
+    problems: [
+      ...surveys.flatMap((survey) => gatewayProblems(survey, lines)),
+      ...machineProblems(definition, machines, catalogs),
+    ],
+  }
+}
+
+function gatewayLines({ cloud, gateway }: CloudSurvey): readonly PlanLine[] {
+  if (gateway === undefined) return []
+  const { id, machine, inspection, infrastructure, volumes, hasCoordinator } = gateway
+  const one = { cloud, count: 1, max: 1, isBilled: true }
+  const flavor = 'refusal' in machine ? undefined : machine.flavor
+  return [
+    ...infrastructure.resources.map((resource) => ({ ...one, ...resource, isBilled: resource.price !== undefined })),
+    {
+      ...one,
+      action: inspection.action,
+      kind: hasCoordinator ? 'gateway and coordinator' : 'gateway',
+      name: id,
+      detail: inspection.reason ?? ('refusal' in machine ? '' : formatMachine(machine.flavor, machine.image)),
+      price: flavor?.price,
+    },
+    { ...one, ...volumeLine('gateway state', STATE_VOLUME_GIB, inspection.hasVolume, volumes?.price) },
+  ]
+}
+
+function clusterLines(
+  name: string,
+  { services, clouds }: ClusterDefinition,
+  plan: DeploymentPlan,
+  survey: CloudSurvey,
+  isRunning: boolean,
+): readonly PlanLine[] {
+  const { cloud, gateway } = survey
+  const isKept = isRunning && gateway?.inspection.action !== 'create'
+  const entry = clouds.find((one) => (one.cloud ?? one.name) === cloud)
+  const addressPrice = gateway?.infrastructure.machineAddressPrice
+  return services.flatMap((service): PlanLine[] => {
+    const {
+      count = 0,
+      flavor,
+      image,
+    } = plan.machines.find((one) => one.service === service.name && one.cloud === entry?.name) ?? {}
+    const isWorker = service.kind === 'scalable'
+    if (flavor === undefined || image === undefined || (count === 0 && service.kind === 'singleton')) return []
+    const max = isWorker
+      ? Math.min(service.max ?? Number.POSITIVE_INFINITY, entry?.max ?? Number.POSITIVE_INFINITY)
+      : (service.count ?? 1)
+    const machines: PlanLine = {
+      ...{ cloud, count, max, isBilled: true, action: isKept ? 'keep' : 'create', name: service.name },
+      service: service.name,
+      kind: max === count ? formatCount(count, 'machine') : `${count} to ${formatCount(max, 'machine')}`,
+      detail: formatMachine(flavor, image) + (addressPrice === undefined ? '' : ', public address'),
+      price: flavor.price && { ...flavor.price, amount: flavor.price.amount + (addressPrice?.amount ?? 0) },
+    }
+    return [machines, ...(count === 0 ? [] : volumeLines(name, service, survey, isRunning))]
+  })
+}
+
+function volumeLines(
+  cluster: string,
+  { volumes = [] }: ClusterService,
+  { cloud, catalog, gateway }: CloudSurvey,
+  isRunning: boolean,
+): readonly PlanLine[] {
+  return volumes.map((volume) => {
+    const name = volumeNameOf(cluster, volume)
+    const exists = gateway?.keptVolumes.includes(name) ?? isRunning
+    const price = gateway?.volumes?.price ?? catalog.volumes?.price
+    return { cloud, count: 1, max: 1, isBilled: true, ...volumeLine(name, volume.sizeGiB ?? 0, exists, price) }
+  })
+}
+
+function volumeLine(name: string, sizeGiB: number, exists: boolean, pricePerGiB: Price | undefined) {
+  const monthly = monthlyPrice(pricePerGiB, sizeGiB)
+  return {
+    action: exists ? 'keep' : 'create',
+    kind: 'volume',
+    name,
+    sizeGiB,
+    detail: exists ? 'with its data' : `${sizeGiB} GiB`,
+    price: monthly && { ...monthly, amount: monthly.amount / MONTH_HOURS },
+  } as const
+}
+
+function formatMachine(flavor: CatalogFlavor, image: Parameters<typeof formatImage>[0]): string {
+  return `${flavor.name} (${formatSize(flavor)}), ${formatImage(image)}`
+}
+
+/** Fills each scalable service up to its maximum, starting with the most expensive cloud. */
+function withMostWorkers(lines: readonly PlanLine[], { services }: ClusterDefinition): readonly PlanLine[] {
+  const left = new Map(services.filter(({ kind }) => kind === 'scalable').map(({ name, max }) => [name, max ?? 0]))
+  return lines
+    .toSorted((one, other) => (other.price?.amount ?? 0) - (one.price?.amount ?? 0))
+    .map((line) => {
+      const remaining = left.get(line.service ?? '')
+      if (remaining === undefined) return { ...line, count: line.max }
+      const count = Math.min(line.max, remaining)
+      left.set(line.name, remaining - count)
+      return { ...line, count }
+    })
+}
+
+function costOf(lines: readonly PlanLine[]): Cost {
+  const amounts = new Map<string, number>()
+  let unpriced = 0
+  for (const line of lines.filter((one) => one.count > 0)) {
+    const { price } = line
+    if (price !== undefined) amounts.set(price.currency, (amounts.get(price.currency) ?? 0) + price.amount * line.count)
+    else if (line.isBilled) unpriced += line.count
+  }
+  return { prices: Array.from(amounts, ([currency, amount]) => ({ currency, amount })), unpriced }
+}
+
+function quotaAfterGateway({ catalog: { quota }, gateway }: CloudSurvey): CloudQuota {
+  if (gateway === undefined || gateway.hasInstance || 'refusal' in gateway.machine) return quota
+  const { cpus, memoryMiB } = gateway.machine.flavor
+  return {
+    ...(quota.instances === undefined ? {} : { instances: quota.instances - 1 }),
+    ...(quota.cpus === undefined ? {} : { cpus: quota.cpus - cpus }),
+    ...(quota.memoryMiB === undefined ? {} : { memoryMiB: quota.memoryMiB - memoryMiB }),
+  }
+}
+
+const MORE_QUOTA =
+  "Delete what you no longer need, choose smaller sizes, or request more quota from the cloud's operators."
+
+function gatewayProblems(survey: CloudSurvey, lines: readonly PlanLine[]): readonly PlanProblem[] {
+  const { cloud, catalog, gateway } = survey
+  if (gateway === undefined) return []
+  const { machine, infrastructure, volumes } = gateway
+  const problems = [...infrastructure.problems]
+  if ('refusal' in machine) {
+    problems.push({
+      message: `The gateway cannot start: ${machine.refusal}`,
+      hint: 'Choose with --image and --gateway-flavor.',
+    })
+  } else if (Object.values(quotaAfterGateway(survey)).some((left) => left < 0)) {
+    const message = `The gateway needs 1 machine with ${formatSize(machine.flavor)}, but the remaining quota is ${formatQuota(catalog.quota)}`
+    problems.push({ message, hint: MORE_QUOTA })
+  }
+  const added = lines.filter((line) => line.cloud === cloud && line.sizeGiB !== undefined && line.action === 'create')
+  const sizeGiB = added.reduce((sum, line) => sum + (line.sizeGiB ?? 0), 0)
+  const { volumes: count = Number.POSITIVE_INFINITY, sizeGiB: leftGiB = Number.POSITIVE_INFINITY } =
+    volumes?.quota ?? {}
+  if (volumes === undefined) {
+    const hint =
+      'Ask the cloud\'s operators for block storage, or run an agent yourself: see "muster cloud add --help".'
+    problems.push({ message: 'This account has no volume service, which the gateway needs for its state', hint })
+  } else if (added.length > count || sizeGiB > leftGiB) {
+    const left = added.length > count ? formatCount(count, 'volume') : `${leftGiB} GiB`
+    const message = `${formatCount(added.length, 'volume')} with ${sizeGiB} GiB must be created, but the remaining quota is ${left}`
+    problems.push({ message, hint: `${MORE_QUOTA} --home-size sets the size of /home.` })
+  }
+  return problems.map(({ message, hint }) => ({ severity: 'error', message: `${cloud}: ${message}`, hint }))
+}
+
+function machineProblems(
+  { services }: ClusterDefinition,
+  plan: DeploymentPlan,
+  catalogs: ReadonlyMap<string, CatalogResult>,
+): readonly PlanProblem[] {
+  const missing = plan.missing.map(({ service, count }): PlanProblem => {
+    const reasons = plan.machines
+      .filter((one) => one.service === service)
+      .map(({ cloud, flavor, reason }) => {
+        const result = catalogs.get(cloud)
+        if (flavor === undefined || result === undefined || !('catalog' in result)) return `${cloud}: ${reason}`
+        return `each needs ${formatSize(flavor)}, and ${cloud} has a quota of ${formatQuota(result.catalog.quota)} left besides the gateway`
+      })
+    const message = `Cannot start ${formatCount(count, 'machine')} of ${service}: ${reasons.join('; ')}`
+    return { severity: 'error', message, hint: MORE_QUOTA }
+  })
+  const workers = plan.machines.flatMap(({ service, cloud, flavor, count, reason }): PlanProblem[] => {
+    const { kind, max = 0 } = services.find(({ name }) => name === service) ?? {}
+    if (kind !== 'scalable' || missing.length > 0) return []
+    const hint = 'Change it with --cpus, --memory, --gpus or --image, or in the definition.'
+    if (flavor === undefined)
+      return [{ severity: 'warning', message: `${cloud} cannot run ${service}: ${reason}`, hint }]
+    const quota = plan.quotas.find((one) => one.cloud === cloud)?.quota ?? {}
+    const { instances = max, cpus = Number.POSITIVE_INFINITY, memoryMiB = Number.POSITIVE_INFINITY } = quota
+    const room = count + Math.floor(Math.min(instances, cpus / flavor.cpus, memoryMiB / flavor.memoryMiB))
+    if (room >= max) return []
+    const message = `The quota of ${cloud} leaves room for ${room} of ${max} ${service} machines with ${formatSize(flavor)}: ${formatQuota(quota)} remain`
+    const isFatal = room === 0 && plan.quotas.length === 1
+    return [
+      {
+        severity: isFatal ? 'error' : 'warning',
+        message,
+        hint: room === 0 ? MORE_QUOTA : 'Further jobs wait in the queue.',
+      },
+    ]
+  })
+  return [...plan.problems, ...missing, ...workers]
+}

@@ -1,0 +1,153 @@
+import type { Instance } from '@muster/clouds/cloud/cloud.ts'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
+import type { Volume } from '@muster/clouds/cloud/volumes.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { type AccountApis, hasRemovable, type Inventory, inventoryOf, listInventories } from './inventory.ts'
+import { isTransient } from './retries.ts'
+
+type Deps = Pick<CliDeps, 'clock' | 'signal'>
+
+const MIN_POLL_INTERVAL_MS = 250
+const MAX_POLL_INTERVAL_MS = 4000
+const DELETION_TIMEOUT_MS = 600_000
+/** How long a machine gets to flush its volumes and shut down, before it is deleted anyway. */
+const SHUTDOWN_TIMEOUT_MS = 60_000
+/** A launch that was in flight when the gateway was deleted can add a machine after the first pass. */
+const MAX_PASSES = 4
+const MAX_CONCURRENT_DELETIONS = 8
+
+/**
+ * Removes everything that carries a gateway's ID, except the volumes of its clusters, and verifies that it is gone.
+ *
+ * @returns the volumes that are kept
+ * @throws {CliError} not-removed; {CloudError}
+ */
+export async function removeGateway(
+  deps: Deps,
+  account: AccountApis,
+  gateway: string,
+  step: (text: string) => void,
+): Promise<readonly Volume[]> {
+  const list = async () => inventoryOf(await listInventories(deps, account), gateway)
+  for (let pass = 0; ; pass += 1) {
+    const inventory = await list()
+    if (!hasRemovable(inventory)) return inventory.volumes
+    if (pass === MAX_PASSES) throw notRemovedError(account, formatRemovable(inventory).join(', '))
+    // The gateway goes first, because its agent would replace the machines.
+    if (inventory.instances.length > 0) step('Deleting the gateway')
+    await deleteInstances(deps, account, inventory.instances, [])
+    const { machines, volumes } = await list()
+    if (machines.length > 0) step(`Deleting ${formatCount(machines.length, 'machine')}`)
+    await deleteInstances(deps, account, machines, volumes)
+    for (const volume of volumes) await detachAll(deps, account, volume.id, machines)
+    for (const resource of (await list()).infrastructure) {
+      step(`Deleting ${resource.kind} ${resource.name}`)
+      await repeatUntil(deps, account, `${resource.kind} ${resource.name}`, async (signal) => {
+        await account.infrastructure.delete(resource, signal)
+        return true
+      })
+    }
+    // The state volume goes last, because it tells whose gateway this is if the command is interrupted.
+    for (const { id } of inventory.stateVolumes) {
+      step("Deleting the gateway's state volume")
+      await detachAll(deps, account, id, 'all')
+      await deleteVolume(deps, account, id)
+    }
+  }
+}
+
+/** Deletes a detached volume, and waits until the cloud confirms that it is gone. @throws {CliError} not-removed */
+export async function deleteVolume(deps: Deps, account: AccountApis, id: string): Promise<void> {
+  await repeatUntil(deps, account, `volume ${id}`, async (signal) => {
+    await account.api.volumes.delete(id, signal)
+    return (await account.api.volumes.get(id, signal)) === undefined
+  })
+}
+
+/** Lists what `removeGateway` would remove, one phrase each. */
+export function formatRemovable({ instances, machines, stateVolumes, infrastructure }: Inventory): readonly string[] {
+  return [
+    ...(machines.length === 0 ? [] : [formatCount(machines.length, 'machine')]),
+    ...instances.map(({ id, tags }) => `the gateway ${tags?.name ?? id}`),
+    ...stateVolumes.map(({ sizeGiB }) => `its state volume (${sizeGiB} GiB)`),
+    ...infrastructure.map(({ kind, name }) => `${kind} ${name}`),
+  ]
+}
+
+async function deleteInstances(
+  deps: Deps,
+  account: AccountApis,
+  instances: readonly Instance[],
+  volumes: readonly Volume[],
+): Promise<void> {
+  const { api } = account
+  const holders = new Set(volumes.flatMap(({ attachments }) => attachments.map(({ instance }) => instance)))
+  const remove = async ({ id, tags }: Instance) => {
+    if (holders.has(id)) await shutDown(deps, account, id)
+    await repeatUntil(deps, account, `machine ${tags?.name ?? id}`, async (signal) => {
+      await api.delete(id, signal)
+      const instance = await api.get(id, signal)
+      if (instance !== undefined && instance.isDestroyed !== true) return false
+      if (tags !== undefined) await api.release(tags, undefined, signal)
+      return true
+    })
+  }
+  for (let first = 0; first < instances.length; first += MAX_CONCURRENT_DELETIONS) {
+    await Promise.all(instances.slice(first, first + MAX_CONCURRENT_DELETIONS).map(remove))
+  }
+}
+
+async function shutDown(deps: Deps, account: AccountApis, id: string): Promise<void> {
+  const stop = async (signal: AbortSignal) => {
+    await account.api.stop(id, signal)
+    const { state } = (await account.api.get(id, signal)) ?? {}
+    return state !== 'running' && state !== 'stopping'
+  }
+  await repeatUntil(deps, account, id, stop, SHUTDOWN_TIMEOUT_MS).catch((error: unknown) => {
+    if (!(error instanceof CloudError || error instanceof CliError)) throw error
+  })
+}
+
+/** A deleted instance can keep its volumes attached for a long time. */
+async function detachAll(deps: Deps, account: AccountApis, id: string, from: readonly Instance[] | 'all') {
+  const { volumes } = account.api
+  const attached = async (signal: AbortSignal) =>
+    ((await volumes.get(id, signal))?.attachments ?? []).filter(
+      ({ instance }) => from === 'all' || from.some((one) => one.id === instance),
+    )
+  await repeatUntil(deps, account, `the attachment of volume ${id}`, async (signal) => {
+    for (const { instance } of await attached(signal)) await volumes.detach(id, instance, signal)
+    return (await attached(signal)).length === 0
+  })
+}
+
+/** Repeats an idempotent deletion until it returns true. Errors that can end by themselves are retried. */
+async function repeatUntil(
+  { clock, signal }: Deps,
+  account: AccountApis,
+  what: string,
+  attempt: (signal: AbortSignal) => Promise<boolean>,
+  timeoutMs = DELETION_TIMEOUT_MS,
+): Promise<void> {
+  const deadline = clock.monotonic() + timeoutMs
+  for (let pauseMs = MIN_POLL_INTERVAL_MS; ; pauseMs = Math.min(2 * pauseMs, MAX_POLL_INTERVAL_MS)) {
+    let reason = ''
+    try {
+      if (await attempt(signal)) return
+    } catch (error) {
+      signal.throwIfAborted()
+      if (!(error instanceof CloudError) || !(error.code === 'conflict' || isTransient(error))) throw error
+      reason = ` (${error.message})`
+    }
+    if (clock.monotonic() >= deadline) throw notRemovedError(account, what + reason)
+    await clock.sleep(pauseMs, signal)
+  }
+}
+
+function notRemovedError({ cloud }: AccountApis, what: string): CliError {
+  return new CliError('not-removed', `${cloud} still has ${what}`, {
+    hint: "It may still cost money. Run the command again, or delete it in the cloud's dashboard.",
+  })
+}

@@ -1,0 +1,76 @@
+import { mkdir } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { runProgram } from '@muster/runtime/process/run-program.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { findLocalKeys } from '../ssh/public-keys.ts'
+
+const LOGIN_TIMEOUT_MS = 120_000
+const ATTEMPT_TIMEOUT_MS = 40_000
+const RETRY_INTERVAL_MS = 2000
+
+/** Where `muster up` creates a key for a user who has none. */
+export function newKeyPath({ environment }: CliDeps): string {
+  return join(environment.home, '.ssh', 'muster_ed25519')
+}
+
+/** Checks that OpenSSH is installed. @throws {CliError} not-found */
+export async function requireSsh(deps: CliDeps): Promise<void> {
+  if ((await run(deps, ['ssh', '-V'])).isStarted) return
+  throw new CliError('not-found', 'ssh is not installed', { hint: 'Install the OpenSSH client (openssh-client).' })
+}
+
+/** Creates a key without a passphrase, unless the user has one. @throws {CliError} bad-file */
+export async function ensureSshKey(deps: CliDeps): Promise<void> {
+  if ((await findLocalKeys(deps)).length > 0) return
+  const path = newKeyPath(deps)
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 })
+  const { isSuccess, output } = await run(deps, ['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', path])
+  if (isSuccess) return
+  throw new CliError('bad-file', `Cannot create ${path}: ${output}`, { hint: 'Name a public key with --ssh-key FILE.' })
+}
+
+/**
+ * Logs in as the user would, and runs a command.
+ *
+ * @param isKeyForeign - whether the user named a key, whose private half may be elsewhere
+ * @returns false if the head has the right host key, but the user's key cannot be used without a prompt
+ * @throws {CliError} not-ready
+ */
+export async function verifyLogin(deps: CliDeps, host: string, command: string, isKeyForeign: boolean) {
+  const { clock, signal } = deps
+  const deadline = clock.monotonic() + LOGIN_TIMEOUT_MS
+  for (;;) {
+    const { isSuccess, output } = await run(deps, [
+      'ssh',
+      '-o',
+      'BatchMode=yes',
+      '-o',
+      'ConnectTimeout=15',
+      host,
+      command,
+    ])
+    if (isSuccess) return true
+    if (output.includes('Permission denied') && (isKeyForeign || (await isKeyLocked(deps)))) return false
+    if (clock.monotonic() >= deadline) {
+      throw new CliError('not-ready', `${host} is running, but "ssh ${host} ${command}" fails: ${output}`, {
+        hint: `If it times out, check that your network allows outgoing ssh to the port that "muster cluster show ${host}" shows, and that --ssh-from includes your address.`,
+      })
+    }
+    await clock.sleep(RETRY_INTERVAL_MS, signal)
+  }
+}
+
+/** Whether the key needs a passphrase or a hardware token. */
+async function isKeyLocked(deps: CliDeps): Promise<boolean> {
+  const [local] = await findLocalKeys(deps)
+  if (local === undefined || local.key.startsWith('sk-')) return true
+  return !(await run(deps, ['ssh-keygen', '-y', '-P', '', '-f', local.identity])).isSuccess
+}
+
+async function run({ environment, clock, signal }: CliDeps, argv: readonly [string, ...string[]]) {
+  const result = await runProgram({ argv, env: environment.childEnv, clock, timeoutMs: ATTEMPT_TIMEOUT_MS, signal })
+  signal.throwIfAborted()
+  const output = new TextDecoder().decode(result.output).trim().split('\n').at(-1) || 'no response'
+  return { isStarted: result.startError === undefined, isSuccess: result.exitCode === 0, output }
+}

@@ -1,0 +1,61 @@
+import type { InfrastructureSpec } from '@muster/clouds/cloud/infrastructure.ts'
+import { toWireCatalog } from '@muster/clouds/cloud/wire-catalog.ts'
+import type { CatalogImage } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { Coordinator } from '../auth/probe-coordinator.ts'
+import { CliError } from '../cli-error.ts'
+import { findCatalog } from '../clouds/cloud.ts'
+import type { CliDeps } from '../deps.ts'
+import { inspectGateway } from '../gateway/inspect-gateway.ts'
+import { chooseGatewayMachine } from './choose-sizes.ts'
+import { nameOfVolume } from './inventory.ts'
+import type { CloudSurvey } from './plan.ts'
+import { withRetries } from './retries.ts'
+import type { GatewayTarget, Target } from './targets.ts'
+
+/** Reads what the plan needs from one cloud, without changing anything. @throws {CloudError}; {CliError} agent-silent */
+export async function surveyCloud(
+  deps: CliDeps,
+  coordinator: Coordinator,
+  target: Target,
+  flags: Parameters<typeof chooseGatewayMachine>[1],
+): Promise<CloudSurvey> {
+  const { cloud } = target
+  if (target.type === 'connected') {
+    const stored =
+      coordinator.state === 'ready' ? await findCatalog(coordinator.api, target.listed, deps.signal) : undefined
+    if (stored !== undefined) return { cloud, catalog: stored.catalog }
+    throw new CliError('agent-silent', `The agent of ${cloud} has not listed its flavors yet`, {
+      hint: `See "muster cloud show ${cloud}".`,
+    })
+  }
+  const { account, inventory, choices } = target
+  const { api } = account
+  const [listed, volumes, infrastructure] = await Promise.all([
+    withRetries(deps, (signal) => api.catalog(signal)),
+    withRetries(deps, (signal) => api.volumes.catalog(signal)),
+    // The plan says if the user's own credential is needed, and the user is asked afterwards.
+    withRetries(deps, (signal) => account.infrastructure.plan({ ...specOf(target), mayCopyCredential: true }, signal)),
+  ])
+  const catalog = toWireCatalog(listed, { ...api.traits, defaultImage: undefined, guestImages: [] })
+  const machine = chooseGatewayMachine({ cloud, catalog }, flags)
+  const architecture = architectureOf('refusal' in machine ? {} : machine.image)
+  const gateway = {
+    ...{ id: choices.gateway, hasCoordinator: choices.hasCoordinator, machine, infrastructure, volumes },
+    inspection: await inspectGateway(deps, { gateway: choices.gateway, cloud: api, architecture }),
+    hasInstance: inventory.instances.length > 0,
+    keptVolumes: inventory.volumes.map(nameOfVolume),
+  }
+  return { cloud, catalog, gateway }
+}
+
+/** What to set up for a cloud's gateway. */
+export function specOf({
+  choices: { gateway, hasCoordinator, sshFrom, mayCopyCredential },
+}: GatewayTarget): InfrastructureSpec {
+  return { gateway, hasCoordinator, sshFrom, mayCopyCredential }
+}
+
+/** The architecture of the programs that run on an image. */
+export function architectureOf({ architecture }: Pick<CatalogImage, 'architecture'>): 'x64' | 'arm64' {
+  return architecture === 'arm64' ? 'arm64' : 'x64'
+}

@@ -1,0 +1,184 @@
+import { resolve } from 'node:path'
+import { gatewayId } from '@muster/clouds/cloud/gateway-names.ts'
+import type { DriverSettings } from '@muster/clouds/cloud/infrastructure.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import type { Coordinator } from '../auth/probe-coordinator.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { listGatewayRecords } from '../gateway/gateway-records.ts'
+import { entryOf, type SavedCloud, type UpState } from '../gateway/up-state.ts'
+import { accountNamed, chooseAccount, findAccounts, type NamedAccount } from './accounts.ts'
+import { formatGateway, type Inventory, inventoryOf, listInventories, ownerOf } from './inventory.ts'
+import { type OpenAccount, openAccount } from './open-account.ts'
+
+/** The flags that select a cloud account. */
+export interface AccountFlags {
+  readonly cloud?: string | undefined
+  readonly credentials?: string | undefined
+  readonly gateway?: string | undefined
+  readonly set?: DriverSettings | undefined
+}
+
+/** An account with what it contains. */
+export interface ListedAccount {
+  readonly account: OpenAccount
+  readonly inventories: readonly Inventory[]
+  /** The user's gateway there, unless neither this computer nor the tags identify one. */
+  readonly gateway: string | undefined
+  readonly saved: SavedCloud | undefined
+}
+
+/** A cloud in which `up` keeps a gateway. */
+export interface GatewayTarget extends Pick<ListedAccount, 'account' | 'inventories'> {
+  readonly type: 'gateway'
+  readonly cloud: string
+  readonly inventory: Inventory
+  readonly choices: SavedCloud
+}
+
+/** A cloud whose agent somebody else runs, or that this computer has no credentials for. */
+export interface ConnectedTarget {
+  readonly type: 'connected'
+  readonly cloud: string
+  readonly listed: Cloud
+}
+
+/** One cloud of a cluster. */
+export type Target = GatewayTarget | ConnectedTarget
+
+/** What is known before any cloud is contacted. */
+export interface Known {
+  readonly state: UpState
+  readonly coordinator: Coordinator
+}
+
+/** The flags that apply to one cloud's gateway. */
+export interface GatewayFlags extends AccountFlags {
+  readonly sshFrom?: readonly string[] | undefined
+  readonly copyCredentials?: boolean | undefined
+}
+
+/**
+ * Opens a cloud for `up`: an account on this computer, or a cloud that is connected to the coordinator already.
+ *
+ * @param flags - without `cloud`, the only one is chosen, or the user is asked
+ * @param isFirst - whether a new gateway would have to run the coordinator
+ * @throws {CliError} no-credentials, usage; {CloudError}
+ */
+export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlags, isFirst: boolean): Promise<Target> {
+  const { state, coordinator } = known
+  const call = { signal: deps.signal }
+  const clouds = coordinator.state === 'ready' ? await allItems((page) => coordinator.api.clouds.list(page), call) : []
+  const enrolled = (name: string | undefined) => clouds.find((one) => referenceOf(one) === name && one.isEnrolled)
+  const connected = (listed: Cloud): Target => ({ type: 'connected', cloud: referenceOf(listed), listed })
+  const name = flags.cloud ?? (flags.credentials === undefined ? defaultCloud(state, clouds) : undefined)
+  const list = await findAccounts(deps, flags.credentials ?? entryOf(state.clouds, name ?? '')?.credentials)
+  const named = enrolled(name)
+  if (named?.isOnline === true && accountNamed(list, name ?? '') === undefined) return connected(named)
+  const chosen = await chooseAccount(deps, list, name)
+  const listed = enrolled(chosen.cloud)
+  const { account, inventories, saved, ...found } = await listAccount(deps, state, chosen, flags)
+  if (listed !== undefined && found.gateway === undefined) {
+    if (listed.isOnline) return connected(listed)
+    throw new CliError(
+      'agent-silent',
+      `Your cloud ${listed.name} has an agent that "muster up" did not set up here, and it is offline`,
+      {
+        hint: `Start that agent, name its gateway with --gateway ID, or run "muster cloud remove ${listed.name}".`,
+      },
+    )
+  }
+  const gateway = found.gateway ?? gatewayId(deps.random.bytes(5))
+  const record = (await listGatewayRecords(deps)).find(({ id }) => id === gateway)
+  const choices: SavedCloud = {
+    gateway,
+    identity: account.identity,
+    ...withoutUndefined({
+      credentials: flags.credentials === undefined ? saved?.credentials : resolve(flags.credentials),
+    }),
+    overrides: { ...saved?.overrides, ...flags.set },
+    sshFrom: [...(flags.sshFrom ?? saved?.sshFrom ?? ['0.0.0.0/0'])],
+    mayCopyCredential: flags.copyCredentials ?? (saved?.isUp === true && saved.mayCopyCredential),
+    hasCoordinator: record?.hasCoordinator ?? (saved?.isUp === true ? saved.hasCoordinator : isFirst),
+    isUp: true,
+  }
+  const inventory = inventoryOf(inventories, gateway)
+  return { type: 'gateway', cloud: account.cloud, account, inventories, inventory, choices }
+}
+
+/** The only cloud that has a gateway of this computer, or else the only one at the coordinator. */
+function defaultCloud({ clouds }: UpState, connected: readonly Cloud[]): string | undefined {
+  const running = Object.keys(clouds).filter((name) => clouds[name]?.isUp)
+  const names = running.length > 0 ? running : connected.filter(({ isOnline }) => isOnline).map(referenceOf)
+  return names.length === 1 ? names[0] : undefined
+}
+
+/**
+ * Signs in to an account, lists its gateways, and finds the user's own: by `--gateway`, from this computer's state, or by
+ * the owner in its tags. Colleagues may share the account, so no other gateway counts as the user's.
+ *
+ * @throws {CliError} usage - the name now stands for another account; not-found; {CloudError}
+ */
+export async function listAccount(
+  deps: CliDeps,
+  state: UpState,
+  chosen: NamedAccount,
+  flags: AccountFlags,
+): Promise<ListedAccount> {
+  const before = entryOf(state.clouds, chosen.cloud)
+  const account = await openAccount(deps, chosen, { ...before?.overrides, ...flags.set })
+  if (before?.isUp === true && before.identity !== account.identity) {
+    throw new CliError(
+      'usage',
+      `The gateway of ${chosen.cloud} is in ${before.identity}, but its credentials are now for ${account.identity}`,
+      {
+        hint: `Use the earlier credentials, or give these another name in ${chosen.local.source}.`,
+      },
+    )
+  }
+  const saved = before?.identity === account.identity ? before : undefined
+  const inventories = await listInventories(deps, account)
+  const has = (id: string) => inventories.some(({ gateway }) => gateway === id)
+  if (flags.gateway !== undefined && !has(flags.gateway)) {
+    throw new CliError('not-found', `${chosen.cloud} has nothing of the gateway ${flags.gateway}`, {
+      hint: `It has ${inventories.map(formatGateway).join(', ') || 'no gateways'}.`,
+    })
+  }
+  const linked = (await listGatewayRecords(deps)).find(({ id }) => has(id))?.id
+  const owned = inventories.find(({ owner }) => owner === ownerOf(deps))?.gateway
+  const gateway = flags.gateway ?? (saved?.isUp === true ? saved.gateway : (linked ?? owned ?? saved?.gateway))
+  return { account, inventories, gateway, saved: saved?.gateway === gateway ? saved : undefined }
+}
+
+/**
+ * Opens an account to remove or to list what `up` has created there, which works without this computer's state.
+ *
+ * @returns the user's gateway, or else the only one, unless the tags say that it is somebody else's
+ * @throws {CliError} usage - `--gateway` is needed; as `listAccount`
+ */
+export async function openOwnGateway(
+  deps: CliDeps,
+  state: UpState,
+  flags: AccountFlags,
+): Promise<{ readonly account: OpenAccount; readonly inventory: Inventory | undefined }> {
+  const list = await findAccounts(deps, flags.credentials ?? entryOf(state.clouds, flags.cloud ?? '')?.credentials)
+  const { account, inventories, gateway } = await listAccount(
+    deps,
+    state,
+    await chooseAccount(deps, list, flags.cloud),
+    flags,
+  )
+  if (gateway !== undefined) return { account, inventory: inventoryOf(inventories, gateway) }
+  const [only, other] = inventories
+  if (other === undefined && only?.owner === undefined) return { account, inventory: only }
+  throw new CliError(
+    'usage',
+    `Cannot tell which gateway in ${account.cloud} is yours: ${inventories.map(formatGateway).join(', ')}`,
+    {
+      hint: 'Name it with --gateway ID.',
+    },
+  )
+}

@@ -1,0 +1,51 @@
+import type { FlavorSpec, ImageSpec } from '@muster/protocol/wire/clusters/clusters.ts'
+import { isMap, isSeq, parseDocument, type YAMLMap } from 'yaml'
+
+/** Changes to a definition file. What is undefined stays as it is. */
+export interface DefinitionEdits {
+  readonly name?: string | undefined
+  /** The clouds, by `agent`. Entries that the file has already keep their settings. */
+  readonly clouds?: readonly string[] | undefined
+  /** By service name. A flavor's keys are added to the existing ones. */
+  readonly services?: Readonly<Record<string, ServiceEdits>> | undefined
+}
+
+/** Changes to one service. */
+export interface ServiceEdits {
+  readonly flavor?: FlavorSpec | undefined
+  readonly image?: ImageSpec | undefined
+  readonly max?: number | undefined
+  /** Sizes in GiB, by volume name. */
+  readonly volumes?: Readonly<Record<string, number>> | undefined
+}
+
+/** Edits a valid definition file, and keeps its comments. Returns the same text if no value changes. */
+export function editClusterFile(text: string, { name, clouds, services = {} }: DefinitionEdits): string {
+  const document = parseDocument(text)
+  const before = JSON.stringify(document)
+  const mapsIn = (node: unknown) => (isSeq(node) ? node.items.filter((item): item is YAMLMap => isMap(item)) : [])
+  if (name !== undefined) document.setIn(['metadata', 'name'], name)
+  const list = document.get('clouds')
+  if (clouds !== undefined && isSeq(list)) {
+    const entries = mapsIn(list)
+    list.items = clouds.map(
+      (agent) => entries.find((one) => one.get('agent') === agent) ?? document.createNode({ agent }),
+    )
+  }
+  for (const service of mapsIn(document.get('services'))) {
+    const edits = Object.entries(services).find(([key]) => key === service.get('name'))?.[1] ?? {}
+    const { flavor = {}, image, max, volumes = {} } = edits
+    for (const [key, value] of Object.entries(flavor)) {
+      if (!service.has('flavor')) service.set('flavor', document.createNode({}, { flow: true }))
+      service.setIn(['flavor', key], document.createNode(value))
+    }
+    if (image !== undefined) service.set('image', document.createNode(image, { flow: true }))
+    if (max !== undefined) service.set('max', max)
+    for (const [volume, sizeGiB] of Object.entries(volumes)) {
+      mapsIn(service.get('volumes'))
+        .find((one) => one.get('name') === volume)
+        ?.set('sizeGiB', sizeGiB)
+    }
+  }
+  return JSON.stringify(document) === before ? text : document.toString({ lineWidth: 120 })
+}
