@@ -51,7 +51,9 @@ export function decideEnrollment(
   clouds: readonly Cloud[],
 ): EnrollmentDecision {
   const own = clouds.filter(({ owner }) => owner === undefined)
-  const enrolled = own.find(({ id, peer, isEnrolled }) => isEnrolled && id === enrollment?.cloudId && peer === enrollment.peer)
+  const enrolled = own.find(
+    ({ id, peer, isEnrolled }) => isEnrolled && id === enrollment?.cloudId && peer === enrollment.peer,
+  )
   if (enrolled !== undefined) return { action: 'keep', cloud: enrolled }
   const named = own.find((cloud) => cloud.name === name)
   if (named === undefined) return { action: 'create' }
@@ -191,7 +193,9 @@ function connectAgent(deps: CliDeps, target: SshTarget, coordinatorUrl: string) 
 const AGENT_LOG = 'journalctl --unit muster-cloud-agent --lines=4 --output=cat --no-pager'
 
 async function restartAgent(deps: CliDeps, target: SshTarget): Promise<void> {
-  requireSuccess(await runOnGateway(deps, target, `systemctl restart muster-cloud-agent || { ${AGENT_LOG} >&2; false; }`))
+  requireSuccess(
+    await runOnGateway(deps, target, `systemctl restart muster-cloud-agent || { ${AGENT_LOG} >&2; false; }`),
+  )
 }
 
 /** Waits until the cloud's agent is online and has reported a catalog. @throws {GatewayError} gateway-failed */
@@ -204,8 +208,12 @@ export async function waitForCatalog(run: GatewayRun, api: ApiClient, { id }: Cl
     const [problem] = cloud.report?.problems ?? []
     const log = async () => (await runOnGateway(deps, run.record(), AGENT_LOG)).output.trim().replaceAll('\n', ' | ')
     const what = cloud.isOnline ? "has not listed the cloud's flavors and images" : 'has not reached the coordinator'
-    throw new GatewayError('gateway-failed', `The cloud agent ${what}: ${problem?.message ?? (await log()).slice(-1500)}`, {
-      hint: problem?.hint ?? `Check that the gateway can reach its cloud's API and ${api.baseUrl}.`,
-    })
+    throw new GatewayError(
+      'gateway-failed',
+      `The cloud agent ${what}: ${problem?.message ?? (await log()).slice(-1500)}`,
+      {
+        hint: problem?.hint ?? `Check that the gateway can reach its cloud's API and ${api.baseUrl}.`,
+      },
+    )
   })
 }

@@ -107,12 +107,12 @@ function recordFor(
   const { name, source, settings } = account
   const given = { id: spec.gateway, cloudName, driver, account: { name, source, settings }, cloudAccountId }
   const hasCoordinator = coordinator.type === 'own'
+  const requested = stored?.volume?.id === undefined ? stored?.volume : undefined
   if (stored !== undefined && isRecordCurrent(stored, survey)) {
     // Being signed in to a gateway's coordinator must not take that coordinator away.
     const isOwn = stored.hasCoordinator && coordinator.type === 'signed-in' && coordinator.server === stored.server
     return { ...stored, ...given, hasCoordinator: hasCoordinator || isOwn }
   }
-  const requested = stored?.volume?.id === undefined ? stored?.volume : undefined
   return { ...given, hasCoordinator, hostKeys: [], ...(requested && { volume: requested }) }
 }
 
@@ -122,7 +122,8 @@ async function reachGateway(run: GatewayRun, survey: Survey): Promise<Reached> {
   const decision = decideInstance(spec.gateway, run.record(), survey)
   const { launch } = run.record()
   // An instance that never came up is replaced if the user has since chosen another image or flavor.
-  const isSuperseded = launch?.hostKey !== undefined && (launch.image !== job.image.id || launch.flavor !== job.flavor.id)
+  const isSuperseded =
+    launch?.hostKey !== undefined && (launch.image !== job.image.id || launch.flavor !== job.flavor.id)
   const existing = 'instance' in decision && !isSuperseded ? decision.instance : undefined
   const architecture = (existing && launch?.architecture) ?? job.architecture
   // First, so that nothing is created if they are missing.
@@ -215,7 +216,11 @@ async function setUp(run: GatewayRun, reached: Reached): Promise<ReadyGateway> {
   if (isCurrent) {
     const api = await signIn()
     const decision = await findEnrollment(run, api, found)
-    if (decision.action === 'keep' && decision.cloud.isOnline && !isCredentialRejected(decision.cloud.report?.problems)) {
+    if (
+      decision.action === 'keep' &&
+      decision.cloud.isOnline &&
+      !isCredentialRejected(decision.cloud.report?.problems)
+    ) {
       await waitForCatalog(run, api, decision.cloud)
       return await finish(api, decision.cloud)
     }
@@ -241,7 +246,11 @@ async function install(
 ): Promise<GatewayStatus> {
   const { deps, job } = run
   const issueCredential = async (): Promise<NonNullable<InstallRequest['credential']>> => {
-    const { files, settings, isFromMetadata } = await job.infrastructure.issueCredential(job.spec, instance, deps.signal)
+    const { files, settings, isFromMetadata } = await job.infrastructure.issueCredential(
+      job.spec,
+      instance,
+      deps.signal,
+    )
     const revealed = Object.entries(files).map(([name, content]) => [name, content.reveal()])
     return { files: Object.fromEntries(revealed), settings, isFromMetadata: isFromMetadata === true }
   }
@@ -249,12 +258,13 @@ async function install(
   const isOwnBuild = setup.programs === programs.digests
   const prepareInCloud = async () => {
     const access = await attachVolume(run, cloud, volume.id, instance)
-    if (launch?.hostKey === undefined) return { access }
+    if (launch?.hostKey === undefined) return { access, credential: undefined }
     // A new instance gets a new credential, which also revokes its predecessor's. If that is denied, the stored one may do.
     const credential = await issueCredential().catch((error: unknown) => {
       if (!(error instanceof CloudError && error.code === 'denied')) throw error
+      return undefined
     })
-    return { access, ...(credential && { credential }) }
+    return { access, credential }
   }
   const [{ access, credential }] = await Promise.all([
     prepareInCloud(),
@@ -298,7 +308,10 @@ async function explain(run: GatewayRun, cloud: Cloud, error: GatewayError): Prom
   return new GatewayError(error.code, `${error.message} (step: ${run.lastStep()})`, {
     cause: error,
     ...(hint !== undefined && { hint }),
-    details: { step: run.lastStep(), console: lines.slice(-CONSOLE_LINES).map((line) => printable(line).slice(0, 200)) },
+    details: {
+      step: run.lastStep(),
+      console: lines.slice(-CONSOLE_LINES).map((line) => printable(line).slice(0, 200)),
+    },
   })
 }
 

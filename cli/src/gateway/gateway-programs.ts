@@ -53,7 +53,11 @@ export function isNewerThanCli(status: Pick<GatewayStatus, 'version'> | undefine
  * Copies the executables that the gateway lacks. If its coordinator runs on another gateway, it downloads them from
  * there, which is faster than a laptop's uplink. The digest from this computer authenticates that download.
  */
-export async function copyPrograms(run: GatewayRun, { files }: LocalPrograms, server: string | undefined): Promise<void> {
+export async function copyPrograms(
+  run: GatewayRun,
+  { files }: LocalPrograms,
+  server: string | undefined,
+): Promise<void> {
   const { deps } = run
   const listing = await runOnGateway(deps, run.record(), `ls ${GATEWAY_PROGRAMS_FOLDER}`)
   let missing = files.filter(({ sha256 }) => !listing.output.includes(`${sha256}\n`))

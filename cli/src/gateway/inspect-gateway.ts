@@ -26,7 +26,11 @@ export async function inspectGateway(
 ): Promise<GatewayInspection> {
   const record = await readGatewayRecord(deps, gateway)
   const survey = await surveyGateway(cloud, gateway, record, deps.signal)
-  const result = (action: GatewayAction, reason?: string) => ({ action, reason, hasVolume: survey.volume !== undefined })
+  const result = (action: GatewayAction, reason?: string) => ({
+    action,
+    reason,
+    hasVolume: survey.volume !== undefined,
+  })
   const decision = decideInstance(gateway, record, survey)
   if (decision.action === 'create') return result('create')
   if ('reason' in decision) return result(decision.action, decision.reason)
@@ -34,15 +38,21 @@ export async function inspectGateway(
   if (record === undefined || record.launch?.hostKey !== undefined) return result('resume', 'its setup was interrupted')
   try {
     const { status } = await probeGateway(deps, record)
-    if (status?.setup === undefined || record.version === undefined) return result('resume', 'its setup was interrupted')
+    if (status?.setup === undefined || record.version === undefined)
+      return result('resume', 'its setup was interrupted')
     if (!isNewerThanCli(status)) {
       const local = await findGatewayPrograms(deps, record.launch?.architecture ?? architecture, status.hasCoordinator)
       if (!isDeepStrictEqual(local.digests, status.setup.programs))
-        return result('upgrade', `it runs ${status.version === version ? 'another build of ' : ''}Muster ${status.version}`)
+        return result(
+          'upgrade',
+          `it runs ${status.version === version ? 'another build of ' : ''}Muster ${status.version}`,
+        )
     }
     return status.isRunning ? result('keep') : result('resume', 'one of its services is not running')
   } catch (error) {
     if (!(error instanceof GatewayError)) throw error
-    return isLoginDenied(error) ? result('rebuild', NO_ACCESS) : result('resume', 'it does not answer at its last address')
+    return isLoginDenied(error)
+      ? result('rebuild', NO_ACCESS)
+      : result('resume', 'it does not answer at its last address')
   }
 }

@@ -51,7 +51,11 @@ export function registerGateway(program: Command, io: AgentIo): void {
 async function check({ environment, signal }: AgentIo): Promise<object> {
   const settings = await loadAgentSettings({})
   const driver = requireDriver(settings)
-  const cloud = await driver.open(driver.settings, { clock: systemClock, environment, stateFolder: settings.stateFolder })
+  const cloud = await driver.open(driver.settings, {
+    clock: systemClock,
+    environment,
+    stateFolder: settings.stateFolder,
+  })
   const timeout = AbortSignal.timeout(CHECK_TIMEOUT_MS)
   try {
     return { instances: (await cloud.list(AbortSignal.any([signal, timeout]))).length }
@@ -65,7 +69,8 @@ async function connect(io: AgentIo): Promise<object> {
   const { coordinatorUrl } = await readRequest(io, ConnectRequest)
   const { stateFolder } = await loadAgentSettings({})
   const enrollment = await requireEnrollment(stateFolder)
-  if (enrollment.coordinatorUrl !== coordinatorUrl) await writeEnrollment(stateFolder, { ...enrollment, coordinatorUrl })
+  if (enrollment.coordinatorUrl !== coordinatorUrl)
+    await writeEnrollment(stateFolder, { ...enrollment, coordinatorUrl })
   // Imported lazily, because `status` should be fast.
   const { requireAgentKeys } = await import('../enrollment/agent-keys.ts')
   const { identity, sealing } = await requireAgentKeys(stateFolder, enrollment)

@@ -18,7 +18,7 @@ import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { removeFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { decodeAgentSettings, DEFAULT_CONFIG_PATH } from '../config/agent-settings.ts'
+import { DEFAULT_CONFIG_PATH, decodeAgentSettings } from '../config/agent-settings.ts'
 import { VERSION } from '../config/agent-version.ts'
 import { type GatewayService, gatewayFiles, servicesOf } from './gateway-files.ts'
 import { isActive, readAgentEnrollment } from './gateway-status.ts'
@@ -86,7 +86,8 @@ async function ensureUser(name: GatewayProgram, home: string): Promise<void> {
 async function storeCredential(files: Readonly<Record<string, string>>, use: CredentialUse): Promise<void> {
   await removeFile(ON_VOLUME.credentialUse)
   await rm(GATEWAY_CREDENTIALS_FOLDER, { recursive: true, force: true })
-  for (const [name, content] of Object.entries(files)) await replaceFile(join(GATEWAY_CREDENTIALS_FOLDER, name), content)
+  for (const [name, content] of Object.entries(files))
+    await replaceFile(join(GATEWAY_CREDENTIALS_FOLDER, name), content)
   await replaceFile(ON_VOLUME.credentialUse, JSON.stringify(use))
 }
 
@@ -159,7 +160,9 @@ async function restart(service: GatewayService): Promise<void> {
 async function waitForCoordinator(): Promise<void> {
   const signal = AbortSignal.timeout(COORDINATOR_TIMEOUT_MS)
   while (!signal.aborted && (await isActive(COORDINATOR))) {
-    const response = await fetch(`http://127.0.0.1:${GATEWAY_COORDINATOR_PORT}/readyz`, { signal }).catch(() => undefined)
+    const response = await fetch(`http://127.0.0.1:${GATEWAY_COORDINATOR_PORT}/readyz`, { signal }).catch(
+      () => undefined,
+    )
     await response?.body?.cancel()
     if (response?.ok) return
     await systemClock.sleep(POLL_MS)

@@ -73,8 +73,7 @@ export async function deleteCluster(deps: CliDeps, reference: string, options: D
     const isDeployed = deployment !== undefined && deployment.state !== 'ended'
     const deleteData = isDeployed ? await confirmDeletion(deps, deployment, [], options) : []
     if (isDeleted) await warnAboutUsers(deps, control)
-    if (isAsked)
-      await requireYes(deps, formatPrompt(cluster, deployment, isDeleted), deployment)
+    if (isAsked) await requireYes(deps, formatPrompt(cluster, deployment, isDeleted), deployment)
     const kept = isDeployed
       ? await terminateMachines(deps, control, { before: deployment, deleteData }, options)
       : keptVolumes(deployment)
