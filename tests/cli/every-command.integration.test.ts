@@ -46,7 +46,7 @@ const FAILING = new Set([
   ...['context user-data', 'cluster revoke', 'cluster replace', 'cluster stop', 'cluster move'],
   ...['cloud stop', 'cloud start', 'cloud terminate', 'volume delete', 'volume restore'],
   ...['account link', 'account unlink'],
-  ...['run', 'jobs', 'logs', 'cancel', 'notebook'],
+  ...['up', 'down', 'run', 'jobs', 'logs', 'cancel', 'notebook'],
 ])
 
 /** Commands that the machine itself responds to. */

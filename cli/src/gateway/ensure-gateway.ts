@@ -163,6 +163,7 @@ async function reachGateway(run: GatewayRun, survey: Survey): Promise<Reached> {
 
 function waitForSsh(run: GatewayRun, isBooting: boolean): ReturnType<typeof probeGateway> {
   const isFirstBoot = run.record().launch?.hostKey !== undefined
+  const timeoutMs = isBooting ? BOOT_TIMEOUT_MS : RECONNECT_TIMEOUT_MS
   let wrongKeyAtMs: number | undefined
   return waitFor(run.deps, 'ssh', Number.POSITIVE_INFINITY, async (waitedMs) => {
     try {
@@ -174,7 +175,7 @@ function waitForSsh(run: GatewayRun, isBooting: boolean): ReturnType<typeof prob
         error.code === 'gateway-intercepted'
           ? !isFirstBoot || waitedMs - (wrongKeyAtMs ?? 0) >= WRONG_KEY_GRACE_MS
           : isLoginDenied(error) && !isFirstBoot
-      if (isFinal || waitedMs >= (isBooting ? BOOT_TIMEOUT_MS : RECONNECT_TIMEOUT_MS)) throw error
+      if (isFinal || waitedMs >= timeoutMs) throw error
       return undefined
     }
   })

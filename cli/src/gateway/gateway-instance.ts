@@ -83,15 +83,15 @@ export async function launchInstance(
   for (const tags of others) await cloud.release(tags, undefined, deps.signal)
 
   run.step("Creating the gateway's instance")
-  const wanted = { flavor: job.flavor.id, image: job.image.id, architecture: job.architecture }
+  const desired = { flavor: job.flavor.id, image: job.image.id, architecture: job.architecture }
   const canResume =
     earlier?.id === undefined &&
-    earlier?.flavor === wanted.flavor &&
-    earlier.image === wanted.image &&
+    earlier?.flavor === desired.flavor &&
+    earlier.image === desired.image &&
     !predecessors.some(({ tags }) => tags?.name === earlierTags?.name)
   const hostKey = (canResume ? earlier.hostKey : undefined) ?? (await generateSshKey(deps))
   if (!canResume && earlierTags !== undefined) await cloud.release(earlierTags, earlier?.reservation, deps.signal)
-  let launch = { ...(canResume ? earlier : { ...wanted, generation: deps.random.integer(GENERATIONS) }), hostKey }
+  let launch = { ...(canResume ? earlier : { ...desired, generation: deps.random.integer(GENERATIONS) }), hostKey }
   const saveLaunch = (change: Partial<NonNullable<typeof earlier>>) => {
     launch = { ...launch, ...change }
     return run.save({ launch })
@@ -111,8 +111,8 @@ export async function launchInstance(
     mayExist = true
     const request = {
       tags,
-      flavor: wanted.flavor,
-      image: wanted.image,
+      flavor: desired.flavor,
+      image: desired.image,
       diskGiB: GATEWAY_MINIMUM.diskGiB,
       userData,
       isPublic: site.isGatewayPublic,

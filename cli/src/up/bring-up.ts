@@ -4,14 +4,14 @@ import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
 import { isForPeople } from '@muster/clusters/planning/plan-users.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError, exitCodeOf, isAbort } from '../cli-error.ts'
-import { deployFile } from '../commands/cluster/deploy.ts'
-import { installSshConfig } from '../commands/cluster/ssh-config.ts'
+import { installSshConfig } from '../clusters/configure-ssh.ts'
+import { deployFile } from '../clusters/deploy-file.ts'
 import type { CliDeps } from '../deps.ts'
 import { ensureGateway } from '../gateway/ensure-gateway.ts'
-import { updateUpState } from '../gateway/up-state.ts'
 import { requirePosix } from '../platform/platform.ts'
 import { readIfPresent } from '../ssh/config-files.ts'
 import { findLocalKeys, readKeyArguments } from '../ssh/public-keys.ts'
@@ -24,6 +24,7 @@ import { asStep, startSteps } from './steps.ts'
 import { architectureOf, specOf } from './survey.ts'
 import { removeUnusedGateways } from './take-down.ts'
 import type { GatewayTarget } from './targets.ts'
+import { updateUpState } from './up-state.ts'
 
 /** `muster up`: plans, asks once, sets up the gateways, deploys the cluster, and verifies that ssh works. */
 export async function bringUp(deps: CliDeps, argument: string | undefined, flags: UpFlags): Promise<ExitCode> {
@@ -47,7 +48,7 @@ export async function bringUp(deps: CliDeps, argument: string | undefined, flags
   try {
     return await carryOut(deps, accepted, flags)
   } catch (error) {
-    return await offerCleanup(deps, accepted, flags, error)
+    return await handleFailure(deps, accepted, flags, error)
   }
 }
 
@@ -123,10 +124,11 @@ async function carryOut(outer: CliDeps, proposal: Proposal, flags: UpFlags): Pro
   const deps = asStep({ ...outer, server: await ensureGateways(outer, proposal, flags, step) })
   step(`Deploying ${name}`)
   await deployFile(deps, definition.file, {
-    ...flags,
+    ...withoutUndefined({ user: flags.user, deleteData: flags.deleteData, yes: flags.yes }),
+    ...{ sshKey: flags.sshKey, secret: [], acceptContext: [], wait: true },
     // The keys of these agents came over ssh with a known host key, not from the coordinator.
     acceptAgent: gatewayTargets(proposal).map(({ cloud }) => cloud),
-    isPlanAccepted: !isRunning,
+    step: { isPlanAccepted: !isRunning },
   })
   const result = { name, file: definition.file, server: deps.server, cost: { now: plan.now, most: plan.most } }
   if (!isForPeople(cluster)) {
@@ -209,16 +211,16 @@ function gatewayTargets({ clouds }: Proposal): readonly GatewayTarget[] {
 }
 
 /** Says that what was created still costs money, and offers to remove gateways that have no machines yet. */
-async function offerCleanup(deps: CliDeps, proposal: Proposal, flags: UpFlags, error: unknown): Promise<ExitCode> {
+async function handleFailure(deps: CliDeps, proposal: Proposal, flags: UpFlags, error: unknown): Promise<ExitCode> {
   const { terminal, signal } = deps
   const { name } = proposal.cluster
   if (!(error instanceof CodedError || isAbort(error))) throw error
   reportError(terminal, error)
   const added = gatewayTargets(proposal).filter(({ inventory }) => inventory.machines.length === 0)
   const isSetupError = error instanceof CloudError || (error instanceof CodedError && error.code.startsWith('gateway-'))
-  const canAsk = isSetupError && added.length > 0 && terminal.isInteractive && flags.yes !== true
+  const canPrompt = isSetupError && added.length > 0 && terminal.isInteractive && flags.yes !== true
   if (
-    canAsk &&
+    canPrompt &&
     (await terminal.confirm(`Remove what was created in ${added.map(({ cloud }) => cloud).join(', ')}?`, signal))
   )
     await removeUnusedGateways(deps, added)

@@ -11,8 +11,8 @@ import { requireClusterWithOrigin } from '../clusters/definition-file.ts'
 import { findCluster } from '../clusters/find-cluster.ts'
 import type { CliDeps } from '../deps.ts'
 import { findTemplate, readTemplates } from '../files/templates.ts'
-import { entryOf, type UpState } from '../gateway/up-state.ts'
 import { readIfPresent } from '../ssh/config-files.ts'
+import { entryOf, type UpState } from './up-state.ts'
 
 /** A cluster's definition, as the text of its file. */
 export interface DefinitionText {

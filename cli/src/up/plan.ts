@@ -277,15 +277,15 @@ function machineProblems(
       return [{ severity: 'warning', message: `${cloud} cannot run ${service}: ${reason}`, hint }]
     const quota = plan.quotas.find((one) => one.cloud === cloud)?.quota ?? {}
     const { instances = max, cpus = Number.POSITIVE_INFINITY, memoryMiB = Number.POSITIVE_INFINITY } = quota
-    const room = count + Math.floor(Math.min(instances, cpus / flavor.cpus, memoryMiB / flavor.memoryMiB))
-    if (room >= max) return []
-    const message = `The quota of ${cloud} leaves room for ${room} of ${max} ${service} machines with ${formatSize(flavor)}: ${formatQuota(quota)} remain`
-    const isFatal = room === 0 && plan.quotas.length === 1
+    const capacity = count + Math.floor(Math.min(instances, cpus / flavor.cpus, memoryMiB / flavor.memoryMiB))
+    if (capacity >= max) return []
+    const message = `The quota of ${cloud} leaves room for ${capacity} of ${max} ${service} machines with ${formatSize(flavor)}: ${formatQuota(quota)} remain`
+    const isFatal = capacity === 0 && plan.quotas.length === 1
     return [
       {
         severity: isFatal ? 'error' : 'warning',
         message,
-        hint: room === 0 ? MORE_QUOTA : 'Further jobs wait in the queue.',
+        hint: capacity === 0 ? MORE_QUOTA : 'Further jobs wait in the queue.',
       },
     ]
   })

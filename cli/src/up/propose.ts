@@ -10,13 +10,13 @@ import { CliError } from '../cli-error.ts'
 import type { DeployerFlags } from '../clusters/deployer.ts'
 import { isLoopback } from '../contexts/user-data.ts'
 import type { CliDeps } from '../deps.ts'
-import { entryOf, loadUpState } from '../gateway/up-state.ts'
 import { chooseServiceEdits, type SizeFlags } from './choose-sizes.ts'
 import { type DefinitionText, findDefinition, parseDefinition } from './definition.ts'
 import { formatGateway, nameOfVolume } from './inventory.ts'
 import { type CloudSurvey, planUp, type UpPlan } from './plan.ts'
 import { surveyCloud } from './survey.ts'
 import { type GatewayFlags, type Known, openTarget, type Target } from './targets.ts'
+import { entryOf, loadUpState } from './up-state.ts'
 
 /** The options of `muster up`. */
 export interface UpFlags extends GatewayFlags, SizeFlags, DeployerFlags {

@@ -12,10 +12,9 @@ import { removeSignIn } from '../auth/credentials.ts'
 import { type Coordinator, probeCoordinator } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
 import type { DataFlags } from '../clusters/confirm-data-loss.ts'
-import { deleteCluster } from '../commands/cluster/delete.ts'
+import { deleteCluster } from '../clusters/delete-cluster.ts'
 import type { CliDeps } from '../deps.ts'
 import { listGatewayRecords, readGatewayRecord, removeGatewayRecord } from '../gateway/gateway-records.ts'
-import { loadUpState, type UpState, updateUpState } from '../gateway/up-state.ts'
 import { removeSshFiles, sshFilesOf } from '../ssh/config-files.ts'
 import { type Candidate, findStayingGateways } from './down-scope.ts'
 import { hasRemovable, inventoryOf, listInventories } from './inventory.ts'
@@ -24,6 +23,7 @@ import type { OpenAccount } from './open-account.ts'
 import { formatRemovable, removeGateway } from './remove-gateway.ts'
 import { asStep, startSteps } from './steps.ts'
 import { type AccountFlags, type GatewayTarget, openOwnGateway } from './targets.ts'
+import { loadUpState, type UpState, updateUpState } from './up-state.ts'
 
 /** The options of `muster down`. */
 export interface DownFlags extends AccountFlags, DataFlags {
@@ -246,8 +246,8 @@ async function confirm(
     throw new CliError('usage', message, {
       hint: 'Nothing was changed. Copy what you still need, then add --delete-data.',
     })
-  const question = losses.length === 0 ? 'Remove it?' : `${message}. Remove it anyway?`
-  if (yes !== true && !(await terminal.confirm(question, signal))) throw new CliError('declined', 'Nothing was changed')
+  const prompt = losses.length === 0 ? 'Remove it?' : `${message}. Remove it anyway?`
+  if (yes !== true && !(await terminal.confirm(prompt, signal))) throw new CliError('declined', 'Nothing was changed')
 }
 
 /** Finds data that is on no volume that stays. With a coordinator, deleting the cluster asks about its machines. */

@@ -9,10 +9,10 @@ import type { Coordinator } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { listGatewayRecords } from '../gateway/gateway-records.ts'
-import { entryOf, type SavedCloud, type UpState } from '../gateway/up-state.ts'
 import { accountNamed, chooseAccount, findAccounts, type NamedAccount } from './accounts.ts'
 import { formatGateway, type Inventory, inventoryOf, listInventories, ownerOf } from './inventory.ts'
 import { type OpenAccount, openAccount } from './open-account.ts'
+import { entryOf, type SavedCloud, type UpState } from './up-state.ts'
 
 /** The flags that select a cloud account. */
 export interface AccountFlags {

@@ -49,7 +49,7 @@ export function createForwardingController(deps: ForwardingDeps): ForwardingCont
   let written: readonly Forward[] | undefined
   /** Undefined while the root process is not running. */
   let applied: readonly Forward[] | undefined
-  let lookedUpAt = Number.NEGATIVE_INFINITY
+  let polledAt = Number.NEGATIVE_INFINITY
   let isFailing = false
 
   async function reconcile(): Promise<void> {
@@ -70,12 +70,12 @@ export function createForwardingController(deps: ForwardingDeps): ForwardingCont
   }
 
   /** The cached instance often predates its address, and the next listing may be a minute away. */
-  async function lookUpAddresses(signal: AbortSignal): Promise<void> {
+  async function pollAddresses(signal: AbortSignal): Promise<void> {
     const unknown = claims.flatMap(({ record = '', forward }) =>
       forward === undefined ? (deps.records().get(record)?.instance ?? []) : [],
     )
-    if (unknown.length === 0 || clock.monotonic() - lookedUpAt < LOOKUP_INTERVAL_MS) return
-    lookedUpAt = clock.monotonic()
+    if (unknown.length === 0 || clock.monotonic() - polledAt < LOOKUP_INTERVAL_MS) return
+    polledAt = clock.monotonic()
     const deadline = timeoutSignal(clock, LOOKUP_INTERVAL_MS, signal)
     // The reconciler reports a cloud that does not respond.
     await Promise.allSettled(unknown.map((id) => instanceCache.cloud.get(id, deadline.signal)))
@@ -113,7 +113,7 @@ export function createForwardingController(deps: ForwardingDeps): ForwardingCont
             isFailing = true
           }
           ready()
-          await lookUpAddresses(signal)
+          await pollAddresses(signal)
           await clock.sleep(INTERVAL_MS, signal).catch(() => undefined)
         }
       },

@@ -158,6 +158,8 @@ export const CALLS: Readonly<Record<string, readonly string[]>> = {
   logs: [],
   cancel: ['1'],
   notebook: [],
+  up: ['--cloud', 'nowhere'],
+  down: ['no-such-cluster', '--cloud', 'nowhere'],
   completion: ['bash'],
   logout: [],
 }

@@ -1,34 +1,7 @@
-import { writeFile } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
-import { ApiError } from '@muster/protocol/api/api-error.ts'
-import { CodedError } from '@muster/protocol/errors/coded-error.ts'
-import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { findServer } from '../../auth/server.ts'
-import { CliError } from '../../cli-error.ts'
-import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
-import { withClusterControl } from '../../clusters/control/select-control.ts'
-import { findSshTarget } from '../../clusters/ssh-target.ts'
+import { configureSsh, type SshFlags } from '../../clusters/configure-ssh.ts'
+import { addVia } from '../../clusters/control/connect-agent.ts'
 import type { CommandHost } from '../../command-host.ts'
-import type { CliDeps } from '../../deps.ts'
-import { requirePosix } from '../../platform/platform.ts'
-import { includeClusters, readIfPresent, removeSshFiles, sshFilesOf, updateFile } from '../../ssh/config-files.ts'
-import { formatHosts, formatKnownHosts, formatRefreshing, isQuotable, type SshTarget } from '../../ssh/format-config.ts'
-
-interface Flags {
-  readonly user?: string
-  readonly identity?: string
-  readonly host?: string
-  readonly sshConfig?: string
-  readonly print?: boolean
-  readonly remove?: boolean
-  readonly refresh?: boolean
-  readonly via?: Via
-}
-
-/** How long a connection waits for the coordinator, and then for the cloud agents, before it uses the last known address. */
-const REFRESH_TIMEOUT_MS = { coordinator: 5000, agents: 7000 } as const
 
 const HELP = `
 Examples:
@@ -51,141 +24,12 @@ export function addClusterSshConfig(parent: Command, host: CommandHost): void {
     .option('--remove', 'Remove the settings')
     .addOption(new Option('--refresh', 'Update the address and the host keys; ssh runs this').hideHelp())
     .addHelpText('after', HELP)
-  command.action((reference: string, flags: Flags) => host.run(command, (deps) => run(deps, reference, flags)))
+  command.action((reference: string, flags: SshFlags) =>
+    host.run(command, (deps) => configureSsh(deps, reference, flags)),
+  )
 }
 
 function parseHost(text: string): string {
   if (/^[a-z0-9][a-z0-9_-]{0,62}$/.test(text)) return text
   throw new InvalidArgumentError('Expected lower-case letters, digits, dashes and underscores.')
-}
-
-async function run(deps: CliDeps, reference: string, flags: Flags): Promise<ExitCode> {
-  const { terminal } = deps
-  const host = flags.host ?? reference.replace(/^.*\//, '')
-  if (!/^[a-z0-9][a-z0-9_-]*$/.test(host)) throw new CliError('usage', 'This is not the name of a cluster')
-  const config = resolve(flags.sshConfig ?? join(deps.environment.home, '.ssh', 'config'))
-  if (flags.remove === true) {
-    await removeSshFiles(sshFilesOf(config, host))
-    terminal.print(`Removed the ssh settings for ${host}.`)
-    terminal.printJson({ host, isRemoved: true })
-  } else if (flags.print === true) {
-    print(deps, {
-      ...(await findTarget(deps, reference, flags)),
-      host,
-      identity: flags.identity,
-    })
-  } else if (flags.refresh === true) await refreshHosts(deps, reference, { ...flags, host, config })
-  else await install(deps, reference, { ...flags, host, config })
-  return EXIT.done
-}
-
-/** Sets up `ssh NAME` without printing instructions. @returns the user that it logs in as */
-export async function installSshConfig(deps: CliDeps, name: string, user: string | undefined): Promise<string> {
-  const config = join(deps.environment.home, '.ssh', 'config')
-  const quiet = { ...deps, terminal: { ...deps.terminal, print: () => undefined } }
-  return await install(quiet, name, { host: name, config, ...(user === undefined ? {} : { user }) })
-}
-
-type Settings = Flags & { readonly host: string; readonly config: string }
-
-function findTarget(deps: CliDeps, reference: string, { via, user }: Flags) {
-  return withClusterControl(deps, reference, via, (control) => findSshTarget(deps, control, reference, user))
-}
-
-/** The coordinator comes first even with `--via`, because the agent at that address may be gone for good. */
-async function refreshHosts(deps: CliDeps, reference: string, { via = true, ...settings }: Settings): Promise<void> {
-  const attempt = async (path: Pick<Flags, 'via'>, timeoutMs: number) => {
-    const limit = timeoutSignal(deps.clock, timeoutMs, deps.signal)
-    try {
-      await writeHosts({ ...deps, signal: limit.signal }, reference, { ...settings, ...path })
-    } catch (error) {
-      if (path.via === undefined || !limit.signal.aborted || deps.signal.aborted) throw error
-      throw new CliError('agent-silent', 'Neither the coordinator nor a cloud agent has responded in time', {
-        hint: 'ssh uses the last known address. To wait longer, run this without --refresh.',
-      })
-    } finally {
-      limit.cancel()
-    }
-  }
-  await attempt({}, REFRESH_TIMEOUT_MS.coordinator)
-    .catch(async (error: unknown) => {
-      const isRefusal = error instanceof CodedError && !(error instanceof ApiError && error.isTransient)
-      if ((isRefusal && via === true) || deps.signal.aborted) throw error
-      await attempt({ via }, REFRESH_TIMEOUT_MS.agents)
-    })
-    .finally(() => writeFile(sshFilesOf(settings.config, settings.host).refreshed, ''))
-}
-
-async function writeHosts(deps: CliDeps, reference: string, { host, config, ...flags }: Settings) {
-  const found = await findTarget(deps, reference, flags)
-  const target = { ...found, host, identity: flags.identity === undefined ? found.identity : resolve(flags.identity) }
-  requireQuotable(config, target.identity ?? '')
-  const { hosts, knownHosts } = sshFilesOf(config, host)
-  await updateFile(knownHosts, formatKnownHosts(target))
-  await updateFile(hosts, formatHosts(target, { knownHosts, config: flags.sshConfig && config }))
-  return target
-}
-
-async function install(deps: CliDeps, reference: string, settings: Settings): Promise<string> {
-  const { terminal, environment } = deps
-  requirePosix(environment, 'muster cluster ssh-config')
-  const { host, config } = settings
-  const { user, head, hostKeys } = await writeHosts(deps, reference, settings)
-  const options = {
-    '--server': await findServer(deps),
-    '--host': host,
-    '--user': user,
-    '--identity': settings.identity && resolve(settings.identity),
-    '--ssh-config': settings.sshConfig && config,
-    '--via': settings.via === true ? undefined : settings.via,
-  }
-  const refresh = [
-    // The program that runs ssh may have another environment than this shell.
-    ...['env', `HOME=${environment.home}`, `XDG_CONFIG_HOME=${resolve(environment.configFolder, '..')}`],
-    ...[...environment.command, 'cluster', 'ssh-config', reference, '--refresh'],
-    ...Object.entries(options).flatMap(([option, value]) => (value === undefined ? [] : [option, value])),
-  ]
-  requireQuotable(...refresh)
-  const files = sshFilesOf(config, host)
-  await updateFile(files.entry, formatRefreshing(host, files, refresh))
-  if (await includeClusters(config)) terminal.note(`Added an Include line to ${config}.`)
-  const lines = (await readIfPresent(config)).split('\n').map((line) => line.trim().split(/[\s=]+/))
-  if (lines.some(([keyword, ...patterns]) => keyword?.toLowerCase() === 'host' && patterns.includes(host))) {
-    terminal.warn(
-      `This overrides "Host ${host}" in ${config}. To keep that, run this with --remove, and then with --host NAME.`,
-    )
-  }
-  terminal.print(`Log in as ${user} with "ssh ${host}". To reach another machine, use "ssh MACHINE.${host}".`)
-  terminal.printJson({
-    host,
-    user,
-    address: head.address,
-    port: head.port,
-    hostKeys: Object.fromEntries(hostKeys),
-    file: files.entry,
-  })
-  return user
-}
-
-function print({ terminal }: CliDeps, target: SshTarget): void {
-  const path = `~/.ssh/${target.host}.known_hosts`
-  const [config, knownHosts] = [formatHosts(target, { knownHosts: path }), formatKnownHosts(target)]
-  terminal.printText(`# Add this to the top of ~/.ssh/config:\n${config}\n# Save this as ${path}:\n${knownHosts}`)
-  terminal.printJson({
-    host: target.host,
-    user: target.user,
-    address: target.head.address,
-    port: target.head.port,
-    config,
-    knownHosts,
-  })
-}
-
-/** @throws {CliError} usage */
-function requireQuotable(...texts: readonly string[]): void {
-  const text = texts.find((one) => !isQuotable(one))
-  if (text === undefined) return
-  throw new CliError('usage', `ssh's configuration cannot refer to ${JSON.stringify(text)}`, {
-    hint: 'Use --print, and add the settings by hand.',
-  })
 }

@@ -12,10 +12,11 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openOwnerClient } from '../../auth/owner-client.ts'
 import { CliError, isAbort } from '../../cli-error.ts'
-import { confirmVolumeLoss, fetchVolumes, findVolumeSource, type VolumeSourceFlags } from '../../clouds/volumes.ts'
+import { confirmVolumeLoss, fetchVolumes } from '../../clouds/volumes.ts'
 import { addDeleteData } from '../../clusters/confirm-data-loss.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
+import { findVolumeSource, type VolumeSourceFlags } from '../../up/volume-source.ts'
 import { addAccountFlags } from '../up.ts'
 
 interface DeleteOptions extends VolumeSourceFlags {

@@ -3,10 +3,11 @@ import { isStored, volumeTable } from '@muster/clusters/operations/volumes.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
-import { fetchVolumes, findVolumeSource, type VolumeSourceFlags } from '../../clouds/volumes.ts'
+import { fetchVolumes } from '../../clouds/volumes.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { formatTable } from '../../terminal/table.ts'
+import { findVolumeSource, type VolumeSourceFlags } from '../../up/volume-source.ts'
 import { addAccountFlags } from '../up.ts'
 
 /** `muster volume list` */

@@ -1,0 +1,131 @@
+import { ConcurrentChangeError } from '@muster/clusters/deploy/concurrent-change.ts'
+import { definitionChanges, formatRotationAdvice } from '@muster/clusters/deploy/definition-changes.ts'
+import { type DeploymentDraft, draftDeployment, requireDeployable } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
+import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
+import { contextNotices, formatContextNotices } from '@muster/contexts/market/notices.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { openOwnerClient } from '../auth/owner-client.ts'
+import { openServer } from '../auth/server.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { readBytes } from '../files/text-file.ts'
+import type { ownedName } from '../option-parsers.ts'
+import { requireClusterWithOrigin } from './definition-file.ts'
+import { deploy } from './deploy.ts'
+import { type DeployerFlags, findDeployer, warnAboutDeployerFlags } from './deployer.ts'
+import { changeText, noteOtherSigner, planText, warnAboutDraft } from './format-deployment.ts'
+import { requireKnownCloud } from './known-cloud.ts'
+
+/** The options of `muster cluster deploy`. */
+export interface DeployFlags extends DeployerFlags {
+  readonly cluster?: ReturnType<typeof ownedName>
+  readonly on?: readonly string[]
+  readonly updateImages?: readonly string[]
+  readonly passphraseFile?: string
+  readonly newSecrets?: boolean
+  readonly secret: readonly string[]
+  readonly acceptAgent: readonly string[]
+  readonly acceptContext: readonly string[]
+  readonly force?: boolean
+  readonly deleteData?: boolean
+  readonly wait: boolean
+  readonly yes?: boolean
+  /** Set by `muster up`, which has its own plan and its own last words. */
+  readonly step?: { readonly isPlanAccepted: boolean }
+}
+
+const MAX_SECRET_FILE_BYTES = 8192
+
+/** Plans a definition file, asks, deploys it and waits. @throws {CliError}; {DeployError}; {ApiError} */
+export async function deployFile(deps: CliDeps, file: string, flags: DeployFlags): Promise<ExitCode> {
+  const read = await requireClusterWithOrigin(deps, file)
+  for (;;) {
+    try {
+      return await planAndDeploy(deps, read, flags)
+    } catch (error) {
+      // Nobody would look at the new plan of a script, so it must not undo the other change.
+      if (!(error instanceof ConcurrentChangeError) || flags.yes === true) throw error
+      deps.terminal.warn(`${printable(error.message)}. Planning again.`)
+    }
+  }
+}
+
+async function planAndDeploy(
+  deps: CliDeps,
+  { cluster, origin }: Awaited<ReturnType<typeof requireClusterWithOrigin>>,
+  flags: DeployFlags,
+): Promise<ExitCode> {
+  const { name, ...definition } = cluster
+  const secrets = await readSecrets(deps, flags.secret)
+  const api = await openServer(deps)
+  const client = await openOwnerClient(deps, api)
+  client.requireAdmitted()
+  const deployer = await findDeployer(deps, api, definition, flags)
+  const draft = await draftDeployment(
+    client,
+    { name, ...flags.cluster, definition, on: flags.on, updateImages: flags.updateImages, deployer },
+    { signal: deps.signal, now: deps.clock.now(), force: flags.force },
+  )
+  await requireKnownCloud(api, draft, { signal: deps.signal })
+  const changes = definitionChanges(draft)
+  const { terminal } = deps
+  const { deleteData, yes } = flags
+  const deleteDataAtEnd = deleteData === true && definition.endsAt !== undefined
+  const isAccepted = flags.step?.isPlanAccepted === true && draft.deployment?.state !== 'running'
+  if (!isAccepted) terminal.note(planText(terminal, draft, deleteDataAtEnd))
+  noteOtherSigner(terminal, draft, client.accountId)
+  if (draft.deployment?.state === 'running') terminal.note(changeText(terminal, draft.steps, changes))
+  const notices = await contextNotices(api, copyDefinition(draft), { signal: deps.signal })
+  for (const notice of formatContextNotices(notices)) terminal.note(printable(notice))
+  warnAboutDraft(terminal, draft)
+  if (flags.step === undefined) warnAboutDeployerFlags(deps, draft, flags)
+  requireDeployable(draft)
+  const { passphraseFile, newSecrets, force, acceptAgent: acceptedAgents, wait: isWaiting } = flags
+  if (newSecrets === true && draft.running !== undefined) terminal.note('All generated cluster secrets are replaced.')
+  const howTo = newSecrets === true ? '' : ' To do so, deploy with --new-secrets.'
+  for (const advice of formatRotationAdvice(draft)) terminal.note(advice + howTo)
+  const isSame = isNoOp(draft.steps) && changes.length === 0 && !newSecrets && !force && flags.secret.length === 0
+  const prompt = flags.yes === true || isSame || isAccepted ? undefined : formatPrompt(draft)
+  return await deploy(deps, client, draft, {
+    passphraseFile,
+    newSecrets,
+    secrets,
+    acceptedContexts: flags.acceptContext,
+    acceptedAgents,
+    deleteData,
+    deleteDataAtEnd,
+    yes,
+    origin,
+    notices,
+    prompt,
+    isWaiting,
+    isLoginSetUp: flags.step !== undefined,
+  })
+}
+
+/** Reads `--secret` values from files, so that they never appear in an argument list. */
+async function readSecrets({ terminal }: CliDeps, assignments: readonly string[]): Promise<Record<string, string>> {
+  const secrets = new Map<string, string>()
+  for (const assignment of assignments) {
+    const [, name, file] = /^([a-z0-9-]{1,63})=(.+)$/.exec(assignment) ?? []
+    if (name === undefined || file === undefined) throw new CliError('usage', '--secret expects NAME=FILE')
+    const bytes = await readBytes(terminal, file, MAX_SECRET_FILE_BYTES).catch((cause: unknown) => {
+      // The usual message would repeat the file name, which may be the secret itself.
+      if (!(cause instanceof CliError)) throw cause
+      throw new CliError('bad-file', `Cannot read the file for the secret "${name}"`, {
+        hint: '--secret takes the name of a file, or "-" for standard input, and not the value.',
+      })
+    })
+    secrets.set(name, new TextDecoder().decode(bytes).split(/\r?\n/)[0] ?? '')
+  }
+  return Object.fromEntries(secrets)
+}
+
+function formatPrompt({ name, deployment, steps }: DeploymentDraft): string {
+  if (deployment?.state === 'running') return `Apply these changes to ${name}?`
+  const machines = steps.reduce((sum, { count }) => sum + count, 0)
+  return `Launch ${formatCount(machines, 'machine')} for ${name}?`
+}

@@ -1,0 +1,32 @@
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { probeCoordinator } from '../auth/probe-coordinator.ts'
+import { openServer } from '../auth/server.ts'
+import type { CliDeps } from '../deps.ts'
+import { listGatewayRecords } from '../gateway/gateway-records.ts'
+import { entryOf, loadUpState } from './up-state.ts'
+
+/** The flags that decide where volumes are looked up. */
+export interface VolumeSourceFlags {
+  readonly cloud?: string
+  readonly credentials?: string
+  readonly gateway?: string
+}
+
+/**
+ * Returns the coordinator that knows the volumes, or undefined if the cloud itself has to be asked: there is no
+ * coordinator, its gateway is lost, or the cloud is no longer connected to it.
+ */
+export async function findVolumeSource(
+  deps: CliDeps,
+  { cloud, credentials, gateway }: VolumeSourceFlags,
+): Promise<ApiClient | undefined> {
+  if (credentials !== undefined || gateway !== undefined) return undefined
+  const coordinator = await probeCoordinator(deps)
+  if (coordinator.state === 'none') return undefined
+  if (coordinator.state === 'failed') {
+    const isGateway = (await listGatewayRecords(deps)).some(({ server }) => server === coordinator.server)
+    return isGateway ? undefined : await openServer(deps)
+  }
+  const isTakenDown = cloud !== undefined && entryOf((await loadUpState(deps)).clouds, cloud)?.isUp === false
+  return isTakenDown ? undefined : coordinator.api
+}
