@@ -126,8 +126,8 @@ async function carryOut(outer: CliDeps, proposal: Proposal, flags: UpFlags): Pro
   await deployFile(deps, definition.file, {
     ...withoutUndefined({ user: flags.user, deleteData: flags.deleteData, yes: flags.yes }),
     ...{ sshKey: flags.sshKey, secret: [], acceptContext: [], wait: true },
-    // The keys of these agents came over ssh with a known host key, not from the coordinator.
-    acceptAgent: gatewayTargets(proposal).map(({ cloud }) => cloud),
+    // The gateways' keys were pinned as read over ssh, so any other key from the coordinator must be refused.
+    acceptAgent: [],
     step: { isPlanAccepted: !isRunning },
   })
   const result = { name, file: definition.file, server: deps.server, cost: { now: plan.now, most: plan.most } }
