@@ -11,21 +11,22 @@ import type { DownFlags } from '../up/take-down.ts'
 const UP_HELP = `
 Examples:
   muster up                                  # A Slurm cluster named "lab" in the only cloud that you have credentials for
-  muster up --cloud cern --cpus 8 --dry-run  # Show the plan and its cost, and change nothing
+  muster up --cloud site --cpus 8 --dry-run  # Show the plan and its cost, and change nothing
   muster up lab.yaml                         # Apply your edits
   muster up muster/htcondor --name pool      # Start from a market entry
   muster up --add-cloud aws                  # Extend the cluster to another cloud
 
-Credentials are found where the clients of OpenStack, AWS, Incus, LXD, OpenNebula and CloudStack look for them.
-It is safe to interrupt this command and to run it again. It also repairs and upgrades the gateways.`
+Credentials are found where the clients of AWS, Incus and LXD look for them. Other clouds need an agent that you
+install yourself: see "muster cloud add --help". This command is experimental.`
 
 const DOWN_HELP = `
 Examples:
   muster down                # Remove the cluster, its gateways and their networks. Volumes are kept
   muster down --all --yes    # The same for all clusters, in a script
-  muster down --cloud cern   # From another computer, or after the gateway was lost
+  muster down --cloud site   # From another computer, or after the gateway was lost
 
-It removes only what carries your gateway's ID, and then verifies with the cloud that it is gone.`
+It removes only what carries your gateway's ID, and then verifies with the cloud that it is gone.
+This command is experimental: read its list before you confirm.`
 
 /** `muster up` */
 export function addUp(parent: Command, host: CommandHost): void {
@@ -33,7 +34,7 @@ export function addUp(parent: Command, host: CommandHost): void {
     .command('up')
     .description('Create a cluster from your cloud credentials, or update it')
     .argument('[cluster]', 'A name (default: "lab"), a definition file, or a market entry as OWNER/NAME')
-    .option('--cloud <name>', 'An entry of clouds.yaml, an AWS profile, an Incus remote, or a connected cloud')
+    .option('--cloud <name>', 'An AWS profile, an Incus remote, or a connected cloud')
     .option('--add-cloud <name>', 'Extend the cluster to this cloud; the other options then apply to it')
   addAccountFlags(command)
   command

@@ -113,7 +113,7 @@ async function promptForAccount({ terminal, signal }: CliDeps, accounts: readonl
 function noCredentialsError({ terminal }: CliDeps, { searched }: AccountList): CliError {
   terminal.note(['Searched for credentials in:', ...searched.map((line) => `  ${printable(line)}`)].join('\n'))
   return new CliError('no-credentials', 'No cloud credentials were found', {
-    hint: 'Download clouds.yaml or an openrc file from your cloud\'s dashboard and pass it with --credentials FILE, or run "aws configure" or "incus remote add".',
+    hint: 'Run "aws configure" or "incus remote add". For other clouds, see "muster cloud add --help".',
     details: { searched },
   })
 }

@@ -150,7 +150,6 @@ async function carryOut(outer: CliDeps, proposal: Proposal, flags: UpFlags): Pro
   const commands = [
     ...(isSlurm ? [['muster run -- COMMAND', 'Run a job in a copy of this folder, and get its results']] : []),
     [`ssh ${name}`, `Log in as ${user}`],
-    ['muster open', 'Open the web pages'],
     ['muster down', 'Remove everything except your volumes'],
   ]
   const width = Math.max(...commands.map(([command = '']) => command.length))

@@ -137,7 +137,7 @@ async function isClusterRunning(deps: CliDeps, { coordinator }: Known, name: str
   return cluster !== undefined && (await findDeployment(coordinator.api, cluster.id, call))?.state === 'running'
 }
 
-/** A volume of the same name may be the user's own from a lost laptop, or a colleague's. Only the user can tell. */
+/** A volume of the same name may be the user's own from a lost laptop, or another user's. Only the user can tell. */
 function findOtherVolumes(target: Target, cluster: NewCluster): readonly PlanProblem[] {
   if (target.type !== 'gateway') return []
   const own = target.inventory.volumes.map(nameOfVolume)
