@@ -11,7 +11,7 @@ announce = /ip4/198.51.100.4/tcp/4002, /dns/agent.example.org/tcp/4002
 credentials = /etc/muster/clouds.yaml
 network = private
 `)
-  expect(settings.driver).toMatchObject({ name: 'openstack', settings: { network: 'private', interface: 'public' } })
+  expect(settings.driver).toMatchObject({ name: 'openstack', settings: { network: 'private', interface: undefined } })
   expect(settings.limits).toMatchObject({ machines: 20, cpus: undefined, launchesPerMinute: 60 })
   expect(settings.announce).toHaveLength(2)
 })
