@@ -37,7 +37,9 @@ export async function startSite(): Promise<Site> {
   const server = stack.adopt(await startLxdClouds(), (started) => started.remove())
   const host = gatewayOf(server)
   await server.addImage(archive, STOCK_IMAGE)
-  stack.adopt(await startMirror(host, { bookworm: [...BATCH_PACKAGES, 'nftables'] }), (mirror) => mirror.remove())
+  stack.adopt(await startMirror(host, { bookworm: [...BATCH_PACKAGES, 'nftables', 'conntrack'] }), (mirror) =>
+    mirror.remove(),
+  )
   for (const { name } of server.clouds) {
     await server.lxc(['network', 'set', name, 'ipv4.nat=true'])
     await server.lxc(['project', 'set', name, 'limits.cpu=24', 'limits.memory=48GiB'])
