@@ -59,8 +59,12 @@ async function layCliPackage({ root, commit }: CliInput, folder: string): Promis
   for (const path of [...program.assets, 'LICENSE']) cpSync(join(root, path), join(folder, path), { recursive: true })
   writeFileSync(join(folder, 'muster.js'), LAUNCHER, { mode: 0o755 })
   writeManifest(folder, {
-    ...{ name: CLI_PACKAGE, version, description: program.summary },
-    ...{ type: 'module', bin: { muster: 'muster.js' }, engines: { node: '>=24' } },
+    name: CLI_PACKAGE,
+    version,
+    description: program.summary,
+    type: 'module',
+    bin: { muster: 'muster.js' },
+    engines: { node: '>=24' },
   })
   return version
 }

@@ -75,11 +75,8 @@ export async function ensureGateway(
 ): Promise<ReadyGateway> {
   const { gateway } = job.spec
   const [stored, cloud] = await Promise.all([readGatewayRecord(deps, gateway), job.openCloud({})])
-  const [account, survey] = await Promise.all([
-    cloud.account(deps.signal),
-    surveyGateway(cloud, gateway, stored, deps.signal),
-  ])
-  const record = recordFor(job, account.id, stored, survey)
+  const survey = await surveyGateway(cloud, gateway, stored, deps.signal)
+  const record = recordFor(job, stored, survey)
   const finished = new AbortController()
   const run = startRun(
     { ...deps, signal: AbortSignal.any([deps.signal, finished.signal]) },
@@ -99,13 +96,11 @@ export async function ensureGateway(
 
 /** The record to start from. What it remembers about a state volume that is gone does not apply. */
 function recordFor(
-  { spec, cloudName, driver, account, coordinator }: GatewayJob,
-  cloudAccountId: string,
+  { spec, cloudName, coordinator }: GatewayJob,
   stored: GatewayRecord | undefined,
   survey: Survey,
 ): GatewayRecord {
-  const { name, source, settings } = account
-  const given = { id: spec.gateway, cloudName, driver, account: { name, source, settings }, cloudAccountId }
+  const given = { id: spec.gateway, cloudName }
   const hasCoordinator = coordinator.type === 'own'
   const requested = stored?.volume?.id === undefined ? stored?.volume : undefined
   if (stored !== undefined && isRecordCurrent(stored, survey)) {

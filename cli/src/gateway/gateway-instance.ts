@@ -52,13 +52,18 @@ export async function ensureVolume(run: GatewayRun, cloud: Cloud, existing: Volu
 export async function deleteInstances(run: GatewayRun, cloud: Cloud, instances: readonly Instance[]): Promise<void> {
   const { signal } = run.deps
   for (const { id } of instances) {
-    await waitFor(run.deps, `the deletion of the instance ${id}`, INSTANCE_TIMEOUT_MS, async () => {
-      const current = await cloud.get(id, signal)
-      if (current === undefined || current.isDestroyed === true) return true
-      if (current.state !== 'ending') await cloud.delete(id, signal)
-      return undefined
-    })
+    await waitFor(run.deps, `the deletion of the instance ${id}`, INSTANCE_TIMEOUT_MS, () =>
+      tryDeleteInstance(cloud, id, signal),
+    )
   }
+}
+
+/** Requests an instance's deletion unless it is under way. @returns true once the cloud confirms that it is gone */
+export async function tryDeleteInstance(cloud: Cloud, id: string, signal: AbortSignal): Promise<true | undefined> {
+  const instance = await cloud.get(id, signal)
+  if (instance === undefined || instance.isDestroyed === true) return true
+  if (instance.state !== 'ending') await cloud.delete(id, signal)
+  return undefined
 }
 
 /**

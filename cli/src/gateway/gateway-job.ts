@@ -1,4 +1,3 @@
-import type { LocalAccount } from '@muster/clouds/cloud/accounts.ts'
 import type { Cloud, Flavor, Image } from '@muster/clouds/cloud/cloud.ts'
 import type {
   DriverSettings,
@@ -13,9 +12,6 @@ export const STATE_VOLUME_GIB = 2
 /** The smallest flavor that a gateway runs in. Clouds report a little less than 1 GiB for flavors that are sold as such. */
 export const GATEWAY_MINIMUM = { cpus: 1, memoryMiB: 1000, diskGiB: 8 } as const
 
-/** How to open a cloud account again. It contains no secret. */
-export type GatewayAccount = Pick<LocalAccount, 'name' | 'source' | 'settings'>
-
 /** The coordinator that a gateway's agent is enrolled with. */
 export type GatewayCoordinator =
   /** The gateway runs it, and `login` is the name of its first account. */
@@ -29,7 +25,6 @@ export interface GatewayJob {
   /** The cloud's name at the coordinator. */
   readonly cloudName: string
   readonly driver: string
-  readonly account: GatewayAccount
   /** Opens the account with the user's own credentials, and with `extra` added to its settings. */
   openCloud(extra: DriverSettings): Promise<Cloud>
   readonly infrastructure: Infrastructure

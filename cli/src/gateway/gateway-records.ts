@@ -12,10 +12,6 @@ const Settings = Type.Record(Type.String(), Type.String())
 const GatewayRecord = Type.Object({
   id: Type.String(),
   cloudName: Type.String(),
-  driver: Type.String(),
-  account: Type.Object({ name: Type.String(), source: Type.String(), settings: Settings }),
-  /** `CloudAccount.id`: the project or account that the gateway is in. */
-  cloudAccountId: Type.String(),
   hasCoordinator: Type.Boolean(),
   /** The public host keys that the gateway may present. */
   hostKeys: Type.Array(Type.String()),

@@ -125,7 +125,10 @@ async function carryOut(outer: CliDeps, proposal: Proposal, flags: UpFlags): Pro
   step(`Deploying ${name}`)
   await deployFile(deps, definition.file, {
     ...withoutUndefined({ user: flags.user, deleteData: flags.deleteData, yes: flags.yes }),
-    ...{ sshKey: flags.sshKey, secret: [], acceptContext: [], wait: true },
+    sshKey: flags.sshKey,
+    secret: [],
+    acceptContext: [],
+    wait: true,
     // The gateways' keys were pinned as read over ssh, so any other key from the coordinator must be refused.
     acceptAgent: [],
     step: { isPlanAccepted: !isRunning },
@@ -190,11 +193,17 @@ async function ensureGateways(deps: CliDeps, proposal: Proposal, flags: UpFlags,
     const machine = survey.gateway?.machine
     if (target.type !== 'gateway' || machine === undefined || 'refusal' in machine) continue
     const { account, cloud } = target
-    const { name, source, settings } = account.local
     const job = {
-      ...{ spec: specOf(target), cloudName: cloud, driver: account.driver, owner: ownerOf(deps), agentKeys: {} },
-      ...{ account: { name, source, settings }, openCloud: account.openCloud, infrastructure: account.infrastructure },
-      ...{ flavor: machine.flavor, image: machine.image, architecture: architectureOf(machine.image) },
+      spec: specOf(target),
+      cloudName: cloud,
+      driver: account.driver,
+      owner: ownerOf(deps),
+      agentKeys: {},
+      openCloud: account.openCloud,
+      infrastructure: account.infrastructure,
+      flavor: machine.flavor,
+      image: machine.image,
+      architecture: architectureOf(machine.image),
       coordinator:
         target.choices.hasCoordinator || server === undefined
           ? ({ type: 'own', login: flags.user ?? userOf(deps) } as const)

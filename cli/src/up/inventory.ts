@@ -3,8 +3,8 @@ import { gatewayOfTag } from '@muster/clouds/cloud/gateway-names.ts'
 import type { InfrastructureResource } from '@muster/clouds/cloud/infrastructure.ts'
 import type { Volume } from '@muster/clouds/cloud/volumes.ts'
 import type { CliDeps } from '../deps.ts'
+import { withRetries } from '../gateway/retries.ts'
 import type { OpenAccount } from './open-account.ts'
-import { withRetries } from './retries.ts'
 
 /** Everything in a cloud account that carries one gateway's ID. */
 export interface Inventory {

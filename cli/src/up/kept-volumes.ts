@@ -8,11 +8,11 @@ import { CliError } from '../cli-error.ts'
 import { confirmVolumeLoss } from '../clouds/volumes.ts'
 import type { DataFlags } from '../clusters/confirm-data-loss.ts'
 import type { CliDeps } from '../deps.ts'
+import { withRetries } from '../gateway/retries.ts'
 import { formatTable } from '../terminal/table.ts'
 import { chooseAccount, findAccounts } from './accounts.ts'
 import { type AccountApis, nameOfVolume } from './inventory.ts'
 import { deleteVolume } from './remove-gateway.ts'
-import { withRetries } from './retries.ts'
 import { type AccountFlags, listAccount, openOwnGateway } from './targets.ts'
 import { entryOf, loadUpState, type UpState } from './up-state.ts'
 
@@ -38,7 +38,11 @@ export async function describeVolumes(
   if (volumes.length === 0) return []
   const catalog = await withRetries(deps, (signal) => account.api.volumes.catalog(signal))
   return volumes.map((volume) => ({
-    ...{ name: nameOfVolume(volume), cloud: account.cloud, gateway, providerId: volume.id, sizeGiB: volume.sizeGiB },
+    name: nameOfVolume(volume),
+    cloud: account.cloud,
+    gateway,
+    providerId: volume.id,
+    sizeGiB: volume.sizeGiB,
     price: monthlyPrice(catalog?.price, volume.sizeGiB),
     isAttached: volume.attachments.length > 0,
   }))

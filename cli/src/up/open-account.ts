@@ -5,8 +5,8 @@ import { DRIVERS } from '@muster/clouds/drivers/drivers.ts'
 import { PROVIDERS } from '@muster/clouds/drivers/providers.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { withRetries } from '../gateway/retries.ts'
 import type { NamedAccount } from './accounts.ts'
-import { withRetries } from './retries.ts'
 
 /** A cloud account that has accepted its credentials. */
 export interface OpenAccount extends NamedAccount {

@@ -145,7 +145,12 @@ function clusterLines(
       ? Math.min(service.max ?? Number.POSITIVE_INFINITY, entry?.max ?? Number.POSITIVE_INFINITY)
       : (service.count ?? 1)
     const machines: PlanLine = {
-      ...{ cloud, count, max, isBilled: true, action: isKept ? 'keep' : 'create', name: service.name },
+      cloud,
+      count,
+      max,
+      isBilled: true,
+      action: isKept ? 'keep' : 'create',
+      name: service.name,
       service: service.name,
       kind: max === count ? formatCount(count, 'machine') : `${count} to ${formatCount(max, 'machine')}`,
       detail: formatMachine(flavor, image) + (addressPrice === undefined ? '' : ', public address'),

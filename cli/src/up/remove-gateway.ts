@@ -4,13 +4,12 @@ import type { Volume } from '@muster/clouds/cloud/volumes.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { tryDeleteInstance } from '../gateway/gateway-instance.ts'
+import { poll } from '../gateway/retries.ts'
 import { type AccountApis, hasRemovable, type Inventory, inventoryOf, listInventories } from './inventory.ts'
-import { isTransient } from './retries.ts'
 
 type Deps = Pick<CliDeps, 'clock' | 'signal'>
 
-const MIN_POLL_INTERVAL_MS = 250
-const MAX_POLL_INTERVAL_MS = 4000
 const DELETION_TIMEOUT_MS = 600_000
 /** How long a machine gets to flush its volumes and shut down, before it is deleted anyway. */
 const SHUTDOWN_TIMEOUT_MS = 60_000
@@ -87,9 +86,7 @@ async function deleteInstances(
   const remove = async ({ id, tags }: Instance) => {
     if (holders.has(id)) await shutDown(deps, account, id)
     await repeatUntil(deps, account, `machine ${tags?.name ?? id}`, async (signal) => {
-      await api.delete(id, signal)
-      const instance = await api.get(id, signal)
-      if (instance !== undefined && instance.isDestroyed !== true) return false
+      if (!(await tryDeleteInstance(api, id, signal))) return false
       if (tags !== undefined) await api.release(tags, undefined, signal)
       return true
     })
@@ -125,25 +122,14 @@ async function detachAll(deps: Deps, account: AccountApis, id: string, from: rea
 
 /** Repeats an idempotent deletion until it returns true. Errors that can end by themselves are retried. */
 async function repeatUntil(
-  { clock, signal }: Deps,
+  deps: Deps,
   account: AccountApis,
   what: string,
   attempt: (signal: AbortSignal) => Promise<boolean>,
   timeoutMs = DELETION_TIMEOUT_MS,
 ): Promise<void> {
-  const deadline = clock.monotonic() + timeoutMs
-  for (let pauseMs = MIN_POLL_INTERVAL_MS; ; pauseMs = Math.min(2 * pauseMs, MAX_POLL_INTERVAL_MS)) {
-    let reason = ''
-    try {
-      if (await attempt(signal)) return
-    } catch (error) {
-      signal.throwIfAborted()
-      if (!(error instanceof CloudError) || !(error.code === 'conflict' || isTransient(error))) throw error
-      reason = ` (${error.message})`
-    }
-    if (clock.monotonic() >= deadline) throw notRemovedError(account, what + reason)
-    await clock.sleep(pauseMs, signal)
-  }
+  const onTimeout = (cause?: CloudError) => notRemovedError(account, cause ? `${what} (${cause.message})` : what)
+  await poll(deps, timeoutMs, async () => (await attempt(deps.signal)) || undefined, onTimeout)
 }
 
 function notRemovedError({ cloud }: AccountApis, what: string): CliError {

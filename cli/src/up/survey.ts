@@ -6,10 +6,10 @@ import { CliError } from '../cli-error.ts'
 import { findCatalog } from '../clouds/cloud.ts'
 import type { CliDeps } from '../deps.ts'
 import { inspectGateway } from '../gateway/inspect-gateway.ts'
+import { withRetries } from '../gateway/retries.ts'
 import { chooseGatewayMachine } from './choose-sizes.ts'
 import { nameOfVolume } from './inventory.ts'
 import type { CloudSurvey } from './plan.ts'
-import { withRetries } from './retries.ts'
 import type { GatewayTarget, Target } from './targets.ts'
 
 /** Reads what the plan needs from one cloud, without changing anything. @throws {CloudError}; {CliError} agent-silent */
@@ -40,7 +40,11 @@ export async function surveyCloud(
   const machine = chooseGatewayMachine({ cloud, catalog }, flags)
   const architecture = architectureOf('refusal' in machine ? {} : machine.image)
   const gateway = {
-    ...{ id: choices.gateway, hasCoordinator: choices.hasCoordinator, machine, infrastructure, volumes },
+    id: choices.gateway,
+    hasCoordinator: choices.hasCoordinator,
+    machine,
+    infrastructure,
+    volumes,
     inspection: await inspectGateway(deps, { gateway: choices.gateway, cloud: api, architecture }),
     hasInstance: inventory.instances.length > 0,
     keptVolumes: inventory.volumes.map(nameOfVolume),
