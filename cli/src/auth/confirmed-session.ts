@@ -4,6 +4,7 @@ import type { Secret } from '@muster/protocol/secret.ts'
 import type { Command } from 'commander'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { approveOverSsh, findCoordinatorGateway } from '../gateway-access/gateway-session.ts'
 import { runDeviceFlow } from './device-flow.ts'
 import { readSecretLine } from './read-secret.ts'
 import { openServer } from './server.ts'
@@ -24,8 +25,8 @@ export function addConfirmation(command: Command): Command {
 }
 
 /**
- * Runs `work` in a session for which the user has just re-authenticated, by password or in the browser. Sensitive
- * account changes require this so that a stolen token cannot take over the account.
+ * Runs `work` in a session for which the user has just re-authenticated, by password, in the browser, or over ssh to
+ * the coordinator's gateway. Sensitive account changes require this so that a stolen token cannot take over the account.
  *
  * @param purpose - shown in the browser, as in "to revoke a token"
  * @throws {CliError} not-signed-in - wrong password; declined - the browser is signed in to another account
@@ -42,10 +43,14 @@ export async function inConfirmedSession<T>(
   const isByPassword = passwordStdin || (!browser && (await hasPassword(deps, tokenApi)))
   const password = isByPassword ? await readPassword(deps, tokenApi.baseUrl, account.login, passwordStdin) : undefined
   const { signal } = deps
-  const enter = (api: ApiClient) =>
-    password === undefined
-      ? runDeviceFlow(deps, api, { kind: 'command', purpose }, (code) => api.accounts.deviceSession(code, { signal }))
-      : signInWithPassword(deps, api, { login: account.login, password: password.reveal() })
+  const enter = async (api: ApiClient) => {
+    if (password !== undefined)
+      return await signInWithPassword(deps, api, { login: account.login, password: password.reveal() })
+    const redeem = (code: string) => api.accounts.deviceSession(code, { signal })
+    const gateway = browser ? undefined : await findCoordinatorGateway(deps, api.baseUrl)
+    if (gateway === undefined) return await runDeviceFlow(deps, api, { kind: 'command', purpose }, redeem)
+    return await redeem((await approveOverSsh(deps, gateway, api, account.login)).reveal())
+  }
   return await inSession(deps, tokenApi.baseUrl, enter, async (api, entered) => {
     if (entered.account.id !== account.id) {
       const [there, here] = [entered.account.login, account.login].map(printable)

@@ -23,6 +23,7 @@ import { issueOwnToken, storeToken, warnIfUnencrypted } from '../auth/sign-in.ts
 import { CliError } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
 import type { CliDeps } from '../deps.ts'
+import { findCoordinatorGateway } from '../gateway-access/gateway-session.ts'
 import { timeAgo } from '../terminal/format-age.ts'
 import { matchesId, shortId } from '../terminal/short-id.ts'
 import { formatFields, formatTable } from '../terminal/table.ts'
@@ -146,7 +147,8 @@ async function approve(deps: CliDeps, text: string, { passwordStdin, yes }: Appr
   const newcomer = url?.hash ? decodeLink(url.hash.slice(url.hash.indexOf('=') + 1)) : undefined
   const { terminal, signal } = deps
   const tokenApi = await openServer(deps)
-  if (passwordStdin !== true && !(await hasPassword(deps, tokenApi))) {
+  const gateway = await findCoordinatorGateway(deps, tokenApi.baseUrl)
+  if (passwordStdin !== true && gateway === undefined && !(await hasPassword(deps, tokenApi))) {
     const page = `${tokenApi.baseUrl}/device?code=${encodeURIComponent(code)}${url?.hash ?? ''}`
     terminal.note('Your account has no password. Approve the code in a browser where you are signed in:')
     terminal.print(page)

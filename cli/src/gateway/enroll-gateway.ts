@@ -25,11 +25,11 @@ import { signInAndLink } from '../auth/sign-in.ts'
 import { CliError } from '../cli-error.ts'
 import { findCatalog } from '../clouds/cloud.ts'
 import type { CliDeps } from '../deps.ts'
+import { callGateway, exclusively, requireSuccess } from '../gateway-access/gateway-commands.ts'
+import { listGatewayRecords, saveGatewayRecord } from '../gateway-access/gateway-records.ts'
+import { runOnGateway, type SshTarget } from '../gateway-access/gateway-ssh.ts'
 import { GatewayError } from '../gateway-error.ts'
-import { callGateway, exclusively, requireSuccess } from './gateway-commands.ts'
-import { listGatewayRecords, saveGatewayRecord } from './gateway-records.ts'
 import { type GatewayRun, waitFor } from './gateway-run.ts'
-import { runOnGateway, type SshTarget } from './gateway-ssh.ts'
 
 /** How an agent reaches the coordinator on its own gateway, whatever the gateway's address is. */
 export const LOCAL_COORDINATOR = `http://127.0.0.1:${GATEWAY_COORDINATOR_PORT}`

@@ -20,6 +20,9 @@ import { printable } from '@muster/protocol/encoding/printable.ts'
 import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { callGateway, probeGateway } from '../gateway-access/gateway-commands.ts'
+import { type GatewayRecord, readGatewayRecord } from '../gateway-access/gateway-records.ts'
+import { isLoginDenied } from '../gateway-access/gateway-ssh.ts'
 import { GatewayError } from '../gateway-error.ts'
 import { version } from '../version.ts'
 import { createConsoleFilter } from '../vm/console-text.ts'
@@ -32,13 +35,10 @@ import {
   signInToGateway,
   waitForCatalog,
 } from './enroll-gateway.ts'
-import { callGateway, probeGateway } from './gateway-commands.ts'
 import { attachVolume, deleteInstances, ensureVolume, launchInstance, waitUntilRunning } from './gateway-instance.ts'
 import type { GatewayJob, ReadyGateway } from './gateway-job.ts'
 import { copyPrograms, findGatewayPrograms, isNewerThanCli, type LocalPrograms } from './gateway-programs.ts'
-import { type GatewayRecord, readGatewayRecord } from './gateway-records.ts'
 import { type GatewayRun, startRun, waitFor } from './gateway-run.ts'
-import { isLoginDenied } from './gateway-ssh.ts'
 import { decideInstance, isRecordCurrent, lastingHostKeys, type Survey, surveyGateway } from './survey.ts'
 
 /** How long an instance may take from running to accepting ssh. It may have to install an ssh server first. */

@@ -11,11 +11,11 @@ import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import { compareVersions, isVersion } from '@muster/protocol/wire/releases/version.ts'
 import type { CliDeps } from '../deps.ts'
+import { requireSuccess } from '../gateway-access/gateway-commands.ts'
+import { runOnGateway } from '../gateway-access/gateway-ssh.ts'
 import { type Architecture, findLinuxPrograms } from '../platform/linux-programs.ts'
 import { version } from '../version.ts'
-import { requireSuccess } from './gateway-commands.ts'
 import type { GatewayRun } from './gateway-run.ts'
-import { runOnGateway } from './gateway-ssh.ts'
 
 /** The executables on this computer that a gateway should run. */
 export interface LocalPrograms {

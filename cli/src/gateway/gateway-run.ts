@@ -1,7 +1,7 @@
 import type { CliDeps } from '../deps.ts'
+import { type GatewayRecord, saveGatewayRecord } from '../gateway-access/gateway-records.ts'
 import { GatewayError } from '../gateway-error.ts'
 import type { GatewayJob } from './gateway-job.ts'
-import { type GatewayRecord, saveGatewayRecord } from './gateway-records.ts'
 import { poll } from './retries.ts'
 
 /** One call of `ensureGateway`. */

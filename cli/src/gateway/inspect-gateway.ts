@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import type { CliDeps } from '../deps.ts'
+import { probeGateway } from '../gateway-access/gateway-commands.ts'
+import { readGatewayRecord } from '../gateway-access/gateway-records.ts'
+import { isLoginDenied } from '../gateway-access/gateway-ssh.ts'
 import { GatewayError } from '../gateway-error.ts'
 import type { Architecture } from '../platform/linux-programs.ts'
 import { version } from '../version.ts'
-import { probeGateway } from './gateway-commands.ts'
 import type { GatewayAction, GatewayInspection } from './gateway-job.ts'
 import { findGatewayPrograms, isNewerThanCli } from './gateway-programs.ts'
-import { readGatewayRecord } from './gateway-records.ts'
-import { isLoginDenied } from './gateway-ssh.ts'
 import { decideInstance, NO_ACCESS, surveyGateway } from './survey.ts'
 
 /** The gateway to inspect. */

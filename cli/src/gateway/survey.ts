@@ -1,7 +1,7 @@
 import type { Cloud, Instance } from '@muster/clouds/cloud/cloud.ts'
 import { gatewayInstanceTags, ownTag } from '@muster/clouds/cloud/gateway-names.ts'
 import type { Volume } from '@muster/clouds/cloud/volumes.ts'
-import type { GatewayRecord } from './gateway-records.ts'
+import type { GatewayRecord } from '../gateway-access/gateway-records.ts'
 
 /** A gateway's own resources, as its cloud reports them. */
 export interface Survey {

@@ -4,7 +4,7 @@ import {
   installCommandsScript,
 } from '@muster/clouds/cloud/gateway-setup.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import type { SshKeyPair } from './gateway-ssh.ts'
+import type { SshKeyPair } from '../gateway-access/gateway-ssh.ts'
 
 /**
  * The user-data of a gateway. It only makes ssh work. Its one secret is a host key that is replaced during the setup,

@@ -2,7 +2,7 @@ import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { probeCoordinator } from '../auth/probe-coordinator.ts'
 import { openServer } from '../auth/server.ts'
 import type { CliDeps } from '../deps.ts'
-import { listGatewayRecords } from '../gateway/gateway-records.ts'
+import { listGatewayRecords } from '../gateway-access/gateway-records.ts'
 import { entryOf, loadUpState } from './up-state.ts'
 
 /** The flags that decide where volumes are looked up. */

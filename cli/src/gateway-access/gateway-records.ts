@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isGatewayId } from '@muster/clouds/cloud/gateway-names.ts'
 import { GatewayPortsSchema } from '@muster/clouds/cloud/gateway-setup.ts'
+import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
 import { type Static, Type } from 'typebox'
 import type { CliDeps } from '../deps.ts'
@@ -57,6 +58,12 @@ export async function listGatewayRecords(deps: Deps): Promise<readonly GatewayRe
   const ids = names.flatMap((name) => /^(.+)\.json$/.exec(name)?.[1] ?? []).filter(isGatewayId)
   const records = await Promise.all(ids.toSorted().map((id) => readGatewayRecord(deps, id)))
   return records.filter((record) => record !== undefined)
+}
+
+/** Lists the gateways that belong to a coordinator. @throws {CliError} bad-credentials-file */
+export async function listGatewaysOf(deps: Deps, server: string): Promise<readonly GatewayRecord[]> {
+  const records = await listGatewayRecords(deps)
+  return records.filter((record) => coordinatorIdentity(record.server ?? '') === coordinatorIdentity(server))
 }
 
 /** Reads one record. @throws {CliError} bad-credentials-file */
