@@ -7,7 +7,7 @@ import { lastSignerOf } from '@muster/clusters/deploy/concurrent-change.ts'
 import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { formatEnd } from '@muster/clusters/operations/data-loss.ts'
 import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deployment-steps.ts'
-import { formatImage, formatImageUpdate, formatQuota, formatSpot } from '@muster/clusters/planning/format-catalog.ts'
+import { formatFallbacks, formatImage, formatImageUpdate, formatQuota, formatSpot } from '@muster/clusters/planning/format-catalog.ts'
 import { plannedVolumeTable, volumeNotes } from '@muster/clusters/planning/format-volumes.ts'
 import { type DeploymentPlan, isDeployable, type PlannedMachines } from '@muster/clusters/planning/plan-deployment.ts'
 import { formatUserPlan } from '@muster/clusters/planning/plan-users.ts'
@@ -55,11 +55,11 @@ export function planText(
   ].join('\n')
 }
 
-/** Formats the available image updates, and the plan's warnings. Errors are left to the command. */
+/** Formats the fallback flavors, the available image updates, and the plan's warnings. Errors are left to the command. */
 function adviceLines({ machines, problems }: DeploymentPlan): readonly string[] {
   const updates = machines.flatMap((one) => {
-    const update = formatImageUpdate(one)
-    return update === undefined ? [] : [`${one.service} in ${one.cloud}: ${update}.`]
+    const notes = [formatFallbacks(one), formatImageUpdate(one)].filter((note) => note !== undefined)
+    return notes.map((note) => `${one.service} in ${one.cloud}: ${note}.`)
   })
   const services = [...new Set(machines.flatMap(({ service, newerImage }) => (newerImage ? [service] : [])))]
   const howTo = `To replace the running machines, deploy with --update-images ${services.join(',')}.`
@@ -139,6 +139,7 @@ export function draftJson({
   const machines = plan.machines.map(({ flavor, image, successorImage, newerImage, ...one }: PlannedMachines) => ({
     ...one,
     flavor: flavor?.name,
+    fallbackFlavors: one.fallbackFlavors?.map(({ name }) => name),
     gpus: flavor?.gpus,
     image: image?.name,
     imageId: image?.id,

@@ -35,7 +35,7 @@ import {
   signInToGateway,
   waitForCatalog,
 } from './enroll-gateway.ts'
-import { attachVolume, deleteInstances, ensureVolume, launchInstance, waitUntilRunning } from './gateway-instance.ts'
+import { attachVolume, deleteInstances, ensureVolume, flavorsOf, launchInstance, waitUntilRunning } from './gateway-instance.ts'
 import type { GatewayJob, ReadyGateway } from './gateway-job.ts'
 import { copyPrograms, findGatewayPrograms, isNewerThanCli, type LocalPrograms } from './gateway-programs.ts'
 import { type GatewayRun, startRun, waitFor } from './gateway-run.ts'
@@ -118,7 +118,7 @@ async function reachGateway(run: GatewayRun, survey: Survey): Promise<Reached> {
   const { launch } = run.record()
   // An instance that never came up is replaced if the user has since chosen another image or flavor.
   const isSuperseded =
-    launch?.hostKey !== undefined && (launch.image !== job.image.id || launch.flavor !== job.flavor.id)
+    launch?.hostKey !== undefined && (launch.image !== job.image.id || !flavorsOf(job).includes(launch.flavor))
   const existing = 'instance' in decision && !isSuperseded ? decision.instance : undefined
   const architecture = (existing && launch?.architecture) ?? job.architecture
   // First, so that nothing is created if they are missing.

@@ -5,7 +5,7 @@ import type { Site } from '@muster/clouds/cloud/infrastructure.ts'
 import type { Volume, VolumeAccess } from '@muster/clouds/cloud/volumes.ts'
 import { ensureLoginKey, generateSshKey } from '../gateway-access/gateway-ssh.ts'
 import { GatewayError } from '../gateway-error.ts'
-import { GATEWAY_MINIMUM, STATE_VOLUME_GIB } from './gateway-job.ts'
+import { GATEWAY_MINIMUM, type GatewayJob, STATE_VOLUME_GIB } from './gateway-job.ts'
 import { type GatewayRun, waitFor } from './gateway-run.ts'
 import { lastingHostKeys } from './survey.ts'
 import { gatewayUserData } from './user-data.ts'
@@ -66,16 +66,54 @@ export async function tryDeleteInstance(cloud: Cloud, id: string, signal: AbortS
   return undefined
 }
 
+/** The IDs of the flavors that a gateway may have, best first. */
+export function flavorsOf({ flavor, fallbackFlavors }: GatewayJob): readonly string[] {
+  return [flavor, ...fallbackFlavors].map(({ id }) => id)
+}
+
 /**
- * Replaces whatever instances the gateway has with a new one, or completes the launch that an earlier run began.
+ * Replaces whatever instances the gateway has with a new one, or completes the launch that an earlier run began. If a
+ * flavor has no capacity, the next one is tried.
  *
- * @returns the ID of the new instance
+ * @returns the ID of the new instance, once it is running
+ * @throws {CloudError} capacity - none of the flavors has any
  */
 export async function launchInstance(
   run: GatewayRun,
   cloud: Cloud,
   site: Site,
   volume: Volume,
+  predecessors: readonly Instance[],
+): Promise<string> {
+  const flavors = flavorsOf(run.job)
+  const { launch } = run.record()
+  // An interrupted request may have been carried out, so it is repeated first.
+  const interrupted = flavors.filter((flavor) => launch?.id === undefined && flavor === launch?.flavor)
+  let obsolete = predecessors
+  let reason: string | undefined
+  for (const flavor of new Set([...interrupted, ...flavors])) {
+    if (reason !== undefined) run.step('The cloud has no capacity for that flavor; trying the next one')
+    let id: string | undefined
+    try {
+      id = await requestInstance(run, cloud, { site, volume, flavor }, obsolete)
+      await waitUntilRunning(run, cloud, id)
+      return id
+    } catch (error) {
+      if (!(error instanceof CloudError && error.code === 'capacity')) throw error
+      reason = error.message
+      const failed = id === undefined ? undefined : await cloud.get(id, run.deps.signal)
+      obsolete = failed === undefined ? [] : [failed]
+    }
+  }
+  throw new CloudError('capacity', `The cloud has no capacity for the gateway: ${reason}`, {
+    hint: 'Run the same command again later, or choose another flavor with --gateway-flavor.',
+  })
+}
+
+async function requestInstance(
+  run: GatewayRun,
+  cloud: Cloud,
+  { site, volume, flavor }: { readonly site: Site; readonly volume: Volume; readonly flavor: string },
   predecessors: readonly Instance[],
 ): Promise<string> {
   const { deps, job } = run
@@ -88,7 +126,7 @@ export async function launchInstance(
   for (const tags of others) await cloud.release(tags, undefined, deps.signal)
 
   run.step("Creating the gateway's instance")
-  const desired = { flavor: job.flavor.id, image: job.image.id, architecture: job.architecture }
+  const desired = { flavor, image: job.image.id, architecture: job.architecture }
   const canResume =
     earlier?.id === undefined &&
     earlier?.flavor === desired.flavor &&
@@ -142,6 +180,7 @@ export async function waitUntilRunning(run: GatewayRun, cloud: Cloud, id: string
     if (instance?.state === 'stopped') await cloud.start(id, signal)
     if (instance?.state !== 'failed' && instance?.state !== 'ending') return instance?.state === 'running' || undefined
     const { code, message } = instance.failure ?? { code: 'invalid', message: `it is ${instance.state}` }
+    if (code === 'capacity') throw new CloudError(code, message)
     if (code === 'quota' || code === 'denied') throw new CloudError(code, `The gateway cannot start: ${message}`)
     throw new GatewayError('gateway-failed', `The gateway's instance did not start: ${message}`, {
       hint: 'Run the same command again, or choose another flavor or image for the gateway.',

@@ -30,6 +30,8 @@ export interface GatewayJob {
   readonly infrastructure: Infrastructure
   /** Used only if an instance or the state volume has to be created. */
   readonly flavor: Pick<Flavor, 'id'>
+  /** Tried in this order if `flavor` has no capacity. */
+  readonly fallbackFlavors: readonly Pick<Flavor, 'id'>[]
   readonly image: Pick<Image, 'id'>
   /** Of the image. */
   readonly architecture: 'x64' | 'arm64'

@@ -202,6 +202,7 @@ async function ensureGateways(deps: CliDeps, proposal: Proposal, flags: UpFlags,
       openCloud: account.openCloud,
       infrastructure: account.infrastructure,
       flavor: machine.flavor,
+      fallbackFlavors: machine.fallbackFlavors,
       image: machine.image,
       architecture: architectureOf(machine.image),
       coordinator:

@@ -148,8 +148,14 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     const machines = deployment && machinesHere(deployment, service)
     if (machines === undefined)
       return { refusal: 'the deployment has no flavor and image for this service in this cloud' }
-    const spec = deployment?.definition.services.find(({ name }) => name === service)?.image
-    return checkCatalog({ ...machines, spec, isGuest: userOf(cluster).isGuest === true }, size)
+    const { image: spec, flavor } = deployment?.definition.services.find(({ name }) => name === service) ?? {}
+    const isGuest = userOf(cluster).isGuest === true
+    return checkCatalog({ ...machines, spec, diskGiB: flavor?.diskGiB, isGuest }, size)
+  }
+  const fallbackSizesOf: CloudLimits['fallbackSizesOf'] = (cluster, service) => {
+    const deployment = deployments.all().get(cluster)
+    const ids = (deployment && machinesHere(deployment, service)?.fallbackFlavors) ?? []
+    return ids.flatMap((id) => components.catalogPoller.flavors().find(({ flavor }) => flavor === id) ?? [])
   }
   const whyNotInCatalog: CloudLimits['whyNotInCatalog'] = (...launch) => checkLaunch(...launch).refusal
   const awaitedVolumeOf: CloudLimits['awaitedVolumeOf'] = (record) => {
@@ -161,6 +167,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     userOf,
     suspensionOf,
     whyNotInCatalog,
+    fallbackSizesOf,
     awaitedVolumeOf,
   })
   const agentTag = agentTagOf(deps.settings, enrollment.agent)

@@ -82,6 +82,7 @@ export function createReconcilerHooks(
         ...(deployment && launchVolumes(volumes.records(), deployment, record)),
         ...(settings.forwarding && { isPublic: false }),
         image: decision.image.id,
+        diskGiB: decision.diskGiB,
         isGuest,
       }
     },

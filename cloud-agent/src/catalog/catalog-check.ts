@@ -7,19 +7,24 @@ import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployment
 import type { MachineSize } from '../lifecycle/instance-record.ts'
 
 /** The flavor and image that a deployment requests for a service. */
-export interface Requested extends Pick<DeployedMachines, 'cloud' | 'flavor' | 'image' | 'resolvedImage'> {
+export interface Requested extends Pick<DeployedMachines, 'cloud' | 'flavor' | 'fallbackFlavors' | 'image' | 'resolvedImage'> {
   /** The service's `image` in the definition. */
   readonly spec: ImageSpec | undefined
+  /** The service's minimum root disk. */
+  readonly diskGiB?: number | undefined
   readonly isGuest: boolean
 }
 
-/** The image that a launch boots from, or why the launch is refused. */
+/** The image that a launch boots from and the size of its root disk if the flavor has none, or why the launch is refused. */
 export type CatalogDecision =
-  | { readonly image: CatalogImage; readonly refusal?: undefined }
+  | { readonly image: CatalogImage; readonly diskGiB?: number | undefined; readonly refusal?: undefined }
   | { readonly refusal: string }
 
 /** Why nothing launches between the start of the agent and its first successful catalog poll. */
 export const CATALOG_PENDING = "the agent has not loaded the cloud's flavors and images yet"
+
+/** The largest root disk that a guest may request. Root disks cost the owner money, and count against no allowance. */
+const MAX_GUEST_DISK_GIB = 50
 
 /**
  * Creates the check that every launch must pass, whoever requested it. Clients only choose from the catalog, but the
@@ -28,14 +33,16 @@ export const CATALOG_PENDING = "the agent has not loaded the cloud's flavors and
  * @param latest - returns the catalog that this run of the agent has fetched. One stored by an earlier run does not
  * count, because the owner may have restarted the agent in order to withdraw a flavor
  * @returns a function that decides on a request. If the pinned image was withdrawn, it chooses the successor. If it is
- * given a record's size, that must be the size of the requested flavor, because limits are checked against the record
+ * given a record's size, that must be the size of a requested flavor, because limits are checked against the record
  */
 export function createCatalogCheck(
   latest: () => CloudCatalog | undefined,
   settings: ImageSettings,
 ): (requested: Requested, size?: MachineSize) => CatalogDecision {
   let index: ReturnType<typeof indexCatalog> | undefined
-  return ({ cloud, flavor, image: pinned, resolvedImage, spec = {}, isGuest }, size) => {
+  return (requested, size) => {
+    const { cloud, fallbackFlavors = [], image: pinned, resolvedImage, spec = {}, isGuest } = requested
+    const flavor = fallbackFlavors.find((id) => id === size?.flavor) ?? requested.flavor
     const catalog = latest()
     if (catalog === undefined) return { refusal: CATALOG_PENDING }
     if (index?.catalog !== catalog) index = indexCatalog(catalog, settings)
@@ -45,14 +52,17 @@ export function createCatalogCheck(
     const image = visible.byId.get(pinned) ?? (resolvedImage && findSuccessorImage(spec, cloud, visible, resolvedImage))
     // The outcome is the same for a private image and a missing one, so that guests cannot probe for snapshots.
     if (image === undefined) return { refusal: `this cloud does not offer the image ${pinned}` }
-    if (size === undefined) return { image }
+    const diskGiB = listed.diskGiB === undefined ? requested.diskGiB : undefined
+    if (isGuest && (diskGiB ?? 0) > MAX_GUEST_DISK_GIB)
+      return { refusal: `a guest's root disk is limited to ${MAX_GUEST_DISK_GIB} GiB; lower "diskGiB" or use a volume` }
+    if (size === undefined) return { image, diskGiB }
     const isSame =
       size.flavor === flavor &&
       size.cpus === listed.cpus &&
       size.memoryMiB === listed.memoryMiB &&
       size.price?.amount === listed.price?.amount &&
       size.price?.currency === listed.price?.currency
-    return isSame ? { image } : { refusal: 'its flavor has changed since it was requested' }
+    return isSame ? { image, diskGiB } : { refusal: 'its flavor has changed since it was requested' }
   }
 }
 

@@ -10,7 +10,7 @@ import { type Backoff, backoffOf } from '../lifecycle/backoffs.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 import type { CloudLimits } from '../lifecycle/limits.ts'
 import { toLaunchKey, type Usage } from '../lifecycle/usage.ts'
-import { whyPending, withSpotFallback } from '../lifecycle/why-pending.ts'
+import { whyPending, withFallback } from '../lifecycle/why-pending.ts'
 import type { Observation } from './first-seen.ts'
 
 /** What the conditions of one cluster's machines follow from. */
@@ -53,7 +53,7 @@ export function machineConditions(inputs: ConditionInputs): (record: InstanceRec
   const ofPending = (record: InstanceRecord): readonly Condition[] => {
     const reason = whyPending(state, usage, record, { limits, now })
     if (reason === undefined) return []
-    const launchKey = toLaunchKey(withSpotFallback(record, state.backoffs, usage, now))
+    const launchKey = toLaunchKey(withFallback(record, state.backoffs, usage, { limits, now }))
     const backoff = backoffOf(state.backoffs, launchKey, usage.inFlightScopes, now)
     if (backoff === undefined) return [condition(record, 'launch-blocked', reason, record.since)]
     if (backoff.code === 'not-joined') return [condition(record, 'not-joining', backoff.message, backoff.since)]

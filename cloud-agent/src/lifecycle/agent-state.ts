@@ -17,7 +17,7 @@ import type { RecordEffect, RecordInputs, RecordUpdate } from './next-record.ts'
 import { rationRecords, withCatalogSizes } from './pending-records.ts'
 import { preemptWorkers } from './preemption.ts'
 import { usageOf, withLaunch } from './usage.ts'
-import { whyPending, withSpotFallback } from './why-pending.ts'
+import { whyPending, withFallback } from './why-pending.ts'
 
 /** The agent's state for its cloud account. Everything except `unreachableSince` is persisted in the journal. */
 export interface AgentState {
@@ -374,9 +374,9 @@ function launchUpdates(state: AgentState, inputs: StateInputs): readonly RecordU
   const byGuest = Map.groupBy(pending, ({ cluster }) => inputs.limits.userOf(cluster).isGuest === true)
   for (const item of [...(byGuest.get(false) ?? []), ...(byGuest.get(true) ?? [])]) {
     if (whyPending(state, usage, item, inputs) !== undefined) continue
-    const record = withSpotFallback(item, state.backoffs, usage, inputs.now)
+    const record = withFallback(item, state.backoffs, usage, inputs)
     usage = withLaunch(usage, record, inputs.limits.userOf(record.cluster).account)
-    started.push({ record: record.name, event: { type: 'start', capacityType: record.capacityType } })
+    started.push({ record: record.name, event: { type: 'start', capacityType: record.capacityType, size: record.size } })
   }
   return started
 }

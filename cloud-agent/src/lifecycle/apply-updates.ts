@@ -65,7 +65,7 @@ function updateBackoffs(
 ): Backoffs {
   if (after === before) return backoffs
   const launchKey = toLaunchKey(after)
-  const created = () => clearAfterCreate(backoffs, launchKey, after.requestedAt ?? 0)
+  const created = () => clearAfterCreate(backoffs, launchKey, after.requestedAt ?? 0, after.phase === 'joined')
   if (before.phase !== 'joined' && after.phase === 'joined') return clearAfterJoin(created(), launchKey)
   if (before.peer !== undefined && before.instance !== undefined && after.instance === undefined) {
     return expireCapacityBackoffs(backoffs, launchKey, now)
@@ -80,7 +80,8 @@ function updateBackoffs(
   if (before.peer !== undefined && (code === 'unavailable' || wasEvicted)) return backoffs
   const message = code === 'not-joined' ? NOT_JOINED_MESSAGE : termination.message
   const isGuest = limits.userOf(after.cluster).isGuest === true
+  const wasAccepted = before.phase === 'booting'
   return code === undefined
     ? backoffs
-    : backOffAfter(backoffs, { ...launchKey, code, message, isGuest }, now, randomness)
+    : backOffAfter(backoffs, { ...launchKey, code, message, isGuest, wasAccepted }, now, randomness)
 }

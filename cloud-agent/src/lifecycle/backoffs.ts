@@ -26,6 +26,11 @@ export interface Backoff {
   readonly failures: number
   readonly code: CloudErrorCode | 'not-joined'
   readonly message: string
+  /**
+   * Set if the cloud accepted the request and found no capacity afterwards, as OpenStack does. Then only a machine that
+   * joins ends the backoff. Otherwise each trial would reset it, and later fallback flavors would never get their turn.
+   */
+  readonly wasAccepted?: boolean
 }
 
 /** The scopes that have had a failure and no success since. */
@@ -42,6 +47,8 @@ export interface Failure {
   readonly isSpot?: boolean
   /** Whether the machine is a guest's. */
   readonly isGuest?: boolean
+  /** Whether the create request had succeeded. */
+  readonly wasAccepted?: boolean
 }
 
 interface BackoffRule {
@@ -105,7 +112,13 @@ export function backOffAfter(backoffs: Backoffs, failure: Failure, now: number, 
     failures,
     code: failure.code,
     message: failure.message,
+    ...(failure.code === 'capacity' && failure.wasAccepted === true && { wasAccepted: true }),
   })
+}
+
+/** Whether a scope blocks only one flavor. */
+export function isFlavorScope(scope: BackoffScope): boolean {
+  return scope.startsWith('flavor ') || scope.startsWith('spot ')
 }
 
 /** Whether the backoff is due to exhausted quota or capacity. */
@@ -119,11 +132,11 @@ export function isFull({ code }: Pick<Backoff, 'code'>): boolean {
  *
  * @param requestedAt - epoch milliseconds
  */
-export function clearAfterCreate(backoffs: Backoffs, launchKey: LaunchKey, requestedAt: number): Backoffs {
+export function clearAfterCreate(backoffs: Backoffs, launchKey: LaunchKey, requestedAt: number, hasJoined = false): Backoffs {
   const scopes = scopesOf(launchKey).filter((scope) => scope !== `service ${launchKey.service}`)
   return withoutBackoffs(
     backoffs,
-    (scope, backoff) => scopes.includes(scope) && !(isFull(backoff) && requestedAt <= backoff.since),
+    (scope, backoff) => scopes.includes(scope) && (hasJoined || backoff.wasAccepted !== true) && !(isFull(backoff) && requestedAt <= backoff.since),
   )
 }
 

@@ -26,6 +26,8 @@ export interface CloudLimits extends Allowance {
   userOf(cluster: string): ClusterUser
   /** Why launches of a service are suspended, or undefined if they are allowed. @param record - the one to launch */
   suspensionOf(cluster: string, service: string, price: Price | undefined, record?: string): string | undefined
+  /** The sizes that a service may launch while its own flavor has no capacity, best first. */
+  fallbackSizesOf?(cluster: string, service: string): readonly MachineSize[]
   /** The name of a volume that must be ready before this record launches, if any. */
   awaitedVolumeOf?(record: InstanceRecord): string | undefined
   /**

@@ -8,6 +8,7 @@ import {
   hasData,
   hasMember,
   type InstanceRecord,
+  type MachineSize,
   mayExist,
   mayTerminate,
   type Phase,
@@ -23,8 +24,8 @@ import { afterPowerCall, pollPower, powerOff, powerOn, reboot, reconcilePower } 
  * mesh.
  */
 export type RecordEvent =
-  /** Limits and backoffs now allow the launch, with this capacity type. */
-  | { readonly type: 'start'; readonly capacityType: CapacityType }
+  /** Limits and backoffs now allow the launch, with this capacity type and size. */
+  | { readonly type: 'start'; readonly capacityType: CapacityType; readonly size: MachineSize }
   | { readonly type: 'reserved'; readonly reservation: Reservation }
   | { readonly type: 'created'; readonly instance: string }
   /** The create request failed and definitely made no instance. */
@@ -146,12 +147,10 @@ const DELETE_RETRY_MAX_MS = 300_000
 export function nextRecord(record: InstanceRecord, event: RecordEvent, inputs: RecordInputs): RecordStep {
   if (record.phase === 'gone') return stay(record)
   switch (event.type) {
-    case 'start':
-      return record.phase === 'pending'
-        ? enter({ ...record, capacityType: event.capacityType, requestedAt: inputs.now }, 'requested', inputs, [
-            'create',
-          ])
-        : stay(record)
+    case 'start': {
+      const started = { ...record, capacityType: event.capacityType, size: event.size, requestedAt: inputs.now }
+      return record.phase === 'pending' ? enter(started, 'requested', inputs, ['create']) : stay(record)
+    }
     case 'reserved':
       return stay({ ...record, reservation: event.reservation })
     case 'created':

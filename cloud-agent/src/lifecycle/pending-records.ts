@@ -58,8 +58,13 @@ export function withCatalogSizes(
   let copy: Map<string, InstanceRecord> | undefined
   for (const record of records.values()) {
     if (record.cluster !== cluster) continue
-    const size = services.find(({ service }) => service === record.slot.service)?.size
-    if (size?.flavor !== record.size.flavor || !isOutdated(record, size)) continue
+    const spec = services.find(({ service }) => service === record.slot.service)
+    if (spec === undefined) continue
+    const { size, specHash } = spec
+    // A restart can make a record pending again after it was given a fallback flavor.
+    const isUnlaunched = record.phase === 'pending' && record.specHash === specHash
+    const needsUpdate = size.flavor === record.size.flavor ? isOutdated(record, size) : isUnlaunched
+    if (!needsUpdate) continue
     copy ??= new Map(records)
     copy.set(record.name, { ...record, size })
   }

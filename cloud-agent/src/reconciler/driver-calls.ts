@@ -8,7 +8,7 @@ import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 import type { RecordEffect, RecordEvent } from '../lifecycle/next-record.ts'
 
 /** The parameters for launching one instance. */
-export interface LaunchSpec extends Pick<CreateRequest, 'zone' | 'sharedVolumes'> {
+export interface LaunchSpec extends Pick<CreateRequest, 'diskGiB' | 'zone' | 'sharedVolumes'> {
   readonly flavor: string
   readonly image: string
   /** Contains a join token. */

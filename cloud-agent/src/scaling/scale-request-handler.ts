@@ -25,11 +25,11 @@ import { machinesHere } from '../deployments/desired-state.ts'
 import type { EventLog } from '../events/event-log.ts'
 import { clusterReadiness } from '../health/readiness.ts'
 import { type AgentState, recordsOf } from '../lifecycle/agent-state.ts'
-import { type ActiveBackoff, backoffOf, isFull, serviceKey } from '../lifecycle/backoffs.ts'
+import { type ActiveBackoff, isFull } from '../lifecycle/backoffs.ts'
 import { type InstanceRecord, isActive, slotNumberOf } from '../lifecycle/instance-record.ts'
 import type { CloudLimits } from '../lifecycle/limits.ts'
 import { type Usage, usageOf } from '../lifecycle/usage.ts'
-import { whyPending } from '../lifecycle/why-pending.ts'
+import { serviceBackoffOf, whyPending } from '../lifecycle/why-pending.ts'
 import type { Reconciler } from '../reconciler/reconciler.ts'
 import { type CountInputs, countInstances, countWithoutRecord } from './count-instances.ts'
 import { clusterAddressOf } from './deleted-machine-addresses.ts'
@@ -126,7 +126,7 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
       backoffOf(service) {
         if (state.backoffs.size === 0) return undefined
         const flavor = machinesHere(deployment, service)?.flavor ?? ''
-        return backoffOf(state.backoffs, { service: serviceKey(cluster, service), flavor }, usage().inFlightScopes, now)
+        return serviceBackoffOf({ cluster, service, flavor }, state.backoffs, usage(), { limits, now })
       },
       now,
       onRejected,

@@ -34,6 +34,8 @@ test('guests get public images, the default image and the listed ones', () => {
 
 test.each([
   [{}, undefined],
+  [{ flavor: 'huge', fallbackFlavors: ['small'] }, undefined],
+  [{ diskGiB: 200 }, `a guest's root disk is limited to 50 GiB; lower "diskGiB" or use a volume`],
   [{ flavor: 'huge' }, 'this cloud does not offer the flavor huge'],
   [{ flavor: 'huge', isGuest: false }, 'this cloud does not offer the flavor huge'],
   [{ image: 'other', isGuest: false }, 'this cloud does not offer the image other'],
@@ -41,6 +43,11 @@ test.each([
   [{ image: 'id-snapshot', isGuest: false }, undefined],
 ])('a request with %j: %s', (change, refusal) => {
   expect(createCatalogCheck(() => CATALOG, SETTINGS)({ ...REQUEST, ...change }, SIZE).refusal).toBe(refusal)
+})
+
+test('a flavor without a disk gets the requested one', () => {
+  const request = { ...REQUEST, diskGiB: 200, isGuest: false }
+  expect(createCatalogCheck(() => CATALOG, SETTINGS)(request, SIZE)).toMatchObject({ diskGiB: 200 })
 })
 
 test('nothing is offered before the catalog has loaded, or after it was withdrawn', () => {

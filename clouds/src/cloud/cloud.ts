@@ -193,7 +193,7 @@ export interface Flavor {
   readonly name: string
   readonly cpus: number
   readonly memoryMiB: number
-  /** Undefined if the image or the agent's configuration determines the disk size. */
+  /** Undefined if the root disk is sized at launch. The driver must then honor `CreateRequest.diskGiB`. */
   readonly diskGiB: number | undefined
   /** Undefined if it has none. See `identifyGpus`. */
   readonly gpus?: Gpus | undefined

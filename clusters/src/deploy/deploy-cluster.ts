@@ -534,10 +534,10 @@ function requireClouds(names: readonly string[], availableClouds: readonly Cloud
  * flavor and image to use when they scale up.
  */
 function deployedMachines({ machines }: DeploymentPlan): readonly DeployedMachines[] {
-  return machines.flatMap(({ service, cloud, count, flavor, image }) =>
+  return machines.flatMap(({ service, cloud, count, flavor, image, fallbackFlavors = [] }) =>
     flavor === undefined || image === undefined
       ? []
-      : [{ service, cloud, count, flavor: flavor.id, image: image.id, resolvedImage: toResolvedImage(image) }],
+      : [{ service, cloud, count, flavor: flavor.id, image: image.id, resolvedImage: toResolvedImage(image), ...(fallbackFlavors.length > 0 && { fallbackFlavors: fallbackFlavors.map(({ id }) => id) }) }],
   )
 }
 

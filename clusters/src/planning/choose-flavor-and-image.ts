@@ -1,16 +1,19 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
-import type { CatalogFlavor, CatalogImage, CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
+import { BURSTABLE_TAG, type CatalogFlavor, type CatalogImage, type CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import { MAX_FALLBACK_FLAVORS } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Gpus } from '@muster/protocol/wire/clusters/gpus.ts'
 import { formatGpus, gpusOfService, hasGpus } from '../definition/gpus.ts'
 import { chooseImage, commonArchitecture } from './choose-image.ts'
 
 /** Maximum number of alternatives in a refusal. */
 const MAX_CHOICES = 6
+/** A fallback flavor costs at most this many times as much. Without prices, it is at most this many times as large. */
+const MAX_FALLBACK_FACTOR = 2
 
 /** The flavor and image of a service in one cloud, or a user-facing reason why none match. */
 export type FlavorAndImageResult =
-  | { readonly flavor: CatalogFlavor; readonly image: CatalogImage }
+  | { readonly flavor: CatalogFlavor; readonly image: CatalogImage; readonly fallbackFlavors: readonly CatalogFlavor[] }
   | { readonly refusal: string }
 
 /**
@@ -44,8 +47,46 @@ export function chooseFlavorAndImage(
       refusal: `the flavor ${named.name} is ${named.architecture}, but ${image.name} is for ${image.architecture}`,
     }
   }
-  const flavor = named ?? chooseFlavor(service, image, candidates)
-  return typeof flavor === 'string' ? { refusal: flavor } : { flavor, image }
+  const flavor = named ?? rankFlavors(service, image, candidates)[0]
+  if (flavor === undefined) return { refusal: formatNoFlavor(service, image, candidates) }
+  return { flavor, image, fallbackFlavors: chooseFallbackFlavors(service, cloud, { flavor, image }, candidates) }
+}
+
+/**
+ * Chooses the flavors to launch while a service's own has no capacity, best first. Each has the same GPUs and at least
+ * the same CPUs and memory, because workers are launched for jobs that fit the service's own. A named flavor has none.
+ */
+export function chooseFallbackFlavors(
+  service: ClusterService,
+  cloud: string,
+  { flavor, image }: { readonly flavor: CatalogFlavor; readonly image: CatalogImage },
+  flavors: readonly CatalogFlavor[],
+): readonly CatalogFlavor[] {
+  if (service.flavor?.names?.[cloud] !== undefined) return []
+  const substitutes = flavors.filter(
+    (other) =>
+      other.id !== flavor.id &&
+      hasTags(other, service.flavor?.tags ?? []) &&
+      other.architecture === flavor.architecture &&
+      other.gpus?.count === flavor.gpus?.count &&
+      other.gpus?.model === flavor.gpus?.model &&
+      other.cpus >= flavor.cpus &&
+      other.memoryMiB >= flavor.memoryMiB &&
+      (isBurstable(flavor) || !isBurstable(other)) &&
+      costFactor(other, flavor) <= MAX_FALLBACK_FACTOR,
+  )
+  return rankFlavors(service, image, substitutes).slice(0, MAX_FALLBACK_FLAVORS)
+}
+
+/** How many times as much a flavor costs as `base`. Infinite if that is unknown. */
+function costFactor(flavor: CatalogFlavor, base: CatalogFlavor): number {
+  if (flavor.price?.currency !== base.price?.currency) return Number.POSITIVE_INFINITY
+  if (priceOf(flavor) > 0) return priceOf(flavor) / priceOf(base)
+  return Math.max(flavor.cpus / base.cpus, flavor.memoryMiB / base.memoryMiB)
+}
+
+function isBurstable({ tags }: CatalogFlavor): boolean {
+  return tags.includes(BURSTABLE_TAG)
 }
 
 function formatGpuMismatch(requested: Gpus | undefined, flavors: readonly CatalogFlavor[]): string {
@@ -66,35 +107,52 @@ function canBoot({ architecture }: CatalogFlavor, image: CatalogImage): boolean 
   return architecture === undefined || (image.architecture ?? architecture) === architecture
 }
 
-function chooseFlavor(
-  { flavor: spec = {} }: ClusterService,
+function minimumSize({ flavor = {} }: ClusterService, image: CatalogImage) {
+  return {
+    cpus: flavor.cpus ?? 1,
+    memoryMiB: Math.max(flavor.memoryMiB ?? 0, image.minMemoryMiB ?? 0),
+    diskGiB: Math.max(flavor.diskGiB ?? 0, image.minDiskGiB ?? 0),
+  }
+}
+
+/** A flavor without a disk size gets a root disk of the requested size at launch. */
+function isLargeEnough(flavor: CatalogFlavor, { cpus, memoryMiB, diskGiB }: ReturnType<typeof minimumSize>): boolean {
+  return flavor.cpus >= cpus && flavor.memoryMiB >= memoryMiB && (flavor.diskGiB ?? diskGiB) >= diskGiB
+}
+
+/** Returns the flavors that can run the service, best first. Burstable ones are a worker's last resort. */
+function rankFlavors(
+  service: ClusterService,
   image: CatalogImage,
-  taggedFlavors: readonly CatalogFlavor[],
-): CatalogFlavor | string {
-  const { cpus = 1, tags = [] } = spec
-  const memoryMiB = Math.max(spec.memoryMiB ?? 0, image.minMemoryMiB ?? 0)
-  const diskGiB = Math.max(spec.diskGiB ?? 0, image.minDiskGiB ?? 0)
-  if (taggedFlavors.length === 0)
-    return tags.length === 0 ? 'its catalog has no flavors' : `no flavor has the tags ${tags.join(', ')}`
-  const isLargeEnough = (flavor: CatalogFlavor) =>
-    flavor.cpus >= cpus && flavor.memoryMiB >= memoryMiB && (flavor.diskGiB ?? Number.POSITIVE_INFINITY) >= diskGiB
-  const largeEnoughFlavors = taggedFlavors.filter((flavor) => isLargeEnough(flavor) && canBoot(flavor, image))
-  const currencies = new Set(largeEnoughFlavors.map(({ price }) => price?.currency))
+  flavors: readonly CatalogFlavor[],
+): readonly CatalogFlavor[] {
+  const minimum = minimumSize(service, image)
+  const suitable = flavors.filter((flavor) => isLargeEnough(flavor, minimum) && canBoot(flavor, image))
+  const currencies = new Set(suitable.map(({ price }) => price?.currency))
   // Sort by price only if all candidates are priced in the same currency. Otherwise the comparison would not be
   // transitive.
   const isPriced = currencies.size === 1 && !currencies.has(undefined)
-  const [best] = largeEnoughFlavors.toSorted(
-    (left, right) => (isPriced ? priceOf(left) - priceOf(right) : 0) || bySize(left, right),
+  const penaltyOf = (flavor: CatalogFlavor) => Number(service.kind === 'scalable' && isBurstable(flavor))
+  return suitable.toSorted(
+    (left, right) =>
+      penaltyOf(left) - penaltyOf(right) || (isPriced ? priceOf(left) - priceOf(right) : 0) || bySize(left, right),
   )
-  if (best !== undefined) return best
-  const gpus = gpusOfService(spec)
+}
+
+function formatNoFlavor(service: ClusterService, image: CatalogImage, taggedFlavors: readonly CatalogFlavor[]): string {
+  const tags = service.flavor?.tags ?? []
+  if (taggedFlavors.length === 0)
+    return tags.length === 0 ? 'its catalog has no flavors' : `no flavor has the tags ${tags.join(', ')}`
+  const minimum = minimumSize(service, image)
+  const { cpus, memoryMiB, diskGiB } = minimum
+  const gpus = gpusOfService(service.flavor)
   const needs = [
     ...(gpus === undefined ? [] : [formatGpus(gpus)]),
     `${cpus} ${cpus === 1 ? 'CPU' : 'CPUs'}`,
     ...(memoryMiB === 0 ? [] : [`${memoryMiB} MiB of memory`]),
     ...(diskGiB === 0 ? [] : [`${diskGiB} GiB of disk`]),
   ]
-  const kind = taggedFlavors.some(isLargeEnough) ? `${image.architecture} flavor` : 'flavor'
+  const kind = taggedFlavors.some((flavor) => isLargeEnough(flavor, minimum)) ? `${image.architecture} flavor` : 'flavor'
   return `no ${kind} has ${needs.join(' and ')}`
 }
 

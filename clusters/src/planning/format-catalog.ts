@@ -62,6 +62,12 @@ export function formatSpot({ count, flavor, spot }: PlannedMachines): string | u
   return `${spot.count} of ${count} on spot${price}`
 }
 
+/** Formats the flavors that are launched if the planned one has no capacity; undefined if there are none. */
+export function formatFallbacks({ fallbackFlavors = [] }: Pick<PlannedMachines, 'fallbackFlavors'>): string | undefined {
+  const names = fallbackFlavors.map(({ name, price }) => (price ? `${name} (${formatPrice(price)})` : name))
+  return names.length === 0 ? undefined : `if its flavor has no capacity, it gets ${names.join(' or ')}`
+}
+
 /** Formats an image's name, plus its distribution and architecture unless they are obvious: `base (debian-12, arm64)`. */
 export function formatImage({ name, os, architecture = 'x86_64' }: CatalogImage): string {
   const details = [os, architecture === 'x86_64' ? undefined : architecture].filter(

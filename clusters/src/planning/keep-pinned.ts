@@ -2,13 +2,15 @@ import type { CatalogFlavor, CatalogImage, CloudCatalog } from '@muster/protocol
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
-import type { FlavorAndImageResult } from './choose-flavor-and-image.ts'
+import { chooseFallbackFlavors, type FlavorAndImageResult } from './choose-flavor-and-image.ts'
 import { findSuccessorImage } from './choose-image.ts'
 
 /** The flavor and image of a deployed service, which the next deployment keeps. */
 export interface KeptPin {
   readonly flavor: CatalogFlavor
   readonly image: CatalogImage
+  /** The flavors that are launched while `flavor` has no capacity. */
+  readonly fallbackFlavors?: readonly CatalogFlavor[]
   /** The image that new machines get, because the cloud has withdrawn `image`. */
   readonly successorImage?: CatalogImage
   /** The image that an update would choose. */
@@ -25,8 +27,8 @@ export interface PinInputs {
   readonly catalog: CloudCatalog | undefined
   /** What a first deployment would get. */
   readonly choice: FlavorAndImageResult | undefined
-  /** Whether the cloud's agent still launches the pinned flavor for this account. */
-  readonly isFlavorAllowed: boolean
+  /** The flavors that the cloud's agent launches for this account. */
+  readonly allowedFlavors: readonly CatalogFlavor[]
 }
 
 /**
@@ -36,7 +38,7 @@ export interface PinInputs {
  * @returns undefined if the service gets `choice` instead
  */
 export function keepPinned(inputs: PinInputs): KeptPin | undefined {
-  const { pinned, service, catalog, choice, isFlavorAllowed } = inputs
+  const { pinned, service, catalog, choice, allowedFlavors } = inputs
   const { cloud, count, resolvedImage } = pinned
   const listedImage = catalog?.images.find(({ id }) => id === pinned.image)
   const kept = {
@@ -45,16 +47,21 @@ export function keepPinned(inputs: PinInputs): KeptPin | undefined {
   }
   const chosen = choice !== undefined && 'image' in choice ? choice : undefined
   const isValid = isStillValid(inputs, kept.image, chosen)
-  if (catalog === undefined) return count > 0 || (isValid && service.kind === 'scalable') ? kept : undefined
+  if (catalog === undefined) {
+    const fallbackFlavors = isValid ? (pinned.fallbackFlavors ?? []).map(unlistedFlavor) : []
+    return count > 0 || (isValid && service.kind === 'scalable') ? { ...kept, fallbackFlavors } : undefined
+  }
   if (!isValid) return undefined
   const successorImage =
     listedImage === undefined && resolvedImage !== undefined
       ? findSuccessorImage(service.image ?? {}, cloud, catalog, resolvedImage)
       : undefined
+  const isFlavorAllowed = allowedFlavors.some(({ id }) => id === pinned.flavor)
   // Without machines of its own, a pin that can no longer launch would only block scaling.
   if (count === 0 && (!isFlavorAllowed || (listedImage ?? successorImage) === undefined)) return undefined
   const newerImage = chosen?.image.id === pinned.image ? undefined : chosen?.image
-  return { ...kept, ...withoutUndefined({ successorImage, newerImage }) }
+  const fallbackFlavors = chooseFallbackFlavors(service, cloud, kept, allowedFlavors)
+  return { ...kept, fallbackFlavors, ...withoutUndefined({ successorImage, newerImage }) }
 }
 
 /** Whether the service's requirements are unchanged, or have changed in a way that the pin satisfies. */

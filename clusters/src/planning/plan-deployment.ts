@@ -41,7 +41,7 @@ export type CatalogResult =
   | { readonly unavailable: string }
 
 /** The planned machines of one service in one cloud. */
-export interface PlannedMachines extends Pick<KeptPin, 'successorImage' | 'newerImage'> {
+export interface PlannedMachines extends Pick<KeptPin, 'fallbackFlavors' | 'successorImage' | 'newerImage'> {
   readonly service: string
   readonly cloud: string
   /** Number of machines; 0 if the other clouds have enough capacity or this cloud cannot host the service. */
@@ -99,7 +99,7 @@ export interface PlanOptions {
 }
 
 /** The working state of one service in one cloud while machines are being allocated. */
-interface Allocation extends Pick<KeptPin, 'successorImage' | 'newerImage'> {
+interface Allocation extends Pick<KeptPin, 'fallbackFlavors' | 'successorImage' | 'newerImage'> {
   readonly service: string
   readonly cloud: string
   readonly flavor: CatalogFlavor | undefined
@@ -336,8 +336,7 @@ function allocationIn(
   }
   const choice = catalog && choose(catalog)
   const deployedService = running?.definition?.services.find(({ name }) => name === service.name)
-  const isFlavorAllowed = flavors.some(({ id }) => id === pinned?.flavor)
-  const kept = pinned && keepPinned({ pinned, service, deployedService, catalog, choice, isFlavorAllowed })
+  const kept = pinned && keepPinned({ pinned, service, deployedService, catalog, choice, allowedFlavors: flavors })
   if (kept !== undefined && (kept.newerImage === undefined || !updateImages.includes(service.name)))
     return { ...base, ...kept, ...runningCounts(base.runningCount), reason: reason ?? whyRefused?.(kept.flavor) }
   if (choice === undefined || 'refusal' in choice)

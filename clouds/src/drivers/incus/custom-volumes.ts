@@ -11,7 +11,7 @@ import {
 } from '../../cloud/volumes.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { volumePriceOf } from '../settings/volume-settings.ts'
-import { AGENT_KEY, ProfileRow, ProjectState, remainingOf } from './decode.ts'
+import { AGENT_KEY, ProfileRow, ProjectState, remainingOf, parseBytes } from './decode.ts'
 import type { RemoteImage } from './image-servers.ts'
 import { type IncusClient, instancePath } from './incus-client.ts'
 import type { IncusSettings } from './incus-settings.ts'
@@ -232,11 +232,4 @@ export function decodeVolume(
 /** Whether a configuration value is one of the server's spellings of true. */
 function isTrue(value = ''): boolean {
   return /^(true|1|yes|on)$/i.test(value)
-}
-
-/** Parses a size such as `10GiB` or `500MB`, which an administrator may have set. Returns 0 if there is none. */
-function parseBytes(text: string): number {
-  const [, amount = '0', prefix, binary] = /^(\d+) ?(?:([kKMGTPE])(i)?)?B?$/.exec(text) ?? []
-  const power = prefix === undefined ? 0 : 'KMGTPE'.indexOf(prefix.toUpperCase()) + 1
-  return Number(amount) * (binary === undefined ? 1000 : 1024) ** power
 }

@@ -172,3 +172,10 @@ export function remainingOf({ resources }: Static<typeof ProjectState>, name: st
   const { Limit: limit = -1, Usage: used = 0 } = resources[name] ?? {}
   return limit < 0 ? undefined : Math.max(0, Math.floor((limit - used) / unit))
 }
+
+/** Parses a size such as `10GiB` or `500MB`, which an administrator may have set. Returns 0 if there is none. */
+export function parseBytes(text: string): number {
+  const [, amount = '0', prefix, binary] = /^(\d+) ?(?:([kKMGTPE])(i)?)?B?$/.exec(text) ?? []
+  const power = prefix === undefined ? 0 : 'KMGTPE'.indexOf(prefix.toUpperCase()) + 1
+  return Number(amount) * (binary === undefined ? 1000 : 1024) ** power
+}

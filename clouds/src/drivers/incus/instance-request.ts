@@ -1,7 +1,7 @@
 import type { CreateRequest } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
-import { AGENT_KEY, ImageRow, ProfileRow } from './decode.ts'
+import { AGENT_KEY, ImageRow, ProfileRow, parseBytes } from './decode.ts'
 import type { RemoteImage } from './image-servers.ts'
 import type { IncusClient } from './incus-client.ts'
 import type { IncusSettings } from './incus-settings.ts'
@@ -42,7 +42,7 @@ const TUN_DEVICE = { tun: { type: 'unix-char', path: '/dev/net/tun', required: '
  */
 export async function instanceRequest(
   client: IncusClient,
-  { tags, flavor: requested, image, userData, isPublic, isGuest }: CreateRequest,
+  { tags, flavor: requested, image, userData, isPublic, isGuest, diskGiB }: CreateRequest,
   settings: Pick<
     IncusSettings,
     'profiles' | 'guest_profiles' | 'network' | 'public_network' | 'flavors' | 'nvidia_runtime'
@@ -56,7 +56,9 @@ export async function instanceRequest(
   const { source, type } = await findImage(client, image, remote, signal)
   const network = isPublic ? (settings.public_network ?? settings.network) : settings.network
   const profiles = profilesFor(settings, isGuest)
-  const disk = flavor.diskGiB === undefined ? {} : diskOf(await readProfiles(client, profiles, signal), flavor.diskGiB)
+  const sizeGiB = flavor.diskGiB ?? diskGiB
+  const isMinimum = flavor.diskGiB === undefined
+  const disk = sizeGiB === undefined ? {} : diskOf(await readProfiles(client, profiles, signal), sizeGiB, isMinimum)
   const tun = type === 'container' && hasTun ? TUN_DEVICE : {}
   return {
     name: tags.name,
@@ -135,9 +137,13 @@ export function rootDiskOf({ names, devices }: Profiles): readonly [string, Devi
   })
 }
 
+/** The size of a root disk whose profile sets none, unless its pool leaves it unlimited. */
+const DEFAULT_DISK_SIZE = '10GiB'
+
 /** Copies the profiles' root disk with a new size. An instance device replaces the profile's device entirely. */
-function diskOf(profiles: Profiles, sizeGiB: number): Devices {
+function diskOf(profiles: Profiles, sizeGiB: number, isMinimum: boolean): Devices {
   const [name, disk] = rootDiskOf(profiles)
+  if (isMinimum && parseBytes(disk['size'] || DEFAULT_DISK_SIZE) >= sizeGiB * 2 ** 30) return {}
   return { [name]: { ...disk, size: `${sizeGiB}GiB` } }
 }
 

@@ -22,13 +22,16 @@ export const DistributionName = Type.String({
   description: 'a distribution such as debian-13, ubuntu-24.04 or almalinux-9',
 })
 
+/** Tag of a flavor that is throttled or costs extra under constant load. */
+export const BURSTABLE_TAG = 'burstable'
+
 /** A machine size in a cloud's catalog. */
 export const CatalogFlavor = Type.Object({
   id: Text(255),
   name: Text(255),
   cpus: Amount,
   memoryMiB: Amount,
-  /** Absent if the image or the agent's settings determine it. */
+  /** Absent if the root disk is sized at launch. */
   diskGiB: Type.Optional(Amount),
   /** Absent if it has none. */
   gpus: Type.Optional(Gpus),

@@ -23,6 +23,9 @@ const Revision = Type.Integer({ minimum: 1 })
 export const ResolvedImage = Type.Pick(CatalogImage, ['name', 'os', 'architecture', 'isStock'])
 export type ResolvedImage = Static<typeof ResolvedImage>
 
+/** Maximum number of fallback flavors of a service in one cloud. */
+export const MAX_FALLBACK_FLAVORS = 3
+
 /** The machines of one service in one cloud, as shown in the plan. */
 export const DeployedMachines = Type.Object({
   service: ClusterLabel,
@@ -32,6 +35,8 @@ export const DeployedMachines = Type.Object({
   /** The cloud's ids for the flavor and the image. */
   flavor: CloudText,
   image: CloudText,
+  /** Tried in this order while `flavor` has no capacity. Changing them replaces no machine. */
+  fallbackFlavors: Type.Optional(Type.Array(CloudText, { maxItems: MAX_FALLBACK_FLAVORS })),
   /** If the cloud withdraws `image`, its agent launches new machines from an image of the same kind. */
   resolvedImage: Type.Optional(ResolvedImage),
   /**

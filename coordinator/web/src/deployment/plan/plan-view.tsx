@@ -1,6 +1,7 @@
 import { Alert, Badge, Group, Paper, SimpleGrid, Stack, Text, Title } from '@mantine/core'
 import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
 import {
+  formatFallbacks,
   formatImage,
   formatImageUpdate,
   formatQuota,
@@ -101,7 +102,7 @@ function ServicePlan({ service, placements }: ServicePlanProps) {
 
 function CloudPlan({ placement }: { readonly placement: PlannedMachines }) {
   const { cloud, count, flavor, image, reason } = placement
-  const imageText = image && [formatImage(image), formatImageUpdate(placement)].filter(Boolean).join(' · ')
+  const imageText = image && [formatImage(image), formatImageUpdate(placement), formatFallbacks(placement)].filter(Boolean).join(' · ')
   if (count === 0 || flavor === undefined) {
     return (
       <div>
