@@ -7,7 +7,13 @@ import { lastSignerOf } from '@muster/clusters/deploy/concurrent-change.ts'
 import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { formatEnd } from '@muster/clusters/operations/data-loss.ts'
 import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deployment-steps.ts'
-import { formatFallbacks, formatImage, formatImageUpdate, formatQuota, formatSpot } from '@muster/clusters/planning/format-catalog.ts'
+import {
+  formatFallbacks,
+  formatImage,
+  formatImageUpdate,
+  formatQuota,
+  formatSpot,
+} from '@muster/clusters/planning/format-catalog.ts'
 import { plannedVolumeTable, volumeNotes } from '@muster/clusters/planning/format-volumes.ts'
 import { type DeploymentPlan, isDeployable, type PlannedMachines } from '@muster/clusters/planning/plan-deployment.ts'
 import { formatUserPlan } from '@muster/clusters/planning/plan-users.ts'

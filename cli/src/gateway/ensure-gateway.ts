@@ -35,7 +35,14 @@ import {
   signInToGateway,
   waitForCatalog,
 } from './enroll-gateway.ts'
-import { attachVolume, deleteInstances, ensureVolume, flavorsOf, launchInstance, waitUntilRunning } from './gateway-instance.ts'
+import {
+  attachVolume,
+  deleteInstances,
+  ensureVolume,
+  flavorsOf,
+  launchInstance,
+  waitUntilRunning,
+} from './gateway-instance.ts'
 import type { GatewayJob, ReadyGateway } from './gateway-job.ts'
 import { copyPrograms, findGatewayPrograms, isNewerThanCli, type LocalPrograms } from './gateway-programs.ts'
 import { type GatewayRun, startRun, waitFor } from './gateway-run.ts'

@@ -28,10 +28,18 @@ export function formatPlan(terminal: Terminal, plan: UpPlan, headings: ReadonlyM
         ['ACTION', 'RESOURCE', 'NAME', ...(isPriced ? ['PER HOUR'] : []), 'DETAILS'],
         rows,
       )
-      return `${terminal.paint('bold', printable(headings.get(cloud) ?? cloud), 'errors')}\n${table.replaceAll(/^/gm, '  ')}\n`
+      return `${terminal.paint('bold', printable(headings.get(cloud) ?? cloud), 'errors')}\n${[table, ...formatFallbacks(lines)].join('\n').replaceAll(/^/gm, '  ')}\n`
     },
   )
   return [...tables, ...formatCosts(plan)].join('\n')
+}
+
+function formatFallbacks(lines: readonly PlanLine[]): readonly string[] {
+  const notes = lines.flatMap(({ flavor, fallbackFlavors = [] }) => {
+    const names = fallbackFlavors.map(({ name }) => name).join(', ')
+    return names === '' ? [] : printable(`If ${flavor?.name} has no capacity: ${names}`)
+  })
+  return [...new Set(notes)]
 }
 
 function formatLinePrice({ price, isBilled, max }: PlanLine): string {
@@ -39,9 +47,13 @@ function formatLinePrice({ price, isBilled, max }: PlanLine): string {
   return formatPrice(price) + (max > 1 ? ' each' : '')
 }
 
-function formatCosts({ now, most }: UpPlan): readonly string[] {
+function formatCosts({ now, most, otherCharges }: UpPlan): readonly string[] {
   if (most.prices.length === 0) return ['Cost: unknown, because no prices are published for these machines.']
-  return [`Cost now:     ${formatCost(now)}`, `Cost at most: ${formatCost(most)}`]
+  return [
+    `Cost now:     ${formatCost(now)}`,
+    `Cost at most: ${formatCost(most)}`,
+    ...otherCharges.map((charges) => `Not included: ${charges}`),
+  ]
 }
 
 function formatCost({ prices, unpriced }: Cost): string {

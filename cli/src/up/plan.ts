@@ -1,8 +1,8 @@
-import type { InfrastructurePlan, PlannedResource } from '@muster/clouds/cloud/infrastructure.ts'
+import type { CpuQuota, InfrastructurePlan, PlannedResource } from '@muster/clouds/cloud/infrastructure.ts'
 import type { VolumeCatalog } from '@muster/clouds/cloud/volumes.ts'
 import { monthlyPrice } from '@muster/clusters/costs/volume-costs.ts'
 import { volumeNameOf } from '@muster/clusters/definition/volumes.ts'
-import type { FlavorAndImageResult } from '@muster/clusters/planning/choose-flavor-and-image.ts'
+import type { FlavorAndImage, FlavorAndImageResult } from '@muster/clusters/planning/choose-flavor-and-image.ts'
 import { formatImage, formatQuota, formatSize } from '@muster/clusters/planning/format-catalog.ts'
 import { type CatalogResult, type DeploymentPlan, planDeployment } from '@muster/clusters/planning/plan-deployment.ts'
 import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
@@ -10,7 +10,7 @@ import { findServiceSoftware } from '@muster/clusters/planning/service-software.
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { CatalogFlavor, CloudCatalog, CloudQuota, Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
-import { type GatewayInspection, STATE_VOLUME_GIB } from '../gateway/gateway-job.ts'
+import { GATEWAY_MINIMUM, type GatewayInspection, STATE_VOLUME_GIB } from '../gateway/gateway-job.ts'
 
 /** What was read from one cloud for the plan. */
 export interface CloudSurvey {
@@ -42,6 +42,13 @@ export interface PlanLine extends Omit<PlannedResource, 'action'> {
   /** How many exist after `up`, and at most. `price` is for one, per hour. */
   readonly count: number
   readonly max: number
+  /** Set for machines. */
+  readonly flavor?: CatalogFlavor
+  readonly fallbackFlavors?: readonly CatalogFlavor[]
+  /** The price with the most expensive of these flavors. */
+  readonly maxPrice?: Price | undefined
+  /** Whether some of the machines are spot instances. */
+  readonly hasSpot?: boolean
   /** Set for a volume. */
   readonly sizeGiB?: number
   /** Set for a cluster's machines. */
@@ -61,8 +68,10 @@ export interface Cost {
 export interface UpPlan {
   readonly lines: readonly PlanLine[]
   readonly now: Cost
-  /** With the maximum number of workers, each in the cloud where it is most expensive. */
+  /** With the maximum number of workers, each in the cloud and flavor that cost the most. */
   readonly most: Cost
+  /** What neither cost includes. */
+  readonly otherCharges: readonly string[]
   readonly problems: readonly PlanProblem[]
 }
 
@@ -96,8 +105,12 @@ export function planUp(
     lines,
     now: costOf(lines),
     most: costOf(withMostWorkers(lines, definition)),
+    otherCharges: [...new Set(surveys.flatMap(({ gateway }) => gateway?.infrastructure.otherCharges ?? []))],
     problems: [
       ...surveys.flatMap((survey) => gatewayProblems(survey, lines)),
+      ...surveys.flatMap((survey) =>
+        (survey.gateway?.infrastructure.cpuQuotas ?? []).flatMap((quota) => cpuQuotaProblems(survey, quota, lines)),
+      ),
       ...machineProblems(definition, machines, catalogs),
     ],
   }
@@ -107,7 +120,6 @@ function gatewayLines({ cloud, gateway }: CloudSurvey): readonly PlanLine[] {
   if (gateway === undefined) return []
   const { id, machine, inspection, infrastructure, volumes, hasCoordinator } = gateway
   const one = { cloud, count: 1, max: 1, isBilled: true }
-  const flavor = 'refusal' in machine ? undefined : machine.flavor
   return [
     ...infrastructure.resources.map((resource) => ({ ...one, ...resource, isBilled: resource.price !== undefined })),
     {
@@ -115,8 +127,8 @@ function gatewayLines({ cloud, gateway }: CloudSurvey): readonly PlanLine[] {
       action: inspection.action,
       kind: hasCoordinator ? 'gateway and coordinator' : 'gateway',
       name: id,
-      detail: inspection.reason ?? ('refusal' in machine ? '' : formatMachine(machine.flavor, machine.image)),
-      price: flavor?.price,
+      ...('refusal' in machine ? {} : machineLine(machine, GATEWAY_MINIMUM.diskGiB, gateway)),
+      ...(inspection.reason !== undefined && { detail: inspection.reason }),
     },
     { ...one, ...volumeLine('gateway state', STATE_VOLUME_GIB, inspection.hasVolume, volumes?.price) },
   ]
@@ -138,6 +150,7 @@ function clusterLines(
       count = 0,
       flavor,
       image,
+      fallbackFlavors = [],
     } = plan.machines.find((one) => one.service === service.name && one.cloud === entry?.name) ?? {}
     const isWorker = service.kind === 'scalable'
     if (flavor === undefined || image === undefined || (count === 0 && service.kind === 'singleton')) return []
@@ -153,8 +166,8 @@ function clusterLines(
       name: service.name,
       service: service.name,
       kind: max === count ? formatCount(count, 'machine') : `${count} to ${formatCount(max, 'machine')}`,
-      detail: formatMachine(flavor, image) + (addressPrice === undefined ? '' : ', public address'),
-      price: flavor.price && { ...flavor.price, amount: flavor.price.amount + (addressPrice?.amount ?? 0) },
+      hasSpot: service.spot !== undefined,
+      ...machineLine({ flavor, image, fallbackFlavors }, service.flavor?.diskGiB, gateway, addressPrice),
     }
     return [machines, ...(count === 0 ? [] : volumeLines(name, service, survey, isRunning))]
   })
@@ -186,14 +199,34 @@ function volumeLine(name: string, sizeGiB: number, exists: boolean, pricePerGiB:
   } as const
 }
 
-function formatMachine(flavor: CatalogFlavor, image: Parameters<typeof formatImage>[0]): string {
-  return `${flavor.name} (${formatSize(flavor)}), ${formatImage(image)}`
+/** Describes and prices one machine, with its root disk and its address if they are billed. */
+function machineLine(
+  { flavor, image, fallbackFlavors }: FlavorAndImage,
+  requestedGiB: number | undefined,
+  gateway: GatewaySurvey | undefined,
+  addressPrice?: Price,
+) {
+  const defaultGiB = gateway?.infrastructure.billedRootDiskGiB
+  const diskGiB =
+    defaultGiB === undefined ? 0 : Math.max(flavor.diskGiB ?? requestedGiB ?? defaultGiB, image.minDiskGiB ?? 0)
+  const extras = (addressPrice?.amount ?? 0) + (diskGiB * (gateway?.volumes?.price?.amount ?? 0)) / MONTH_HOURS
+  const highestPrice = (flavors: readonly CatalogFlavor[]) =>
+    flavor.price && { ...flavor.price, amount: Math.max(...flavors.map(({ price }) => price?.amount ?? 0)) + extras }
+  const size = formatSize(diskGiB === 0 ? flavor : { ...flavor, diskGiB })
+  return {
+    flavor,
+    fallbackFlavors,
+    detail: `${flavor.name} (${size}), ${formatImage(image)}${addressPrice === undefined ? '' : ', public address'}`,
+    price: highestPrice([flavor]),
+    maxPrice: highestPrice([flavor, ...fallbackFlavors]),
+  }
 }
 
 /** Fills each scalable service up to its maximum, starting with the most expensive cloud. */
 function withMostWorkers(lines: readonly PlanLine[], { services }: ClusterDefinition): readonly PlanLine[] {
   const left = new Map(services.filter(({ kind }) => kind === 'scalable').map(({ name, max }) => [name, max ?? 0]))
   return lines
+    .map((line) => ({ ...line, price: line.maxPrice ?? line.price }))
     .toSorted((one, other) => (other.price?.amount ?? 0) - (one.price?.amount ?? 0))
     .map((line) => {
       const remaining = left.get(line.service ?? '')
@@ -256,6 +289,25 @@ function gatewayProblems(survey: CloudSurvey, lines: readonly PlanLine[]): reado
     problems.push({ message, hint: `${MORE_QUOTA} --home-size sets the size of /home.` })
   }
   return problems.map(({ message, hint }) => ({ severity: 'error', message: `${cloud}: ${message}`, hint }))
+}
+
+/** A quota must have room for one new machine of each service, and should have room for all. */
+function cpuQuotaProblems(
+  { cloud, gateway }: CloudSurvey,
+  { name, flavors, limit, used, hint }: CpuQuota,
+  lines: readonly PlanLine[],
+): readonly PlanProblem[] {
+  const isNew = ({ service, action }: PlanLine) => (service === undefined ? !gateway?.hasInstance : action === 'create')
+  const counted = lines.filter(
+    (line) => line.cloud === cloud && isNew(line) && line.hasSpot !== true && flavors.test(line.flavor?.id ?? ''),
+  )
+  const cpusOf = (countOf: (line: PlanLine) => number) =>
+    counted.reduce((sum, line) => sum + countOf(line) * (line.flavor?.cpus ?? 0), 0)
+  const least = cpusOf(({ count, max }) => Math.max(count, Math.min(1, max)))
+  const most = cpusOf(({ max }) => max)
+  if (most === 0 || used + most <= limit) return []
+  const message = `${cloud}: The quota for ${name} is ${limit} CPUs, of which ${used} are in use. This plan needs ${least} to run a job, and ${most} with all workers`
+  return [{ severity: used + least > limit ? 'error' : 'warning', message, hint }]
 }
 
 function machineProblems(

@@ -1,5 +1,5 @@
 import { type ImageSettings, type RankedImages, rankImages } from '@muster/clouds/cloud/catalog-images.ts'
-import type { CloudCatalog } from '@muster/clouds/cloud/cloud.ts'
+import type { CloudCatalog, Flavor } from '@muster/clouds/cloud/cloud.ts'
 import { findSuccessorImage } from '@muster/clusters/planning/choose-image.ts'
 import type { CatalogImage } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ImageSpec } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -7,7 +7,8 @@ import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployment
 import type { MachineSize } from '../lifecycle/instance-record.ts'
 
 /** The flavor and image that a deployment requests for a service. */
-export interface Requested extends Pick<DeployedMachines, 'cloud' | 'flavor' | 'fallbackFlavors' | 'image' | 'resolvedImage'> {
+export interface Requested
+  extends Pick<DeployedMachines, 'cloud' | 'flavor' | 'fallbackFlavors' | 'image' | 'resolvedImage'> {
   /** The service's `image` in the definition. */
   readonly spec: ImageSpec | undefined
   /** The service's minimum root disk. */
@@ -41,29 +42,30 @@ export function createCatalogCheck(
 ): (requested: Requested, size?: MachineSize) => CatalogDecision {
   let index: ReturnType<typeof indexCatalog> | undefined
   return (requested, size) => {
-    const { cloud, fallbackFlavors = [], image: pinned, resolvedImage, spec = {}, isGuest } = requested
+    const { fallbackFlavors = [], image: pinned, isGuest } = requested
     const flavor = fallbackFlavors.find((id) => id === size?.flavor) ?? requested.flavor
     const catalog = latest()
     if (catalog === undefined) return { refusal: CATALOG_PENDING }
     if (index?.catalog !== catalog) index = indexCatalog(catalog, settings)
     const listed = index.flavors.get(flavor)
     if (listed === undefined) return { refusal: `this cloud does not offer the flavor ${flavor}` }
-    const visible = isGuest ? index.forGuests : index.forOwner
-    const image = visible.byId.get(pinned) ?? (resolvedImage && findSuccessorImage(spec, cloud, visible, resolvedImage))
+    const image = findImage(requested, isGuest ? index.forGuests : index.forOwner)
     // The outcome is the same for a private image and a missing one, so that guests cannot probe for snapshots.
     if (image === undefined) return { refusal: `this cloud does not offer the image ${pinned}` }
     const diskGiB = listed.diskGiB === undefined ? requested.diskGiB : undefined
     if (isGuest && (diskGiB ?? 0) > MAX_GUEST_DISK_GIB)
       return { refusal: `a guest's root disk is limited to ${MAX_GUEST_DISK_GIB} GiB; lower "diskGiB" or use a volume` }
-    if (size === undefined) return { image, diskGiB }
-    const isSame =
-      size.flavor === flavor &&
-      size.cpus === listed.cpus &&
-      size.memoryMiB === listed.memoryMiB &&
-      size.price?.amount === listed.price?.amount &&
-      size.price?.currency === listed.price?.currency
-    return isSame ? { image, diskGiB } : { refusal: 'its flavor has changed since it was requested' }
+    const isCurrent = size === undefined || isSizeOf(listed, size)
+    return isCurrent ? { image, diskGiB } : { refusal: 'its flavor has changed since it was requested' }
   }
+}
+
+function findImage({ cloud, image, resolvedImage, spec = {} }: Requested, visible: ReturnType<typeof indexCatalog>['forOwner']) {
+  return visible.byId.get(image) ?? (resolvedImage && findSuccessorImage(spec, cloud, visible, resolvedImage))
+}
+
+function isSizeOf({ id, cpus, memoryMiB, price }: Flavor, size: MachineSize): boolean {
+  return size.flavor === id && size.cpus === cpus && size.memoryMiB === memoryMiB && size.price?.amount === price?.amount && size.price?.currency === price?.currency
 }
 
 function indexCatalog(catalog: CloudCatalog, settings: ImageSettings) {

@@ -132,11 +132,19 @@ export function isFull({ code }: Pick<Backoff, 'code'>): boolean {
  *
  * @param requestedAt - epoch milliseconds
  */
-export function clearAfterCreate(backoffs: Backoffs, launchKey: LaunchKey, requestedAt: number, hasJoined = false): Backoffs {
+export function clearAfterCreate(
+  backoffs: Backoffs,
+  launchKey: LaunchKey,
+  requestedAt: number,
+  hasJoined = false,
+): Backoffs {
   const scopes = scopesOf(launchKey).filter((scope) => scope !== `service ${launchKey.service}`)
   return withoutBackoffs(
     backoffs,
-    (scope, backoff) => scopes.includes(scope) && (hasJoined || backoff.wasAccepted !== true) && !(isFull(backoff) && requestedAt <= backoff.since),
+    (scope, backoff) =>
+      scopes.includes(scope) &&
+      (hasJoined || backoff.wasAccepted !== true) &&
+      !(isFull(backoff) && requestedAt <= backoff.since),
   )
 }
 

@@ -55,5 +55,7 @@ export class Workers {
 }
 
 /** The cloud's refusal of a create request. */
-export const refused = (code: CloudErrorCode): RecordEvent => ({ type: 'refused', failure: { code, message: 'none left' } })
-
+export const refused = (code: CloudErrorCode): RecordEvent => ({
+  type: 'refused',
+  failure: { code, message: 'none left' },
+})

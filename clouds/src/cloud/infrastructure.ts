@@ -86,6 +86,23 @@ export interface InfrastructurePlan {
   readonly credential: { readonly description: string; readonly isCopy: boolean }
   /** Hourly price of the public address that each machine of a cluster gets, if it gets one and that costs money. */
   readonly machineAddressPrice?: Price | undefined
+  /** Set if root disks are billed like volumes: the size of one that neither its flavor nor its service determines. */
+  readonly billedRootDiskGiB?: number
+  /** What the cloud charges for besides, such as `data transfer`. */
+  readonly otherCharges?: string
+  readonly cpuQuotas?: readonly CpuQuota[]
+}
+
+/** A limit on the CPUs of on-demand machines that applies to some flavors only, unlike the catalog's quota. */
+export interface CpuQuota {
+  /** Such as `G instances`. */
+  readonly name: string
+  /** Matches the IDs of the flavors that count. */
+  readonly flavors: RegExp
+  readonly limit: number
+  readonly used: number
+  /** How to get more. */
+  readonly hint: string
 }
 
 /** One line of a plan. */

@@ -537,7 +537,17 @@ function deployedMachines({ machines }: DeploymentPlan): readonly DeployedMachin
   return machines.flatMap(({ service, cloud, count, flavor, image, fallbackFlavors = [] }) =>
     flavor === undefined || image === undefined
       ? []
-      : [{ service, cloud, count, flavor: flavor.id, image: image.id, resolvedImage: toResolvedImage(image), ...(fallbackFlavors.length > 0 && { fallbackFlavors: fallbackFlavors.map(({ id }) => id) }) }],
+      : [
+          {
+            service,
+            cloud,
+            count,
+            flavor: flavor.id,
+            image: image.id,
+            resolvedImage: toResolvedImage(image),
+            ...(fallbackFlavors.length > 0 && { fallbackFlavors: fallbackFlavors.map(({ id }) => id) }),
+          },
+        ],
   )
 }
 

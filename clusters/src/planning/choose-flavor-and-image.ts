@@ -1,5 +1,10 @@
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
-import { BURSTABLE_TAG, type CatalogFlavor, type CatalogImage, type CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
+import {
+  BURSTABLE_TAG,
+  type CatalogFlavor,
+  type CatalogImage,
+  type CloudCatalog,
+} from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { MAX_FALLBACK_FLAVORS } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Gpus } from '@muster/protocol/wire/clusters/gpus.ts'
@@ -11,10 +16,16 @@ const MAX_CHOICES = 6
 /** A fallback flavor costs at most this many times as much. Without prices, it is at most this many times as large. */
 const MAX_FALLBACK_FACTOR = 2
 
+/** What a service's machines are launched with in one cloud. */
+export interface FlavorAndImage {
+  readonly flavor: CatalogFlavor
+  readonly image: CatalogImage
+  /** See `chooseFallbackFlavors`. */
+  readonly fallbackFlavors: readonly CatalogFlavor[]
+}
+
 /** The flavor and image of a service in one cloud, or a user-facing reason why none match. */
-export type FlavorAndImageResult =
-  | { readonly flavor: CatalogFlavor; readonly image: CatalogImage; readonly fallbackFlavors: readonly CatalogFlavor[] }
-  | { readonly refusal: string }
+export type FlavorAndImageResult = FlavorAndImage | { readonly refusal: string }
 
 /**
  * Chooses the image and flavor for a service in one cloud: the cheapest flavor that is large enough, or the smallest if
@@ -59,7 +70,7 @@ export function chooseFlavorAndImage(
 export function chooseFallbackFlavors(
   service: ClusterService,
   cloud: string,
-  { flavor, image }: { readonly flavor: CatalogFlavor; readonly image: CatalogImage },
+  { flavor, image }: Pick<FlavorAndImage, 'flavor' | 'image'>,
   flavors: readonly CatalogFlavor[],
 ): readonly CatalogFlavor[] {
   if (service.flavor?.names?.[cloud] !== undefined) return []
@@ -152,7 +163,9 @@ function formatNoFlavor(service: ClusterService, image: CatalogImage, taggedFlav
     ...(memoryMiB === 0 ? [] : [`${memoryMiB} MiB of memory`]),
     ...(diskGiB === 0 ? [] : [`${diskGiB} GiB of disk`]),
   ]
-  const kind = taggedFlavors.some((flavor) => isLargeEnough(flavor, minimum)) ? `${image.architecture} flavor` : 'flavor'
+  const kind = taggedFlavors.some((flavor) => isLargeEnough(flavor, minimum))
+    ? `${image.architecture} flavor`
+    : 'flavor'
   return `no ${kind} has ${needs.join(' and ')}`
 }
 

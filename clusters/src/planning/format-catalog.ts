@@ -63,7 +63,9 @@ export function formatSpot({ count, flavor, spot }: PlannedMachines): string | u
 }
 
 /** Formats the flavors that are launched if the planned one has no capacity; undefined if there are none. */
-export function formatFallbacks({ fallbackFlavors = [] }: Pick<PlannedMachines, 'fallbackFlavors'>): string | undefined {
+export function formatFallbacks({
+  fallbackFlavors = [],
+}: Pick<PlannedMachines, 'fallbackFlavors'>): string | undefined {
   const names = fallbackFlavors.map(({ name, price }) => (price ? `${name} (${formatPrice(price)})` : name))
   return names.length === 0 ? undefined : `if its flavor has no capacity, it gets ${names.join(' or ')}`
 }

@@ -8,7 +8,7 @@ function flavor(id: string, amount: number | undefined, change: Partial<CatalogF
   return { id, name: id, cpus: 4, memoryMiB: 8192, diskGiB: 40, architecture: 'x86_64', tags: [], ...price, ...change }
 }
 
-function offer(...flavors: CatalogFlavor[]) {
+function catalogOf(...flavors: CatalogFlavor[]) {
   const images = [{ id: 'i', name: 'i', tags: [], architecture: 'x86_64' as const }]
   return { catalog: { flavors, images, quota: {}, maxUserDataBytes: 65_535 } }
 }
@@ -25,7 +25,7 @@ function planned(result: CatalogResult, definition = definitionOf({ diskGiB: 30 
 }
 
 const FIRST = flavor('a', 1)
-const MANY = offer(flavor('e', 1.4), flavor('d', 1.3), flavor('b', 1.1), flavor('c', 1.2), FIRST)
+const MANY = catalogOf(flavor('e', 1.4), flavor('d', 1.3), flavor('b', 1.1), flavor('c', 1.2), FIRST)
 
 test('the three cheapest substitutes are the fallbacks, unless the flavor is named', () => {
   expect(planned(MANY)).toEqual(['a', 'b', 'c', 'd'])
@@ -42,22 +42,22 @@ test.each([
   flavor('gpu', 1.1, { gpus: { count: 1 } }),
   flavor('burstable', 0.1, { tags: ['burstable'] }),
 ])('$id is no substitute for a worker', (other) => {
-  expect(planned(offer(FIRST, other))).toEqual(['a'])
+  expect(planned(catalogOf(FIRST, other))).toEqual(['a'])
 })
 
 test('a head may be burstable', () => {
-  const result = offer(FIRST, flavor('t', 0.1, { tags: ['burstable'] }))
+  const result = catalogOf(FIRST, flavor('t', 0.1, { tags: ['burstable'] }))
   expect(planned(result, definitionOf({}, 'singleton'))).toEqual(['t'])
 })
 
 test('a fallback has the same GPUs', () => {
   const gpu = (id: string, count: number, model: string) => flavor(id, 1, { gpus: { count, model } })
-  const result = offer(gpu('a', 1, 't4'), gpu('b', 1, 'l4'), gpu('c', 2, 't4'), gpu('d', 1, 't4'))
+  const result = catalogOf(gpu('a', 1, 't4'), gpu('b', 1, 'l4'), gpu('c', 2, 't4'), gpu('d', 1, 't4'))
   expect(planned(result, definitionOf({ gpus: 1 }))).toEqual(['a', 'd'])
 })
 
 test('without prices, a fallback is at most twice as large', () => {
-  expect(planned(offer(...[4, 8, 16].map((cpus) => flavor(`c${cpus}`, undefined, { cpus }))))).toEqual(['c4', 'c8'])
+  expect(planned(catalogOf(...[4, 8, 16].map((cpus) => flavor(`c${cpus}`, undefined, { cpus }))))).toEqual(['c4', 'c8'])
 })
 
 test('a guest gets no fallback that the agent would refuse', () => {

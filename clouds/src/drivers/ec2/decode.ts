@@ -5,6 +5,7 @@ import type {
   InstanceStateName,
   InstanceTypeInfo,
 } from '@aws-sdk/client-ec2'
+import { BURSTABLE_TAG } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { Flavor, Image, Instance, InstanceFailure, InstanceState, InstanceTags } from '../../cloud/cloud.ts'
 import { sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
 import { identifyGpus } from '../../cloud/identify-gpus.ts'
@@ -105,22 +106,28 @@ export function decodeFlavors(
   spotPrices: ReadonlyMap<string, number>,
   listPrices?: ReadonlyMap<string, number>,
 ): readonly Flavor[] {
-  return types.flatMap(({ InstanceType: id, VCpuInfo, MemoryInfo, ProcessorInfo, GpuInfo }) => {
-    const cpus = VCpuInfo?.DefaultVCpus
-    const memoryMiB = MemoryInfo?.SizeInMiB
-    if (id === undefined || cpus === undefined || memoryMiB === undefined) return []
-    const amount = flavors?.get(id) ?? listPrices?.get(id)
-    const price = amount === undefined ? undefined : { amount, currency }
-    const tags = ProcessorInfo?.SupportedArchitectures ?? []
-    const spotAmount = spotPrices.get(id)
-    const spotPrice =
-      spotAmount === undefined || currency !== AWS_CURRENCY ? undefined : { amount: spotAmount, currency }
-    const architecture = tags.map(architectureOf).find((one) => one !== 'other') ?? architectureOf(tags[0])
-    // A fraction of a GPU has the count 0, and appears in the instance as one device.
-    const count = GpuInfo?.Gpus?.reduce((sum, { Count }) => sum + (Count || 1), 0) ?? 0
-    const gpus = identifyGpus(count, GpuInfo?.Gpus?.[0]?.Name)
-    return [{ id, name: id, cpus, memoryMiB, diskGiB, gpus, tags, architecture, price, spotPrice }]
-  })
+  return types.flatMap(
+    ({ InstanceType: id, VCpuInfo, MemoryInfo, ProcessorInfo, GpuInfo, BurstablePerformanceSupported }) => {
+      const cpus = VCpuInfo?.DefaultVCpus
+      const memoryMiB = MemoryInfo?.SizeInMiB
+      if (id === undefined || cpus === undefined || memoryMiB === undefined) return []
+      const amount = flavors?.get(id) ?? listPrices?.get(id)
+      // Some types are not sold on demand. A single one would keep plans from comparing prices.
+      if (amount === undefined && flavors === undefined && (listPrices?.size ?? 0) > 0) return []
+      const price = amount === undefined ? undefined : { amount, currency }
+      const architectures = ProcessorInfo?.SupportedArchitectures ?? []
+      const tags = BurstablePerformanceSupported === true ? [...architectures, BURSTABLE_TAG] : architectures
+      const spotAmount = spotPrices.get(id)
+      const spotPrice =
+        spotAmount === undefined || currency !== AWS_CURRENCY ? undefined : { amount: spotAmount, currency }
+      const architecture =
+        architectures.map(architectureOf).find((one) => one !== 'other') ?? architectureOf(architectures[0])
+      // A fraction of a GPU has the count 0, and appears in the instance as one device.
+      const count = GpuInfo?.Gpus?.reduce((sum, { Count }) => sum + (Count || 1), 0) ?? 0
+      const gpus = identifyGpus(count, GpuInfo?.Gpus?.[0]?.Name)
+      return [{ id, name: id, cpus, memoryMiB, diskGiB, gpus, tags, architecture, price, spotPrice }]
+    },
+  )
 }
 
 /** @param source - `provider` for the publishers' images, `own` for those that the settings select */

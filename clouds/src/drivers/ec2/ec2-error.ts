@@ -23,12 +23,23 @@ const CODES: readonly (readonly [code: CloudErrorCode, pattern: RegExp])[] = [
 ]
 
 const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
-  auth: 'Check the access key: it may be wrong, deactivated or expired.',
+  auth: 'Check the access key: it may be wrong, deactivated or expired, or the region may not be enabled.',
   denied: "Check the key's permissions against docs/guides/clouds/ec2.md.",
   quota: 'Request a higher quota from AWS (Service Quotas, EC2), or lower "max_machines" in this agent\'s settings.',
 }
 
-const PROTECTION_HINT = "Turn off the instance's termination or stop protection in the EC2 console."
+/** Next steps for errors that the hint of their code would mislead about, by a pattern in the message. */
+const SPECIFIC_HINTS: readonly (readonly [pattern: RegExp, hint: string])[] = [
+  [/returned OperationNotPermitted:/, "Turn off the instance's termination or stop protection in the EC2 console."],
+  [
+    /returned PendingVerification:/,
+    'AWS is verifying your account for this region. Try again after its email arrives.',
+  ],
+  [
+    /not eligible for Free Tier/,
+    "This account is on AWS's free plan. Upgrade it, or use only eligible types: --set flavors=t3.micro,t3.small,m7i-flex.large",
+  ],
+]
 
 /** How long after its creation EC2 may still deny that a resource exists. Its API is eventually consistent. */
 export const PROPAGATION_MS = 300_000
@@ -65,8 +76,8 @@ export function toCloudError(response: CloudResponse, isRepeatable: boolean, now
   }
   const isUnauthorized = action !== undefined && /^(UnauthorizedOperation|AccessDenied)/.test(name ?? '')
   const general = isUnauthorized ? permissionHint([action]) : HINTS[code]
-  const hint = name === 'OperationNotPermitted' ? PROTECTION_HINT : general
   const message = `${service} returned ${name ?? response.status}: ${extractMessage(response.text)}`
+  const hint = SPECIFIC_HINTS.find(([pattern]) => pattern.test(message))?.[1] ?? general
   return new CloudError(code, message, hint === undefined ? {} : { hint })
 }
 

@@ -6,6 +6,9 @@ import { volumePrice } from '../settings/volume-settings.ts'
 const region: FieldDecoder<string> = (value) =>
   /^[a-z0-9-]{2,40}$/i.test(value) ? { value } : { problem: 'must be a region such as eu-west-1' }
 
+/** Size of a root disk unless one is requested. The 8 GiB of most images leave little room for packages and scratch files. */
+export const DEFAULT_DISK_GIB = 20
+
 /** Settings of the `ec2` driver. */
 export const EC2_FIELDS = {
   region: { decode: region } as Field<string>,
@@ -41,7 +44,7 @@ export const EC2_FIELDS = {
   public_security_groups: { decode: names, default: [] } as Field<readonly string[]>,
   /** Replaces `security_groups` for the machines of guests, who are refused without it. */
   guest_security_groups: guestNames,
-  /** Root volume size. Defaults to the size of the image. */
+  /** Root volume size. Defaults to what the service requests, or else `DEFAULT_DISK_GIB`. */
   disk_gib: { decode: integer(1, 16_384), default: undefined } as Field<number | undefined>,
   disk_type: { decode: oneOf('gp2', 'gp3', 'standard'), default: undefined } as Field<
     'gp2' | 'gp3' | 'standard' | undefined

@@ -7,9 +7,12 @@ import { readTokenPages } from './read-pages.ts'
 
 /** The largest page that `DescribeInstanceTypes` returns. */
 const PAGE_SIZE = 100
-/** General-purpose, compute, memory and NVIDIA GPU families, from the first Nitro generation on. */
-const STEADY_TYPE = /^([cmr]([5-9]|\d\d)|[gp](?!4ad)([4-9]|\d\d))[a-z0-9-]*\.(?!metal)/
-/** Burstable types suit a gateway. Larger ones would be chosen for workers, and cost extra under constant load. */
+/**
+ * General-purpose, compute, memory and NVIDIA GPU families, from the first Nitro generation on. G6f would always be the
+ * cheapest with a GPU, but has only a fraction of one, which needs a special driver.
+ */
+const STEADY_TYPE = /^([cmr]([5-9]|\d\d)|[gp](?!4ad|\d+f)([4-9]|\d\d))[a-z0-9-]*\.(?!metal)/
+/** Burstable types suit a gateway or a head that is mostly idle. They cost extra under constant load. */
 const BURSTABLE_TYPE = /^t[3-9][a-z]?\.(micro|small)$/
 
 /** Returns a function that lists the configured instance types, or else the region's types that suit a cluster. */

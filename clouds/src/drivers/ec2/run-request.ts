@@ -3,7 +3,7 @@ import type { CreateRequest } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { securityGroupsFor } from '../settings/guest-settings.ts'
 import { AGENT_TAG } from './decode.ts'
-import type { Ec2Settings } from './ec2-settings.ts'
+import { DEFAULT_DISK_GIB, type Ec2Settings } from './ec2-settings.ts'
 
 /**
  * Builds the `RunInstances` request. It must be deterministic: the instance name is the idempotency token, and EC2
@@ -36,7 +36,11 @@ export function runInstancesRequest(
     // Require IMDSv2: the user-data contains a join token, which a misconfigured proxy on the machine could otherwise
     // leak.
     MetadataOptions: { HttpTokens: 'required' },
-    BlockDeviceMappings: disksOf(image, settings, Math.max(request.diskGiB ?? 0, settings.disk_gib ?? 0)),
+    BlockDeviceMappings: disksOf(
+      image,
+      settings,
+      Math.max(request.diskGiB ?? 0, settings.disk_gib ?? 0) || DEFAULT_DISK_GIB,
+    ),
     NetworkInterfaces: [networkOf(request, settings, subnet)],
     TagSpecifications: tagSpecificationsOf(request),
     ...(request.zone === undefined ? {} : { Placement: { AvailabilityZone: request.zone } }),
@@ -50,7 +54,7 @@ function disksOf(image: Ec2Image, { disk_type: type }: Ec2Settings, minGiB: numb
     if (DeviceName === undefined || Ebs === undefined) return []
     const isRoot = DeviceName === image.RootDeviceName
     const overrides = {
-      ...(isRoot && minGiB > 0 ? { VolumeSize: Math.max(minGiB, Ebs.VolumeSize ?? 0) } : {}),
+      ...(isRoot ? { VolumeSize: Math.max(minGiB, Ebs.VolumeSize ?? 0) } : {}),
       ...(isRoot && type !== undefined ? { VolumeType: type } : {}),
     }
     return [{ DeviceName, Ebs: { DeleteOnTermination: true, ...overrides } }]

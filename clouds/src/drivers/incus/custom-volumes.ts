@@ -11,7 +11,7 @@ import {
 } from '../../cloud/volumes.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { volumePriceOf } from '../settings/volume-settings.ts'
-import { AGENT_KEY, ProfileRow, ProjectState, remainingOf, parseBytes } from './decode.ts'
+import { AGENT_KEY, ProfileRow, ProjectState, parseBytes, remainingOf } from './decode.ts'
 import type { RemoteImage } from './image-servers.ts'
 import { type IncusClient, instancePath } from './incus-client.ts'
 import type { IncusSettings } from './incus-settings.ts'

@@ -73,9 +73,12 @@ test('an exhausted quota is reported with its numbers, and one that cannot be re
   ).toMatchObject([{ message: 'Not enough quota for Elastic IPs in eu-west-1: 2 of 2 in use, 1 more needed' }])
 })
 
-test('a user who may read IAM but not create a role is found out by the policy simulator', async () => {
+test.each([
+  [true, ['iam:CreateRole']],
+  [false, []],
+])('the policy simulator is believed only if the organization allows the action: %s', async (isAllowed, missing) => {
   const result = (action: string, decision: string) =>
-    `<member><MissingContextValues/><EvalDecision>${decision}</EvalDecision><EvalActionName>${action}</EvalActionName></member>`
+    `<member><MissingContextValues/><OrganizationsDecisionDetail><AllowedByOrganizations>${isAllowed}</AllowedByOrganizations></OrganizationsDecisionDetail><EvalDecision>${decision}</EvalDecision><EvalActionName>${action}</EvalActionName></member>`
   const session = await open((body) => {
     const action = new URLSearchParams(body).get('Action')
     if (action === 'GetRole') return [404, '<Code>NoSuchEntity</Code>']
@@ -85,7 +88,7 @@ test('a user who may read IAM but not create a role is found out by the policy s
       `<${action}Response>${action === 'GetCallerIdentity' ? '<Arn>arn:aws:iam::1:user/ada</Arn>' : results}</${action}Response>`,
     ]
   })
-  expect(await checkRole(session, 'gw0123456789')).toEqual({ exists: false, missing: ['iam:CreateRole'] })
+  expect(await checkRole(session, 'gw0123456789')).toEqual({ exists: false, missing })
 })
 
 test('a request waits for a new resource to become visible, but not forever', async () => {

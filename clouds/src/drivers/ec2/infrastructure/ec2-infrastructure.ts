@@ -16,10 +16,10 @@ import { type DriverContext, decodeSettings } from '../../driver.ts'
 import { connectAws, readCaller, readCertificates } from '../aws-services.ts'
 import { AWS_CURRENCY } from '../decode.ts'
 import { permissionHint } from '../ec2-error.ts'
-import { EC2_FIELDS } from '../ec2-settings.ts'
+import { DEFAULT_DISK_GIB, EC2_FIELDS } from '../ec2-settings.ts'
 import { readInventory } from './inventory.ts'
 import { chooseNetwork, ensureVpc, type Network, planNetwork } from './network.ts'
-import { checkPermissions, checkQuotas } from './preflight.ts'
+import { checkPermissions, checkQuotas, readCpuQuotas } from './preflight.ts'
 import { deleteResource, listResources } from './removal.ts'
 import { attachRole, checkRole, ensureRole, putPolicy, type RoleAccess } from './role.ts'
 import { ensureGroup, type GroupPart, planGroups } from './security-groups.ts'
@@ -62,7 +62,12 @@ async function plan(session: Session, spec: InfrastructureSpec): Promise<Infrast
   const description = isCopy
     ? 'a copy of your own access key'
     : 'an IAM role that can change only its own instances and volumes'
-  const common = { credential: { description, isCopy }, machineAddressPrice: ADDRESS_PRICE }
+  const common = {
+    credential: { description, isCopy },
+    machineAddressPrice: ADDRESS_PRICE,
+    billedRootDiskGiB: DEFAULT_DISK_GIB,
+    otherCharges: 'tax, data transfer, and CPU credits for T instances under constant load',
+  }
   let network: Network | undefined
   try {
     network = chooseNetwork(inventory, session.settings, gateway)
@@ -84,7 +89,7 @@ async function plan(session: Session, spec: InfrastructureSpec): Promise<Infrast
     checkQuotas(session, draft),
     isCopy ? checkCopy(session, role) : [],
   ])
-  return { ...common, resources, problems: problems.flat() }
+  return { ...common, resources, problems: problems.flat(), cpuQuotas: await readCpuQuotas(session) }
 }
 
 /** Returns why the user's own credential must not be copied, if there is a reason. */
@@ -125,8 +130,10 @@ async function create(
     )
   }
   const subnet = subnets.join(', ')
+  // Some images default to gp2, which costs more than the plan says.
+  const diskType = settings.disk_type ?? 'gp3'
   return {
-    gatewaySettings: { subnet, security_groups: own },
+    gatewaySettings: { subnet, security_groups: own, disk_type: diskType },
     // Without a NAT gateway, which costs as much as nine addresses, a machine needs an address to reach the internet.
     agentSettings: {
       ...portable,
@@ -134,6 +141,7 @@ async function create(
       security_groups: machines.join(', '),
       public_security_groups: heads.join(', '),
       public_addresses: 'on',
+      disk_type: diskType,
     },
     forwardsPorts: false,
     isGatewayPublic: false,

@@ -1,6 +1,6 @@
 import { CloudError } from '../../../cloud/cloud-error.ts'
 import { ownTag } from '../../../cloud/gateway-names.ts'
-import type { InfrastructurePlan, PlannedResource } from '../../../cloud/infrastructure.ts'
+import type { CpuQuota, InfrastructurePlan, PlannedResource } from '../../../cloud/infrastructure.ts'
 import { AGENT_TAG } from '../decode.ts'
 import { isAwsError, permissionHint } from '../ec2-error.ts'
 import { foreignEndpointOf } from '../ec2-settings.ts'
@@ -19,10 +19,12 @@ export interface Draft {
   readonly resources: readonly PlannedResource[]
 }
 
-/** The vCPUs of the smallest instance types, which a gateway runs on. */
-const GATEWAY_CPUS = 2
-/** The families that count toward the quota for standard instances. */
-const STANDARD_TYPE = /^(?!dl|hpc|inf|mac|trn)[acdhimrtz]/
+/** The quotas for on-demand vCPUs. A new account often has 5 for standard instances, and none for those with GPUs. */
+const CPU_QUOTAS = [
+  { name: 'standard instances', code: 'L-1216C47A', flavors: /^(?!dl|hpc|inf|mac|trn)[acdhimrtz]/ },
+  { name: 'G instances', code: 'L-DB2E81BA', flavors: /^(g|vt)/ },
+  { name: 'P instances', code: 'L-417A185B', flavors: /^p/ },
+] as const
 
 function creates({ resources }: Draft, kind: string): boolean {
   return resources.some((one) => one.kind === kind && one.action === 'create')
@@ -99,43 +101,43 @@ export async function checkPermissions(session: Session, draft: Draft): Promise<
 
 /** Compares what a new gateway needs with the account's quotas. A quota that cannot be read is not checked. */
 export async function checkQuotas(session: Session, draft: Draft): Promise<Problems> {
-  const check = async (
-    what: string,
-    [ServiceCode, QuotaCode]: readonly [string, string],
-    needed: number,
-    count: () => Promise<number>,
-  ) => {
-    const text = await session.services
-      .json('servicequotas:GetServiceQuota', { ServiceCode, QuotaCode }, session.signal)
-      .catch((error: unknown) => {
-        if (error instanceof CloudError) return ''
-        throw error
-      })
-    const limit = Number(/"Value"\s*:\s*([\d.eE+]+)/.exec(text)?.[1])
-    if (Number.isNaN(limit)) return []
-    const used = await count()
-    if (used + needed <= limit) return []
-    return [
-      {
-        message: `Not enough quota for ${what} in ${session.settings.region}: ${used} of ${limit} in use, ${needed} more needed`,
-        hint: `Free some, or run: aws service-quotas request-service-quota-increase --region ${session.settings.region} --service-code ${ServiceCode} --quota-code ${QuotaCode} --desired-value N`,
-      },
-    ]
+  const check = async (kind: string, service: string, code: string, used: number) => {
+    const quota = creates(draft, kind) ? await readQuota(session, service, code) : undefined
+    if (quota === undefined || used < quota.limit) return []
+    const message = `Not enough quota for ${kind}s in ${session.settings.region}: ${used} of ${quota.limit} in use, 1 more needed`
+    return [{ message, hint: quota.hint }]
   }
   const { vpcs, addresses } = draft.inventory
-  const isNew = creates(draft, 'Elastic IP')
   const problems = await Promise.all([
-    creates(draft, 'VPC') ? check('VPCs', ['vpc', 'L-F678F1CE'], 1, async () => vpcs.length) : [],
-    isNew ? check('Elastic IPs', ['ec2', 'L-0263D0A3'], 1, async () => addresses.length) : [],
-    isNew ? check('on-demand vCPUs', ['ec2', 'L-1216C47A'], GATEWAY_CPUS, () => countCpus(session)) : [],
+    check('VPC', 'vpc', 'L-F678F1CE', vpcs.length),
+    check('Elastic IP', 'ec2', 'L-0263D0A3', addresses.length),
   ])
   return problems.flat()
 }
 
-async function countCpus({ ec2 }: Session): Promise<number> {
+/** Reads the vCPU quotas and their usage. Those that cannot be read are left out. */
+export async function readCpuQuotas(session: Session): Promise<readonly CpuQuota[]> {
   const Filters = [{ Name: 'instance-state-name', Values: ['pending', 'running'] }]
-  const { Reservations = [] } = await ec2((api, options) => api.describeInstances({ Filters }, options))
-  return Reservations.flatMap(({ Instances = [] }) => Instances)
-    .filter(({ InstanceType = '', InstanceLifecycle }) => !InstanceLifecycle && STANDARD_TYPE.test(InstanceType))
-    .reduce((sum, { CpuOptions }) => sum + (CpuOptions?.CoreCount ?? 0) * (CpuOptions?.ThreadsPerCore ?? 1), 0)
+  const { Reservations = [] } = await session.ec2((api, options) => api.describeInstances({ Filters }, options))
+  const onDemand = Reservations.flatMap(({ Instances = [] }) => Instances).filter((one) => !one.InstanceLifecycle)
+  const quotas = CPU_QUOTAS.map(async ({ name, code, flavors }) => {
+    const quota = await readQuota(session, 'ec2', code)
+    const used = onDemand
+      .filter(({ InstanceType = '' }) => flavors.test(InstanceType))
+      .reduce((sum, { CpuOptions }) => sum + (CpuOptions?.CoreCount ?? 0) * (CpuOptions?.ThreadsPerCore ?? 1), 0)
+    return quota === undefined ? [] : [{ ...quota, name, flavors, used }]
+  })
+  return (await Promise.all(quotas)).flat()
+}
+
+async function readQuota({ services, settings, signal }: Session, ServiceCode: string, QuotaCode: string) {
+  const text = await services
+    .json('servicequotas:GetServiceQuota', { ServiceCode, QuotaCode }, signal)
+    .catch((error: unknown) => {
+      if (error instanceof CloudError) return ''
+      throw error
+    })
+  const limit = Number(/"Value"\s*:\s*([\d.eE+]+)/.exec(text)?.[1])
+  const hint = `To request more, run: aws service-quotas request-service-quota-increase --region ${settings.region} --service-code ${ServiceCode} --quota-code ${QuotaCode} --desired-value N`
+  return Number.isNaN(limit) ? undefined : { limit, hint }
 }

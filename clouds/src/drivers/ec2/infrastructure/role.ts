@@ -57,6 +57,8 @@ async function simulate(session: Session, gateway: string): Promise<readonly str
     })
     // A policy with conditions may allow the real request.
     if (/<MissingContextValues>\s*<member>/.test(xml)) return []
+    // The simulator reports false denials under service control policies: https://github.com/aws/aws-sdk/issues/102
+    if (elementTexts(xml, 'AllowedByOrganizations').includes('false')) return []
     const decisions = elementTexts(xml, 'EvalDecision')
     return elementTexts(xml, 'EvalActionName').filter((_, index) => decisions[index] !== 'allowed')
   } catch (error) {

@@ -102,7 +102,8 @@ function ServicePlan({ service, placements }: ServicePlanProps) {
 
 function CloudPlan({ placement }: { readonly placement: PlannedMachines }) {
   const { cloud, count, flavor, image, reason } = placement
-  const imageText = image && [formatImage(image), formatImageUpdate(placement), formatFallbacks(placement)].filter(Boolean).join(' · ')
+  const imageText =
+    image && [formatImage(image), formatImageUpdate(placement), formatFallbacks(placement)].filter(Boolean).join(' · ')
   if (count === 0 || flavor === undefined) {
     return (
       <div>
