@@ -60,12 +60,21 @@ export function createCatalogCheck(
   }
 }
 
-function findImage({ cloud, image, resolvedImage, spec = {} }: Requested, visible: ReturnType<typeof indexCatalog>['forOwner']) {
+function findImage(
+  { cloud, image, resolvedImage, spec = {} }: Requested,
+  visible: ReturnType<typeof indexCatalog>['forOwner'],
+) {
   return visible.byId.get(image) ?? (resolvedImage && findSuccessorImage(spec, cloud, visible, resolvedImage))
 }
 
 function isSizeOf({ id, cpus, memoryMiB, price }: Flavor, size: MachineSize): boolean {
-  return size.flavor === id && size.cpus === cpus && size.memoryMiB === memoryMiB && size.price?.amount === price?.amount && size.price?.currency === price?.currency
+  return (
+    size.flavor === id &&
+    size.cpus === cpus &&
+    size.memoryMiB === memoryMiB &&
+    size.price?.amount === price?.amount &&
+    size.price?.currency === price?.currency
+  )
 }
 
 function indexCatalog(catalog: CloudCatalog, settings: ImageSettings) {

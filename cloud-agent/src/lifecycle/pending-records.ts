@@ -62,7 +62,7 @@ export function withCatalogSizes(
     if (spec === undefined) continue
     const { size, specHash } = spec
     // A restart can make a record pending again after it was given a fallback flavor.
-    const isUnlaunched = record.phase === 'pending' && record.specHash === specHash
+    const isUnlaunched = record.phase === 'pending' && record.requestedAt !== undefined && record.specHash === specHash
     const needsUpdate = size.flavor === record.size.flavor ? isOutdated(record, size) : isUnlaunched
     if (!needsUpdate) continue
     copy ??= new Map(records)

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { createProcessCloud } from '@muster/clouds/drivers/process/process-cloud.ts'
 import { createApiClient } from '@muster/protocol/api/client.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
@@ -33,7 +34,7 @@ const GUEST_CLUSTER = 'clu_01jd0000000000000000000002'
 const size = { cpus: 1, memoryMiB: 1024, diskGiB: undefined, tags: [], price: undefined }
 const image = (id: string) => ({ id, name: id, tags: [], minDiskGiB: undefined, minMemoryMiB: undefined })
 const CATALOG = {
-  flavors: [{ id: 'small', name: 'small', ...size }],
+  flavors: ['small', 'sold-out'].map((id) => ({ id, name: id, ...size })),
   images: [{ ...image('debian'), isPublic: true, os: 'debian-12', stockRank: 0 } as const, image('snapshot')],
   quota: { instances: undefined, cpus: undefined, memoryMiB: undefined },
 }
@@ -53,7 +54,7 @@ async function createAgent(driverSettings = 'allow_guests = on') {
   const coordinatorUrl = 'http://coordinator.invalid'
   const cloud = createProcessCloud({ folder, agentProgram: 'false', maxInstances: 0 }, systemClock)
   const tenants = new Map<string, string | undefined>()
-  const launchedImages: string[] = []
+  const launches: string[] = []
   const journal = stack.adopt(openJournal(join(folder, 'journal.db')), (opened) => opened.close())
   const components = await createAgentComponents({
     ...{ clock: systemClock, random: systemRandom, log: silentLog, folder, keys },
@@ -62,8 +63,9 @@ async function createAgent(driverSettings = 'allow_guests = on') {
     cloud: {
       ...cloud,
       catalog: async () => CATALOG,
-      create(request, signal) {
-        launchedImages.push(request.image)
+      async create(request, signal) {
+        launches.push(`${request.flavor} ${request.image}`)
+        if (request.flavor === 'sold-out') throw new CloudError('capacity', 'none left')
         return cloud.create(request, signal)
       },
     },
@@ -92,7 +94,7 @@ async function createAgent(driverSettings = 'allow_guests = on') {
     })
     await Promise.race([ready.promise, ended])
   }
-  return { components, journal, launchedImages, parties, tenants, ofGuest, deploy, start }
+  return { components, journal, launches, parties, tenants, ofGuest, deploy, start }
 }
 
 test("a signed deployment launches only what the catalog offers, and a guest's no private image", async () => {
@@ -111,10 +113,11 @@ test("a signed deployment launches only what the catalog offers, and a guest's n
   expect(await refusalOf({}, { image: 'snapshot' })).toBeUndefined()
 })
 
-test('without any coordinator, new machines boot from the successor of a withdrawn image', async () => {
-  const { components, journal, launchedImages, deploy, start } = await createAgent()
+test('without any coordinator, new machines get a fallback flavor and the successor of a withdrawn image', async () => {
+  const { components, journal, launches, deploy, start } = await createAgent()
   const resolvedImage = { name: 'Debian 12', os: 'debian-12', isStock: true }
-  expect(await deploy({ machines: [{ ...machines('head', 1), image: 'gone', resolvedImage }] })).toBeUndefined()
+  const pins = { flavor: 'sold-out', fallbackFlavors: ['withdrawn', 'small'], image: 'gone', resolvedImage }
+  expect(await deploy({ machines: [{ ...machines('head', 1), ...pins }] })).toBeUndefined()
   const deps = { ...components, journal, clock: systemClock }
   const pollerDeps = { ...deps, deployments: components.deployments.all }
   const [remoteReadinessPoller, remoteDependents] = [
@@ -124,7 +127,7 @@ test('without any coordinator, new machines boot from the successor of a withdra
   for (const { service } of [components.clusterNodes, components.reconciler, components.catalogPoller])
     await start(service)
   await start(createClusterController({ ...deps, remoteReadinessPoller, remoteDependents }))
-  await expect.poll(() => launchedImages[0], { timeout: 30_000 }).toBe('debian')
+  await expect.poll(() => launches, { timeout: 30_000 }).toEqual(['sold-out debian', 'small debian'])
 })
 
 test('the process driver refuses a listed guest by default, but not the owner', async () => {
