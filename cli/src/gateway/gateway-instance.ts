@@ -145,11 +145,14 @@ async function requestInstance(
   const userData = gatewayUserData(await ensureLoginKey(deps), hostKey, site.forwardsPorts)
   let mayExist = canResume
   const id = await waitFor(deps, "the gateway's instance", REQUEST_TIMEOUT_MS, async () => {
-    const reservation = run.record().launch?.reservation
+    let reservation = run.record().launch?.reservation
     // A repeatable request also completes an instance that was created but not started.
     if (mayExist && !cloud.traits.isCreateRepeatable) {
       const [found] = await cloud.find(tags, reservation, deps.signal)
       if (found !== undefined) return found.id
+      // Such a driver refuses a reservation that was used before. If that request still arrives, its instance is a duplicate.
+      await cloud.release(tags, reservation, deps.signal)
+      reservation = undefined
     }
     mayExist = true
     const request = {
