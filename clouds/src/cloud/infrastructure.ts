@@ -88,6 +88,8 @@ export interface InfrastructurePlan {
   readonly machineAddressPrice?: Price | undefined
   /** Set if root disks are billed like volumes: the size of one that neither its flavor nor its service determines. */
   readonly billedRootDiskGiB?: number
+  /** Set if a flavor without a disk boots from a volume, which counts against the volume quota: its minimum size. */
+  readonly rootVolumeGiB?: number
   /** What the cloud charges for besides, such as `data transfer`. */
   readonly otherCharges?: string
   readonly cpuQuotas?: readonly CpuQuota[]

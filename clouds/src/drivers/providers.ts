@@ -13,7 +13,12 @@ export interface Provider {
 
 /** The kinds of cloud that `muster up` supports, by the name of their driver. Each is imported when it is needed. */
 export const PROVIDERS: Readonly<Record<string, () => Promise<Provider>>> = {
-  // openstack
+  openstack: async () => ({
+    title: 'OpenStack',
+    findAccounts: (await import('./openstack/find-accounts.ts')).findOpenstackAccounts,
+    openInfrastructure: (await import('./openstack/infrastructure/openstack-infrastructure.ts'))
+      .openOpenstackInfrastructure,
+  }),
   ec2: async () => ({
     title: 'AWS',
     findAccounts: (await import('./ec2/aws-profiles.ts')).findEc2Accounts,

@@ -1,18 +1,10 @@
-import { Type } from 'typebox'
-import type { CloudCatalog, Flavor, Image, Quota } from '../../cloud/cloud.ts'
+import { type Static, Type } from 'typebox'
+import type { CloudCatalog, Image, Quota } from '../../cloud/cloud.ts'
 import { identifyImage } from '../../cloud/identify-image.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
-import { gpusOfSpecs } from './flavor-gpus.ts'
+import { type FlavorSettings, listFlavors, usableFlavors } from './flavors.ts'
 import type { OpenstackClient } from './openstack-client.ts'
 
-const FlavorRow = Type.Object({
-  id: Type.String(),
-  name: Type.String(),
-  vcpus: Type.Number(),
-  ram: Type.Number(),
-  disk: Type.Number(),
-  extra_specs: Type.Optional(Type.Record(Type.String(), Type.Unknown())),
-})
 const nullableText = Type.Optional(Type.Union([Type.String(), Type.Null()]))
 const ImageRow = Type.Object({
   id: Type.String(),
@@ -21,6 +13,8 @@ const ImageRow = Type.Object({
   visibility: Type.Optional(Type.String()),
   min_disk: Type.Optional(Type.Number()),
   min_ram: Type.Optional(Type.Number()),
+  /** Bytes of the disk once it is unpacked. */
+  virtual_size: Type.Optional(Type.Union([Type.Number(), Type.Null()])),
   owner: nullableText,
   created_at: nullableText,
   disk_format: nullableText,
@@ -39,30 +33,42 @@ const Limits = Type.Object({ limits: Type.Object({ absolute: Type.Record(Type.St
 const NOT_A_DISK = ['iso', 'aki', 'ari']
 
 /** Fetches the flavors, the images and the project's remaining quota. */
-export async function readCatalog(client: OpenstackClient, signal: AbortSignal): Promise<CloudCatalog> {
-  const [flavors, images, limits] = await Promise.all([
-    client.list({ service: 'compute', path: '/flavors/detail', key: 'flavors' }, signal),
+export async function readCatalog(
+  client: OpenstackClient,
+  settings: FlavorSettings,
+  signal: AbortSignal,
+): Promise<CloudCatalog> {
+  const [flavorRows, images, limits] = await Promise.all([
+    listFlavors(client, signal),
     client.list({ service: 'image', path: '/images?status=active', key: 'images' }, signal),
     client.call({ service: 'compute', path: '/limits' }, signal),
   ])
-  const { project } = await client.session(signal)
+  const { project, services } = await client.session(signal)
+  const flavors = usableFlavors(flavorRows, settings, services.volume !== undefined)
+  // Where only some flavors are for another processor, operators label only the images for those.
+  const otherCount = flavors.filter(({ architecture = 'x86_64' }) => architecture !== 'x86_64').length
+  const assumed = otherCount > 0 && otherCount < flavorRows.length ? { architecture: 'x86_64' as const } : {}
   return {
-    flavors: flavors.map(flavorOf),
-    images: images.map((row) => imageOf(row, project.id)),
+    flavors: flavors.map((flavor) => (flavor.architecture === undefined ? { ...flavor, ...assumed } : flavor)),
+    images: images.map((row) => ({ ...assumed, ...imageOf(decodeResponse(ImageRow, row, 'image'), project.id) })),
     quota: quotaOf(limits),
   }
 }
 
-function flavorOf(row: unknown): Flavor {
-  const { id, name, vcpus, ram, disk, extra_specs } = decodeResponse(FlavorRow, row, 'compute')
-  const gpus = gpusOfSpecs(extra_specs)
-  // A disk size of 0 means that the image determines it.
-  return { id, name, cpus: vcpus, memoryMiB: ram, diskGiB: disk || undefined, gpus, tags: [], price: undefined }
+/** Returns the size of the smallest disk that holds an image, or 0 if that is unknown. Nova reports a missing image. */
+export async function readMinDiskGiB(client: OpenstackClient, id: string, signal: AbortSignal): Promise<number> {
+  const path = `/images/${encodeURIComponent(id)}`
+  const response = await client.call({ service: 'image', path, toleratedStatuses: [404] }, signal)
+  return response === undefined ? 0 : minDiskGiBOf(decodeResponse(ImageRow, response, 'image'))
+}
+
+function minDiskGiBOf({ min_disk = 0, virtual_size }: Static<typeof ImageRow>): number {
+  return Math.max(min_disk, Math.ceil((virtual_size ?? 0) / 2 ** 30))
 }
 
 /** By Glance's default policy only administrators make images public, but any project can share one. */
-function imageOf(row: unknown, projectId: string): Image {
-  const { id, name, tags = [], min_disk, min_ram, visibility, ...details } = decodeResponse(ImageRow, row, 'image')
+function imageOf(row: Static<typeof ImageRow>, projectId: string): Image {
+  const { id, name, tags = [], min_ram, visibility, ...details } = row
   const source = visibility === 'public' ? 'provider' : details.owner === projectId ? 'uploaded' : 'third-party'
   const isSnapshot =
     details.image_type === 'snapshot' || details.image_type === 'backup' || Boolean(details.instance_uuid)
@@ -79,7 +85,7 @@ function imageOf(row: unknown, projectId: string): Image {
     id,
     name: name ?? id,
     tags,
-    minDiskGiB: min_disk || undefined,
+    minDiskGiB: minDiskGiBOf(row) || undefined,
     minMemoryMiB: min_ram || undefined,
     ...identity,
     ...(visibility === 'public' ? { isPublic: true } : {}),

@@ -17,6 +17,7 @@ import { volumePriceOf } from '../settings/volume-settings.ts'
 import { remainingIn } from './catalog.ts'
 import type { OpenstackClient } from './openstack-client.ts'
 import type { OpenstackSettings } from './openstack-settings.ts'
+import { listZones } from './zones.ts'
 
 const AGENT_KEY = 'muster-agent'
 const LABEL_KEY = 'muster-label'
@@ -42,7 +43,6 @@ const CreateResponse = Type.Object({ volume: Type.Object({ id: Type.String({ min
 const AttachmentRow = Type.Object({ id: Type.String(), instance: nullableText, volume_id: Type.String() })
 const Messages = Type.Object({ messages: Type.Array(Type.Object({ user_message: Type.String() })) })
 const TypeRow = Type.Object({ id: Type.String(), name: Type.String() })
-const Zones = Type.Object({ availabilityZoneInfo: Type.Array(Type.Object({ zoneName: Type.String() })) })
 
 /** Maps statuses. Those that start with `error` are `failed`, and all others `busy`. */
 const STATES: Readonly<Record<string, VolumeState>> = {
@@ -56,10 +56,26 @@ const STATES: Readonly<Record<string, VolumeState>> = {
   deleting: 'ending',
 }
 
-/** The Cinder volumes of a project. */
-export interface CinderVolumes {
-  readonly volumes: CloudVolumes
-  checkSettings(signal: AbortSignal): Promise<readonly SettingProblem[]>
+/** Checks that the configured volume type and zone exist. */
+export async function checkVolumeSettings(
+  client: OpenstackClient,
+  settings: OpenstackSettings,
+  signal: AbortSignal,
+): Promise<readonly SettingProblem[]> {
+  const { volume_type: type, volume_zone: zone } = settings
+  const isPresent = (await client.session(signal)).services.volume !== undefined
+  const rows =
+    isPresent && type ? await client.list({ service: 'volume', path: '/types', key: 'volume_types' }, signal) : []
+  const types = rows.map((row) => decodeResponse(TypeRow, row, 'volume'))
+  const names = types.map(({ name }) => name)
+  return [
+    ...unknownValues('volume_type', type ? [type] : [], [...names, ...types.map(({ id }) => id)], names),
+    ...unknownValues(
+      'volume_zone',
+      zone ? [zone] : [],
+      isPresent && zone ? await listZones(client, 'volume', signal) : [],
+    ),
+  ]
 }
 
 /**
@@ -68,14 +84,10 @@ export interface CinderVolumes {
  */
 export function createCinderVolumes(
   client: OpenstackClient,
-  settings: Pick<OpenstackSettings, 'volume_type' | 'volume_zone' | 'volume_price' | 'currency'>,
+  settings: Pick<OpenstackSettings, 'volume_type' | 'volume_zone' | 'volume_price' | 'currency' | 'availability_zones'>,
   getServer: (id: string, signal: AbortSignal) => Promise<Instance | undefined>,
-): CinderVolumes {
+): CloudVolumes {
   const hasCinder = async (signal: AbortSignal) => (await client.session(signal)).services.volume !== undefined
-  const zonesOf = async (service: 'compute' | 'volume', signal: AbortSignal) => {
-    const response = await client.call({ service, path: '/os-availability-zone' }, signal)
-    return decodeResponse(Zones, response, service).availabilityZoneInfo.map(({ zoneName }) => zoneName)
-  }
   /** The sizes that Cinder has accepted for volumes. */
   const requestedSizes = new RecentIds<number>()
   let knownZones: readonly string[] | undefined
@@ -85,8 +97,8 @@ export function createCinderVolumes(
    */
   const sharedZones = async (signal: AbortSignal) => {
     if (knownZones !== undefined) return knownZones
-    const own = await zonesOf('volume', signal)
-    const compute = own.length < 2 ? [] : await zonesOf('compute', signal)
+    const own = await listZones(client, 'volume', signal)
+    const compute = own.length < 2 ? [] : await listZones(client, 'compute', signal)
     knownZones = compute.filter((zone) => own.includes(zone))
     return knownZones
   }
@@ -116,97 +128,83 @@ export function createCinderVolumes(
     return await Promise.all(tagged.map((row) => complete(row, signal)))
   }
 
-  return {
-    async checkSettings(signal) {
-      const { volume_type: type, volume_zone: zone } = settings
-      const isPresent = await hasCinder(signal)
-      const rows =
-        isPresent && type ? await client.list({ service: 'volume', path: '/types', key: 'volume_types' }, signal) : []
-      const types = rows.map((row) => decodeResponse(TypeRow, row, 'volume'))
-      const names = types.map(({ name }) => name)
-      return [
-        ...unknownValues('volume_type', type ? [type] : [], [...names, ...types.map(({ id }) => id)], names),
-        ...unknownValues('volume_zone', zone ? [zone] : [], isPresent && zone ? await zonesOf('volume', signal) : []),
-      ]
+  return volumeOperations({
+    isCreateRepeatable: false,
+    async catalog(signal) {
+      if (!(await hasCinder(signal))) return undefined
+      const remaining = remainingIn(await client.call({ service: 'volume', path: '/limits' }, signal), 'volume')
+      const quota = {
+        volumes: remaining('maxTotalVolumes', 'totalVolumesUsed'),
+        sizeGiB: remaining('maxTotalVolumeGigabytes', 'totalGigabytesUsed'),
+      }
+      return { price: volumePriceOf(settings), quota }
     },
-    volumes: volumeOperations({
-      isCreateRepeatable: false,
-      async catalog(signal) {
-        if (!(await hasCinder(signal))) return undefined
-        const remaining = remainingIn(await client.call({ service: 'volume', path: '/limits' }, signal), 'volume')
-        const quota = {
-          volumes: remaining('maxTotalVolumes', 'totalVolumesUsed'),
-          sizeGiB: remaining('maxTotalVolumeGigabytes', 'totalGigabytesUsed'),
-        }
-        return { price: volumePriceOf(settings), quota }
-      },
-      async create({ tags, sizeGiB, zone }, signal) {
-        const isShared = zone !== undefined && (await sharedZones(signal)).includes(zone)
-        const volume = {
-          name: tags.name,
-          description: `Muster volume ${tags.label}`,
-          size: sizeGiB,
-          metadata: { [AGENT_KEY]: tags.agent, [LABEL_KEY]: tags.label },
-          volume_type: settings.volume_type,
-          availability_zone: isShared ? zone : settings.volume_zone,
-        }
-        const request = {
-          service: 'volume',
-          method: 'POST',
-          path: '/volumes',
-          body: { volume },
-          isRepeatable: false,
-        } as const
-        const response = await client.call(request, signal)
-        try {
-          return decodeResponse(CreateResponse, response, 'volume').volume.id
-        } catch (cause) {
-          throw new CloudError('ambiguous', 'The cloud accepted the request but did not return a volume ID', { cause })
-        }
-      },
-      async get(id, signal) {
-        const response = await client.call({ service: 'volume', path: pathOf(id), notFound: VOLUME_NOT_FOUND }, signal)
-        return response === undefined
-          ? undefined
-          : complete(decodeResponse(VolumeResponse, response, 'volume').volume, signal)
-      },
-      find: async (name, signal) =>
-        (await list(`?name=${encodeURIComponent(name)}`, signal)).filter(({ tags }) => tags?.name === name),
-      list: (signal) => list('', signal),
-      async attach({ id }, server, signal) {
-        requireAttachable(server, await getServer(server, signal))
-        const body = { volumeAttachment: { volumeId: id } }
-        await client.call({ service: 'compute', method: 'POST', path: attachmentsPath(server), body }, signal)
-      },
-      async detach({ id }, server, signal) {
-        if ((await getServer(server, signal)) !== undefined) {
-          const path = `${attachmentsPath(server)}/${encodeURIComponent(id)}`
-          await client.call({ service: 'compute', method: 'DELETE', path }, signal)
-          return
-        }
-        // Nova leaves the attachment behind if it cannot reach Cinder while it deletes the server.
-        for (const record of await attachmentRecords(id, signal)) {
-          const path = `/attachments/${encodeURIComponent(record.id)}`
-          if (record.instance === server) await client.call({ service: 'volume', method: 'DELETE', path }, signal)
-        }
-      },
-      async grow({ id }, sizeGiB, signal) {
-        // If the scheduler refuses, the volume returns to its previous status, and only a message says why.
-        const isRefused = requestedSizes.get(id) === sizeGiB
-        const reason = isRefused ? await lastError(id, signal).catch(() => undefined) : undefined
-        const body = { 'os-extend': { new_size: sizeGiB } }
-        await client.call({ service: 'volume', method: 'POST', path: `${pathOf(id)}/action`, body }, signal)
-        requestedSizes.set(id, sizeGiB)
-        if (reason === undefined) return
-        throw new CloudError('capacity', `Cinder did not grow volume ${id}: ${sanitizeCloudMessage(reason)}`, {
-          hint: 'Its storage backend may be full, or unable to grow an attached volume.',
-        })
-      },
-      async delete({ id }, signal) {
-        await client.call({ service: 'volume', method: 'DELETE', path: pathOf(id) }, signal)
-      },
-    }),
-  }
+    async create({ tags, sizeGiB, zone = settings.volume_zone ?? settings.availability_zones[0] }, signal) {
+      const isShared = zone !== undefined && (await sharedZones(signal)).includes(zone)
+      const volume = {
+        name: tags.name,
+        description: `Muster volume ${tags.label}`,
+        size: sizeGiB,
+        metadata: { [AGENT_KEY]: tags.agent, [LABEL_KEY]: tags.label },
+        volume_type: settings.volume_type,
+        availability_zone: isShared ? zone : settings.volume_zone,
+      }
+      const request = {
+        service: 'volume',
+        method: 'POST',
+        path: '/volumes',
+        body: { volume },
+        isRepeatable: false,
+      } as const
+      const response = await client.call(request, signal)
+      try {
+        return decodeResponse(CreateResponse, response, 'volume').volume.id
+      } catch (cause) {
+        throw new CloudError('ambiguous', 'The cloud accepted the request but did not return a volume ID', { cause })
+      }
+    },
+    async get(id, signal) {
+      const response = await client.call({ service: 'volume', path: pathOf(id), notFound: VOLUME_NOT_FOUND }, signal)
+      return response === undefined
+        ? undefined
+        : complete(decodeResponse(VolumeResponse, response, 'volume').volume, signal)
+    },
+    find: async (name, signal) =>
+      (await list(`?name=${encodeURIComponent(name)}`, signal)).filter(({ tags }) => tags?.name === name),
+    list: (signal) => list('', signal),
+    async attach({ id }, server, signal) {
+      requireAttachable(server, await getServer(server, signal))
+      const body = { volumeAttachment: { volumeId: id } }
+      await client.call({ service: 'compute', method: 'POST', path: attachmentsPath(server), body }, signal)
+    },
+    async detach({ id }, server, signal) {
+      if ((await getServer(server, signal)) !== undefined) {
+        const path = `${attachmentsPath(server)}/${encodeURIComponent(id)}`
+        await client.call({ service: 'compute', method: 'DELETE', path }, signal)
+        return
+      }
+      // Nova leaves the attachment behind if it cannot reach Cinder while it deletes the server.
+      for (const record of await attachmentRecords(id, signal)) {
+        const path = `/attachments/${encodeURIComponent(record.id)}`
+        if (record.instance === server) await client.call({ service: 'volume', method: 'DELETE', path }, signal)
+      }
+    },
+    async grow({ id }, sizeGiB, signal) {
+      // If the scheduler refuses, the volume returns to its previous status, and only a message says why.
+      const isRefused = requestedSizes.get(id) === sizeGiB
+      const reason = isRefused ? await lastError(id, signal).catch(() => undefined) : undefined
+      const body = { 'os-extend': { new_size: sizeGiB } }
+      await client.call({ service: 'volume', method: 'POST', path: `${pathOf(id)}/action`, body }, signal)
+      requestedSizes.set(id, sizeGiB)
+      if (reason === undefined) return
+      throw new CloudError('capacity', `Cinder did not grow volume ${id}: ${sanitizeCloudMessage(reason)}`, {
+        hint: 'Its storage backend may be full, or unable to grow an attached volume.',
+      })
+    },
+    async delete({ id }, signal) {
+      await client.call({ service: 'volume', method: 'DELETE', path: pathOf(id) }, signal)
+    },
+  })
 }
 
 function pathOf(id: string): string {

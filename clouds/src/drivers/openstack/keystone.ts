@@ -54,6 +54,8 @@ type Catalog = NonNullable<Static<typeof Token>['token']['catalog']>
 /** An authenticated Keystone session. */
 export interface Session {
   readonly token: Secret
+  /** Keystone's versioned URL. */
+  readonly authUrl: string
   /** Both are empty if Keystone does not report them. */
   readonly user: { readonly id: string; readonly name: string }
   readonly project: { readonly id: string; readonly name: string }
@@ -164,7 +166,7 @@ async function signIn(
   const roles = (token.roles ?? []).map(({ name }) => name)
   const endpoints = chooseServices(token.catalog ?? [], filter, token.project.id)
   const user = { id: '', name: '', ...token.user }
-  return { token: tokenIn(response), user, project: token.project, roles, ...endpoints }
+  return { token: tokenIn(response), authUrl: credentials.authUrl, user, project: token.project, roles, ...endpoints }
 }
 
 function tokenIn({ headers }: CloudResponse): Secret {

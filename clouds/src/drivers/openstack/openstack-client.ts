@@ -9,11 +9,12 @@ import { toCloudError } from './openstack-error.ts'
 
 /** One request to a service. */
 export interface OpenstackRequest {
-  readonly service: ServiceType
+  readonly service: ServiceType | 'identity'
   readonly method?: CloudRequest['method']
   /** URL-encoded path below the versioned base URL, with a leading slash. */
   readonly path: string
   readonly body?: unknown
+  readonly headers?: Readonly<Record<string, string>>
   /** Whether the request is safe to retry. @default true */
   readonly isRepeatable?: boolean
   /** Strings in the body that must be redacted from error messages. */
@@ -71,12 +72,13 @@ export function createOpenstackClient(keystone: Keystone, http: CloudHttp): Open
 
   const send = async (session: Session, request: OpenstackRequest, signal: AbortSignal): Promise<CloudResponse> => {
     const { service, method = 'GET', path, body, isRepeatable = true } = request
-    const root = session.services[service]
+    const root = service === 'identity' ? session.authUrl : session.services[service]
     if (root === undefined) throw new CloudError('invalid', `Region ${session.region} has no volume service (Cinder)`)
     return http({
       method,
       url: root + path,
       headers: {
+        ...request.headers,
         accept: 'application/json',
         'x-auth-token': session.token.reveal(),
         ...(body === undefined ? {} : { 'content-type': 'application/json' }),

@@ -1,27 +1,26 @@
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
-import type { Cloud, CreateRequest } from '../../cloud/cloud.ts'
+import type { Cloud } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { asynchronousDelete } from '../../cloud/deletion.ts'
 import { powerOperations } from '../../cloud/power.ts'
 import type { CloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { readCatalog } from './catalog.ts'
-import { createCinderVolumes } from './cinder-volumes.ts'
+import { checkVolumeSettings, createCinderVolumes } from './cinder-volumes.ts'
 import { connectOpenstack, createKeystone } from './keystone.ts'
+import { checkLaunchSettings, launchServer } from './launch.ts'
 import { createOpenstackClient, type OpenstackClient } from './openstack-client.ts'
 import type { OpenstackCredentials, OpenstackVariables } from './openstack-credentials.ts'
 import type { OpenstackSettings } from './openstack-settings.ts'
 import { createPorts } from './ports.ts'
-import { instanceOf, MUSTER_TAG, novaTagsOf, powerRequest } from './servers.ts'
+import { getServer, instanceOf, MUSTER_TAG, powerRequest } from './servers.ts'
+import { ZoneOrder } from './zones.ts'
 
 /** Maximum user-data size. Nova accepts 65535 characters of base64. */
 const MAX_USER_DATA_BYTES = 49_149
 const CONSOLE_LINES = 40
-const SERVER_NOT_FOUND = /"itemNotFound".*Instance (\S+ )?could not be found/s
 
-const ServerResponse = Type.Object({ server: Type.Unknown() })
-const CreateResponse = Type.Object({ server: Type.Object({ id: Type.String() }) })
 const Console = Type.Object({ output: Type.String() })
 
 /**
@@ -44,30 +43,29 @@ export async function openOpenstackCloud(
  */
 export function createOpenstackCloud(
   credentials: OpenstackCredentials,
-  settings: Omit<
-    OpenstackSettings,
-    'credentials' | 'secure_file' | 'profiles_file' | 'check_permissions' | 'cloud' | 'certificates'
-  >,
+  settings: OpenstackSettings,
   http: CloudHttp,
 ): Cloud {
   const client = createOpenstackClient(createKeystone(credentials, settings, http), http)
   const ports = createPorts(client, settings)
+  const zones = new ZoneOrder(settings.availability_zones)
 
   const get = async (id: string, signal: AbortSignal) => {
-    const path = `/servers/${encodeURIComponent(id)}`
-    const response = await client.call({ service: 'compute', path, notFound: SERVER_NOT_FOUND }, signal)
-    return response === undefined ? undefined : instanceOf(decodeResponse(ServerResponse, response, 'compute').server)
+    const server = await getServer(client, id, signal)
+    if (server !== undefined) zones.observe(server)
+    return server
   }
-  const cinder = createCinderVolumes(client, settings, get)
   const listTagged = async (tag: string, signal: AbortSignal) => {
     const path = `/servers/detail?tags=${tag}`
-    const servers = await client.list({ service: 'compute', path, key: 'servers' }, signal)
-    return servers.map(instanceOf).filter(({ tags }) => tags !== undefined)
+    const rows = await client.list({ service: 'compute', path, key: 'servers' }, signal)
+    const servers = rows.map(instanceOf).filter(({ tags }) => tags !== undefined)
+    for (const server of servers) zones.observe(server)
+    return servers
   }
 
   return {
     traits: { maxUserDataBytes: MAX_USER_DATA_BYTES, isCreateRepeatable: false, hasConsoles: true, hasSpot: false },
-    volumes: cinder.volumes,
+    volumes: createCinderVolumes(client, settings, get),
     async account(signal) {
       const { project, region, roles } = await client.signIn(signal)
       if (roles.length > 0 && roles.every((role) => role === 'reader')) {
@@ -77,16 +75,17 @@ export function createOpenstackCloud(
       }
       return { id: project.id, region }
     },
-    catalog: (signal) => readCatalog(client, signal),
-    checkSettings: async (signal) => [...(await ports.checkSettings(signal)), ...(await cinder.checkSettings(signal))],
+    catalog: (signal) => readCatalog(client, settings, signal),
+    checkSettings: async (signal) => [
+      ...(await ports.checkSettings(signal)),
+      ...(await checkLaunchSettings(client, settings, signal)),
+      ...(await checkVolumeSettings(client, settings, signal)),
+    ],
     async create(request, signal) {
       if (request.reservation !== undefined) {
         throw new CloudError('ambiguous', 'An earlier request for this machine may still be in progress')
       }
-      const port = await ports.create(request, signal)
-      await request.reserve({ port })
-      if (request.isPublic) await ports.attachFloatingIp(request, port, signal)
-      return createServer(client, request, port, signal)
+      return await launchServer(client, ports, { ...request, zone: request.zone ?? zones.next }, settings, signal)
     },
     async find({ name }, reservation, signal) {
       const tagged = (await listTagged(name, signal)).filter(({ tags }) => tags?.name === name)
@@ -124,42 +123,6 @@ export function createOpenstackCloud(
     }),
     release: ({ name }, reservation, signal) => ports.release(name, reservation?.['port'], signal),
     console: (id, signal) => readConsole(client, id, signal),
-  }
-}
-
-async function createServer(
-  client: OpenstackClient,
-  { tags, flavor, image, userData, zone }: CreateRequest,
-  port: string,
-  signal: AbortSignal,
-): Promise<string> {
-  const encoded = Buffer.from(userData.reveal()).toString('base64')
-  const server = {
-    name: tags.name,
-    flavorRef: flavor,
-    imageRef: image,
-    networks: [{ port }],
-    user_data: encoded,
-    tags: novaTagsOf(tags),
-    availability_zone: zone,
-  }
-  const response = await client.call(
-    {
-      service: 'compute',
-      method: 'POST',
-      path: '/servers',
-      body: { server },
-      isRepeatable: false,
-      secrets: [encoded, userData.reveal()],
-    },
-    signal,
-  )
-  try {
-    return decodeResponse(CreateResponse, response, 'compute').server.id
-  } catch (cause) {
-    throw new CloudError('ambiguous', 'The cloud accepted the request but did not return a server ID', {
-      cause,
-    })
   }
 }
 

@@ -22,9 +22,24 @@ export function toCloudError(response: CloudResponse, { service, isRepeatable, s
   return new CloudError(code, `${service} returned ${response.status}: ${message}`, hint === undefined ? {} : { hint })
 }
 
+/** For `catch`: turns a missing permission into undefined. */
+export function ignoreDenied(error: unknown): undefined {
+  if (error instanceof CloudError && error.code === 'denied') return undefined
+  throw error
+}
+
+/** For `catch`: gives the error about a missing permission a more specific next step. */
+export function hintIfDenied(hint: string): (cause: unknown) => never {
+  return (cause) => {
+    throw cause instanceof CloudError && cause.code === 'denied'
+      ? new CloudError('denied', cause.message, { cause, hint })
+      : cause
+  }
+}
+
 const HINTS: Readonly<Partial<Record<CloudErrorCode, string>>> = {
   auth: "The user, password or credential is wrong or has expired. Create a new credential in the cloud's dashboard.",
-  denied: 'The account needs the `member` role in its project.',
+  denied: 'The account needs the `member` role in its project. If it has that, ask the operators about their policy.',
 }
 
 /**
@@ -43,10 +58,11 @@ function codeOf({ status, headers }: CloudResponse, message: string, isRepeatabl
       return /flavor|disk|image/i.test(message) && !/policy/i.test(message) ? 'invalid' : 'denied'
     case 404:
       // A create can name something that does not exist. Otherwise the request has not reached the service.
-      return /could not be found/i.test(message) ? 'invalid' : 'unavailable'
+      return /could not be found|is not reachable from/i.test(message) ? 'invalid' : 'unavailable'
     case 409:
-      if (/no more ip addresses|IpAddressGenerationFailure/i.test(message)) return 'capacity'
-      return isRepeatable ? 'unavailable' : 'conflict'
+      return codeOfConflict(message, isRepeatable)
+    case 412:
+      return 'unavailable'
     case 413:
       // Cinder sends `Retry-After: 0` with every exceeded limit.
       return (headers['retry-after'] ?? '0') === '0' ? 'quota' : 'throttled'
@@ -57,10 +73,15 @@ function codeOf({ status, headers }: CloudResponse, message: string, isRepeatabl
   }
 }
 
+function codeOfConflict(message: string, isRepeatable: boolean): CloudErrorCode {
+  if (/no more ip addresses|IpAddressGenerationFailure/i.test(message)) return 'capacity'
+  return isRepeatable && !/^\w+InUse:/.test(message) ? 'unavailable' : 'conflict'
+}
+
 /** Classifies the fault of a server in status ERROR. */
 export function failureOf(fault: { readonly code?: number; readonly message?: string } | undefined): InstanceFailure {
   const message = sanitizeCloudMessage(redactBase64(fault?.message ?? 'no reason given'))
-  if (fault?.code === 413 || /quota/i.test(message)) return { code: 'quota', message }
+  if (fault?.code === 413 || /quota|LimitExceeded/i.test(message)) return { code: 'quota', message }
   if (/no valid host|exhausted all hosts|insufficient|no more ip addresses/i.test(message)) {
     return { code: 'capacity', message }
   }

@@ -1,8 +1,21 @@
-import { type ConfigOf, type Field, oneOf } from '@muster/runtime/config/config.ts'
+import { parseRange } from '@muster/protocol/network/addresses.ts'
+import { type ConfigOf, type Field, type FieldDecoder, flag, integer, oneOf } from '@muster/runtime/config/config.ts'
 import { checkPermissions } from '../settings/credentials-file.ts'
 import { guestNames } from '../settings/guest-settings.ts'
-import { currency, names, optionalText } from '../settings/setting-decoders.ts'
+import { currency, type FlavorPrices, flavorPrices, names, optionalText } from '../settings/setting-decoders.ts'
 import { volumePrice } from '../settings/volume-settings.ts'
+
+/** Nova's limits on the key and the value of a metadata item. */
+const METADATA_ITEM = /^([\w:.-]{1,255})\s*=\s*(.{0,255})$/
+
+const metadata: FieldDecoder<Readonly<Record<string, string>>> = (value) => {
+  const items = value.split(',').map((item) => METADATA_ITEM.exec(item.trim()))
+  if (!items.every((item) => item !== null)) return { problem: 'must be a comma-separated list of KEY=VALUE' }
+  return { value: Object.fromEntries(items.map((item) => item.slice(1))) }
+}
+
+const range: FieldDecoder<string> = (value) =>
+  parseRange(value) === undefined ? { problem: 'must be an IPv4 range such as 192.168.64.0/20' } : { value }
 
 /** Settings of the `openstack` driver. Networks and security groups are given by name or ID. */
 export const OPENSTACK_FIELDS = {
@@ -21,14 +34,31 @@ export const OPENSTACK_FIELDS = {
   interface: { decode: oneOf('public', 'internal', 'admin'), default: undefined } as Field<
     'public' | 'internal' | 'admin' | undefined
   >,
-  /** Network to attach machines to. Required if the project has several. */
+  /** Network to attach machines to. `auto` lets Nova choose, and with `new`, `muster up` creates one. */
   network: optionalText,
-  /** External network for floating IPs. Required if there are several. */
+  /** External network for floating IPs, or `none` if machines are reachable without them. */
   public_network: optionalText,
+  /** A floating IP of the project to use before any other. */
+  floating_ip: optionalText,
+  /** For a network that `muster up` creates: its addresses, and its DNS servers (`none` leaves them to the cloud). */
+  subnet_range: { decode: range, default: undefined } as Field<string | undefined>,
+  dns_servers: { decode: names, default: undefined } as Field<readonly string[] | undefined>,
   /** Defaults to the project's `default` group. */
   security_groups: { decode: names, default: [] } as Field<readonly string[]>,
   /** Replaces `security_groups` for the machines of guests, who are refused without it. */
   guest_security_groups: guestNames,
+  /** The flavors that may be used, with optional hourly prices. `*` is a wildcard. */
+  flavors: { decode: flavorPrices, default: undefined } as Field<FlavorPrices | undefined>,
+  /** Nova's zones, tried in this order. By default Nova chooses. */
+  availability_zones: { decode: names, default: [] } as Field<readonly string[]>,
+  /** Properties of every server. */
+  metadata: { decode: metadata, default: undefined } as Field<Readonly<Record<string, string>> | undefined>,
+  /** Whether servers get their user-data on a disk, for networks without a metadata service. */
+  config_drive: { decode: flag, default: false } as Field<boolean>,
+  /** Whether servers boot from a volume even if their flavor has a disk. */
+  boot_volume: { decode: flag, default: false } as Field<boolean>,
+  /** Minimum size of a root volume. */
+  disk_gib: { decode: integer(1, 16_384), default: 20 } as Field<number>,
   /** Cinder volume type for volumes. Defaults to the cloud's default type. */
   volume_type: optionalText,
   /** Cinder availability zone for volumes. Defaults to the cloud's default zone. */

@@ -1,179 +1,192 @@
-import { Type } from 'typebox'
+import { createMutex } from '@muster/runtime/async/mutex.ts'
 import type { CreateRequest, SettingProblem } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { isInstanceName } from '../../cloud/instance-name.ts'
-import { unknownValues } from '../../cloud/setting-problems.ts'
-import { decodeResponse } from '../../http/decode-response.ts'
+import { isPublicRange } from '../../cloud/setting-problems.ts'
 import { type SecurityGroupSettings, securityGroupLists, securityGroupsFor } from '../settings/guest-settings.ts'
+import { associate, isFree, isLabeled, isUnrouted } from './floating-ips.ts'
+import {
+  AUTO_NETWORK,
+  chooseNetwork,
+  choosePublicNetwork,
+  isExternal,
+  isPlaceholder,
+  listNetworks,
+  type Network,
+  NO_POOL,
+  requireNamed,
+} from './networks.ts'
+import { type Neutron, neutronOf, type Resource } from './neutron.ts'
 import type { OpenstackClient } from './openstack-client.ts'
+import { ignoreDenied } from './openstack-error.ts'
 import type { OpenstackSettings } from './openstack-settings.ts'
-import { checkSecurityGroups, SecurityGroup } from './security-groups.ts'
+import { checkSecurityGroups } from './security-groups.ts'
 
-const Network = Type.Object({
-  id: Type.String(),
-  name: Type.String(),
-  'router:external': Type.Optional(Type.Boolean()),
-  subnets: Type.Optional(Type.Array(Type.String())),
-  port_security_enabled: Type.Optional(Type.Boolean()),
-})
-const Port = Type.Object({
-  id: Type.String(),
-  name: Type.String(),
-  device_id: Type.Optional(Type.Union([Type.String(), Type.Null()])),
-})
-const FloatingIp = Type.Object({
-  id: Type.String(),
-  description: Type.Optional(Type.Union([Type.String(), Type.Null()])),
-  port_id: Type.Optional(Type.Union([Type.String(), Type.Null()])),
-})
-const CreateResponse = Type.Object({ id: Type.String() })
+/** A port's description is this, followed by its agent's tag. */
+const DESCRIPTION = 'Muster, agent '
 
-const PORT_NOT_FOUND = /PortNotFound/
-const ADDRESS_NOT_FOUND = /FloatingIPNotFound/
-/** Neutron's response for an extension that it does not have. Clouds without routers have no floating IPs. */
-const NO_EXTENSION = /The resource could not be found/
+/** The fields of `POST /servers` that connect a server. */
+export interface ServerNetworking {
+  readonly networks: 'auto' | readonly ({ readonly port: string } | { readonly uuid: string })[]
+  readonly security_groups?: readonly { readonly name: string }[]
+}
 
 /** Manages the Neutron port of each server, and a floating IP for public ones. */
 export interface Ports {
-  /** Creates the port for an instance and returns its ID. */
-  create(request: Pick<CreateRequest, 'tags' | 'isGuest'>, signal: AbortSignal): Promise<string>
-  /** Attaches a floating IP to a port, unless its network is already external. */
-  attachFloatingIp(request: CreateRequest, port: string, signal: AbortSignal): Promise<void>
+  /** Creates and reserves what a server needs. Where users cannot create a working port, it leaves that to Nova. */
+  prepare(request: CreateRequest, signal: AbortSignal): Promise<ServerNetworking>
   /** Returns the ID of the server that uses a port, if any. */
   attachedServerOf(port: string, signal: AbortSignal): Promise<string | undefined>
   /** Deletes an instance's ports and floating IPs, including those whose create response was lost. */
   release(name: string, port: string | undefined, signal: AbortSignal): Promise<void>
   /** Returns the IDs of the ports that Muster created for a server. Nova forgets them when it deletes the server. */
   portsOf(server: string, signal: AbortSignal): Promise<readonly string[]>
-  /** Deletes ports and their floating IPs. */
+  /** Deletes ports, and the floating IPs that were allocated for them. */
   delete(ports: readonly string[], signal: AbortSignal): Promise<void>
   /** Checks the networks and security groups. */
   checkSettings(signal: AbortSignal): Promise<readonly SettingProblem[]>
 }
 
-type NetworkSettings = Pick<OpenstackSettings, 'network' | 'public_network'> & SecurityGroupSettings
+type NetworkSettings = Pick<OpenstackSettings, 'network' | 'public_network' | 'floating_ip'> & SecurityGroupSettings
+
+/** Returns the tag of the agent that created a port, if one did. */
+export function agentOfPort({ name, description }: Resource<'port'>): string | undefined {
+  return isInstanceName(name) && description?.startsWith(DESCRIPTION)
+    ? description.slice(DESCRIPTION.length)
+    : undefined
+}
 
 export function createPorts(client: OpenstackClient, settings: NetworkSettings): Ports {
-  const list = async (path: string, key: string, signal: AbortSignal) =>
-    client.list({ service: 'network', path, key }, signal)
-  // Some clouds show `router:external` only to the network's owner, but let everyone filter by it.
-  const networks = async (signal: AbortSignal) => {
-    const [all, external] = await Promise.all([
-      list('/networks', 'networks', signal),
-      list('/networks?router:external=true', 'networks', signal),
-    ])
-    const isExternal = (id: string) => external.some((item) => item.id === id)
-    return all
-      .map((row) => decodeResponse(Network, row, 'network'))
-      .map((item) => ({ ...item, 'router:external': item['router:external'] ?? isExternal(item.id) }))
-  }
-  const createResource = async (path: string, key: string, value: unknown, signal: AbortSignal) => {
-    const response = await client.call({ service: 'network', method: 'POST', path, body: { [key]: value } }, signal)
-    return decodeResponse(Type.Object({ [key]: CreateResponse }), response, 'network')[key]?.id ?? ''
-  }
-  const remove = (path: string, notFound: RegExp, signal: AbortSignal) =>
-    client.call({ service: 'network', method: 'DELETE', path, notFound }, signal)
-  // Callers filter the results of both lists again, because clouds ignore query filters that they do not support.
-  const listPorts = async (filter: string, signal: AbortSignal) =>
-    (await list(`/ports?${filter}`, 'ports', signal)).map((row) => decodeResponse(Port, row, 'network'))
-  const listAddresses = async (filter: string, signal: AbortSignal) => {
-    const path = `/floatingips?${filter}`
-    const rows = await client.list({ service: 'network', path, key: 'floatingips', notFound: NO_EXTENSION }, signal)
-    return rows.map((row) => decodeResponse(FloatingIp, row, 'network'))
-  }
+  /** Keeps two launches from choosing the same free address. */
+  const mutex = createMutex()
 
   return {
-    async create({ tags: { name, agent }, ...request }, signal) {
-      const network = chooseNetwork(await networks(signal), settings.network)
-      const groups = await groupIds(securityGroupsFor(request, settings), (path) =>
-        list(path, 'security_groups', signal),
-      )
-      const security = groups.length === 0 ? {} : { security_groups: groups }
-      const port = { name, description: `Muster, agent ${agent}`, network_id: network.id, ...security }
-      return createResource('/ports', 'port', port, signal)
-    },
-    async attachFloatingIp({ tags }, port, signal) {
-      const all = await networks(signal)
-      if (chooseNetwork(all, settings.network)['router:external'] === true) return
-      const { id } = choosePublicNetwork(all, settings.public_network)
-      const address = { floating_network_id: id, port_id: port, description: tags.name }
-      await createResource('/floatingips', 'floatingip', address, signal)
-    },
-    async attachedServerOf(port, signal) {
-      const response = await client.call(
-        { service: 'network', path: `/ports/${port}`, notFound: PORT_NOT_FOUND },
-        signal,
-      )
-      if (response === undefined) return undefined
-      return decodeResponse(Type.Object({ port: Port }), response, 'network').port.device_id || undefined
-    },
-    async release(name, port, signal) {
-      const ports = new Set(
-        (await listPorts(`name=${name}`, signal)).flatMap((item) => (item.name === name ? item.id : [])),
-      )
-      if (port !== undefined) ports.add(port)
-      for (const { id, description } of await listAddresses(`description=${name}`, signal)) {
-        if (description === name) await remove(`/floatingips/${id}`, ADDRESS_NOT_FOUND, signal)
+    async prepare(request, signal) {
+      const neutron = neutronOf(client, signal)
+      const all = await listNetworks(neutron)
+      const network = chooseNetwork(all, settings.network)
+      const groups = await groupIds(neutron, securityGroupsFor(request, settings))
+      const needsAddress = request.isPublic && !(await isReachable(neutron, network, all, settings))
+      const fields = {
+        name: request.tags.name,
+        description: DESCRIPTION + request.tags.agent,
+        network_id: network.id,
+        security_groups: groups.length === 0 ? undefined : groups,
       }
-      for (const id of ports) await remove(`/ports/${id}`, PORT_NOT_FOUND, signal)
+      const port = isPlaceholder(network) ? undefined : await neutron.create('port', fields).catch(ignoreDenied)
+      if (port === undefined) {
+        if (needsAddress) throw portRequiredError()
+        await request.reserve({ network: network.id })
+        return leaveToNova(network, groups)
+      }
+      await request.reserve({ port: port.id })
+      try {
+        if (needsAddress) await mutex(() => attachAddress(neutron, request, port.id, all, settings))
+      } catch (error) {
+        // A shared network without a Neutron router is routed by the site itself.
+        if (!(network.shared && isUnrouted(error))) throw error
+      }
+      return { networks: [{ port: port.id }] }
+    },
+    attachedServerOf: async (port, signal) =>
+      (await neutronOf(client, signal).get('port', port))?.device_id || undefined,
+    async release(name, port, signal) {
+      const neutron = neutronOf(client, signal)
+      const ports = new Set((await neutron.list('port', { name })).flatMap((one) => (one.name === name ? one.id : [])))
+      if (port !== undefined) ports.add(port)
+      for (const { id, description } of await neutron.list('floatingip', { description: name })) {
+        if (description === name) await neutron.delete('floatingip', id)
+      }
+      for (const id of ports) await neutron.delete('port', id)
     },
     async portsOf(server, signal) {
-      const ports = await listPorts(`device_id=${encodeURIComponent(server)}`, signal)
+      const ports = await neutronOf(client, signal).list('port', { device_id: server })
       return ports.filter(({ name, device_id }) => device_id === server && isInstanceName(name)).map(({ id }) => id)
     },
     async delete(ports, signal) {
+      const neutron = neutronOf(client, signal)
       for (const port of ports) {
-        for (const { id, port_id, description } of await listAddresses(`port_id=${port}`, signal)) {
-          // An address that someone attached by hand stays in the project.
-          const isOurs = port_id === port && isInstanceName(description ?? '')
-          if (isOurs) await remove(`/floatingips/${id}`, ADDRESS_NOT_FOUND, signal)
+        for (const { id, port_id, description } of await neutron.list('floatingip', { port_id: port })) {
+          // An address that was reused, or attached by hand, stays in the project.
+          if (port_id === port && isInstanceName(description ?? '')) await neutron.delete('floatingip', id)
         }
-        await remove(`/ports/${port}`, PORT_NOT_FOUND, signal)
+        await neutron.delete('port', port)
       }
     },
-    async checkSettings(signal) {
-      const all = await networks(signal)
-      const { network: requested, public_network: external } = settings
-      const problems = [
-        ...checkChoice('network', requested, all, () => chooseNetwork(all, requested)),
-        // The setting is needed only for public machines.
-        ...(external === undefined
-          ? []
-          : checkChoice(
-              'public_network',
-              external,
-              all.filter((item) => item['router:external']),
-              () => choosePublicNetwork(all, external),
-            )),
-      ]
-      if (problems.length > 0) return problems
-      const { name, subnets, port_security_enabled: hasFirewall = true } = chooseNetwork(all, requested)
-      if (subnets?.length === 0) {
-        return [
-          {
-            setting: 'network',
-            message: `${name} has no subnet`,
-            hint: 'Create a subnet in it, or choose another network.',
-          },
-        ]
-      }
-      const lists = securityGroupLists(settings).filter(([, names]) => hasFirewall || names.length > 0)
-      const groups = lists.length === 0 ? [] : await list('/security-groups', 'security_groups', signal)
-      return lists.flatMap(([setting, names]) => checkSecurityGroups(setting, names, groups))
-    },
+    checkSettings: (signal) => checkSettings(neutronOf(client, signal), settings),
   }
 }
 
+function leaveToNova(network: Network, groups: readonly string[]): ServerNetworking {
+  const networks = network === AUTO_NETWORK ? 'auto' : [{ uuid: network.id }]
+  // Nova accepts a group's ID as its name.
+  return groups.length === 0 ? { networks } : { networks, security_groups: groups.map((name) => ({ name })) }
+}
+
+function portRequiredError(): CloudError {
+  return new CloudError('denied', 'A machine with a floating IP requires the permission create_port', {
+    hint: `Set "public_network" to ${NO_POOL} if the network is reachable directly, or use the agent's "forward_address".`,
+  })
+}
+
+/** Whether the machines in a network can be reached without floating IPs. */
+async function isReachable(
+  neutron: Neutron,
+  network: Network,
+  all: readonly Network[],
+  { public_network: pool }: NetworkSettings,
+): Promise<boolean> {
+  if (pool === NO_POOL || isExternal(network) || isPlaceholder(network)) return true
+  if (pool !== undefined || !network.shared) return false
+  if (!all.some(isExternal)) return true
+  const subnets = await neutron.list('subnet', { network_id: network.id })
+  return subnets.some(({ network_id, cidr }) => network_id === network.id && isPublicRange(cidr))
+}
+
+/** Attaches a free floating IP of the project, or else a new one. Guests get new ones, because others may trust the owner's. */
+async function attachAddress(
+  neutron: Neutron,
+  { tags, isGuest }: CreateRequest,
+  port: string,
+  networks: readonly Network[],
+  settings: NetworkSettings,
+): Promise<void> {
+  const pool = choosePublicNetwork(networks, settings.public_network).id
+  const free = isGuest ? [] : (await neutron.listOwn('floatingip')).filter(isFree)
+  const reused =
+    free.find(({ floating_ip_address }) => floating_ip_address === settings.floating_ip) ??
+    free.find((address) => address.floating_network_id === pool && !isLabeled(address))
+  if (reused !== undefined) await associate(neutron, reused, port)
+  else await neutron.create('floatingip', { floating_network_id: pool, port_id: port, description: tags.name })
+}
+
+async function groupIds(neutron: Neutron, requested: readonly string[]): Promise<readonly string[]> {
+  const all = requested.length === 0 ? [] : await neutron.list('security_group')
+  return requested.map((group) => requireNamed(all, group, 'security_groups').id)
+}
+
+async function checkSettings(neutron: Neutron, settings: NetworkSettings): Promise<readonly SettingProblem[]> {
+  const all = await listNetworks(neutron)
+  // A pool is needed only for public machines.
+  const { public_network: pool = NO_POOL } = settings
+  const problems = [
+    ...checkChoice('network', () => chooseNetwork(all, settings.network)),
+    ...(pool === NO_POOL ? [] : checkChoice('public_network', () => choosePublicNetwork(all, pool))),
+  ]
+  if (problems.length > 0) return problems
+  const network = chooseNetwork(all, settings.network)
+  if (network.subnets?.length === 0 && !isPlaceholder(network)) {
+    const hint = 'Create a subnet in it, or choose another network.'
+    return [{ setting: 'network', message: `${network.name} has no subnet`, hint }]
+  }
+  const hasFirewall = network.port_security_enabled ?? true
+  const lists = securityGroupLists(settings).filter(([, names]) => hasFirewall || names.length > 0)
+  const groups = lists.length === 0 ? [] : await neutron.list('security_group')
+  return lists.flatMap(([setting, names]) => checkSecurityGroups(setting, names, groups))
+}
+
 /** Reports a network setting that matches no network, or several. */
-function checkChoice(
-  setting: string,
-  requested: string | undefined,
-  candidates: readonly NetworkRow[],
-  choose: () => NetworkRow,
-): readonly SettingProblem[] {
-  const names = candidates.map(({ name }) => name)
-  if (requested !== undefined && !candidates.some(hasIdOrName(requested)))
-    return unknownValues(setting, [requested], names)
+function checkChoice(setting: string, choose: () => Network): readonly SettingProblem[] {
   try {
     choose()
     return []
@@ -181,55 +194,4 @@ function checkChoice(
     if (!(error instanceof CloudError)) throw error
     return [{ setting, message: error.message, hint: error.hint ?? '' }]
   }
-}
-
-interface NetworkRow {
-  readonly id: string
-  readonly name: string
-  readonly 'router:external'?: boolean
-  readonly subnets?: readonly string[]
-  readonly port_security_enabled?: boolean
-}
-
-/** Returns the configured network, or the only candidate if none is configured. @throws {CloudError} invalid */
-export function chooseNetwork(all: readonly NetworkRow[], requested: string | undefined): NetworkRow {
-  if (requested !== undefined) return requireSingleMatch(all.filter(hasIdOrName(requested)), all, 'network')
-  const internalNetworks = all.filter((item) => item['router:external'] !== true)
-  return requireSingleMatch(internalNetworks.length === 0 ? all : internalNetworks, all, 'network')
-}
-
-/** Returns the external network for floating IPs. @throws {CloudError} invalid */
-export function choosePublicNetwork(all: readonly NetworkRow[], requested: string | undefined): NetworkRow {
-  const external = all.filter((item) => item['router:external'] === true)
-  return requireSingleMatch(
-    requested === undefined ? external : external.filter(hasIdOrName(requested)),
-    external,
-    'public_network',
-  )
-}
-
-function requireSingleMatch<T extends { readonly name: string }>(
-  found: readonly T[],
-  all: readonly T[],
-  setting: string,
-): T {
-  const [first, second] = found
-  if (first !== undefined && second === undefined) return first
-  const names = all.map(({ name }) => name).slice(0, 20)
-  throw new CloudError('invalid', `${found.length} networks or groups match the "${setting}" setting`, {
-    hint: `Set "${setting}" to one of: ${names.join(', ') || '(none)'}.`,
-  })
-}
-
-async function groupIds(
-  requested: readonly string[],
-  list: (path: string) => Promise<readonly unknown[]>,
-): Promise<readonly string[]> {
-  if (requested.length === 0) return []
-  const all = (await list('/security-groups')).map((row) => decodeResponse(SecurityGroup, row, 'network'))
-  return requested.map((item) => requireSingleMatch(all.filter(hasIdOrName(item)), all, 'security_groups').id)
-}
-
-function hasIdOrName(requested: string): (item: { readonly id: string; readonly name: string }) => boolean {
-  return ({ id, name }) => id === requested || name === requested
 }

@@ -1,37 +1,13 @@
-import { Type } from 'typebox'
 import type { SettingProblem } from '../../cloud/cloud.ts'
 import { type FirewallRule, firewallProblems, isPublicRange, unknownValues } from '../../cloud/setting-problems.ts'
-import { decodeResponse } from '../../http/decode-response.ts'
-
-const nullableText = Type.Optional(Type.Union([Type.String(), Type.Null()]))
-const nullableNumber = Type.Optional(Type.Union([Type.Number(), Type.Null()]))
-
-/** A Neutron security group. In a rule, null means any. */
-export const SecurityGroup = Type.Object({
-  id: Type.String(),
-  name: Type.String(),
-  security_group_rules: Type.Optional(
-    Type.Array(
-      Type.Object({
-        direction: Type.String(),
-        protocol: nullableText,
-        port_range_min: nullableNumber,
-        port_range_max: nullableNumber,
-        ethertype: nullableText,
-        remote_ip_prefix: nullableText,
-        remote_group_id: nullableText,
-      }),
-    ),
-  ),
-})
+import type { Resource } from './neutron.ts'
 
 /** Checks that the requested groups, or else the default group, exist and let a cluster work. */
 export function checkSecurityGroups(
   setting: string,
   requested: readonly string[],
-  rows: readonly unknown[],
+  all: readonly Resource<'security_group'>[],
 ): readonly SettingProblem[] {
-  const all = rows.map((row) => decodeResponse(SecurityGroup, row, 'network'))
   const names = all.map(({ name }) => name)
   const unknown = unknownValues(setting, requested, [...names, ...all.map(({ id }) => id)], names)
   if (unknown.length > 0) return unknown

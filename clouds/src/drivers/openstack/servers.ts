@@ -3,12 +3,15 @@ import type { Instance, InstanceState, InstanceTags } from '../../cloud/cloud.ts
 import { isInstanceName } from '../../cloud/instance-name.ts'
 import type { PowerAction } from '../../cloud/power.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
+import type { OpenstackClient } from './openstack-client.ts'
 import { failureOf } from './openstack-error.ts'
 
 /** Tag on every server that Muster creates, so that lists can filter by it. */
 export const MUSTER_TAG = 'muster'
 const AGENT_TAG = 'muster-agent='
+const SERVER_NOT_FOUND = /"itemNotFound".*Instance (\S+ )?could not be found/s
 
+const ServerResponse = Type.Object({ server: Type.Unknown() })
 /** A Nova server. Most fields are optional, because a server in an unreachable cell has little more than its ID. */
 const Server = Type.Object({
   id: Type.String(),
@@ -34,6 +37,17 @@ export function novaTagsOf({ name, agent }: InstanceTags): readonly string[] {
 /** An instance with Nova's own status, such as `SHELVED`. */
 export interface NovaInstance extends Instance {
   readonly status: string
+}
+
+/** Gets a server. Undefined means that Nova confirms it does not exist. */
+export async function getServer(
+  client: OpenstackClient,
+  id: string,
+  signal: AbortSignal,
+): Promise<NovaInstance | undefined> {
+  const path = `/servers/${encodeURIComponent(id)}`
+  const response = await client.call({ service: 'compute', path, notFound: SERVER_NOT_FOUND }, signal)
+  return response === undefined ? undefined : instanceOf(decodeResponse(ServerResponse, response, 'compute').server)
 }
 
 /** Converts a Nova server to an instance. @throws {CloudError} unavailable */

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest'
 import { quotaOf } from '../../../src/drivers/openstack/catalog.ts'
 import { chooseServices, serviceRoot } from '../../../src/drivers/openstack/keystone.ts'
+import { chooseNetwork, choosePublicNetwork } from '../../../src/drivers/openstack/networks.ts'
 import { chooseMicroversion } from '../../../src/drivers/openstack/openstack-client.ts'
 import { failureOf, toCloudError } from '../../../src/drivers/openstack/openstack-error.ts'
-import { chooseNetwork, choosePublicNetwork } from '../../../src/drivers/openstack/ports.ts'
 import { instanceOf } from '../../../src/drivers/openstack/servers.ts'
 
 const TAGS = { name: 'muster-abcdefghijklmnopqrst', agent: 'a1' }

@@ -1,0 +1,84 @@
+import { posix } from 'node:path'
+import type { Architecture } from '@muster/protocol/wire/clusters/clouds.ts'
+import { type Static, Type } from 'typebox'
+import type { Flavor } from '../../cloud/cloud.ts'
+import { architectureOf } from '../../cloud/identify-image.ts'
+import { decodeResponse } from '../../http/decode-response.ts'
+import { gpusOfSpecs } from './flavor-gpus.ts'
+import type { OpenstackClient } from './openstack-client.ts'
+import type { OpenstackSettings } from './openstack-settings.ts'
+
+/** A Nova flavor. `ram` is in MiB and `disk` in GiB. */
+export const FlavorRow = Type.Object({
+  id: Type.String(),
+  name: Type.String(),
+  vcpus: Type.Number(),
+  ram: Type.Number(),
+  disk: Type.Number(),
+  extra_specs: Type.Optional(Type.Record(Type.String(), Type.Unknown())),
+})
+type Row = Static<typeof FlavorRow>
+
+/** The settings that shape the list of flavors. */
+export type FlavorSettings = Pick<OpenstackSettings, 'flavors' | 'currency' | 'boot_volume'>
+
+/** For clouds that hide extra specs. The Sovereign Cloud Stack writes `_G` or `_g` and the vendor's initial. */
+const GPU_NAME = /(?<!no[n_-]{0,2})gpu|^SCS-.*_g[nai]/i
+/** Extra specs whose value is an architecture, such as `capabilities:cpu_info:arch`. */
+const ARCHITECTURE_KEY = /(^|[:_])arch(itecture)?$/
+
+/** Lists the flavors that the project can see. */
+export async function listFlavors(client: OpenstackClient, signal: AbortSignal): Promise<readonly Row[]> {
+  const rows = await client.list({ service: 'compute', path: '/flavors/detail', key: 'flavors' }, signal)
+  return rows.map((row) => decodeResponse(FlavorRow, row, 'compute'))
+}
+
+/** Returns the flavors that machines may use. Those that boot from a volume have no disk size, and need Cinder. */
+export function usableFlavors(rows: readonly Row[], settings: FlavorSettings, hasCinder: boolean): readonly Flavor[] {
+  const { flavors: allowed, currency } = settings
+  return rows.flatMap((row) => {
+    const { id, name } = row
+    const entries = [...(allowed ?? [])].filter(([entry]) => matchesFlavor(entry, row))
+    const isAllowed = allowed === undefined ? !isSpecial(row) : entries.length > 0
+    const needsVolume = bootsFromVolume(row, settings)
+    if (!isAllowed || (needsVolume && !hasCinder)) return []
+    const amount = entries.find(([, price]) => price !== undefined)?.[1]
+    return {
+      id,
+      name,
+      cpus: row.vcpus,
+      memoryMiB: row.ram,
+      diskGiB: needsVolume ? undefined : row.disk,
+      gpus: gpusOfSpecs(row.extra_specs) ?? (GPU_NAME.test(name) ? { count: 1 } : undefined),
+      architecture: architectureOfFlavor(row),
+      tags: [],
+      price: amount === undefined ? undefined : { amount, currency },
+    }
+  })
+}
+
+/** Whether an entry of the `flavors` setting selects a flavor. */
+export function matchesFlavor(entry: string, { id, name }: Row): boolean {
+  return entry === id || entry === name || (entry.includes('*') && posix.matchesGlob(name, entry))
+}
+
+/** By its default policy, Nova refuses a flavor with 0 GB unless the server boots from a volume. */
+export function bootsFromVolume({ disk }: Row, { boot_volume }: Pick<FlavorSettings, 'boot_volume'>): boolean {
+  return boot_volume || disk === 0
+}
+
+/** Flavors with a Windows license, and bare-metal ones, which request no virtual CPUs. */
+function isSpecial({ name, extra_specs = {} }: Row): boolean {
+  return /^win(dows)?[._-]/i.test(name) || extra_specs['resources:VCPU'] === '0'
+}
+
+/** Nova has no field for it. Operators steer a flavor to its hosts with a trait or an extra spec, and often name it so. */
+function architectureOfFlavor({ name, extra_specs = {} }: Row): Architecture | undefined {
+  for (const [key, value] of Object.entries(extra_specs)) {
+    if (key.startsWith('trait:HW_ARCH_') && value === 'required') return architectureOf(key)
+  }
+  const values = Object.entries(extra_specs).flatMap(([key, value]) =>
+    ARCHITECTURE_KEY.test(key) ? String(value) : [],
+  )
+  return [...values, name].map(architectureOf).find((found) => found === 'x86_64' || found === 'arm64')
+}

@@ -1,0 +1,167 @@
+import { Secret } from '@muster/protocol/secret.ts'
+import { Type } from 'typebox'
+import { CloudError } from '../../../cloud/cloud-error.ts'
+import { gatewayInName, resourceName } from '../../../cloud/gateway-names.ts'
+import type {
+  AgentCredential,
+  InfrastructurePlan,
+  InfrastructureResource,
+  InfrastructureSpec,
+} from '../../../cloud/infrastructure.ts'
+import type { CloudHttp } from '../../../http/cloud-http.ts'
+import { decodeResponse } from '../../../http/decode-response.ts'
+import { createKeystone } from '../keystone.ts'
+import type { OpenstackClient, OpenstackRequest } from '../openstack-client.ts'
+import { agentCredentialOf, type Login, type OpenstackCredentials } from '../openstack-credentials.ts'
+import { hintIfDenied } from '../openstack-error.ts'
+
+/** What a gateway's credential is called in plans and lists. */
+export const CREDENTIAL_KIND = 'application credential'
+
+/** The user's access to the cloud. */
+export interface Access {
+  readonly client: OpenstackClient
+  readonly credentials: OpenstackCredentials
+  readonly http: CloudHttp
+}
+
+const nullableText = Type.Optional(Type.Union([Type.String(), Type.Null()]))
+const Listed = Type.Object({
+  application_credentials: Type.Array(
+    Type.Object({ id: Type.String(), name: Type.String(), project_id: nullableText, description: nullableText }),
+  ),
+})
+const Created = Type.Object({ application_credential: Type.Object({ id: Type.String(), secret: Type.String() }) })
+
+/** Keystone's policy forbids it, or Keystone or its proxy does not have the feature. */
+const UNSUPPORTED = [403, 404, 405, 501]
+const MEMBER = /^_?member_?$/i
+const NOT_PERMITTED = 'You may not create an application credential (identity:create_application_credential)'
+const USE_LASTING_LOGIN =
+  'Create an application credential in the dashboard, and pass its clouds.yaml with --credentials and --copy-credentials.'
+/** The logins that can be copied. Tokens expire within hours. */
+const LASTING: Readonly<Partial<Record<Login['type'], string>>> = {
+  password: 'password',
+  'application-credential': CREDENTIAL_KIND,
+}
+
+async function send(client: OpenstackClient, request: Partial<OpenstackRequest>, signal: AbortSignal) {
+  const { user } = await client.session(signal)
+  const path = `/users/${encodeURIComponent(user.id)}/application_credentials${request.path ?? ''}`
+  return await client.call({ ...request, service: 'identity', path }, signal)
+}
+
+/** Keystone has no dry run, but it checks the permission before it rejects an expiry in the past. */
+async function mayIssue(client: OpenstackClient, signal: AbortSignal): Promise<boolean> {
+  const body = { application_credential: { name: 'muster-permission-check', expires_at: '2000-01-01T00:00:00' } }
+  try {
+    return (await send(client, { method: 'POST', body, toleratedStatuses: UNSUPPORTED }, signal)) !== undefined
+  } catch (error) {
+    if (error instanceof CloudError && error.code === 'invalid') return true
+    throw error
+  }
+}
+
+/** Determines which credential the gateway would get. */
+export async function planCredential(
+  { client, credentials }: Access,
+  gateway: string,
+  signal: AbortSignal,
+): Promise<InfrastructurePlan> {
+  const [isPermitted, issued] = await Promise.all([mayIssue(client, signal), listCredentials(client, signal)])
+  const exists = issued.some((one) => one.gateway === gateway)
+  if (isPermitted || exists) {
+    return {
+      resources: [{ kind: CREDENTIAL_KIND, name: resourceName(gateway), action: exists ? 'keep' : 'create' }],
+      problems: [],
+      credential: { description: 'an application credential for this project', isCopy: false },
+    }
+  }
+  const copied = LASTING[credentials.login.type]
+  const message = `${NOT_PERMITTED}, and your token would expire on the gateway within hours`
+  return {
+    resources: [],
+    problems: copied === undefined ? [{ message, hint: USE_LASTING_LOGIN }] : [],
+    credential: { description: `a copy of your own ${copied ?? 'token'}`, isCopy: true },
+  }
+}
+
+/** Issues an application credential, or else copies the user's own. @throws {CloudError} denied */
+export async function issueCredential(
+  access: Access,
+  spec: InfrastructureSpec,
+  signal: AbortSignal,
+): Promise<AgentCredential> {
+  const credentials = { ...access.credentials, region: (await access.client.session(signal)).region || undefined }
+  try {
+    return agentCredentialOf(await replaceCredential({ ...access, credentials }, spec.gateway, signal))
+  } catch (cause) {
+    if (!(cause instanceof CloudError && ['denied', 'invalid', 'auth', 'quota'].includes(cause.code))) throw cause
+    const copied = LASTING[credentials.login.type]
+    if (copied !== undefined && spec.mayCopyCredential) return agentCredentialOf(credentials)
+    const hint = copied === undefined ? USE_LASTING_LOGIN : `To give it your own ${copied}, add --copy-credentials.`
+    throw new CloudError('denied', `The gateway cannot get a credential of its own. ${cause.message}`, { cause, hint })
+  }
+}
+
+async function replaceCredential(
+  { client, credentials, http }: Access,
+  gateway: string,
+  signal: AbortSignal,
+): Promise<OpenstackCredentials> {
+  if (!(await mayIssue(client, signal))) throw new CloudError('denied', NOT_PERMITTED)
+  for (const earlier of await listCredentials(client, signal)) {
+    if (earlier.gateway === gateway) await deleteCredential(client, earlier, signal)
+  }
+  const { region, roles } = await client.session(signal)
+  const fields = {
+    name: resourceName(gateway),
+    description: descriptionIn(region),
+    roles: chooseRoles(roles).map((name) => ({ name })),
+  }
+  const response = await send(client, { method: 'POST', body: { application_credential: fields } }, signal)
+  const { id, secret } = decodeResponse(Created, response, 'keystone').application_credential
+  const issued = { ...credentials, login: { type: 'application-credential', id, secret: new Secret(secret) } } as const
+  // Keystone creates them even where its operators have not enabled this way to sign in.
+  await createKeystone(issued, issued, http).session(undefined, signal)
+  return issued
+}
+
+/** The user's roles that the gateway gets. `reader` is listed, because older releases do not derive it from `member` here. */
+export function chooseRoles(roles: readonly string[]): readonly string[] {
+  if (roles.some((role) => MEMBER.test(role))) return roles.filter((role) => MEMBER.test(role) || role === 'reader')
+  // What a site's own roles permit is unknown.
+  return roles
+}
+
+/** All regions share one Keystone, and a gateway in another region must not look like a leftover in this one. */
+function descriptionIn(region: string): string {
+  return `Muster gateway in region ${region}`
+}
+
+/** Lists the user's credentials for gateways in this project and region. */
+export async function listCredentials(
+  client: OpenstackClient,
+  signal: AbortSignal,
+): Promise<readonly InfrastructureResource[]> {
+  const { project, region } = await client.session(signal)
+  const response = await send(client, { toleratedStatuses: UNSUPPORTED }, signal)
+  const all = response === undefined ? [] : decodeResponse(Listed, response, 'keystone').application_credentials
+  return all.flatMap(({ id, name, project_id, description }) => {
+    const gateway = gatewayInName(name)
+    const isHere = project_id === project.id && description === descriptionIn(region)
+    return gateway !== undefined && isHere ? { kind: CREDENTIAL_KIND, id, name, gateway } : []
+  })
+}
+
+/** Revokes a credential. @throws {CloudError} denied - for example to a restricted application credential */
+export async function deleteCredential(
+  client: OpenstackClient,
+  { id, name }: InfrastructureResource,
+  signal: AbortSignal,
+): Promise<void> {
+  const path = `/${encodeURIComponent(id)}`
+  await send(client, { method: 'DELETE', path, notFound: /Could not find Application Credential/i }, signal).catch(
+    hintIfDenied(`Delete ${name} in the dashboard (Identity > Application Credentials), and run this command again.`),
+  )
+}

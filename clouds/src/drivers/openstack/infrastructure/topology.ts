@@ -1,0 +1,264 @@
+import { isIPv4 } from 'node:net'
+import { isInRange, parseRange, rangesOverlap } from '@muster/protocol/network/addresses.ts'
+import { CloudError } from '../../../cloud/cloud-error.ts'
+import { gatewayInName, gatewayOfTag, ownTag, resourceName } from '../../../cloud/gateway-names.ts'
+import { isPublicRange } from '../../../cloud/setting-problems.ts'
+import { type FloatingIp, isFree, isLabeled } from '../floating-ips.ts'
+import {
+  chooseNetwork,
+  choosePublicNetwork,
+  isExternal,
+  isPlaceholder,
+  type Network,
+  NO_POOL,
+  requireOne,
+} from '../networks.ts'
+import type { Resource } from '../neutron.ts'
+import type { OpenstackSettings } from '../openstack-settings.ts'
+import { agentOfPort } from '../ports.ts'
+import { hasQuota, type Inventory, isRouterInterface } from './inventory.ts'
+
+/** Where a gateway and its machines are connected. `pool` is the external network of the gateway's floating IP. */
+export type Topology = GivenNetwork | OwnNetwork
+
+/** A network that the project has already. Without a pool, its machines are reached directly. */
+export interface GivenNetwork {
+  readonly type: 'given'
+  readonly network: Network
+  readonly pool: Network | undefined
+}
+
+/** A network for this gateway alone. Parts that are undefined must still be created. */
+export interface OwnNetwork {
+  readonly type: 'own'
+  readonly network: Network | undefined
+  readonly subnet: Resource<'subnet'> | undefined
+  readonly router: Resource<'router'> | undefined
+  readonly isConnected: boolean
+  readonly pool: Network
+}
+
+/** What the choices depend on. */
+export interface Situation {
+  readonly gateway: string
+  readonly inventory: Inventory
+  readonly settings: OpenstackSettings
+}
+
+/** The ID of Nectar's default network. */
+const NIL_UUID = '00000000-0000-0000-0000-000000000000'
+/** The name that Neutron gives to the network that it sets up for a project on request, as at Jetstream2. */
+const AUTO_ALLOCATED = 'auto_allocated_network'
+/** Ranges that Docker, libvirt and home routers do not use by default. */
+const RANGES = [64, 80, 96, 128, 144, 160, 192, 208, 224].map((block) => `192.168.${block}.0/20`)
+/** Quad9 and Cloudflare. Neutron's own resolver knows outside names only if its operators have set that up. */
+const PUBLIC_DNS = ['9.9.9.9', '1.1.1.1']
+
+/** Chooses the network. A gateway stays in the one where it or its machines are. @throws {CloudError} invalid */
+export function chooseTopology(situation: Situation): Topology {
+  const { inventory, settings, gateway } = situation
+  const own = inventory.networks.find(({ name }) => name === resourceName(gateway))
+  const current = networkInUse(situation)
+  if (settings.network === undefined) {
+    if (current !== undefined && current !== own) return givenNetwork(situation, current)
+    return own === undefined ? chooseByDefault(situation) : ownNetwork(situation, own)
+  }
+  const requested = settings.network === 'new' ? own : chooseNetwork(inventory.networks, settings.network)
+  if (current !== undefined && current !== requested && !(requested && isPlaceholder(requested))) {
+    throw new CloudError('invalid', `The gateway is in the network ${current.name}, and cannot move`, {
+      hint: `Set "network" to ${current.name}, or run "muster down" first.`,
+    })
+  }
+  return requested === undefined || requested === own ? ownNetwork(situation, own) : givenNetwork(situation, requested)
+}
+
+/** Returns the network in which a gateway or its machines have a port. */
+export function networkInUse({ gateway, inventory: { groups, ports, networks } }: Situation): Network | undefined {
+  const ownGroups = groups.filter(({ name }) => gatewayInName(name) === gateway)
+  const isOwn = (port: Resource<'port'>) =>
+    gatewayOfTag(agentOfPort(port) ?? '')?.gateway === gateway ||
+    ownGroups.some(({ id }) => port.security_groups?.includes(id))
+  const used = ports.find((port) => port.device_id && isOwn(port))?.network_id
+  return networks.find(({ id }) => id === used)
+}
+
+/** Prefers the project's routed network, then a public one, then a new one, and last whatever else there is. */
+function chooseByDefault(situation: Situation): Topology {
+  const { inventory, settings } = situation
+  const usable = inventory.networks.filter((network) => isUsable(inventory, network))
+  const routed = usable.filter((network) => isRouted(inventory, network))
+  const direct = usable.filter((network) => isPublic(inventory, network))
+  const canFloat = canGetAddress(situation)
+  const isFloatingRequested = canFloat && (settings.public_network ?? settings.floating_ip) !== undefined
+  const isReady = (network: Network) => !isFloatingRequested && servesAddresses(inventory, network)
+  const obvious = (canFloat ? obviousOf(routed) : undefined) ?? obviousOf(direct.filter(isReady))
+  if (obvious !== undefined) return givenNetwork(situation, obvious)
+
+  const hasRouter = inventory.routers.some((router) => mayUseRouter(situation, router)) || hasQuota(inventory, 'router')
+  const canCreate = canFloat && hasRouter && hasQuota(inventory, 'network') && hasQuota(inventory, 'subnet')
+  if (canCreate) return ownNetwork(situation, undefined)
+  const shared = usable.filter((network) => network.shared && !isPlaceholder(network))
+  // Some releases hide the operators' router even from the owner of the network.
+  const owned = usable.filter((network) => !network.shared && routersOf(inventory, network).length === 0)
+  const fallbacks = canFloat ? [routed, owned, direct, shared] : [direct.filter(isReady), routed, direct, owned, shared]
+  const candidates = [...fallbacks, usable.filter(isPlaceholder)].find((found) => found.length > 0)
+  // The plan then names the quota that a new network lacks.
+  if (candidates === undefined && hasPool(situation)) return ownNetwork(situation, undefined)
+  return givenNetwork(situation, requireOne(candidates ?? usable, 'network'))
+}
+
+function obviousOf(networks: readonly Network[]): Network | undefined {
+  if (networks.length === 1) return networks[0]
+  return networks.find(({ id, name, is_default }) => id === NIL_UUID || name === AUTO_ALLOCATED || is_default)
+}
+
+function hasPool({ inventory, settings }: Situation): boolean {
+  return settings.public_network !== NO_POOL && inventory.networks.some(isExternal)
+}
+
+function canGetAddress(situation: Situation): boolean {
+  return hasPool(situation) && (hasQuota(situation.inventory, 'floatingip') || chooseAddress(situation) !== undefined)
+}
+
+function subnetsOf({ subnets }: Inventory, { id }: Network): readonly Resource<'subnet'>[] {
+  return subnets.filter(({ network_id, cidr }) => network_id === id && parseRange(cidr) !== undefined)
+}
+
+/** Whether a machine would get an IPv4 address, in a network that no other gateway's removal deletes. */
+function isUsable(inventory: Inventory, network: Network): boolean {
+  if (gatewayInName(network.name) !== undefined || (isExternal(network) && !network.shared)) return false
+  const areSubnetsHidden = !inventory.subnets.some(({ network_id }) => network_id === network.id)
+  return subnetsOf(inventory, network).length > 0 || (network.shared === true && areSubnetsHidden)
+}
+
+/** The routers of a network. Undefined stands for one that belongs to the operators. */
+function routersOf({ ports, routers }: Inventory, network: Network): readonly (Resource<'router'> | undefined)[] {
+  const interfaces = ports.filter((port) => port.network_id === network.id && isRouterInterface(port))
+  return interfaces.map(({ device_id }) => routers.find(({ id }) => id === device_id))
+}
+
+function isRouted(inventory: Inventory, network: Network): boolean {
+  return routersOf(inventory, network).some((router) => router === undefined || router.external_gateway_info)
+}
+
+function isPublic(inventory: Inventory, network: Network): boolean {
+  if (isRouted(inventory, network)) return false
+  const hasPublicRange = subnetsOf(inventory, network).some(({ cidr }) => isPublicRange(cidr))
+  return network.id === NIL_UUID || isExternal(network) || (network.shared === true && hasPublicRange)
+}
+
+/** An external network without DHCP is usually meant only for routers and floating IPs, even if it is shared. */
+function servesAddresses(inventory: Inventory, network: Network): boolean {
+  return !isExternal(network) || !lacksDhcp(inventory, network)
+}
+
+/** Whether machines in a network can learn their address only from a config drive. */
+export function lacksDhcp(inventory: Inventory, network: Network): boolean {
+  const subnets = subnetsOf(inventory, network)
+  return subnets.length > 0 && subnets.every(({ enable_dhcp }) => enable_dhcp === false)
+}
+
+function givenNetwork(situation: Situation, network: Network): GivenNetwork {
+  const { inventory, settings } = situation
+  const hint = 'Choose another "network", or set it to new.'
+  if (!isUsable(inventory, network)) {
+    const message = `The network ${network.name} has no IPv4 subnet for machines, or belongs to another gateway`
+    throw new CloudError('invalid', message, { hint })
+  }
+  const direct = { type: 'given', network, pool: undefined } as const
+  if (!hasPool(situation) || isPlaceholder(network) || isExternal(network)) return direct
+  if (isRouted(inventory, network)) return { ...direct, pool: choosePool(situation, routersOf(inventory, network)) }
+  if (routersOf(inventory, network).length > 0) {
+    throw new CloudError('invalid', `The router of the network ${network.name} has no external gateway`, {
+      hint: `${hint} If you can reach it directly, set "public_network" to ${NO_POOL}.`,
+    })
+  }
+  // The router may be hidden, so only an attempt shows whether a floating IP works there.
+  const isWorthTrying =
+    !network.shared ||
+    settings.public_network !== undefined ||
+    (!isPublic(inventory, network) && canGetAddress(situation))
+  return isWorthTrying ? { ...direct, pool: choosePool(situation, []) } : direct
+}
+
+function mayUseRouter({ gateway }: Situation, { name, external_gateway_info }: Resource<'router'>): boolean {
+  return (gatewayInName(name) ?? gateway) === gateway && Boolean(external_gateway_info)
+}
+
+function ownNetwork(situation: Situation, network: Network | undefined): OwnNetwork {
+  const { inventory } = situation
+  const [connected] = network === undefined ? [] : routersOf(inventory, network)
+  const routers = connected ? [connected] : inventory.routers.filter((router) => mayUseRouter(situation, router))
+  const pool = choosePool(situation, routers)
+  return {
+    type: 'own',
+    network,
+    subnet: network && subnetsOf(inventory, network)[0],
+    router: connected ?? routers.find(({ external_gateway_info }) => external_gateway_info?.network_id === pool.id),
+    isConnected: connected !== undefined,
+    pool,
+  }
+}
+
+/** Without a setting, it is where the routers lead, or else where the project has an address. */
+function choosePool(situation: Situation, routers: readonly (Resource<'router'> | undefined)[]): Network {
+  const { networks } = situation.inventory
+  const uplinks = routers.flatMap((router) => router?.external_gateway_info?.network_id ?? [])
+  const withAddress = chooseAddress(situation)?.floating_network_id ?? undefined
+  const implied = uplinks.find((id) => id === withAddress) ?? uplinks[0] ?? withAddress
+  return choosePublicNetwork(networks, situation.settings.public_network ?? implied)
+}
+
+/**
+ * Chooses the gateway's floating IP: the one that it has, the configured one, or a free one. One that somebody has
+ * labeled is taken only if the quota allows no other.
+ *
+ * @returns undefined if one must be allocated
+ * @throws {CloudError} invalid - the configured address cannot be used
+ */
+export function chooseAddress({ gateway, inventory, settings }: Situation, pool?: Network): FloatingIp | undefined {
+  const name = resourceName(gateway)
+  const addresses = inventory.addresses.filter((one) => pool === undefined || one.floating_network_id === pool.id)
+  const group = inventory.groups.find((one) => one.name === resourceName(gateway, 'gateway'))
+  const ports = inventory.ports.filter(
+    (port) => agentOfPort(port) === ownTag(gateway) || port.security_groups?.includes(group?.id ?? ''),
+  )
+  const claimed = addresses.filter(({ description, tags }) => description === name || tags?.includes(name))
+  // Without a group or a name, the port that Nova made for the gateway cannot be told from another server's.
+  const mayBeOwn = (port: Resource<'port'>) => group === undefined && port.name === ''
+  const isTaken = ({ port_id }: FloatingIp) =>
+    port_id && !inventory.ports.some((port) => port.id === port_id && mayBeOwn(port))
+  const current =
+    addresses.find(({ port_id }) => ports.some(({ id }) => id === port_id)) ?? claimed.find((one) => !isTaken(one))
+  if (current !== undefined) return current
+  const free = addresses.filter(isFree)
+  if (settings.floating_ip === undefined) {
+    return free.find((address) => !isLabeled(address)) ?? (hasQuota(inventory, 'floatingip') ? undefined : free[0])
+  }
+  const requested = free.find(({ floating_ip_address }) => floating_ip_address === settings.floating_ip)
+  if (requested !== undefined) return requested
+  throw new CloudError(
+    'invalid',
+    `${settings.floating_ip} is not a free floating IP of ${pool?.name ?? 'this project'}`,
+    {
+      hint: 'Set "floating_ip" to an address without a port in "openstack floating ip list".',
+    },
+  )
+}
+
+/** Chooses the range and the DNS servers of a new subnet. @throws {CloudError} invalid - no range is free */
+export function chooseSubnet({ inventory, settings }: Situation): { cidr: string; dns_nameservers: readonly string[] } {
+  const taken = inventory.subnets.flatMap(({ cidr }) => parseRange(cidr) ?? [])
+  const isUnused = (cidr: string) => !taken.some((other) => rangesOverlap(other, parseRange(cidr) ?? other))
+  const cidr = settings.subnet_range ?? RANGES.find(isUnused)
+  if (cidr === undefined) {
+    throw new CloudError('invalid', 'The default address ranges are in use', {
+      hint: 'Set "subnet_range" to a free one.',
+    })
+  }
+  // Sites that block public resolvers name their own in their subnets. One inside a subnet may be out of reach.
+  const isOutside = (server: string) => isIPv4(server) && !inventory.subnets.some((one) => isInRange(server, one.cidr))
+  const known = inventory.subnets.map(({ dns_nameservers = [] }) => dns_nameservers.filter(isOutside))
+  const servers = settings.dns_servers ?? known.find((found) => found.length > 0) ?? PUBLIC_DNS
+  return { cidr, dns_nameservers: servers.filter((server) => server !== 'none') }
+}

@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest'
+import { decodeSettings } from '../../../src/drivers/driver.ts'
+import { usableFlavors } from '../../../src/drivers/openstack/flavors.ts'
+import { OPENSTACK_FIELDS } from '../../../src/drivers/openstack/openstack-settings.ts'
+import { ZoneOrder } from '../../../src/drivers/openstack/zones.ts'
+
+const row = (name: string, extra_specs = {}, disk = 20) => ({ id: name, name, vcpus: 2, ram: 4096, disk, extra_specs })
+const usable = (rows: ReturnType<typeof row>[], text = {}, hasCinder = true) =>
+  usableFlavors(rows, decodeSettings(OPENSTACK_FIELDS, text), hasCinder)
+
+test.each([
+  [row('a1', { 'trait:HW_ARCH_AARCH64': 'required' }), { architecture: 'arm64' }],
+  [row('m1', { 'trait:HW_ARCH_AARCH64': 'forbidden' }), { architecture: undefined }],
+  [row('a2', { 'aggregate_instance_extra_specs:cpu_arch': 'aarch64' }), { architecture: 'arm64' }],
+  [row('arm.large'), { architecture: 'arm64' }],
+  [row('pharma.large'), { architecture: undefined }],
+  [row('de.NBI GPU T4 medium'), { gpus: { count: 1 } }],
+  [row('SCS-16V-64_GNa-64'), { gpus: { count: 1 } }],
+  [row('large.nogpu'), { gpus: undefined }],
+])('decodes the flavor $name', (flavor, expected) => {
+  expect(usable([flavor])).toMatchObject([expected])
+})
+
+test('omits flavors that cannot or should not run a machine, unless they are listed', () => {
+  const rows = [row('b2-7'), row('win-b2-7'), row('metal', { 'resources:VCPU': '0' }), row('SCS-2V-4', {}, 0)]
+  expect(usable(rows)).toMatchObject([{ diskGiB: 20 }, { name: 'SCS-2V-4', diskGiB: undefined }])
+  expect(usable(rows, {}, false)).toMatchObject([{ name: 'b2-7' }])
+  expect(usable(rows, { flavors: 'b2-* 0.07, metal' })).toMatchObject([{ price: { amount: 0.07 } }, { name: 'metal' }])
+})
+
+test('a full zone is tried last, and an old failure does not count again', () => {
+  const order = new ZoneOrder(['a', 'b'])
+  const fail = (id: string, zone: string, code: 'capacity' | 'quota' = 'capacity') => {
+    order.observe({ id, zone, failure: { code, message: '' } })
+    return order.next
+  }
+  expect([fail('0', 'a', 'quota'), fail('1', 'a'), fail('2', 'b'), fail('1', 'a')]).toEqual(['a', 'b', 'a', 'a'])
+})

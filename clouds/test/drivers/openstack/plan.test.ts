@@ -1,0 +1,166 @@
+import { expect, test } from 'vitest'
+import type { DriverSettings } from '../../../src/cloud/infrastructure.ts'
+import { decodeSettings } from '../../../src/drivers/driver.ts'
+import { chooseRoles } from '../../../src/drivers/openstack/infrastructure/credential.ts'
+import type { Inventory } from '../../../src/drivers/openstack/infrastructure/inventory.ts'
+import { planNetworking } from '../../../src/drivers/openstack/infrastructure/plan.ts'
+import { createdResources } from '../../../src/drivers/openstack/infrastructure/removal.ts'
+import { OPENSTACK_FIELDS } from '../../../src/drivers/openstack/openstack-settings.ts'
+
+type Part = Partial<Inventory>
+
+const gateway = 'gw0123456789'
+const OWN = `muster-${gateway}`
+const OTHER = 'muster-gwabcdefabcd'
+const FULL = { limit: 1, used: 1 }
+
+const network = (name: string, cidr?: string, fields = {}, subnet = {}): Part => ({
+  networks: [{ id: name, name, project_id: 'p', subnets: [name], ...fields }],
+  subnets: cidr === undefined ? [] : [{ id: name, network_id: name, cidr, ...subnet }],
+})
+const pool = (name: string) => network(name, undefined, { 'router:external': true })
+const routed = (name: string, to = 'public'): Part => ({
+  ...network(name, '192.168.64.0/24', {}, { dns_nameservers: ['192.168.64.2', '192.0.2.53'] }),
+  routers: [{ id: name, name, external_gateway_info: { network_id: to } }],
+  ports: [{ id: name, name: '', network_id: name, device_id: name, device_owner: 'network:router_interface' }],
+})
+const address = (id: string, fields = {}): Part => ({
+  addresses: [{ id, floating_ip_address: id, floating_network_id: 'public', ...fields }],
+})
+const machineIn = (network_id: string): Part => ({
+  ports: [
+    {
+      id: 'm',
+      name: 'muster-abcdefghijklmnopqrst',
+      description: `Muster, agent ${gateway}`,
+      device_id: 's',
+      network_id,
+    },
+  ],
+})
+const PUBLIC = pool('public')
+const SHARED_POOL = { shared: true, 'router:external': true }
+const NECTAR = network('Classic Provider', undefined, {
+  id: '00000000-0000-0000-0000-000000000000',
+  shared: true,
+  subnets: [],
+})
+
+function inventoryOf(parts: readonly Part[]): Inventory {
+  return {
+    project: 'p',
+    networks: parts.flatMap(({ networks = [] }) => networks),
+    subnets: parts.flatMap(({ subnets = [] }) => subnets),
+    routers: parts.flatMap(({ routers = [] }) => routers),
+    ports: parts.flatMap(({ ports = [] }) => ports),
+    addresses: parts.flatMap(({ addresses = [] }) => addresses),
+    groups: [{ id: 'default', name: 'default' }],
+    quotas: Object.assign({}, ...parts.map(({ quotas }) => quotas)),
+  }
+}
+
+/** The plan's problems, or else its lines. */
+function plan(parts: readonly Part[], text: DriverSettings = {}, sshFrom = ['0.0.0.0/0']): string {
+  const situation = { gateway, inventory: inventoryOf(parts), settings: decodeSettings(OPENSTACK_FIELDS, text) }
+  const { resources, problems } = planNetworking(situation, {
+    gateway,
+    sshFrom,
+    hasCoordinator: true,
+    mayCopyCredential: false,
+  })
+  if (problems.length > 0) return problems.map(({ message, hint }) => `${message}. ${hint}`).join('\n')
+  return resources.map(({ action, kind, name, detail }) => `${action} ${kind} ${name}: ${detail}`).join('\n')
+}
+
+test.each<[string, readonly Part[], string, DriverSettings?]>([
+  ["the router's pool of several", [PUBLIC, pool('dmz'), routed('lab', 'dmz')], 'lab: reached through dmz'],
+  ['the auto-allocated network', [PUBLIC, routed('a'), routed('auto_allocated_network')], 'reuse network auto_'],
+  [
+    "Nectar's default network",
+    [pool('melbourne'), network('data', '10.0.0.0/16', { shared: true }), NECTAR],
+    'Classic Provider: reached directly',
+  ],
+  ['a shared external network', [network('Ext-Net', undefined, SHARED_POOL)], 'Ext-Net: reached directly'],
+  [
+    'a new network beside a shared pool without DHCP',
+    [network('ext', '203.0.113.0/24', SHARED_POOL, { enable_dhcp: false })],
+    'create network',
+  ],
+  ['a new network beside one for storage', [PUBLIC, network('nfs', '10.0.0.0/16', { shared: true })], 'create network'],
+  [
+    'no IPv6-only network',
+    [network('v6', '2001:db8::/64', SHARED_POOL), network('v4', '203.0.113.0/24', SHARED_POOL)],
+    'reuse network v4',
+  ],
+  [
+    'a public network if no floating IP is left',
+    [PUBLIC, routed('lab'), NECTAR, { quotas: { floatingip: FULL } }],
+    'reuse network Classic',
+  ],
+  ["nothing of another gateway's", [PUBLIC, routed(OTHER)], `create router ${OWN}`],
+  ['the network that its machines are in', [PUBLIC, routed('a'), routed('b'), machineIn('b')], 'reuse network b'],
+  [
+    "a free range and the site's DNS",
+    [PUBLIC, routed('a')],
+    '192.168.80.0/20, DNS 192.0.2.53\nreuse router a',
+    { network: 'new' },
+  ],
+  ['no floating IP on request', [PUBLIC, routed('a')], 'a: reached directly', { public_network: 'none' }],
+  ['an unlabeled address', [PUBLIC, address('1', { dns_name: 'www' }), address('2')], 'reuse floating IP 2'],
+  ['a new address before a labeled one', [PUBLIC, address('1', { description: 'web' })], 'create floating IP'],
+  ['no address that was taken from it', [PUBLIC, address('1', { tags: [OWN], port_id: 'web' })], 'create floating IP'],
+  [
+    'a configured group if none can be added',
+    [PUBLIC, { quotas: { security_group: FULL } }],
+    'group default: must allow',
+    { security_groups: 'default' },
+  ],
+])('chooses %s', (_, parts, expected, settings = {}) => {
+  expect(plan(parts, settings)).toContain(expected)
+})
+
+test.each<[string, readonly Part[], DriverSettings?]>([
+  ['Set "public_network" to one of: public, dmz', [PUBLIC, pool('dmz')]],
+  ['Set "network" to one of: a, b', [PUBLIC, routed('a'), routed('b'), { quotas: { network: FULL } }]],
+  ['routers: 1 needed, 1 of 1 in use', [PUBLIC, { quotas: { router: FULL } }]],
+  [
+    'floating IPs: 1 needed',
+    [
+      PUBLIC,
+      routed('a'),
+      address('1', { tags: [OTHER] }),
+      address('2', { router_id: 'a' }),
+      { quotas: { floatingip: FULL } },
+    ],
+  ],
+  [
+    'floating IPs: 1 needed, 1 of 1',
+    [PUBLIC, routed('a'), network('nfs', '10.0.0.0/16', { shared: true }), { quotas: { floatingip: FULL } }],
+  ],
+  ['has no external gateway', [PUBLIC, { ...routed('a'), routers: [{ id: 'a', name: 'a' }] }], { network: 'a' }],
+  ['cannot move', [PUBLIC, routed('a'), routed('b'), machineIn('b')], { network: 'a' }],
+  ['1 is not a free floating IP', [PUBLIC, address('1', { port_id: 'web' })], { floating_ip: '1' }],
+])('refuses with: %s', (expected, parts, settings = {}) => {
+  expect(plan(parts, settings)).toContain(expected)
+})
+
+test('says that a network has no firewall, and does not pretend to restrict ssh there', () => {
+  const open = [network('campus', '10.0.0.0/16', { shared: true, port_security_enabled: false })]
+  expect(plan(open)).toContain('all ports are open')
+  expect(plan(open, {}, ['192.0.2.0/24'])).toContain('cannot be enforced')
+})
+
+test("only the tag of a reused address is removed, and no other project's network", () => {
+  const parts = [address('1', { tags: [OWN] }), routed('lab'), network(OWN, undefined, { project_id: 'stranger' })]
+  expect(createdResources(inventoryOf(parts))).toEqual([{ kind: 'tag on floating IP', id: '1', name: '1', gateway }])
+})
+
+test.each([
+  [['TenantManager', 'Member'], ['Member']],
+  [
+    ['administrator', 'compute_operator'],
+    ['administrator', 'compute_operator'],
+  ],
+])('of the roles %j, the gateway gets %j', (roles, expected) => {
+  expect(chooseRoles(roles)).toEqual(expected)
+})
