@@ -49,6 +49,8 @@ export interface PlanLine extends Omit<PlannedResource, 'action'> {
   readonly maxPrice?: Price | undefined
   /** Whether some of the machines are spot instances. */
   readonly hasSpot?: boolean
+  /** Set for machines that boot from a volume. */
+  readonly rootVolumeGiB?: number | undefined
   /** Set for a volume. */
   readonly sizeGiB?: number
   /** Set for a cluster's machines. */
@@ -111,6 +113,7 @@ export function planUp(
       ...surveys.flatMap((survey) =>
         (survey.gateway?.infrastructure.cpuQuotas ?? []).flatMap((quota) => cpuQuotaProblems(survey, quota, lines)),
       ),
+      ...surveys.flatMap((survey) => rootVolumeProblems(survey, lines)),
       ...machineProblems(definition, machines, catalogs),
     ],
   }
@@ -206,9 +209,12 @@ function machineLine(
   gateway: GatewaySurvey | undefined,
   addressPrice?: Price,
 ) {
-  const defaultGiB = gateway?.infrastructure.billedRootDiskGiB
+  const { billedRootDiskGiB: defaultGiB, rootVolumeGiB: minGiB } = gateway?.infrastructure ?? {}
+  const imageGiB = image.minDiskGiB ?? 0
+  const hasRootVolume = minGiB !== undefined && flavor.diskGiB === undefined
+  const rootVolumeGiB = hasRootVolume ? Math.max(minGiB, requestedGiB ?? 0, imageGiB) : undefined
   const diskGiB =
-    defaultGiB === undefined ? 0 : Math.max(flavor.diskGiB ?? requestedGiB ?? defaultGiB, image.minDiskGiB ?? 0)
+    defaultGiB === undefined ? (rootVolumeGiB ?? 0) : Math.max(flavor.diskGiB ?? requestedGiB ?? defaultGiB, imageGiB)
   const extras = (addressPrice?.amount ?? 0) + (diskGiB * (gateway?.volumes?.price?.amount ?? 0)) / MONTH_HOURS
   const highestPrice = (flavors: readonly CatalogFlavor[]) =>
     flavor.price && { ...flavor.price, amount: Math.max(...flavors.map(({ price }) => price?.amount ?? 0)) + extras }
@@ -216,6 +222,7 @@ function machineLine(
   return {
     flavor,
     fallbackFlavors,
+    rootVolumeGiB,
     detail: `${flavor.name} (${size}), ${formatImage(image)}${addressPrice === undefined ? '' : ', public address'}`,
     price: highestPrice([flavor]),
     maxPrice: highestPrice([flavor, ...fallbackFlavors]),
@@ -291,6 +298,35 @@ function gatewayProblems(survey: CloudSurvey, lines: readonly PlanLine[]): reado
   return problems.map(({ message, hint }) => ({ severity: 'error', message: `${cloud}: ${message}`, hint }))
 }
 
+/** The volume quota must also hold the root volume of one machine of each service, and should hold all. */
+function rootVolumeProblems({ cloud, gateway }: CloudSurvey, lines: readonly PlanLine[]): readonly PlanProblem[] {
+  const isNew = (line: PlanLine) => line.action === 'create' && !(line.name === gateway?.id && gateway.hasInstance)
+  const added = lines.filter((line) => line.cloud === cloud && isNew(line) && (line.rootVolumeGiB ?? line.sizeGiB))
+  if (added.every(({ rootVolumeGiB }) => rootVolumeGiB === undefined)) return []
+  const check = (unit: string, left: number | undefined, each: (line: PlanLine) => number): readonly PlanProblem[] => {
+    const least = added.reduce((sum, line) => sum + each(line) * countForOneJob(line), 0)
+    const most = added.reduce((sum, line) => sum + each(line) * line.max, 0)
+    if (left === undefined || most <= left) return []
+    const message = `${cloud}: Machines boot from volumes, and the remaining quota is ${left} ${unit}. This plan needs ${least} to run a job, and ${most} with all workers`
+    return [
+      {
+        severity: least > left ? 'error' : 'warning',
+        message,
+        hint: `${MORE_QUOTA} A flavor with a disk needs no volume.`,
+      },
+    ]
+  }
+  const { volumes, sizeGiB } = gateway?.volumes?.quota ?? {}
+  return [
+    ...check('volumes', volumes, () => 1),
+    ...check('GiB', sizeGiB, (line) => line.rootVolumeGiB ?? line.sizeGiB ?? 0),
+  ]
+}
+
+function countForOneJob({ count, max }: PlanLine): number {
+  return Math.max(count, Math.min(1, max))
+}
+
 /** A quota must have room for one new machine of each service, and should have room for all. */
 function cpuQuotaProblems(
   { cloud, gateway }: CloudSurvey,
@@ -303,7 +339,7 @@ function cpuQuotaProblems(
   )
   const cpusOf = (countOf: (line: PlanLine) => number) =>
     counted.reduce((sum, line) => sum + countOf(line) * (line.flavor?.cpus ?? 0), 0)
-  const least = cpusOf(({ count, max }) => Math.max(count, Math.min(1, max)))
+  const least = cpusOf(countForOneJob)
   const most = cpusOf(({ max }) => max)
   if (most === 0 || used + most <= limit) return []
   const message = `${cloud}: The quota for ${name} is ${limit} CPUs, of which ${used} are in use. This plan needs ${least} to run a job, and ${most} with all workers`

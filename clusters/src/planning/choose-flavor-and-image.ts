@@ -178,6 +178,8 @@ function bySize(left: CatalogFlavor, right: CatalogFlavor): number {
     (left.gpus?.count ?? 0) - (right.gpus?.count ?? 0) ||
     left.cpus - right.cpus ||
     left.memoryMiB - right.memoryMiB ||
+    // A disk that comes with the flavor takes nothing from the volume quota.
+    Number(left.diskGiB === undefined) - Number(right.diskGiB === undefined) ||
     (left.diskGiB ?? 0) - (right.diskGiB ?? 0)
   return difference || compareStrings(left.id, right.id)
 }
