@@ -38,7 +38,8 @@ export async function addPeople(call: OpenstackRequest): Promise<string> {
   return projectId
 }
 
-async function addProject(call: OpenstackRequest, name: string): Promise<string> {
+/** Creates a project, and returns its ID. */
+export async function addProject(call: OpenstackRequest, name: string): Promise<string> {
   const body = { project: { name, domain_id: 'default' } }
   return (await call<{ project: Created }>('identity', 'POST', '/projects', body)).project.id
 }

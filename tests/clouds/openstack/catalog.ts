@@ -13,15 +13,16 @@ interface Created {
 export async function addCatalog(call: OpenstackRequest, projectId: string): Promise<void> {
   const flavor = { name: FLAVOR, id: FLAVOR_ID, vcpus: 1, ram: 512, disk: 1 }
   await call('compute', 'POST', '/flavors', { flavor })
-  await addImage(call)
+  await addImage(call, IMAGE)
   await addNetworks(call, projectId)
 }
 
-/** Nothing boots from it. */
-async function addImage(call: OpenstackRequest): Promise<void> {
-  const image = { name: IMAGE, disk_format: 'raw', container_format: 'bare', visibility: 'public' }
+/** Adds a public image from which nothing boots, and returns its ID. */
+export async function addImage(call: OpenstackRequest, name: string): Promise<string> {
+  const image = { name, disk_format: 'raw', container_format: 'bare', visibility: 'public' }
   const { id } = await call<Created>('image', 'POST', '/v2/images', image)
   await call('image', 'PUT', `/v2/images/${id}/file`, '\0'.repeat(65_536))
+  return id
 }
 
 async function addNetworks(call: OpenstackRequest, projectId: string): Promise<void> {

@@ -82,6 +82,8 @@ const FILES: Readonly<Record<string, Sections>> = {
   '/etc/keystone/keystone.conf': {
     database: database('keystone'),
     token: { provider: 'fernet' },
+    // Otherwise validating tokens takes half of the cloud's CPU time.
+    cache: { enabled: true, backend: 'oslo_cache.dict' },
     // The minimum for bcrypt.
     identity: { password_hash_rounds: 4 },
   },
@@ -145,14 +147,35 @@ const FILES: Readonly<Record<string, Sections>> = {
     ...TOKENS,
   },
   '/etc/neutron/plugins/ml2/ml2_conf.ini': {
-    ml2: { type_drivers: 'flat,local', tenant_network_types: 'local', mechanism_drivers: 'openvswitch' },
+    ml2: {
+      type_drivers: 'flat,local',
+      tenant_network_types: 'local',
+      mechanism_drivers: 'openvswitch',
+      extension_drivers: 'port_security',
+    },
     ml2_type_flat: { flat_networks: '*' },
   },
 }
 
+const memberUnless = (role: string) => `role:admin or (role:member and project_id:%(project_id)s and not role:${role})`
+
+/** Restrictions that some sites have. Each applies to the users with its role, so that one cloud can play them all. */
+const POLICIES = {
+  neutron: {
+    // Nova creates ports with the user's token too, but names the server.
+    create_port: `${memberUnless('no-ports')} or (role:member and field:ports:device_id=~.)`,
+    create_router: memberUnless('no-routers'),
+    create_security_group: memberUnless('no-groups'),
+  },
+  keystone: { 'identity:create_application_credential': 'user_id:%(user_id)s and not role:no-credentials' },
+}
+
 /** The configuration of all services, by absolute path. */
 export function configurationFiles(): Readonly<Record<string, string>> {
-  return Object.fromEntries(Object.entries(FILES).map(([path, sections]) => [path, iniOf(sections)]))
+  return Object.fromEntries([
+    ...Object.entries(FILES).map(([path, sections]) => [path, iniOf(sections)]),
+    ...Object.entries(POLICIES).map(([name, rules]) => [`/etc/${name}/policy.d/90-muster.yaml`, JSON.stringify(rules)]),
+  ])
 }
 
 function iniOf(sections: Sections): string {

@@ -9,14 +9,14 @@ import { openstackLayers } from './tree.ts'
 const HELP = `npm run test:system -- openstack [--open | FILTER…]
 
 Starts a small OpenStack on this machine (keystone, glance, placement, neutron, nova
-with its fake hypervisor, and cinder with its fake backend) and tests the driver
-and a whole cluster on it. The first run installs it below ~/.cache/muster
+with its fake hypervisor, and cinder with its fake backend) and tests the driver,
+"muster up" and a whole cluster on it. The first run installs it below ~/.cache/muster
 (XDG_CACHE_HOME), which takes minutes; this machine itself is not changed. Needs root.
 
-  FILTER  part of a test file name: driver, cluster, doctor
+  FILTER  part of a test file name: driver, cluster, doctor, infrastructure, up
   --open  runs no tests: prints how to connect, and stays up until Ctrl-C
 `
-const PROGRAMS = ['mmdebstrap', 'unshare', 'setpriv', 'ip']
+const PROGRAMS = ['mmdebstrap', 'unshare', 'setpriv', 'ip', 'openstack', 'ssh']
 
 async function main(): Promise<number> {
   const { values, positionals } = parseArgs({

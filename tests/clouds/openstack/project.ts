@@ -40,9 +40,13 @@ export async function openProject(): Promise<TriedProject> {
       return Buffer.from(server[key], 'base64').toString('utf8')
     },
     async leftovers() {
-      const servers = await list<{ name: string }>('compute', '/servers?all_tenants=1', 'servers')
-      const ports = await list<Port>('network', '/v2.0/ports', 'ports')
-      const addresses = await list<{ description: string }>('network', '/v2.0/floatingips', 'floatingips')
+      const servers = await list<{ name: string }>('compute', `/servers?all_tenants=1&project_id=${id}`, 'servers')
+      const ports = await list<Port>('network', `/v2.0/ports?project_id=${id}`, 'ports')
+      const addresses = await list<{ description: string }>(
+        'network',
+        `/v2.0/floatingips?project_id=${id}`,
+        'floatingips',
+      )
       return [
         ...servers.map(({ name }) => `server ${name}`),
         // The router has some of its own.
