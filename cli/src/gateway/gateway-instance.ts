@@ -142,7 +142,7 @@ async function requestInstance(
   await run.save({ launch, hostKeys: [...lastingHostKeys(run.record()), hostKey.publicKey] })
 
   const tags = gatewayInstanceTags(gateway, launch.generation)
-  const userData = gatewayUserData(await ensureLoginKey(deps), hostKey, site.forwardsPorts)
+  const userData = gatewayUserData(await ensureLoginKey(deps), hostKey, site)
   let mayExist = canResume
   const id = await waitFor(deps, "the gateway's instance", REQUEST_TIMEOUT_MS, async () => {
     let reservation = run.record().launch?.reservation

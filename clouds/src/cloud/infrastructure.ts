@@ -44,7 +44,7 @@ export interface Infrastructure {
   plan(spec: InfrastructureSpec, signal: AbortSignal): Promise<InfrastructurePlan>
   /** Creates what is missing before the gateway's instance can start. */
   create(spec: InfrastructureSpec, report: (step: string) => void, signal: AbortSignal): Promise<Site>
-  /** Makes the gateway's running instance reachable. A rebuilt gateway gets the address of its predecessor. */
+  /** Makes the gateway's running instance reachable. A rebuilt gateway keeps an address that is not the instance's own. */
   expose(spec: InfrastructureSpec, instance: string, signal: AbortSignal): Promise<GatewayAddresses>
   /**
    * Issues the credential of the gateway's agent, which replaces any earlier one of this gateway.
@@ -129,6 +129,8 @@ export interface Site {
   readonly forwardsPorts: boolean
   /** `CreateRequest.isPublic` for the gateway's instance. False if `expose` provides the address. */
   readonly isGatewayPublic: boolean
+  /** Whether the cloud's stock images may only be able to run a script, as with OpenNebula's one-context. */
+  readonly mayLackCloudInit?: boolean
 }
 
 /** The IPv4 addresses of a gateway. They are equal on a directly reachable network. */

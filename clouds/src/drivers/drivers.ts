@@ -59,9 +59,9 @@ export const DRIVERS: ReadonlyMap<string, Driver> = new Map([
     'cloudstack',
     driverOf(
       CLOUDSTACK_FIELDS,
-      async (settings, { clock }) => {
+      async (settings, context) => {
         const { openCloudstackCloud } = await import('./cloudstack/cloudstack-cloud.ts')
-        return openCloudstackCloud(settings, clock)
+        return openCloudstackCloud(settings, context)
       },
       securityGroupNotice,
     ),

@@ -31,6 +31,15 @@ export const PROVIDERS: Readonly<Record<string, () => Promise<Provider>>> = {
     findAccounts: (await import('./incus/find-accounts.ts')).findIncusAccounts,
     openInfrastructure: (await import('./incus/incus-infrastructure.ts')).openIncusInfrastructure,
   }),
-  // opennebula
-  // cloudstack
+  opennebula: async () => ({
+    title: 'OpenNebula',
+    findAccounts: (await import('./opennebula/find-accounts.ts')).findOpennebulaAccounts,
+    openInfrastructure: (await import('./opennebula/opennebula-infrastructure.ts')).openOpennebulaInfrastructure,
+  }),
+  cloudstack: async () => ({
+    title: 'CloudStack',
+    findAccounts: (await import('./cloudstack/find-accounts.ts')).findCloudstackAccounts,
+    openInfrastructure: (await import('./cloudstack/infrastructure/cloudstack-infrastructure.ts'))
+      .openCloudstackInfrastructure,
+  }),
 }

@@ -23,7 +23,7 @@ export interface LaunchScriptInput {
  * cloud-init runs the rest of such a text as a script, at every boot and before an installed agent starts. Unlike
  * `runcmd`, it does not replace the commands in a cloud's vendor data, and it does not wait for the end of the boot.
  */
-const BOOTHOOK = '#cloud-boothook\n'
+export const BOOTHOOK = '#cloud-boothook\n'
 /** Names the launch whose join settings were written, so that a reboot does not undo later changes to them. */
 const LAUNCH_FILE = '/etc/muster/launch'
 

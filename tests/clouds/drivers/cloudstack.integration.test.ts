@@ -9,6 +9,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import {
   CLOUDSTACK_KEYS,
   type CloudstackServer,
+  FIXED_DISK_OFFERING,
   OFFERING,
   startCloudstackServer,
   TEMPLATE,
@@ -99,6 +100,16 @@ describe('the CloudStack driver', () => {
     const { server } = await start()
     const problems = await openCloud(server, CLOUDSTACK_KEYS, systemClock, '', '').checkSettings(signal)
     expect(problems[0]?.message).toBe('no rule of default allows connections between machines')
+  })
+
+  test.each([
+    ['grows the root disk', OFFERING, 200, '200'],
+    ['does not shrink the root disk below the template', OFFERING, 4, undefined],
+    ["leaves an offering's fixed root disk alone", FIXED_DISK_OFFERING, 20, undefined],
+  ])('%s', async (_, flavor, diskGiB, expected) => {
+    const { server, cloud, order } = await start()
+    const id = await cloud.create({ ...order, flavor, diskGiB }, signal)
+    expect(server.require(id).request.request.get('rootdisksize')).toBe(expected)
   })
 
   test('expunges a machine if the account may', async () => {

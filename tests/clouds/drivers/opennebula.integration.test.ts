@@ -181,3 +181,30 @@ test("stock images are the administrators' or the user's own templates that nobo
   expect(await chosenImage(cloud, { os: 'rocky-9' })).toBe('15')
   expect(await chosenImage(cloud, { names: { here: 'Debian 12' } })).toBe('10')
 })
+
+test('grows the root disk but never shrinks it, and keeps the other disks', async () => {
+  const server = await startOpennebulaServer()
+  onTestFinished(() => server.close())
+  const body = '<DISK><IMAGE_ID>5</IMAGE_ID></DISK><DISK><TYPE>swap</TYPE><SIZE>512</SIZE></DISK>'
+  server.templates.push({ id: '10', name: 'Debian 12', uid: 0, gid: 0, mode: '604', body })
+  const cloud = openCloud(server, OPENNEBULA_SESSION, systemClock, 'network = private')
+  const create = (diskGiB: number) =>
+    cloud.create({ ...newOrder({ flavor: FLAVOR, image: '10' }), diskGiB }, AbortSignal.timeout(300_000))
+  const grown = await create(200)
+  expect(partOf(server, grown, 'DISK', 'SIZE')).toEqual(['204800', '512'])
+  expect(partOf(server, grown, 'DISK', 'IMAGE_ID')).toEqual(['5', undefined])
+  expect(partOf(server, grown, 'NIC', 'NETWORK_ID')).toEqual(['4'])
+  expect(partOf(server, await create(2), 'DISK', 'SIZE')).toEqual([])
+})
+
+test("the group's quotas, and those for running machines, apply too", async () => {
+  const server = await startOpennebulaServer()
+  onTestFinished(() => server.close())
+  server.user.groupQuotas = `<VM_QUOTA><VM><VMS>50</VMS><CPU>-1</CPU><CPU_USED>2.5</CPU_USED><RUNNING_MEMORY>4096</RUNNING_MEMORY></VM></VM_QUOTA>
+    <DATASTORE_QUOTA><DATASTORE><ID>1</ID><SIZE>10240</SIZE><SIZE_USED>1024</SIZE_USED></DATASTORE></DATASTORE_QUOTA>
+    <DEFAULT_GROUP_QUOTAS><VM_QUOTA><VM><CPU>8</CPU></VM></VM_QUOTA></DEFAULT_GROUP_QUOTAS>`
+  const cloud = openCloud(server)
+  const signal = AbortSignal.timeout(300_000)
+  expect((await cloud.catalog(signal)).quota).toEqual({ instances: 10, cpus: 5, memoryMiB: 4096 })
+  expect((await cloud.volumes.catalog(signal))?.quota.sizeGiB).toBe(9)
+})

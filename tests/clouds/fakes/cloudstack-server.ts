@@ -1,3 +1,5 @@
+import { FakeNetworking } from './cloudstack-network.ts'
+import { listOf, needEntity, type Parameters, Refusal } from './cloudstack-responses.ts'
 import { type CloudstackKeys, isSigned } from './cloudstack-signature.ts'
 import { type PlayedMachine, PlayedMachines, type PlayedState } from './fake-machines.ts'
 import { type FakeResponse, type PlayedRequest, type PlayedServer, startPlayedServer } from './fake-server.ts'
@@ -10,11 +12,12 @@ export const TEMPLATE = '20000000-0000-4000-8000-000000000001'
 const ZONE = '30000000-0000-4000-8000-000000000001'
 const ACCOUNT = '40000000-0000-4000-8000-000000000001'
 export const VOLATILE_OFFERING = '10000000-0000-4000-8000-000000000002'
-const NETWORK = '70000000-0000-4000-8000-000000000001'
+export const FIXED_DISK_OFFERING = '10000000-0000-4000-8000-000000000003'
 
 const OFFERINGS = [
   { id: OFFERING, name: 'Small Instance', cpunumber: 1, cpuspeed: 2000, memory: 1024, isvolatile: false },
   { id: VOLATILE_OFFERING, name: 'Kiosk', cpunumber: 1, cpuspeed: 2000, memory: 1024, isvolatile: true },
+  { id: FIXED_DISK_OFFERING, name: 'Large', cpunumber: 4, cpuspeed: 2000, memory: 8192, rootdisksize: 50 },
   { id: ACCOUNT, name: 'Custom', iscustomized: true },
 ]
 const DISK_OFFERINGS = [
@@ -22,29 +25,8 @@ const DISK_OFFERINGS = [
   { id: '80000000-0000-4000-8000-000000000002', name: 'Scratch', iscustomized: true, storagetype: 'local' },
   { id: '80000000-0000-4000-8000-000000000003', name: 'Custom', iscustomized: true, storagetype: 'shared' },
 ]
-const SECURITY_GROUPS = [
-  {
-    id: 'open',
-    name: 'cluster',
-    ingressrule: [
-      { protocol: 'tcp', startport: 1, endport: 65_535, securitygroupname: 'cluster' },
-      { protocol: 'udp', startport: 51_820, endport: 51_820, cidr: '10.1.0.0/16' },
-    ],
-  },
-  {
-    id: 'public',
-    name: 'head',
-    ingressrule: [
-      { protocol: 'tcp', startport: 22, endport: 4001, cidr: '0.0.0.0/0' },
-      { protocol: 'udp', startport: 51_820, endport: 51_820, cidr: '0.0.0.0/0' },
-    ],
-  },
-  { id: 'closed', name: 'default', ingressrule: [], egressrule: [] },
-]
 /** How long a new machine is `Stopped`. */
 const NEW_MS = 5_000
-
-type Parameters = ReadonlyMap<string, string>
 
 /** A request to create a machine. */
 export interface CloudstackOrder {
@@ -87,6 +69,9 @@ export type CloudstackServer = PlayedServer &
     /** The templates of all accounts. The fake one is `alice`. */
     readonly templates: FakeTemplate[]
     readonly volumes: FakeVolumes<Parameters>
+    readonly networking: FakeNetworking
+    /** The commands that the user's role lacks. */
+    readonly deniedCommands: Set<string>
     /** Permits expunging, which users may not do by default. Without it, the names of deleted machines stay taken. */
     allowExpunge(): void
     /** Makes deploy jobs fail before they start their machine, which stays `Stopped`. */
@@ -94,15 +79,6 @@ export type CloudstackServer = PlayedServer &
   }
 
 const MAX_USER_DATA_CHARS = 32_768
-
-class Refusal extends Error {
-  readonly code: number
-
-  constructor(code: number, message: string) {
-    super(message)
-    this.code = code
-  }
-}
 
 /** The result of a job, or undefined while it runs. @throws {Refusal} if it has failed */
 type Job = () => object | undefined
@@ -114,6 +90,8 @@ interface World {
   /** Names of machines that were deleted but not expunged. */
   readonly hiddenNames: Set<string>
   readonly templates: FakeTemplate[]
+  readonly networking: FakeNetworking
+  readonly deniedCommands: Set<string>
   mayExpunge: boolean
   deployError: string | undefined
 }
@@ -128,6 +106,8 @@ export async function startCloudstackServer(): Promise<CloudstackServer> {
     templates,
     jobs: new Map(),
     hiddenNames: new Set(),
+    networking: new FakeNetworking(),
+    deniedCommands: new Set(),
     mayExpunge: false,
     deployError: undefined,
   }
@@ -136,6 +116,8 @@ export async function startCloudstackServer(): Promise<CloudstackServer> {
     url: `${server.url}/client/api`,
     templates,
     volumes,
+    networking: world.networking,
+    deniedCommands: world.deniedCommands,
     allowExpunge() {
       volumes.keepsAttachments = false
       world.mayExpunge = true
@@ -176,7 +158,7 @@ function respond(world: World, request: PlayedRequest, now: number): FakeRespons
       throw new Refusal(401, 'unable to verify user credentials and/or request signature')
     }
     const [known, perform] = COMMANDS[command] ?? []
-    if (known === undefined || perform === undefined) {
+    if (known === undefined || perform === undefined || world.deniedCommands.has(command)) {
       throw new Refusal(432, `The given command '${command}' either does not exist, is not available for user.`)
     }
     const unknown = [...parameters.keys()].find((name) => !COMMON.includes(name) && !known.split(' ').includes(name))
@@ -230,8 +212,40 @@ const COMMANDS: Readonly<Record<string, readonly [string, Command]>> = {
       return { success: true }
     },
   ],
-  listNetworks: [`${PAGES} zoneid projectid`, () => listOf('network', [{ id: NETWORK, name: 'inside' }])],
-  listSecurityGroups: [`${PAGES} projectid`, () => listOf('securitygroup', SECURITY_GROUPS)],
+  listNetworks: [`${PAGES} zoneid projectid`, ({ networking }) => listOf('network', networking.networks)],
+  listPublicIpAddresses: [
+    `${PAGES} associatednetworkid projectid`,
+    ({ networking }) => listOf('publicipaddress', networking.addresses),
+  ],
+  listEgressFirewallRules: [
+    `${PAGES} networkid projectid`,
+    ({ networking }) => listOf('firewallrule', networking.egressRules),
+  ],
+  listPortForwardingRules: [
+    `${PAGES} projectid`,
+    ({ networking }) => listOf('portforwardingrule', networking.forwardingRules),
+  ],
+  createPortForwardingRule: [
+    'ipaddressid virtualmachineid protocol publicport publicendport privateport privateendport openfirewall',
+    asNetworkJob('createForwardingRule'),
+  ],
+  deletePortForwardingRule: ['id', asNetworkJob('deleteForwardingRule')],
+  listSecurityGroups: [`${PAGES} projectid`, ({ networking }, parameters) => networking.listGroups(parameters)],
+  createSecurityGroup: ['name projectid', ({ networking }, parameters) => networking.createGroup(parameters)],
+  deleteSecurityGroup: ['id', ({ networking }, parameters) => networking.deleteGroup(parameters)],
+  authorizeSecurityGroupIngress: [
+    'securitygroupid projectid protocol startport endport cidrlist usersecuritygrouplist[0].account usersecuritygrouplist[0].group',
+    asNetworkJob('authorize'),
+  ],
+  revokeSecurityGroupIngress: ['id', asNetworkJob('revoke')],
+  listApis: [
+    '',
+    ({ deniedCommands }) =>
+      listOf(
+        'api',
+        Object.keys(COMMANDS).flatMap((name) => (deniedCommands.has(name) ? [] : { name })),
+      ),
+  ],
   queryAsyncJobResult: ['jobid', queryJob],
   listZones: [
     `${PAGES} available`,
@@ -246,11 +260,14 @@ const COMMANDS: Readonly<Record<string, readonly [string, Command]>> = {
       ),
   ],
   listTemplates: [
-    `${PAGES} zoneid projectid templatefilter`,
+    `${PAGES} id zoneid projectid templatefilter`,
     ({ templates }, parameters) => {
       const filter = TEMPLATE_FILTERS[parameters.get('templatefilter') ?? '']
       if (filter === undefined) throw new Refusal(431, 'Invalid value for templatefilter')
-      return listOf('template', templates.filter(filter))
+      return listOf(
+        'template',
+        templates.filter(filter).filter(({ id }) => id === (parameters.get('id') ?? id)),
+      )
     },
   ],
   listAccounts: [
@@ -262,16 +279,18 @@ const COMMANDS: Readonly<Record<string, readonly [string, Command]>> = {
   ],
 }
 
-/** CloudStack leaves out empty lists. */
-function listOf(key: string, rows: readonly object[], count = rows.length): object {
-  return count === 0 ? {} : { count, [key]: rows }
-}
-
 function deploy(world: World, request: Parameters, now: number): object {
   const { machines, hiddenNames, deployError } = world
   const name = request.get('name') ?? ''
-  needEntity(request, 'serviceofferingid', [OFFERING, VOLATILE_OFFERING])
-  needEntity(request, 'templateid', [TEMPLATE])
+  needEntity(request, 'serviceofferingid', [OFFERING, VOLATILE_OFFERING, FIXED_DISK_OFFERING])
+  needEntity(
+    request,
+    'templateid',
+    world.templates.map(({ id }) => id),
+  )
+  const template = world.templates.find(({ id }) => id === request.get('templateid'))
+  if (Number(request.get('rootdisksize')) * 1024 ** 3 < Number(template?.['size']))
+    throw new Refusal(431, 'Unsupported: rootdisksize override is smaller than template size')
   needEntity(request, 'zoneid', [ZONE])
   const userData = request.get('userdata') ?? ''
   if (userData.length > MAX_USER_DATA_CHARS) throw new Refusal(431, 'User data has exceeded maximum length')
@@ -284,6 +303,7 @@ function deploy(world: World, request: Parameters, now: number): object {
   const created = new Date(now).toISOString().replace(/\.\d+Z$/, '+0000')
   const machine = machines.add(idOf, { request, created })
   if (machine === undefined) throw new Refusal(535, FULL)
+  world.networking.members.set(machine.id, request)
   if (deployError === undefined) return { id: machine.id, jobid: addJob(world, untilSettled(world, machine)) }
   Object.assign(machine, { stoppedAs: 'Stopped', changedAt: Number.NEGATIVE_INFINITY })
   const fail = () => {
@@ -297,16 +317,6 @@ function idOf(number: number): string {
 }
 
 const FULL = "Maximum number of resources of type 'user_vm' for account name=alice in domain id=1 has been exceeded."
-
-function needEntity(parameters: Parameters, name: string, known: readonly string[]): void {
-  const value = parameters.get(name) ?? ''
-  if (known.includes(value)) return
-  const why = 'due to incorrect long value format, or entity does not exist or due to incorrect parameter annotation'
-  throw new Refusal(
-    431,
-    `Unable to execute API command due to invalid value. Invalid parameter ${name} value=${value} ${why}`,
-  )
-}
 
 /** Parameters are resolved among all rows of the database, including removed ones. */
 function findMachine({ machines }: World, parameters: Parameters): Machine {
@@ -325,15 +335,26 @@ function addJob({ jobs }: World, job: Job): string {
 function asJob(begin: (world: World, machine: Machine, parameters: Parameters) => Job): Command {
   return (world, parameters) => {
     const machine = findMachine(world, parameters)
-    try {
-      return { jobid: addJob(world, begin(world, machine, parameters)) }
-    } catch (error) {
-      return {
-        jobid: addJob(world, () => {
-          throw error
-        }),
-      }
+    return beginJob(world, () => begin(world, machine, parameters))
+  }
+}
+
+function asNetworkJob(change: 'createForwardingRule' | 'deleteForwardingRule' | 'authorize' | 'revoke'): Command {
+  return (world, parameters) =>
+    beginJob(world, () => {
+      world.networking[change](parameters)
+      return () => ({ success: true })
+    })
+}
+
+function beginJob(world: World, begin: () => Job): object {
+  try {
+    return { jobid: addJob(world, begin()) }
+  } catch (error) {
+    const fail = () => {
+      throw error
     }
+    return { jobid: addJob(world, fail) }
   }
 }
 
@@ -381,7 +402,8 @@ function destroy(world: World, machine: Machine, parameters: Parameters): Job {
       'There is/are unbacked up snapshot(s) on ROOT volume, vm destroy is not permitted, please try again later.',
     )
   }
-  if (!isExpunging) world.hiddenNames.add(machine.request.request.get('name') ?? '')
+  if (isExpunging) world.networking.expunge(machine.id)
+  else world.hiddenNames.add(machine.request.request.get('name') ?? '')
   machines.remove(machine)
   return () => {
     if (machines.hasFailedDeletion(machine)) throw new Refusal(530, machine.failedDeletion ?? '')

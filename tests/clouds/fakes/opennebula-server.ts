@@ -1,4 +1,5 @@
 import { parseXml, textAt, type XmlElement } from '@muster/clouds/drivers/opennebula/xml.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
 import { type PlayedMachine, PlayedMachines, type PlayedState } from './fake-machines.ts'
 import { type PlayedServer, startPlayedServer } from './fake-server.ts'
 import { type FakeVolume, FakeVolumes } from './fake-volumes.ts'
@@ -7,6 +8,9 @@ import { type FakeVolume, FakeVolumes } from './fake-volumes.ts'
 export const OPENNEBULA_SESSION = 'alice:played-password'
 export const OPENNEBULA_TEMPLATE = '7'
 const USER_ID = 3
+/** The size of the image in each template's first disk. */
+const IMAGE_MIB = 4096
+const MAX_TOKENS = 10
 
 /** A VM template. */
 export interface FakeVmTemplate {
@@ -18,6 +22,17 @@ export interface FakeVmTemplate {
   readonly mode: string
   /** The content of its TEMPLATE element. */
   readonly body?: string
+}
+
+/** The user's way of signing in, and the quota of her group. */
+export interface FakeUser {
+  authDriver: string
+  /** `MAX_TOKEN_TIME` of that driver in seconds, or -1. */
+  maxTokenSeconds: number
+  /** By their text. The expiration is in epoch seconds, or -1. */
+  readonly tokens: Map<string, { readonly expiration: number; readonly group: number }>
+  /** The quota elements of the group. */
+  groupQuotas: string
 }
 
 /** A request to create a machine. */
@@ -41,6 +56,8 @@ export interface OpennebulaTemplate {
  * - `DispatchManager::terminate` and `VirtualMachine::release_disk_images`: a VM in a failure state is deleted without
  *   saving its persistent images, which go to state ERROR
  * - `Datastore::disk_attribute`: a disk inherits `LN_TARGET`, which is `SYSTEM` if the VM works on a copy
+ * - `UserLogin::request_execute` and `src/um/LoginToken.cc`: login tokens
+ * - `TemplateInfo::request_execute`: the extended form adds the attributes of each disk's image
  * - issue 4489: the refusal for a locked VM
  */
 export type OpennebulaServer = PlayedServer &
@@ -51,12 +68,16 @@ export type OpennebulaServer = PlayedServer &
     readonly volumes: FakeVolumes<OpennebulaTemplate>
     /** The datastore `default`, and the IDs of its images that are in state ERROR. */
     readonly datastore: { linkTarget: 'NONE' | 'SYSTEM'; readonly failedImages: Set<string> }
+    readonly user: FakeUser
+    /** The names of the networks that the user may use, by ID. */
+    readonly networks: Map<number, string>
     /** Removes a method, to simulate an older version. */
     forget(method: string): void
   }
 
 type Value = string | number | boolean
-type Machines = PlayedMachines<OpennebulaOrder> & Pick<OpennebulaServer, 'templates' | 'volumes' | 'datastore'>
+type Machines = PlayedMachines<OpennebulaOrder> &
+  Pick<OpennebulaServer, 'templates' | 'volumes' | 'datastore' | 'user' | 'networks'>
 type Image = FakeVolume<OpennebulaTemplate>
 type Machine = PlayedMachine<OpennebulaOrder>
 
@@ -78,6 +99,17 @@ interface Method {
 
 const METHODS: Readonly<Record<string, Method>> = {
   'one.user.info': { types: 'int', perform: showUser },
+  'one.user.login': { types: 'string string int|int', perform: login },
+  'one.group.info': { types: 'int', perform: ({ user }) => `<GROUP><ID>1</ID>${user.groupQuotas}</GROUP>` },
+  'one.template.info': {
+    types: 'int|boolean boolean',
+    perform(machines, [id, isExtended]) {
+      const xml = templateXml(findTemplate(machines, id))
+      return isExtended
+        ? xml.replace('</DISK>', `<ORIGINAL_SIZE>${IMAGE_MIB}</ORIGINAL_SIZE><SIZE>${IMAGE_MIB}</SIZE></DISK>`)
+        : xml
+    },
+  },
   'one.templatepool.info': {
     types: 'int int int',
     perform: (machines, [, start = 0, end = 0]) =>
@@ -86,7 +118,13 @@ const METHODS: Readonly<Record<string, Method>> = {
   'one.vnpool.info': {
     types: 'int int int',
     perform: (machines, [, start = 0, end = 0]) =>
-      pool('VNET_POOL', machines, ['<VNET><ID>4</ID><NAME>private</NAME></VNET>'], start, end),
+      pool(
+        'VNET_POOL',
+        machines,
+        Array.from(machines.networks, ([id, name]) => `<VNET><ID>${id}</ID><NAME>${name}</NAME></VNET>`),
+        start,
+        end,
+      ),
   },
   'one.template.instantiate': { types: 'int string boolean string boolean', perform: instantiate },
   'one.vm.info': { types: 'int|boolean', perform: (machines, [id]) => vmOf(machines, find(machines, id), true) },
@@ -150,6 +188,8 @@ export async function startOpennebulaServer(): Promise<OpennebulaServer> {
   const machines: Machines = Object.assign(played, {
     templates,
     volumes: new FakeVolumes<OpennebulaTemplate>(played),
+    user: { authDriver: 'core', maxTokenSeconds: -1, tokens: new Map(), groupQuotas: '' },
+    networks: new Map([[4, 'private']]),
     datastore: { linkTarget: 'NONE' as const, failedImages: new Set<string>() },
   })
   const forgotten = new Set<string>()
@@ -169,7 +209,7 @@ function respond(machines: Machines, forgotten: ReadonlySet<string>, body: strin
     if (method === undefined) throw new Refusal(-506, `Method '${name}' not defined`)
     const [session, ...parameters] = readParameters(call)
     checkTypes(method.types, parameters)
-    if (session !== OPENNEBULA_SESSION) {
+    if (session !== OPENNEBULA_SESSION && !machines.user.tokens.keys().some((token) => session === `alice:${token}`)) {
       throw new Refusal(256, `[${name}] User couldn't be authenticated, aborting call.`)
     }
     return reply([true, method.perform(machines, parameters), 0])
@@ -215,18 +255,48 @@ function templateXml({ id, name, uid, gid, mode, body = '' }: FakeVmTemplate): s
   return `<VMTEMPLATE><ID>${id}</ID><NAME>${name}</NAME>${owner}${time}<TEMPLATE>${body}</TEMPLATE></VMTEMPLATE>`
 }
 
-function showUser({ volumes }: Machines, [id]: readonly Value[]): string {
+function showUser({ volumes, user }: Machines, [id]: readonly Value[]): string {
   if (id !== -1 && id !== USER_ID) throw new Refusal(512, '[one.user.info] User [3] : Not authorized to perform USER')
   const defaults = '<DEFAULT_USER_QUOTAS><VM_QUOTA><VM><VMS>10</VMS></VM></VM_QUOTA></DEFAULT_USER_QUOTAS>'
   const size = `<SIZE>${volumes.limitGiB === undefined ? -1 : volumes.limitGiB * 1024}</SIZE><SIZE_USED>${volumes.usedGiB * 1024}</SIZE_USED>`
   const storage = `<DATASTORE_QUOTA><DATASTORE><ID>1</ID><IMAGES>-1</IMAGES>${size}</DATASTORE></DATASTORE_QUOTA>`
-  return `<USER><ID>${USER_ID}</ID><GID>1</GID><NAME>alice</NAME>${storage}<VM_QUOTA/>${defaults}</USER>`
+  const tokens = Array.from(
+    user.tokens,
+    ([token, { expiration, group }]) =>
+      `<LOGIN_TOKEN><TOKEN>${token}</TOKEN><EXPIRATION_TIME>${expiration}</EXPIRATION_TIME><EGID>${group}</EGID></LOGIN_TOKEN>`,
+  )
+  const access = `<AUTH_DRIVER>${user.authDriver}</AUTH_DRIVER>${tokens.join('')}`
+  return `<USER><ID>${USER_ID}</ID><GID>1</GID><NAME>alice</NAME>${access}${storage}<VM_QUOTA/>${defaults}</USER>`
+}
+
+function login(
+  { user: { tokens, maxTokenSeconds } }: Machines,
+  [name, token = '', requested, group = -1]: readonly Value[],
+): Value {
+  if (name !== 'alice') throw new Refusal(1024, '[one.user.login] Error getting user.')
+  if (requested === 0) {
+    if (token === '') tokens.clear()
+    else if (!tokens.delete(String(token))) throw new Refusal(4096, `Could not find token: ${token}`)
+    return token
+  }
+  if (tokens.size >= MAX_TOKENS) throw new Refusal(4096, 'Max number of tokens limit reached.')
+  const isCapped = maxTokenSeconds > 0 && (requested === -1 || Number(requested) > maxTokenSeconds)
+  const seconds = isCapped ? maxTokenSeconds : Number(requested)
+  const expiration = seconds === -1 ? -1 : Math.floor(systemClock.now() / 1000) + seconds
+  tokens.set(String(token), { expiration, group: Number(group) })
+  return token
+}
+
+function findTemplate({ templates }: Machines, id: Value | undefined): FakeVmTemplate {
+  const template = templates.find((one) => one.id === String(id))
+  if (template === undefined) throw new Refusal(1024, `Error getting virtual machine template [${id}].`)
+  return template
 }
 
 function instantiate(machines: Machines, [id, name, , extra]: readonly Value[]): number {
-  if (String(id) !== OPENNEBULA_TEMPLATE) {
-    throw new Refusal(1024, `[one.template.instantiate] Error getting virtual machine template [${id}].`)
-  }
+  findTemplate(machines, id)
+  if (String(extra).includes('ORIGINAL_SIZE='))
+    throw new Refusal(512, 'User Template includes a restricted attribute DISK')
   const machine = machines.add(String, { name: String(name), template: parseTemplate(String(extra)) })
   if (machine !== undefined) return Number(machine.id)
   const message = 'User [3] : user [3] limit of 0 reached for VMS quota in VM.'
@@ -313,10 +383,11 @@ function parseTemplate(text: string): OpennebulaTemplate {
   const single = new Map<string, string>()
   const vectors: { readonly name: string; readonly parts: ReadonlyMap<string, string> }[] = []
   for (const line of text.split('\n')) {
-    const [, name = '', value, parts] = /^([A-Z_]+)=(?:"([^"\\$]*)"|\[((?:[A-Z_]+="[^"\\$]*",?)+)\])$/.exec(line) ?? []
+    const [, name = '', value, parts] =
+      /^([A-Z_]+)=(?:"([^"\\$]*)"|\[((?:[A-Z_\d]+="[^"\\$]*",?)+)\])$/.exec(line) ?? []
     if (name === '') throw new Refusal(8192, `Parse error: syntax error, unexpected VARIABLE at ${line}`)
     if (value !== undefined) single.set(name, value)
-    const pairs = [...(parts ?? '').matchAll(/([A-Z_]+)="([^"]*)"/g)].map(
+    const pairs = [...(parts ?? '').matchAll(/([A-Z_\d]+)="([^"]*)"/g)].map(
       ([, key = '', part = '']) => [key, part] as const,
     )
     if (parts !== undefined) vectors.push({ name, parts: new Map(pairs) })

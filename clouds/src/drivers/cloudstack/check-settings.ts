@@ -42,7 +42,13 @@ export async function checkNetworks(
   return [
     ...unknownValues('networks', networks, ids),
     ...unknownValues('public_networks', external, ids),
-    ...groupLists.flatMap(([setting, groupIds]) => checkGroups(setting, groupIds, groups)),
+    ...groupLists.flatMap(([setting, groupIds]) =>
+      checkGroups(
+        setting,
+        setting === 'security_groups' ? [...groupIds, ...settings.public_security_groups] : groupIds,
+        groups,
+      ),
+    ),
   ]
 }
 

@@ -12,6 +12,13 @@ import { type CloudstackKey, signedQuery } from './sign.ts'
 /** Parameters of an API command. Names are lowercase. */
 export type Parameters = Readonly<Record<string, string>>
 
+/** A list command, the key of the entries in its response, and their schema. */
+export interface ListQuery<S extends TSchema> {
+  readonly command: string
+  readonly key: string
+  readonly row: S
+}
+
 /** A client for the signed CloudStack API. It never retries. */
 export interface CloudstackClient {
   /** Runs a command and returns the content of `{"…response": …}`. */
@@ -27,7 +34,7 @@ export interface CloudstackClient {
   waitForJob(jobid: string, signal: AbortSignal): Promise<JobState>
   /** Runs a list command and returns the entries of all pages. */
   list<S extends TSchema>(
-    query: { readonly command: string; readonly key: string; readonly row: S },
+    query: ListQuery<S>,
     parameters: Parameters,
     signal: AbortSignal,
   ): Promise<readonly Static<S>[]>

@@ -1,20 +1,17 @@
-import { readFile } from 'node:fs/promises'
-import { Secret } from '@muster/protocol/secret.ts'
-import type { Clock } from '@muster/runtime/time/clock.ts'
 import { type Static, Type } from 'typebox'
 import type { Cloud, CreateRequest, Instance } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { unlessGone } from '../../cloud/deletion.ts'
 import { powerOperations } from '../../cloud/power.ts'
 import { unknownValues } from '../../cloud/setting-problems.ts'
-import { createCloudHttp } from '../../http/cloud-http.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
-import { readKeys } from '../settings/credentials-file.ts'
+import type { DriverContext } from '../driver.ts'
 import { securityGroupsFor } from '../settings/guest-settings.ts'
 import { checkNetworks } from './check-settings.ts'
-import { type CloudstackClient, createCloudstackClient, type Parameters } from './cloudstack-client.ts'
+import type { CloudstackClient, Parameters } from './cloudstack-client.ts'
 import { isUnknownEntity } from './cloudstack-error.ts'
 import type { CloudstackSettings } from './cloudstack-settings.ts'
+import { connectCloudstack } from './connect.ts'
 import { createDataVolumes } from './data-volumes.ts'
 import {
   Account,
@@ -37,6 +34,7 @@ const DeployResponse = Type.Object({ id: Type.String({ minLength: 1 }), jobid: T
 const Zone = Type.Object({
   id: Type.String({ minLength: 1 }),
   name: Type.String(),
+  networktype: Type.Optional(Type.String()),
   securitygroupsenabled: Type.Optional(Type.Boolean()),
 })
 
@@ -45,16 +43,8 @@ const Zone = Type.Object({
  *
  * @throws {ConfigError} if the keys or certificates cannot be read
  */
-export async function openCloudstackCloud(settings: CloudstackSettings, clock: Clock): Promise<Cloud> {
-  const { certificates, credentials, endpoint } = settings
-  const ca = certificates === undefined ? {} : { ca: await readFile(certificates, 'utf8') }
-  const readKey = async () => {
-    const { apikey, secretkey } = await readKeys(credentials, ['apikey', 'secretkey'])
-    return { apiKey: apikey, secretKey: new Secret(secretkey) }
-  }
-  await readKey()
-  const client = createCloudstackClient(endpoint, readKey, createCloudHttp({ clock, ...ca }), clock)
-  return createCloudstackCloud(client, settings)
+export async function openCloudstackCloud(settings: CloudstackSettings, context: DriverContext): Promise<Cloud> {
+  return createCloudstackCloud(await connectCloudstack(settings, context), settings)
 }
 
 /** Creates the driver. Host names are unique per network, so CloudStack rejects a second create for the same record. */
@@ -77,6 +67,21 @@ export function createCloudstackCloud(client: CloudstackClient, settings: Clouds
       throw error
     })
     return found.find((item) => item.id === id)
+  }
+  /** CloudStack rejects a size below that of the template, and an offering's fixed size cannot be changed. */
+  const rootDiskSize = async (
+    { diskGiB = 0, flavor, image }: CreateRequest,
+    signal: AbortSignal,
+  ): Promise<Parameters> => {
+    const sizeGiB = Math.max(diskGiB, settings.disk_gib ?? 0)
+    if (sizeGiB === 0) return {}
+    const [[offering], [template]] = await Promise.all([
+      client.list(OFFERINGS, { ...projectScope, id: flavor }, signal),
+      client.list(TEMPLATES, { ...projectScope, id: image, templatefilter: settings.templates }, signal),
+    ])
+    return offering?.rootdisksize || (template?.size ?? 0) >= sizeGiB * 1024 ** 3
+      ? {}
+      : { rootdisksize: String(sizeGiB) }
   }
   const disks = createDataVolumes(client, settings, {
     scope: projectScope,
@@ -109,10 +114,11 @@ export function createCloudstackCloud(client: CloudstackClient, settings: Clouds
     },
     async create(request, signal) {
       if (request.keepsDisk === true) await requirePersistentDisk(client, projectScope, request.flavor, signal)
+      const zone = await findZone(client, settings, signal)
       const parameters = {
         ...projectScope,
-        ...deployRequest(request, settings),
-        zoneid: (await findZone(client, settings, signal)).id,
+        ...deployRequest(request, settings, zone),
+        ...(await rootDiskSize(request, signal)),
       }
       try {
         const response = decodeDeployResponse(await client.call('deployVirtualMachine', parameters, signal))
@@ -145,9 +151,13 @@ export function createCloudstackCloud(client: CloudstackClient, settings: Clouds
 function deployRequest(
   { tags, flavor, image, userData, isPublic, isGuest = false }: CreateRequest,
   settings: CloudstackSettings,
+  zone: Static<typeof Zone>,
 ): Parameters {
-  const { networks, public_networks: external, disk_gib: disk } = settings
-  const groups = securityGroupsFor({ isGuest }, settings)
+  const { networks, public_networks: external } = settings
+  const groups = [
+    ...securityGroupsFor({ isGuest }, settings),
+    ...(isPublic && !isGuest ? settings.public_security_groups : []),
+  ]
   const networkIds = isPublic && external.length > 0 ? external : networks
   return {
     name: tags.name,
@@ -155,9 +165,10 @@ function deployRequest(
     serviceofferingid: flavor,
     templateid: image,
     userdata: Buffer.from(userData.reveal()).toString('base64'),
-    ...(networkIds.length === 0 ? {} : { networkids: networkIds.join(',') }),
+    zoneid: zone.id,
+    // A basic zone has one network, and rejects a request that names it.
+    ...(networkIds.length === 0 || zone.networktype === 'Basic' ? {} : { networkids: networkIds.join(',') }),
     ...(groups.length === 0 ? {} : { securitygroupids: groups.join(',') }),
-    ...(disk === undefined ? {} : { rootdisksize: String(disk) }),
   }
 }
 
@@ -185,7 +196,7 @@ async function requirePersistentDisk(client: CloudstackClient, scope: Parameters
 }
 
 /** Reads the configured project, or else the account that the key belongs to. */
-async function readAccount(client: CloudstackClient, { project }: CloudstackSettings, signal: AbortSignal) {
+export async function readAccount(client: CloudstackClient, { project }: CloudstackSettings, signal: AbortSignal) {
   const query = project === undefined ? {} : { id: project }
   const list = project === undefined ? ACCOUNTS : PROJECTS
   const [found] = await client.list(list, query, signal)
@@ -194,28 +205,29 @@ async function readAccount(client: CloudstackClient, { project }: CloudstackSett
 }
 
 const OFFERINGS = { command: 'listServiceOfferings', key: 'serviceoffering', row: ServiceOffering }
+const TEMPLATES = { command: 'listTemplates', key: 'template', row: Template }
 const ACCOUNTS = { command: 'listAccounts', key: 'account', row: Account }
 const PROJECTS = { command: 'listProjects', key: 'project', row: Account }
 
-async function findZone(client: CloudstackClient, { zone }: CloudstackSettings, signal: AbortSignal) {
+/** Finds the configured zone, or else the only one. @throws {CloudError} invalid */
+export async function findZone(client: CloudstackClient, { zone }: CloudstackSettings, signal: AbortSignal) {
   const zones = await client.list({ command: 'listZones', key: 'zone', row: Zone }, { available: 'true' }, signal)
   const found = zones.filter(({ id, name }) => zone === undefined || id === zone || name === zone)
   const [first] = found
   if (first !== undefined && found.length === 1) return first
   const missing = zone === undefined ? 'no single zone' : `no zone ${zone}`
   throw new CloudError('invalid', `CloudStack has ${missing} for this account`, {
-    hint: `Set "zone" to one of: ${zones.map(({ name }) => name).join(', ')}.`,
+    hint: `Set "zone" (for "muster up": --set zone=NAME) to one of: ${zones.map(({ name }) => name).join(', ')}.`,
   })
 }
 
 async function readCatalog(client: CloudstackClient, settings: CloudstackSettings, signal: AbortSignal) {
   const { id: zoneid } = await findZone(client, settings, signal)
   const projectScope: Parameters = settings.project === undefined ? {} : { projectid: settings.project }
-  const templates = { command: 'listTemplates', key: 'template', row: Template }
   const [flavors, images, own, account] = await Promise.all([
     client.list(OFFERINGS, { ...projectScope, zoneid }, signal),
-    client.list(templates, { ...projectScope, zoneid, templatefilter: settings.templates }, signal),
-    client.list(templates, { ...projectScope, zoneid, templatefilter: 'self' }, signal),
+    client.list(TEMPLATES, { ...projectScope, zoneid, templatefilter: settings.templates }, signal),
+    client.list(TEMPLATES, { ...projectScope, zoneid, templatefilter: 'self' }, signal),
     readAccount(client, settings, signal),
   ])
   return {

@@ -73,7 +73,8 @@ function codeOf(errorcode: number, message: string, isRepeatable: boolean): Clou
     case 537:
       return 'invalid'
   }
-  if (/insufficient\w* .{0,40}capacity|unable to create a deployment/i.test(message)) return 'capacity'
+  if (/insufficient\w* .{0,40}capacity|unable to create a deployment|no destination found/i.test(message))
+    return 'capacity'
   if (errorcode >= 500) return isRepeatable ? 'unavailable' : 'ambiguous'
   return 'invalid'
 }

@@ -1,4 +1,5 @@
-import { type ConfigOf, type Field, integer, oneOf, text } from '@muster/runtime/config/config.ts'
+import { type ConfigOf, type Field, integer, oneOf } from '@muster/runtime/config/config.ts'
+import { checkPermissions } from '../settings/credentials-file.ts'
 import { guestNames } from '../settings/guest-settings.ts'
 import { apiUrl, currency, type FlavorPrices, flavorPrices, names, optionalText } from '../settings/setting-decoders.ts'
 import { volumePrice } from '../settings/volume-settings.ts'
@@ -7,8 +8,13 @@ import { volumePrice } from '../settings/volume-settings.ts'
 export const CLOUDSTACK_FIELDS = {
   /** API URL including the path, such as `https://cloud.example.org/client/api`. */
   endpoint: { decode: apiUrl } as Field<string>,
-  /** Path of a file with `apikey = …` and `secretkey = …` (mode 0600). */
-  credentials: { decode: text } as Field<string>,
+  /** Path of a file with `apikey = …` and `secretkey = …` (mode 0600). Defaults to the variables of the `cs` client. */
+  credentials: optionalText,
+  /** The section of that file. */
+  profile: optionalText,
+  check_permissions: checkPermissions,
+  /** For `muster up`: the API URL as seen from the gateway, if that differs from `endpoint`. */
+  gateway_endpoint: { decode: apiUrl, default: undefined } as Field<string | undefined>,
   /** Path of a CA bundle (PEM) for the endpoint. */
   certificates: optionalText,
   /** Zone name or ID. Required if there are several zones. */
@@ -21,6 +27,8 @@ export const CLOUDSTACK_FIELDS = {
   public_networks: { decode: names, default: [] } as Field<readonly string[]>,
   /** Security group IDs, for zones that support them. */
   security_groups: { decode: names, default: [] } as Field<readonly string[]>,
+  /** Further security groups for the owner's public machines. */
+  public_security_groups: { decode: names, default: [] } as Field<readonly string[]>,
   /** Replaces `security_groups` for the machines of guests, who are refused without it. */
   guest_security_groups: guestNames,
   /** Service offerings to use, with optional hourly prices. Defaults to all. */
@@ -33,7 +41,7 @@ export const CLOUDSTACK_FIELDS = {
   /** Name or ID of the disk offering for volumes. Defaults to the first on shared storage with a custom size. */
   volume_offering: optionalText,
   volume_price: volumePrice,
-  /** Root disk size. Defaults to the size of the template or offering. */
+  /** Minimum root disk size, for offerings without a fixed one. */
   disk_gib: { decode: integer(1, 16_384), default: undefined } as Field<number | undefined>,
 } as const
 

@@ -59,6 +59,9 @@ export const Template = Type.Object({
 /** An entry of `listAccounts` or `listProjects`. */
 export const Account = Type.Object({
   id: Type.String({ minLength: 1 }),
+  name: text,
+  /** The hidden account that owns a project's resources. */
+  projectaccountname: text,
   vmavailable: amount,
   cpuavailable: amount,
   memoryavailable: amount,
@@ -103,7 +106,11 @@ const STATES: Readonly<Record<string, InstanceState>> = {
   Error: 'failed',
 }
 
-function tagsOf({ name = '', displayname = '' }: Static<typeof VirtualMachine>): InstanceTags | undefined {
+/** Decodes the tags from a machine's names. */
+export function tagsOf({
+  name = '',
+  displayname = '',
+}: Pick<Static<typeof VirtualMachine>, 'name' | 'displayname'>): InstanceTags | undefined {
   const agent = displayname.startsWith(`${name}-`) ? displayname.slice(name.length + 1) : ''
   return isInstanceName(name) && /^[A-Za-z0-9]{1,32}$/.test(agent) ? { name, agent } : undefined
 }
@@ -111,7 +118,7 @@ function tagsOf({ name = '', displayname = '' }: Static<typeof VirtualMachine>):
 /** Converts the fixed-size offerings that the settings allow to flavors. */
 export function decodeFlavors(
   offerings: readonly Static<typeof ServiceOffering>[],
-  { flavors, currency, disk_gib: diskGiB }: Pick<CloudstackSettings, 'flavors' | 'currency' | 'disk_gib'>,
+  { flavors, currency }: Pick<CloudstackSettings, 'flavors' | 'currency'>,
 ): readonly Flavor[] {
   return offerings.flatMap(({ id, name, cpunumber: cpus, memory: memoryMiB, rootdisksize, ...details }) => {
     const isAllowed = flavors.size === 0 || flavors.has(name)
@@ -120,7 +127,7 @@ export function decodeFlavors(
     const price = hourlyPrice === undefined ? undefined : { amount: hourlyPrice, currency }
     const card = details.gpucardname ?? details.serviceofferingdetails?.pciDevice
     const gpus = identifyGpus(details.gpucount || (card ? 1 : 0), card)
-    return [{ id, name, cpus, memoryMiB, diskGiB: diskGiB ?? (rootdisksize || undefined), gpus, tags: [], price }]
+    return [{ id, name, cpus, memoryMiB, diskGiB: rootdisksize || undefined, gpus, tags: [], price }]
   })
 }
 

@@ -12,12 +12,13 @@ import type {
   PlannedResource,
   Site,
 } from '../../cloud/infrastructure.ts'
+import { BLOCK_PORTS, portsFrom } from '../../cloud/port-blocks.ts'
 import { decodeResponse } from '../../http/decode-response.ts'
 import { type DriverContext, decodeSettings } from '../driver.ts'
 import { CERTIFICATE, issueAgentCredential, listAgentCertificates } from './agent-certificate.ts'
 import { decodeInstance, InstanceRow } from './decode.ts'
 import { bridgeName, type GatewayLayout, layOutGateway } from './gateway-layout.ts'
-import { BLOCK_PORTS, FIRST_PORT_KEY, portsFrom, proxyDevices } from './gateway-profile.ts'
+import { FIRST_PORT_KEY, proxyDevices } from './gateway-profile.ts'
 import { type IncusClient, instancePath } from './incus-client.ts'
 import { connectIncus } from './incus-cloud.ts'
 import { INCUS_FIELDS, type IncusSettings } from './incus-settings.ts'

@@ -10,9 +10,10 @@ import {
   volumeTagsOf,
 } from '../../cloud/volumes.ts'
 import { volumePriceOf } from '../settings/volume-settings.ts'
-import { type OpennebulaClient, OWNED_BY_USER, readUser } from './opennebula-client.ts'
+import { type OpennebulaClient, OWNED_BY_USER, readQuotaOwners } from './opennebula-client.ts'
 import { NOT_FOUND } from './opennebula-error.ts'
 import type { OpennebulaSettings } from './opennebula-settings.ts'
+import { volumeQuotaOf } from './quotas.ts'
 import { attribute, vector } from './virtual-machines.ts'
 import { childAt, numberAt, parseXml, textAt, type XmlElement } from './xml.ts'
 
@@ -69,17 +70,7 @@ export function createDatablocks(
   return volumeOperations({
     isCreateRepeatable: true,
     async catalog(signal) {
-      const user = await readUser(client, signal)
-      const [own, defaults] = [user, childAt(user, 'DEFAULT_USER_QUOTAS')].map((parent) =>
-        childAt(parent, 'DATASTORE_QUOTA')?.children.find((one) => numberAt(one, 'ID') === datastore),
-      )
-      // A limit of -1 means that the cloud's default applies, and -2 means unlimited.
-      const remaining = (name: string, unit: number) => {
-        const limit =
-          (numberAt(own, name) ?? -1) === -1 ? (numberAt(defaults, name) ?? -2) : Number(numberAt(own, name))
-        return limit < 0 ? undefined : Math.max(0, Math.floor((limit - (numberAt(own, `${name}_USED`) ?? 0)) / unit))
-      }
-      const quota = { volumes: remaining('IMAGES', 1), sizeGiB: remaining('SIZE', MIB_PER_GIB) }
+      const quota = volumeQuotaOf(await readQuotaOwners(client, signal), datastore)
       return { price: volumePriceOf(settings), quota }
     },
     async create({ tags, sizeGiB }, signal) {

@@ -2,7 +2,7 @@ import type { Secret } from '@muster/protocol/secret.ts'
 import { CloudError, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
 import type { CloudHttp, CloudResponse } from '../../http/cloud-http.ts'
 import { type Page, readAllPages } from '../../http/pagination.ts'
-import { toCloudError, UNKNOWN_METHOD } from './opennebula-error.ts'
+import { NOT_AUTHORIZED, toCloudError, UNKNOWN_METHOD } from './opennebula-error.ts'
 import { parseXml, textAt, type XmlElement } from './xml.ts'
 import { decodeReply, encodeCall, type RpcValue } from './xml-rpc.ts'
 
@@ -43,7 +43,10 @@ export interface OpennebulaClient {
 
 /** The ownership filter of pool queries for the user's own objects. */
 export const OWNED_BY_USER = -3
+/** The filter for all objects that the user may use. */
+export const ALL_READABLE = -2
 const CURRENT_USER = -1
+const CURRENT_GROUP = -1
 /** Entries per page. A VM with its history takes about 15 KB. */
 const PAGE_SIZE = 200
 
@@ -86,6 +89,25 @@ export function createOpennebulaClient(endpoint: string, session: Secret, http: 
 /** Reads the user that the session belongs to. */
 export async function readUser(client: OpennebulaClient, signal: AbortSignal): Promise<XmlElement> {
   return parseXml(String(await client.call({ method: 'one.user.info', parameters: [CURRENT_USER] }, signal)))
+}
+
+/** Reads the user and, if the user may see it, the group that new resources belong to. The quotas of both apply. */
+export async function readQuotaOwners(
+  client: OpennebulaClient,
+  signal: AbortSignal,
+): Promise<readonly [user: XmlElement, ...group: XmlElement[]]> {
+  const user = await readUser(client, signal)
+  const group = await client.call(
+    { method: 'one.group.info', parameters: [CURRENT_GROUP], toleratedCodes: [NOT_AUTHORIZED] },
+    signal,
+  )
+  return group === undefined ? [user] : [user, parseXml(String(group))]
+}
+
+/** Lists the networks that the user may use. */
+export async function listNetworks(client: OpennebulaClient, signal: AbortSignal) {
+  const entries = (await client.pool('one.vnpool.info', ALL_READABLE, [], signal)) ?? []
+  return entries.map(({ id, element }) => ({ id, name: textAt(element, 'NAME') ?? id }))
 }
 
 /** Returns `[success, value, code]`. An XML-RPC fault is mapped to the same shape. */

@@ -2,8 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { plainScriptOf } from '@muster/contexts/bootstrap/launch-script.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
-import type { Clock } from '@muster/runtime/time/clock.ts'
-import type { Cloud, Image, Quota, SettingProblem } from '../../cloud/cloud.ts'
+import type { Cloud, Image, SettingProblem } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
 import { asynchronousDelete } from '../../cloud/deletion.ts'
 import { type ImageEvidence, identifyImage } from '../../cloud/identify-image.ts'
@@ -11,25 +10,30 @@ import { powerOperations } from '../../cloud/power.ts'
 import { RecentIds } from '../../cloud/recent-ids.ts'
 import { unknownValues } from '../../cloud/setting-problems.ts'
 import { type CloudHttp, createCloudHttp } from '../../http/cloud-http.ts'
+import type { DriverContext } from '../driver.ts'
 import { readCredentialsFile } from '../settings/credentials-file.ts'
+import { chooseNetwork, requireNoProblems } from '../settings/existing-network.ts'
 import { checkGpuDevices } from '../settings/gpu-settings.ts'
 import { createDatablocks, DEFAULT_DATASTORE } from './datablocks.ts'
 import {
+  ALL_READABLE,
   createOpennebulaClient,
+  listNetworks,
   type OpennebulaClient,
   OWNED_BY_USER,
   type PoolEntry,
+  readQuotaOwners,
   readUser,
 } from './opennebula-client.ts'
 import { NOT_FOUND } from './opennebula-error.ts'
-import type { OpennebulaSettings } from './opennebula-settings.ts'
-import { extraTemplate, instanceOf, type OpennebulaInstance, usesCopy } from './virtual-machines.ts'
+import { type OpennebulaSettings, SESSION_FORMAT } from './opennebula-settings.ts'
+import { quotaOf } from './quotas.ts'
+import { extraTemplate, instanceOf, type OpennebulaInstance, usesCopy, vector } from './virtual-machines.ts'
 import { childAt, numberAt, parseXml, textAt, type XmlElement } from './xml.ts'
 
 /** Maximum user-data size. One database field stores the whole VM, with up to two copies of the user-data. */
 const MAX_USER_DATA_BYTES = 24 * 1024
-/** Filters for pool queries. */
-const ALL_READABLE = -2
+/** The state filter of VM queries. */
 const NOT_DONE = -1
 /** The type of the datastores that hold images. */
 const IMAGE_DATASTORE = 0
@@ -43,21 +47,27 @@ const POWER_ACTIONS = { start: 'resume', stop: 'poweroff', reboot: 'reboot-hard'
  *
  * @throws {ConfigError} if the credentials cannot be read, or `public_network` is set without `network`
  */
-export async function openOpennebulaCloud(
+export async function openOpennebulaCloud(settings: OpennebulaSettings, context: DriverContext): Promise<Cloud> {
+  const { session, http } = await connectOpennebula(settings, context)
+  return createOpennebulaCloud(settings, session, http)
+}
+
+/** Reads the credentials and certificates. @throws {ConfigError} as `openOpennebulaCloud` does */
+export async function connectOpennebula(
   settings: OpennebulaSettings,
-  { clock }: { readonly clock: Clock },
-): Promise<Cloud> {
+  { clock, environment }: DriverContext,
+): Promise<{ readonly session: Secret; readonly http: CloudHttp }> {
   if (settings.public_network !== undefined && settings.network === undefined) {
     throw new ConfigError('missing', 'The "network" setting is missing', {
       hint: 'If you set "public_network", set "network" too. Together they replace the template\'s networks.',
     })
   }
-  const text = (await readCredentialsFile(settings.credentials)).trim()
-  if (!/^[^:\s]+:\S+$/.test(text)) {
+  const text = (await readCredentialsFile(settings.credentials, settings.check_permissions)).trim()
+  if (!SESSION_FORMAT.test(text)) {
     throw new ConfigError('invalid', `${settings.credentials} must contain one line: user:password`)
   }
   const ca = settings.certificates === undefined ? {} : { ca: await readFile(settings.certificates, 'utf8') }
-  return createOpennebulaCloud(settings, new Secret(text), createCloudHttp({ clock, ...ca }))
+  return { session: new Secret(text), http: createCloudHttp({ clock, environment, ...ca }) }
 }
 
 /**
@@ -85,6 +95,13 @@ export function createOpennebulaCloud(
     const found = (await listMachines(client, signal)).map(instanceOf)
     return found.filter((instance) => instance?.tags !== undefined).filter((instance) => instance !== undefined)
   }
+  const networkId = async (setting: 'network' | 'public_network', signal: AbortSignal) => {
+    const value = settings[setting]
+    if (value === undefined || /^\d+$/.test(value)) return value
+    const { network, problems } = chooseNetwork(await listNetworks(client, signal), setting, value)
+    requireNoProblems(problems)
+    return network?.id
+  }
   return {
     traits: { maxUserDataBytes: MAX_USER_DATA_BYTES, isCreateRepeatable: false, hasConsoles: false, hasSpot: false },
     volumes: createDatablocks(client, settings, get),
@@ -94,11 +111,12 @@ export function createOpennebulaCloud(
     },
     async catalog(signal) {
       const templates = await client.pool('one.templatepool.info', ALL_READABLE, [], signal)
-      const user = await readUser(client, signal)
+      const owners = await readQuotaOwners(client, signal)
+      const [user] = owners
       return {
         flavors: settings.sizes,
         images: (templates ?? []).map((template) => imageOf(template, textAt(user, 'ID'))),
-        quota: quotaOf(user),
+        quota: quotaOf(owners),
       }
     },
     async checkSettings(signal) {
@@ -108,18 +126,23 @@ export function createOpennebulaCloud(
       ]
       const configured = (['network', 'public_network'] as const).filter((setting) => settings[setting] !== undefined)
       if (configured.length === 0) return problems
-      const networks = (await client.pool('one.vnpool.info', ALL_READABLE, [], signal)) ?? []
-      const ids = networks.map(({ id }) => id)
-      const choices = networks.map(({ id, element }) => `${id} (${textAt(element, 'NAME')})`)
+      const networks = await listNetworks(client, signal)
+      const known = networks.flatMap(({ id, name }) => [id, name])
+      const choices = networks.map(({ id, name }) => `${id} (${name})`)
       return [
-        ...configured.flatMap((setting) => unknownValues(setting, [String(settings[setting])], ids, choices)),
+        ...configured.flatMap((setting) => unknownValues(setting, [String(settings[setting])], known, choices)),
         ...problems,
       ]
     },
     async create(request, signal) {
       const template = /^\d{1,9}$/.test(request.image) ? Number(request.image) : undefined
       if (template === undefined) throw new CloudError('invalid', `${request.image} is not a template ID`)
-      const extra = extraTemplate(request, settings)
+      const networks = {
+        network: await networkId('network', signal),
+        public_network: await networkId('public_network', signal),
+      }
+      const disks = await growRootDisk(client, template, Math.max(request.diskGiB ?? 0, settings.disk_gib ?? 0), signal)
+      const extra = [extraTemplate(request, { ...settings, ...networks }), ...disks].join('\n')
       const texts = [request.userData.reveal(), plainScriptOf(request.userData.reveal()) ?? '']
       const secrets = [extra, ...texts, ...texts.map((text) => Buffer.from(text).toString('base64'))]
       // The two flags: do not put the VM on hold, and do not make a persistent copy of the template.
@@ -160,6 +183,28 @@ export function createOpennebulaCloud(
   }
 }
 
+/** Returns the attributes that give a template's first disk at least this size. They replace all of its disks. */
+async function growRootDisk(
+  client: OpennebulaClient,
+  template: number,
+  sizeGiB: number,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  if (sizeGiB === 0) return []
+  const readDisks = async (isExtended: boolean) => {
+    const response = await client.call({ method: 'one.template.info', parameters: [template, isExtended] }, signal)
+    return childAt(parseXml(String(response)), 'TEMPLATE')?.children.filter(({ name }) => name === 'DISK') ?? []
+  }
+  // Only the extended form has the size of the image, but it also has attributes that a user may not send.
+  const [root] = await readDisks(true)
+  const sizeMiB = sizeGiB * 1024
+  if ((numberAt(root, 'SIZE') ?? 0) >= sizeMiB) return []
+  return (await readDisks(false)).map(({ children }, index) => {
+    const parts = Object.fromEntries(children.map(({ name, text }) => [name, text]))
+    return vector('DISK', index === 0 ? { ...parts, SIZE: String(sizeMiB) } : parts)
+  })
+}
+
 /** In a failure state, including that of a failed termination, terminating a VM erases its disks without saving them. */
 function requireSavedVolumes({ id, unsavedVolumes, lastError }: OpennebulaInstance): void {
   if (unsavedVolumes.length === 0) return
@@ -171,7 +216,7 @@ function requireSavedVolumes({ id, unsavedVolumes, lastError }: OpennebulaInstan
 }
 
 /** Checks that the datastore for volumes is an image datastore that the user may use, and that it survives a host. */
-async function checkDatastore(
+export async function checkDatastore(
   client: OpennebulaClient,
   configured: number | undefined,
   signal: AbortSignal,
@@ -235,15 +280,4 @@ function imageOf({ id, element }: PoolEntry, userId: string | undefined): Image 
     ...access,
     ...identity,
   }
-}
-
-/** Returns the user's remaining quota. A limit of -1 means that the cloud's default applies, and -2 means unlimited. */
-export function quotaOf(user: XmlElement): Quota {
-  const remaining = (name: string) => {
-    const userLimit = numberAt(user, 'VM_QUOTA', 'VM', name) ?? -1
-    const limit = userLimit === -1 ? (numberAt(user, 'DEFAULT_USER_QUOTAS', 'VM_QUOTA', 'VM', name) ?? -2) : userLimit
-    if (limit < 0) return undefined
-    return Math.max(0, limit - (numberAt(user, 'VM_QUOTA', 'VM', `${name}_USED`) ?? 0))
-  }
-  return { instances: remaining('VMS'), cpus: remaining('CPU'), memoryMiB: remaining('MEMORY') }
 }

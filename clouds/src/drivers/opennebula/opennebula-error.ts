@@ -2,8 +2,10 @@ import type { InstanceFailure } from '../../cloud/cloud.ts'
 import { CloudError, type CloudErrorCode, sanitizeCloudMessage } from '../../cloud/cloud-error.ts'
 
 /** Error codes of OpenNebula's API. */
+export const NOT_AUTHORIZED = 512
 export const NOT_FOUND = 1024
-const WRONG_STATE = 2048
+export const WRONG_STATE = 2048
+export const BAD_PARAMETER = 4096
 /** XML-RPC fault code for a method that the server is too old to support. */
 export const UNKNOWN_METHOD = -506
 
@@ -34,7 +36,7 @@ function kindOf(code: number, message: string, isRepeatable: boolean): CloudErro
   switch (code) {
     case 256:
       return 'auth'
-    case 512:
+    case NOT_AUTHORIZED:
       return /restricted attribute/i.test(message) ? 'invalid' : 'denied'
     case WRONG_STATE:
       return isRepeatable ? 'unavailable' : 'invalid'

@@ -2,6 +2,7 @@ import type { GuestNotice } from '@muster/protocol/wire/clusters/cloud-agents.ts
 import type { Gpus } from '@muster/protocol/wire/clusters/gpus.ts'
 import { type ConfigOf, type Field, type FieldDecoder, flag, integer, text } from '@muster/runtime/config/config.ts'
 import type { Flavor } from '../../cloud/cloud.ts'
+import { checkPermissions } from '../settings/credentials-file.ts'
 import { gpuDevices, parseGpus } from '../settings/gpu-settings.ts'
 import { apiUrl, currency, optionalText } from '../settings/setting-decoders.ts'
 import { volumePrice } from '../settings/volume-settings.ts'
@@ -21,12 +22,18 @@ const sizes: FieldDecoder<readonly Flavor[]> = (value) => {
 
 const optionalId: Field<number | undefined> = { decode: integer(0, 2 ** 31 - 1), default: undefined }
 
+/** The content of a credentials file: `user:password` or `user:token`. */
+export const SESSION_FORMAT = /^[^:\s{]+:\S.*$/
+
 /** Settings of the `opennebula` driver. */
 export const OPENNEBULA_FIELDS = {
   /** URL of the XML-RPC API. */
   endpoint: { decode: apiUrl },
   /** Path of a file with `user:password` or `user:token` (mode 0600), such as `~/.one/one_auth`. */
   credentials: { decode: text },
+  check_permissions: checkPermissions,
+  /** For `muster up`: the API URL as seen from the gateway, if that differs from `endpoint`. */
+  gateway_endpoint: { decode: apiUrl, default: undefined } as Field<string | undefined>,
   /** Flavors for the catalog. OpenNebula has none of its own. */
   sizes: {
     decode: sizes,
@@ -39,10 +46,12 @@ export const OPENNEBULA_FIELDS = {
   },
   /** The PCI vendor and device ID of each GPU model. OpenNebula's scheduler finds free devices. */
   gpu_devices: gpuDevices(/^[\da-f]{4}:[\da-f]{4}$/, 't4 10de:1eb8'),
-  /** ID of the network for all machines. Defaults to that of the template. */
-  network: optionalId,
-  /** ID of an additional network for public machines. */
-  public_network: optionalId,
+  /** Name or ID of the network for all machines. Defaults to that of the template. */
+  network: optionalText,
+  /** Name or ID of an additional network for public machines. */
+  public_network: optionalText,
+  /** Minimum root disk size. Defaults to that of the template. */
+  disk_gib: { decode: integer(1, 16_384), default: undefined } as Field<number | undefined>,
   /** ID of the image datastore for volumes. Defaults to 1, which is named `default`. */
   volume_datastore: optionalId,
   volume_price: volumePrice,

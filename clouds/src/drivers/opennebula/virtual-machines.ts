@@ -145,7 +145,10 @@ export function extraTemplate(
     attribute('MUSTER_AGENT', tags.agent),
     vector('CONTEXT', context),
     ...pciDevices(size, gpu_devices),
-    ...networks.map((id) => vector('NIC', { NETWORK_ID: String(id) })),
+    // The default route must be that of the public network, or responses to the outside would take the wrong way.
+    ...networks.map((id, index) =>
+      vector('NIC', { NETWORK_ID: id, ...(index < networks.length - 1 && { METRIC: '1000' }) }),
+    ),
   ].join('\n')
 }
 
@@ -163,7 +166,7 @@ export function vector(name: string, values: Readonly<Record<string, string>>): 
   return `${name}=[${pairs.join(',')}]`
 }
 
-/** Formats an attribute. No escaping is needed: the values never contain quotes, backslashes or dollar signs. */
+/** Formats an attribute. */
 export function attribute(name: string, value: string): string {
-  return `${name}="${value}"`
+  return `${name}="${value.replaceAll('"', '\\"')}"`
 }

@@ -45,7 +45,17 @@ export async function readKeys<const K extends string>(
   requiredKeys: readonly K[],
   profile?: string,
 ): Promise<Readonly<Record<K, string>> & Readonly<Record<string, string | undefined>>> {
-  const profiles = parseProfiles(await readCredentialsFile(path))
+  return selectKeys(await readCredentialsFile(path), path, requiredKeys, profile)
+}
+
+/** Like `readKeys`, given the text of the file. */
+export function selectKeys<const K extends string>(
+  text: string,
+  path: string,
+  requiredKeys: readonly K[],
+  profile?: string,
+): Readonly<Record<K, string>> {
+  const profiles = parseProfiles(text)
   const candidates = [...profiles].filter(([, keys]) => requiredKeys.some((key) => keys.has(key))).map(([name]) => name)
   const names = candidates.filter((name) => name !== '').join(', ') || '(none)'
   if (profile !== undefined && !profiles.has(profile)) {

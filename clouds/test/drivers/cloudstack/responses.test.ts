@@ -67,7 +67,7 @@ test('only the configured offerings are listed, with their prices', () => {
       name: 'Small Instance',
       cpus: 1,
       memoryMiB: 512,
-      diskGiB: 20,
+      diskGiB: undefined,
       tags: [],
       price: { amount: 0.02, currency: 'EUR' },
     },

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
 import type { DriverSettings } from '../../../src/cloud/infrastructure.ts'
+import { BLOCK_PORTS, chooseFirstPort } from '../../../src/cloud/port-blocks.ts'
 import { decodeSettings } from '../../../src/drivers/driver.ts'
 import { layOutGateway } from '../../../src/drivers/incus/gateway-layout.ts'
-import { BLOCK_PORTS, chooseFirstPort, FIRST_PORT_KEY } from '../../../src/drivers/incus/gateway-profile.ts'
+import { FIRST_PORT_KEY } from '../../../src/drivers/incus/gateway-profile.ts'
 import { INCUS_FIELDS } from '../../../src/drivers/incus/incus-settings.ts'
 import type { Survey } from '../../../src/drivers/incus/survey.ts'
 

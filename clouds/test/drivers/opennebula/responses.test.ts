@@ -1,9 +1,9 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import { decodeConfigText } from '@muster/runtime/config/config.ts'
 import { describe, expect, test } from 'vitest'
-import { quotaOf } from '../../../src/drivers/opennebula/opennebula-cloud.ts'
 import { toCloudError } from '../../../src/drivers/opennebula/opennebula-error.ts'
 import { OPENNEBULA_FIELDS } from '../../../src/drivers/opennebula/opennebula-settings.ts'
+import { quotaOf } from '../../../src/drivers/opennebula/quotas.ts'
 import { extraTemplate, instanceOf } from '../../../src/drivers/opennebula/virtual-machines.ts'
 import { parseXml } from '../../../src/drivers/opennebula/xml.ts'
 import { decodeReply } from '../../../src/drivers/opennebula/xml-rpc.ts'
@@ -108,8 +108,8 @@ test("an account's quota uses its own limit or the default limit", () => {
   const user = (own: number) =>
     parseXml(`<USER><VM_QUOTA><VM><VMS>${own}</VMS><VMS_USED>3</VMS_USED><CPU>-2</CPU><MEMORY>4096</MEMORY><MEMORY_USED>5000</MEMORY_USED></VM></VM_QUOTA>
       <DEFAULT_USER_QUOTAS><VM_QUOTA><VM><VMS>10</VMS><CPU>1</CPU></VM></VM_QUOTA></DEFAULT_USER_QUOTAS></USER>`)
-  expect(quotaOf(user(5))).toEqual({ instances: 2, cpus: undefined, memoryMiB: 0 })
-  expect(quotaOf(user(-1)).instances).toBe(7)
+  expect(quotaOf([user(5)])).toEqual({ instances: 2, cpus: undefined, memoryMiB: 0 })
+  expect(quotaOf([user(-1)]).instances).toBe(7)
 })
 
 describe('settings', () => {

@@ -1,5 +1,6 @@
 import { Secret } from '@muster/protocol/secret.ts'
 import { CloudError } from '../../../cloud/cloud-error.ts'
+import type { GroupPart } from '../../../cloud/gateway-groups.ts'
 import { resourceName } from '../../../cloud/gateway-names.ts'
 import {
   type AgentCredential,
@@ -22,7 +23,7 @@ import { chooseNetwork, ensureVpc, type Network, planNetwork } from './network.t
 import { checkPermissions, checkQuotas, readCpuQuotas } from './preflight.ts'
 import { deleteResource, listResources } from './removal.ts'
 import { attachRole, checkRole, ensureRole, putPolicy, type RoleAccess } from './role.ts'
-import { ensureGroup, type GroupPart, planGroups } from './security-groups.ts'
+import { ensureGroup, planGroups } from './security-groups.ts'
 import { gatewayOf, type Report, type Session, tagged, whenVisible } from './session.ts'
 
 /** The hourly price of a public IPv4 address, the same in all commercial regions. @see https://aws.amazon.com/vpc/pricing/ */

@@ -1,0 +1,29 @@
+import { createHash } from 'node:crypto'
+import { GATEWAY_PORTS, type GatewayPorts } from './infrastructure.ts'
+
+const FORWARDED_PORTS = GATEWAY_PORTS.forwarded.last - GATEWAY_PORTS.forwarded.first + 1
+/** How many consecutive ports a gateway has on a shared public address. */
+export const BLOCK_PORTS = 4 + FORWARDED_PORTS
+/** The blocks lie below Kubernetes' node ports and the kernel's ephemeral ports. */
+const BLOCKS = { first: 20_000, spacing: 40, count: 250 }
+
+/**
+ * Chooses the first of a gateway's ports. The search starts at a hash of the gateway's ID, because a client
+ * may be unable to see the gateways of other projects.
+ *
+ * @param taken - ports that are in use. Each may be the first of another block
+ * @returns undefined if all blocks are taken
+ */
+export function chooseFirstPort(gateway: string, taken: readonly number[]): number | undefined {
+  const start = createHash('sha256').update(gateway).digest().readUInt32BE()
+  return Array.from(
+    { length: BLOCKS.count },
+    (_, index) => BLOCKS.first + ((start + index) % BLOCKS.count) * BLOCKS.spacing,
+  ).find((first) => taken.every((other) => Math.abs(other - first) >= BLOCK_PORTS))
+}
+
+/** Assigns a block of ports. */
+export function portsFrom(first: number): GatewayPorts {
+  const forwarded = { first: first + 4, last: first + BLOCK_PORTS - 1 }
+  return { ssh: first, coordinator: first + 1, mesh: first + 2, agent: first + 3, forwarded }
+}
