@@ -118,7 +118,7 @@ test('CloudStack in an isolated network, removed from a laptop that has only the
   expect(ssh).toContain(`Port=${rule?.['publicport']}\n`)
   expect(ssh).toContain('root@203.0.113.7\n')
   expect([server.machines().length, server.volumes.all().length, networking.forwardingRules.length]).toEqual([1, 1, 3])
-  await newLaptop().down(CLOUDSTACK_DELETES, '--all')
+  await newLaptop().down(CLOUDSTACK_DELETES, '--all', '--set', 'zone=geneva')
   expect([...server.machines(), ...server.volumes.all(), ...networking.forwardingRules]).toEqual([])
 })
 

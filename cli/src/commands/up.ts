@@ -70,6 +70,7 @@ export function addDown(parent: Command, host: CommandHost): void {
     .argument('[cluster]', 'Cluster name (default: your only one)')
     .option('--all', 'Remove all your clusters and gateways')
     .option('--cloud <name>', 'The cloud to search, if this computer does not know the cluster')
+    .option('--set <key=value>', 'A setting that the search needs, such as zone=NAME (repeatable)', collectSetting)
   addAccountFlags(command)
   command.option('-y, --yes', 'Skip the confirmation prompt').addHelpText('after', DOWN_HELP)
   addDeleteData(command, 'Confirm that data which is on no volume is destroyed')

@@ -167,7 +167,7 @@ async function openGateways(
   flags: DownFlags,
 ): Promise<readonly OpenGateway[]> {
   const known = [...own.keys()].filter((cloud) => isLast || deleted.some(({ clouds }) => clouds.includes(cloud)))
-  const isNamed = (flags.cloud ?? flags.credentials ?? flags.gateway) !== undefined
+  const isNamed = (flags.cloud ?? flags.credentials ?? flags.gateway ?? flags.set) !== undefined
   const requests: AccountFlags[] = isNamed ? [flags] : []
   requests.push(...known.map((cloud) => ({ cloud })))
   if (requests.length === 0 && deleted.every(({ id }) => id === undefined)) {

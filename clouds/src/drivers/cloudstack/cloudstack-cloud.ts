@@ -217,7 +217,7 @@ export async function findZone(client: CloudstackClient, { zone }: CloudstackSet
   if (first !== undefined && found.length === 1) return first
   const missing = zone === undefined ? 'no single zone' : `no zone ${zone}`
   throw new CloudError('invalid', `CloudStack has ${missing} for this account`, {
-    hint: `Set "zone" (for "muster up": --set zone=NAME) to one of: ${zones.map(({ name }) => name).join(', ')}.`,
+    hint: `Set "zone" (with the CLI: --set zone=NAME) to one of: ${zones.map(({ name }) => name).join(', ')}.`,
   })
 }
 
