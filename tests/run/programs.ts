@@ -77,6 +77,7 @@ const MACHINE_PROGRAMS: readonly NeededProgram[] = [
   { program: 'slurmctld', debianPackage: 'slurmctld', neededFor: 'testing the ready-made Slurm contexts' },
   { program: 'slurmd', debianPackage: 'slurmd', neededFor: 'testing the ready-made Slurm contexts' },
   { program: 'srun', debianPackage: 'slurm-client', neededFor: 'testing the ready-made Slurm contexts' },
+  { program: 'python-wheels', debianPackage: 'python3-venv', neededFor: 'installing a notebook', onlyIn: '/usr/share' },
   {
     program: 'aws',
     debianPackage: 'awscli',

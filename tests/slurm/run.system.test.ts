@@ -30,18 +30,30 @@ describe.skipIf(slurmMissing() !== undefined || !hasProgram('sshd'))('jobs from 
   const detach = async (folder: string, script: string, ...options: readonly string[]) =>
     (await outputOf(laptop.muster(folder, ['run', '--detach', ...options, '--', 'sh', '-c', script]))).trim()
 
+  /** Stands in for PyPI: a folder with a wheel named jupyterlab, whose command runs `program`. */
+  async function makeIndex(program: string): Promise<string> {
+    const cwd = laptop.project({
+      'launch.py': `import os, sys\ndef main(): os.execv("${program}", sys.argv)\n`,
+      'jupyterlab-4.dist-info/METADATA': 'Metadata-Version: 2.1\nName: jupyterlab\nVersion: 4\n',
+      'jupyterlab-4.dist-info/WHEEL': 'Wheel-Version: 1.0\nRoot-Is-Purelib: true\n',
+      'jupyterlab-4.dist-info/RECORD': '',
+      'jupyterlab-4.dist-info/entry_points.txt': '[console_scripts]\njupyter-lab = launch:main\n',
+    })
+    const wheel = join(laptop.clusterHome, 'jupyterlab-4-py3-none-any.whl')
+    await outputOf(startProgram('python3', ['-m', 'zipfile', '-c', wheel, ...readdirSync(cwd)], { cwd }))
+    return laptop.clusterHome
+  }
+
   test('a job gets its files, arguments and resources, and returns its output, results and exit code', async () => {
     const names = ['a b.txt', `it's "$(x)".txt`, '#1', '-rf', 'line\nbreak', 'é/*']
     const folder = laptop.project({
       ...Object.fromEntries(names.map((name) => [`in/${name}`, name])),
-      ...{
-        '#top': '',
-        '.git/config': '',
-        'env/pyvenv.cfg': '',
-        'out/old': '',
-        '.musterignore': 'out/\n',
-        notes: 'old',
-      },
+      '#top': '',
+      '.git/config': '',
+      'env/pyvenv.cfg': '',
+      'out/old': '',
+      '.musterignore': 'out/\n',
+      notes: 'old',
       'job.sh': `ls -A >&2; printf '[%s]' "$@" "$SLURM_CPUS_PER_TASK" "$SLURM_MEM_PER_NODE"; mv in out; echo new >notes
 mkdir .git; touch .git/hook; exit 7`,
     })
@@ -80,8 +92,12 @@ mkdir .git; touch .git/hook; exit 7`,
       conflicts: [{ path: 'notes' }, { path: 'out.txt' }],
     })
     expect(Object.fromEntries(readdirSync(folder).map((name) => [name, read(folder, name)]))).toEqual({
-      ...{ input: '2', notes: 'mine', [`notes.job-${first}`]: 'job\n', [`notes.job-${second}`]: 'job\n' },
-      ...{ 'out.txt': '1', [`out.job-${second}.txt`]: '2' },
+      input: '2',
+      notes: 'mine',
+      [`notes.job-${first}`]: 'job\n',
+      [`notes.job-${second}`]: 'job\n',
+      'out.txt': '1',
+      [`out.job-${second}.txt`]: '2',
     })
   })
 
@@ -137,7 +153,7 @@ mkdir .git; touch .git/hook; exit 7`,
 
   test('a timeout, a lack of memory and a lost worker are explained', async () => {
     const start = (...args: readonly string[]) => laptop.muster(laptop.project({}), ['run', ...args])
-    const hungry = start('--mem', '20M', '--', 'python3', '-c', 'import time; x = b"x" * 99_000_000; time.sleep(600)')
+    const hungry = start('--mem', '20M', '--', 'python', '-c', 'import time; x = b"x" * 99_000_000; time.sleep(600)')
     const slow = start('--time', '1h', '--', 'sleep', '600')
     const [, job] = await printed(slow, /Job (\d+) is running/)
     await laptop.head.run(`scontrol update JobId=${job} EndTime=now+2`)
@@ -153,7 +169,7 @@ mkdir .git; touch .git/hook; exit 7`,
   })
 
   test.skipIf(!canUseConda())(
-    'a notebook is reached through a tunnel, survives its CLI, and returns its files',
+    'a notebook is installed, is reached through a tunnel, survives its CLI, and returns its files',
     async () => {
       const prefix = join(
         process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'),
@@ -176,12 +192,14 @@ mkdir .git; touch .git/hook; exit 7`,
         )
         writeFileSync(join(prefix, 'complete'), '')
       }
-      writeFileSync(join(laptop.clusterHome, '.profile'), `PATH=${prefix}/bin:$PATH\n`)
+      const index = await makeIndex(join(prefix, 'bin/jupyter-lab'))
+      writeFileSync(join(laptop.clusterHome, '.profile'), `export PIP_NO_INDEX=1 PIP_FIND_LINKS=${index}\n`)
       const folder = laptop.project({ 'data.txt': 'input' })
       const browser = join(laptop.project({}), 'browser')
       writeFileSync(browser, '#!/bin/sh\necho "$1" >"$0.new"; mv "$0.new" "$0.url"\n', { mode: 0o755 })
       const first = laptop.muster(folder, ['notebook', '--mem', '1G'], { BROWSER: browser })
       const [url = '', token = ''] = await printed(first, /http:\S+token=(\w+)/)
+      expect(first.stderr()).toContain('Installing JupyterLab')
       const opened = await until('the browser', () =>
         existsSync(`${browser}.url`) ? read(`${browser}.url`) : undefined,
       )

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { statSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
@@ -28,7 +29,9 @@ export function statePath({ environment }: Deps, name: string): string {
 
 /** Identifies a folder of this computer. */
 export function projectOf({ environment }: Deps, folder: string): string {
-  return createHash('sha256').update(`${environment.hostname}\0${folder}`).digest('hex').slice(0, 16)
+  // Not the host name, which changes on macOS when the laptop joins another network.
+  const computer = statSync(environment.home).ino
+  return createHash('sha256').update(`${computer}\0${folder}`).digest('hex').slice(0, 16)
 }
 
 /** Runs `work` while no other command uploads from this folder or writes results into it. */

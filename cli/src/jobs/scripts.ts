@@ -12,8 +12,20 @@ export const RUNS_FOLDER = 'muster-runs'
 
 /** Names that are copied in neither direction: version control, caches, and software that is built for one computer. */
 export const NEVER_COPIED = [
-  ...['.git', '.hg', '.svn', '.venv', '.pixi', '.tox', 'node_modules', '__pycache__', '.ipynb_checkpoints'],
-  ...['.mypy_cache', '.pytest_cache', '.ruff_cache', '.DS_Store', '.muster-results-*'],
+  '.git',
+  '.hg',
+  '.svn',
+  '.venv',
+  '.pixi',
+  '.tox',
+  'node_modules',
+  '__pycache__',
+  '.ipynb_checkpoints',
+  '.mypy_cache',
+  '.pytest_cache',
+  '.ruff_cache',
+  '.DS_Store',
+  '.muster-results-*',
 ] as const
 
 /** Number of runs that are listed and searched, newest first. */
@@ -104,6 +116,10 @@ run=$HOME/${RUNS_FOLDER}/${run}
 rm -f "$run/exit"
 cd ${paths === undefined ? '"$HOME"' : '"$run/files"'} || exit
 export PYTHONUNBUFFERED=1
+# Debian and Ubuntu have only python3.
+if ! command -v python >/dev/null && python=$(command -v python3); then
+  mkdir -p "$run/bin" && ln -sf "$python" "$run/bin/python" && PATH=$PATH:$run/bin
+fi
 # NFS would keep the output on this worker for up to 30 seconds.
 (while sleep 1; do sync "$run/stdout" "$run/stderr"; done) >/dev/null 2>&1 &
 flusher=$!
@@ -211,7 +227,7 @@ if ! folders=$(squeue --me --noheader --format=%Z 2>/dev/null) || [[ $folders ==
   report in-use
 else
   mv files fetched
-  remove fetched results manifest collected runtime
+  remove fetched results manifest collected runtime bin
 fi`
 }
 
@@ -237,10 +253,14 @@ export const NOTEBOOK_COMMAND = String.raw`(
     if [ ! -e "$own/installed" ] || ! "$lab" --version >/dev/null 2>&1; then
       echo "Installing JupyterLab into $own. This takes a minute, and only once."
       if ! python3 -m venv --clear --system-site-packages "$own" >/dev/null 2>&1; then
-        # Debian's Python has no pip without the package python3-venv.
+        # Debian's Python has no pip without the package python3-venv, and installing that would need root.
         python3 -m venv --clear --system-site-packages --without-pip "$own"
-        python3 -c 'import sys, urllib.request; urllib.request.urlretrieve(*sys.argv[1:])' https://bootstrap.pypa.io/pip/pip.pyz "$own/pip.pyz"
-        "$own/bin/python" "$own/pip.pyz" install --quiet pip
+        if ! (cd "$own" && apt-get download -qq python3-pip-whl && dpkg-deb -x python3-pip-whl_*.deb .); then
+          echo "Cannot get pip. Add the package python3-venv to the workers' context." >&2
+          exit 1
+        fi
+        wheel=$(echo "$own"/usr/share/python-wheels/pip-*.whl)
+        "$own/bin/python" "$wheel/pip" install --quiet --no-index "$wheel"
       fi
       "$own/bin/python" -m pip install --quiet --disable-pip-version-check jupyterlab
       touch "$own/installed"

@@ -69,7 +69,11 @@ export async function submitJob(
     submittedAt,
   }
   const script = submitScript({
-    ...{ run, project, info: JSON.stringify(info), paths: files && [...files.stamps.keys()], command: command.script },
+    run,
+    project,
+    info: JSON.stringify(info),
+    paths: files && [...files.stamps.keys()],
+    command: command.script,
     sbatchOptions: [`--job-name=${command.name}`, ...sbatchOptionsOf(flags)],
   })
   const [[tag, text = ''] = []] = await withFolderLock(deps, folder, async () => {

@@ -38,13 +38,14 @@ async function list(deps: CliDeps, { cluster, all = false }: Flags): Promise<Exi
   terminal.printJson({
     cluster: host,
     jobs: runs.map((run) => ({
-      ...{ job: run.job, state: run.status.state, exitCode: endOf(run.status)?.exitCode, node: run.status.node },
-      ...{
-        folder: run.folder,
-        command: run.command,
-        submittedAt: isoTime(run.submittedAt),
-        hasResults: hasResults(run),
-      },
+      job: run.job,
+      state: run.status.state,
+      exitCode: endOf(run.status)?.exitCode,
+      node: run.status.node,
+      folder: run.folder,
+      command: run.command,
+      submittedAt: isoTime(run.submittedAt),
+      hasResults: hasResults(run),
     })),
   })
   if (runs.length === 0) {
