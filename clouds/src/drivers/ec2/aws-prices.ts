@@ -12,7 +12,7 @@ import { readTokenPages } from './read-pages.ts'
 
 /** AWS's list prices for one region. A price that cannot be read is left out, because launches work without it. */
 export interface AwsPrices {
-  /** Hourly on-demand prices by instance type. */
+  /** Hourly on-demand prices by instance type. @throws {CloudError} throttled */
   instances(signal: AbortSignal): Promise<ReadonlyMap<string, number>>
   /** The price of the configured volume type per GiB and month. */
   volume(signal: AbortSignal): Promise<Price | undefined>
@@ -57,8 +57,15 @@ export function createAwsPrices(services: AwsServices, settings: Ec2Settings, cl
   const instances = cache(flavors === undefined || [...flavors.values()].includes(undefined), LINUX_ON_DEMAND)
   const volumes = cache(true, { productFamily: 'Storage', volumeApiName })
   return {
-    instances: async (signal) =>
-      new Map((await instances.list(signal)).flatMap(({ type, amount }) => (amount > 0 ? [[type, amount]] : []))),
+    async instances(signal) {
+      const products = await instances.list(signal)
+      if (products.length === 0 && instances.error()?.code === 'throttled') {
+        // The caller retries. A plan without prices would pin other flavors than the cheapest.
+        instances.expire()
+        throw instances.error()
+      }
+      return new Map(products.flatMap(({ type, amount }) => (amount > 0 ? [[type, amount]] : [])))
+    },
     async volume(signal) {
       const found = (await volumes.list(signal)).find(({ amount }) => amount > 0)
       return found && { amount: found.amount, currency }

@@ -1,4 +1,4 @@
-import type { Image as Ec2Image } from '@aws-sdk/client-ec2'
+import type { Image as Ec2Image, InstanceTypeInfo } from '@aws-sdk/client-ec2'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Cloud, InstanceTags } from '../../cloud/cloud.ts'
 import { CloudError } from '../../cloud/cloud-error.ts'
@@ -58,6 +58,18 @@ export function createEc2Cloud(
     async (signal) => (settings.stock_images ? await listStockImages(call, settings.region, signal) : []),
     clock,
   )
+  const spotPricesOf = (types: readonly InstanceTypeInfo[], signal: AbortSignal) =>
+    readSpotPrices(
+      call,
+      types.flatMap(({ InstanceType }) => InstanceType ?? []),
+      clock,
+      signal,
+    )
+  // A region has thousands, which is too many to read with every poll.
+  const allSpotPrices = cachePublishedImages(
+    async (signal) => [...(await spotPricesOf(await listTypes(signal), signal))],
+    clock,
+  )
 
   const listBy = (filter: { Name: string; Values: string[] }, states: readonly string[], signal: AbortSignal) => {
     const Filters = [filter, ...(states.length === 0 ? [] : [{ Name: 'instance-state-name', Values: [...states] }])]
@@ -83,14 +95,15 @@ export function createEc2Cloud(
     volumes: createEbsVolumes(call, settings, get, clock, prices),
     account: async (signal) => ({ id: await readAccountId(call, settings, services, signal), region: settings.region }),
     async catalog(signal) {
-      const [types, configured, stock, listPrices] = await Promise.all([
+      // This goes first, because a new role takes a while to work, and the cached lists would remember its failure.
+      const configured = await describeImages(call, settings.image_owners, settings.images, signal)
+      const [types, stock, listPrices] = await Promise.all([
         listTypes(signal),
-        describeImages(call, settings.image_owners, settings.images, signal),
         stockImages.list(signal),
         prices?.instances(signal),
       ])
-      const ids = types.flatMap(({ InstanceType }) => InstanceType ?? [])
-      const spotPrices = await readSpotPrices(call, ids, clock, signal)
+      const spotPrices =
+        settings.flavors === undefined ? new Map(await allSpotPrices.list(signal)) : await spotPricesOf(types, signal)
       const flavors = decodeFlavors(types, settings, spotPrices, listPrices)
       const bootable = stock.filter((image) => flavors.some(({ architecture }) => architecture === image.architecture))
       const stockIds = new Set(bootable.map(({ id }) => id))

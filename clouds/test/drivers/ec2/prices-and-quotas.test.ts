@@ -4,6 +4,7 @@ import { decodeSettings } from '../../../src/drivers/driver.ts'
 import { createAwsPrices } from '../../../src/drivers/ec2/aws-prices.ts'
 import { createAwsServices } from '../../../src/drivers/ec2/aws-services.ts'
 import { createEc2Client } from '../../../src/drivers/ec2/ec2-client.ts'
+import { createEc2Cloud } from '../../../src/drivers/ec2/ec2-cloud.ts'
 import { EC2_FIELDS } from '../../../src/drivers/ec2/ec2-settings.ts'
 import { checkQuotas } from '../../../src/drivers/ec2/infrastructure/preflight.ts'
 import { checkRole } from '../../../src/drivers/ec2/infrastructure/role.ts'
@@ -58,6 +59,25 @@ test('without the permission, prices are unknown', async () => {
   const prices = createAwsPrices(services, settings, clock)
   expect([(await prices.instances(signal)).size, await prices.volume(signal)]).toEqual([0, undefined])
   expect(prices.problems()).toMatchObject([{ isWarning: true, message: expect.stringContaining('not authorized') }])
+})
+
+test.each([
+  ['a role that does not work yet', /./, 'UnauthorizedOperation'],
+  ['a throttled price list', /AmazonEC2/, 'ThrottlingException'],
+])('after %s, the next catalog has prices', async (_, failing, code) => {
+  const size = '<vCpuInfo><defaultVCpus>2</defaultVCpus></vCpuInfo><memoryInfo><sizeInMiB>1024</sizeInMiB></memoryInfo>'
+  const types = `<instanceTypeSet><item><instanceType>t3.micro</instanceType>${size}</item></instanceTypeSet>`
+  let isFailing = true
+  const { call, services, clock } = await open((body) => {
+    if (isFailing && failing.test(body)) return [400, `<Code>${code}</Code>`]
+    const action = new URLSearchParams(body).get('Action')
+    if (action !== null) return [200, `<${action}Response>${types}</${action}Response>`]
+    return [200, JSON.stringify({ PriceList: [product('A', { instanceType: 't3.micro' }, '0.01')] })]
+  })
+  const cloud = createEc2Cloud(call, settings, clock, services)
+  await expect(cloud.catalog(signal)).rejects.toThrow(code)
+  isFailing = false
+  expect((await cloud.catalog(signal)).flavors).toMatchObject([{ price: { amount: 0.01 } }])
 })
 
 test('an exhausted quota is reported with its numbers, and one that cannot be read is not', async () => {
