@@ -183,7 +183,7 @@ export async function waitUntilRunning(run: GatewayRun, cloud: Cloud, id: string
     if (instance?.state === 'stopped') await cloud.start(id, signal)
     if (instance?.state !== 'failed' && instance?.state !== 'ending') return instance?.state === 'running' || undefined
     const { code, message } = instance.failure ?? { code: 'invalid', message: `it is ${instance.state}` }
-    if (code === 'capacity') throw new CloudError(code, message)
+    if (code === 'capacity') throw new CloudError(code, message, { hint: 'Run the same command again.' })
     if (code === 'quota' || code === 'denied') throw new CloudError(code, `The gateway cannot start: ${message}`)
     throw new GatewayError('gateway-failed', `The gateway's instance did not start: ${message}`, {
       hint: 'Run the same command again, or choose another flavor or image for the gateway.',

@@ -14,7 +14,15 @@ import { systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { canBuildTrees, canUseConda } from '../../capabilities.ts'
 import { deleted, newOrder } from './instance-steps.ts'
-import { INSTALL_LIMIT_MS, type Moto, runAws, startCuttingProxy, startMoto } from './moto.ts'
+import {
+  INSTALL_LIMIT_MS,
+  listAwsResources,
+  type Moto,
+  queryAws,
+  runAws,
+  startCuttingProxy,
+  startMoto,
+} from './moto.ts'
 
 const KEY = { AWS_ACCESS_KEY_ID: 'any', AWS_SECRET_ACCESS_KEY: 'any' }
 const SPEC: InfrastructureSpec = {
@@ -31,36 +39,17 @@ let home: string
 
 const contextOf = (variables: object = KEY) => ({ clock: systemClock, environment: { HOME: home, ...variables } })
 const openCloud = (settings: DriverSettings) => openEc2Cloud(decodeSettings(EC2_FIELDS, settings), contextOf())
-// moto requires a volume size, where EC2 takes that of the image.
 const settingsOf = (region: string, endpoint = moto.endpoint) => ({
   region,
   endpoint,
   flavors: 't3.micro 0.01',
   image_owners: 'amazon',
   stock_images: 'off',
-  disk_gib: '20',
 })
 
-async function aws(region: string, command: string, query = '@') {
-  const args = [...command.split(' '), '--region', region, '--endpoint-url', moto.endpoint, '--query', query]
-  return JSON.parse((await runAws(home, KEY, args)) || 'null')
-}
-
-/** The IDs of everything in a region, according to the AWS CLI. */
-async function inventory(region: string) {
-  const list = async (command: string, query: string): Promise<string[]> => (await aws(region, command, query)).sort()
-  return {
-    vpcs: await list('ec2 describe-vpcs', 'Vpcs[].VpcId'),
-    subnets: await list('ec2 describe-subnets', 'Subnets[].SubnetId'),
-    gateways: await list('ec2 describe-internet-gateways', 'InternetGateways[].InternetGatewayId'),
-    groups: await list('ec2 describe-security-groups', 'SecurityGroups[].GroupId'),
-    addresses: await list('ec2 describe-addresses', 'Addresses[].AllocationId'),
-    instances: await list('ec2 describe-instances', "Reservations[].Instances[?State.Name!='terminated'][].InstanceId"),
-    volumes: await list('ec2 describe-volumes', 'Volumes[].VolumeId'),
-    roles: await list('iam list-roles', 'Roles[].RoleName'),
-    profiles: await list('iam list-instance-profiles', 'InstanceProfiles[].InstanceProfileName'),
-  }
-}
+const accountIn = (region: string) => ({ home, endpoint: moto.endpoint, region })
+const aws = (region: string, command: string, query?: string) => queryAws(accountIn(region), command, query)
+const inventory = (region: string) => listAwsResources(accountIn(region))
 
 /** The calls of `muster up`, without any memory of an earlier run. */
 async function up(settings: DriverSettings, spec = SPEC) {
@@ -234,6 +223,7 @@ describe.skipIf(!canBuildTrees() || !canUseConda())('AWS, played by moto', { tim
   test.each([
     {},
     { AWS_PROFILE: 'research' },
+    { AWS_PROFILE: 'research', AWS_DEFAULT_PROFILE: 'default' },
     { AWS_PROFILE: 'helper', AWS_DEFAULT_REGION: 'sa-east-1' },
     { AWS_PROFILE: 'research', AWS_ACCESS_KEY_ID: 'KEYOFENV4', AWS_SECRET_ACCESS_KEY: 'd' },
     { AWS_REGION: 'ap-south-1', AWS_DEFAULT_REGION: 'sa-east-1' },

@@ -1,5 +1,8 @@
+import { writeFileSync } from 'node:fs'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { outputOf, startProgram } from '../../program.ts'
 import { freePort } from '../../running/free-port.ts'
@@ -16,28 +19,56 @@ export interface Moto {
   stop(): Promise<unknown>
 }
 
-/** Starts moto on a free port. */
-export async function startMoto(): Promise<Moto> {
+/** Starts moto on a free port. @param custom - replaces moto's images, through a file in `folder` */
+export async function startMoto(custom?: {
+  readonly folder: string
+  readonly images: readonly object[]
+}): Promise<Moto> {
   const port = await freePort()
-  const command = [await debianTree(MOTO), '/opt/moto/bin/moto_server', '--host', '127.0.0.1', '--port', String(port)]
-  // The tree is shared, so nothing may be written to it.
-  const server = startProgram('chroot', command, { env: { PYTHONDONTWRITEBYTECODE: '1' } })
+  if (custom !== undefined) writeFileSync(join(custom.folder, 'images.json'), JSON.stringify(custom.images))
+  const variables = custom === undefined ? {} : { MOTO_AMIS_PATH: '/tmp/images.json' }
+  const command = ['/opt/moto/bin/moto_server', '--host', '127.0.0.1', '--port', String(port)]
+  const server = await startInTree(custom?.folder ?? tmpdir(), variables, command)
   await until('moto to listen', () => (server.stderr().includes('Running on') ? true : undefined))
   return { endpoint: `http://127.0.0.1:${port}`, stop: () => server.stop() }
 }
 
 /** Runs the AWS CLI with `home` as its home folder and with no other variables than these, and returns its output. */
 export async function runAws(home: string, variables: Readonly<Record<string, string>>, args: readonly string[]) {
-  const all = {
-    HOME: '/tmp',
-    PATH: '/usr/bin',
-    PYTHONDONTWRITEBYTECODE: '1',
-    AWS_EC2_METADATA_DISABLED: 'true',
-    ...variables,
-  }
-  const command = ['/usr/bin/env', '-i', ...Object.entries(all).map((pair) => pair.join('=')), 'aws', ...args]
+  return outputOf(await startInTree(home, { AWS_EC2_METADATA_DISABLED: 'true', ...variables }, ['aws', ...args]))
+}
+
+/** The tree is shared, so nothing may be written to it. `home` is mounted on its /tmp. */
+async function startInTree(home: string, variables: object, argv: readonly string[]) {
+  const all = { HOME: '/tmp', PATH: '/usr/bin', PYTHONDONTWRITEBYTECODE: '1', ...variables }
+  const command = ['/usr/bin/env', '-i', ...Object.entries(all).map((pair) => pair.join('=')), ...argv]
   const script = 'mount --bind "$0" "$1/tmp" && exec chroot "$@"'
-  return outputOf(startProgram('unshare', ['--mount', 'sh', '-c', script, home, await debianTree(MOTO), ...command]))
+  return startProgram('unshare', ['--mount', 'sh', '-c', script, home, await debianTree(MOTO), ...command])
+}
+
+type AwsAccount = Readonly<Record<'home' | 'endpoint' | 'region', string>>
+
+/** Runs a command of the AWS CLI, and returns the result of a JMESPath query. */
+export async function queryAws({ home, endpoint, region }: AwsAccount, command: string, query = '@') {
+  const args = [...command.split(' '), '--region', region, '--endpoint-url', endpoint, '--query', query]
+  return JSON.parse((await runAws(home, { AWS_ACCESS_KEY_ID: 'any', AWS_SECRET_ACCESS_KEY: 'any' }, args)) || 'null')
+}
+
+/** The IDs of everything in a region, according to the AWS CLI. */
+export async function listAwsResources(account: AwsAccount) {
+  const list = async (command: string, query: string): Promise<string[]> =>
+    (await queryAws(account, command, query)).sort()
+  return {
+    vpcs: await list('ec2 describe-vpcs', 'Vpcs[].VpcId'),
+    subnets: await list('ec2 describe-subnets', 'Subnets[].SubnetId'),
+    gateways: await list('ec2 describe-internet-gateways', 'InternetGateways[].InternetGatewayId'),
+    groups: await list('ec2 describe-security-groups', 'SecurityGroups[].GroupId'),
+    addresses: await list('ec2 describe-addresses', 'Addresses[].AllocationId'),
+    instances: await list('ec2 describe-instances', "Reservations[].Instances[?State.Name!='terminated'][].InstanceId"),
+    volumes: await list('ec2 describe-volumes', 'Volumes[].VolumeId'),
+    roles: await list('iam list-roles', 'Roles[].RoleName'),
+    profiles: await list('iam list-instance-profiles', 'InstanceProfiles[].InstanceProfileName'),
+  }
 }
 
 /** Starts a proxy that lets each distinct change take effect, and the first time cuts the connection instead of responding. */
