@@ -14,7 +14,7 @@ clouds: [{ agent: here }]
 `
 const LONG = { timeoutMs: 300_000, everyMs: 500 }
 
-test('an agent that has also lost its key replaces the machines, which no longer recognize it', async () => {
+test('an agent that has also lost its key keeps the machines that no longer recognize it, until they are replaced', async () => {
   await using stack = new AsyncDisposableStack()
   const coordinator = await startCoordinator()
   stack.defer(() => coordinator.stop())
@@ -40,6 +40,11 @@ test('an agent that has also lost its key replaces the machines, which no longer
   cloud.start()
   await hasCatalog()
   await muster('cluster', 'deploy', file, '--yes', '--no-wait', '--accept-agent', 'here')
+  const isUnreachable = async () =>
+    (await muster('cluster', 'show', 'farm')).match(/^worker-here-\d .*(unreachable|not respond)/gm)?.length === 5
+  await until('the machines to be reported', async () => (await isUnreachable()) || undefined)
+  expect(await cloud.processes()).toEqual(before)
+  for (const slot of before.keys()) await muster('cluster', 'replace', 'farm', `worker-here-${slot}`, '--yes')
   await until(
     'five new machines, and none of the old ones',
     async () => {

@@ -47,8 +47,8 @@ const UNKNOWN_SIZE = { flavor: '', cpus: 0, memoryMiB: 0 }
 const ASSUMED_BOOT_MS = 10_000
 
 /**
- * Recreates the records of orphaned instances, in phase `joined`. The mesh later supplies their peer IDs, and stateless
- * machines that never appear there are replaced.
+ * Recreates the records of orphaned instances, in phase `joined`. The mesh later supplies their peer IDs. Machines that
+ * never appear there stay until their owner replaces them; see `isAwaitingContact`.
  *
  * Names are hashes, so it computes the name of every plausible slot and matches those. The original spec is unknown, so
  * each instance is assumed to be up to date and on-demand. An instance that matches no slot may be the head of a

@@ -6,6 +6,7 @@ import {
   hasData,
   type InstanceRecord,
   isActive,
+  isAwaitingContact,
   isSpot,
   type MachineSize,
   mayExist,
@@ -81,6 +82,8 @@ export interface DesiredState {
   readonly neededElsewhere?: ReadonlySet<string>
   /** Whether the counts are zero because the cluster is past its `endsAt`. */
   readonly isExpired?: boolean
+  /** Set if the worker counts follow a queue. Until the head has sent its first targets, they are the minimums. */
+  readonly autoscaling?: { readonly hasTargets: boolean } | undefined
 }
 
 /** Records to add, and events for existing records. */
@@ -184,7 +187,11 @@ function diffService(
   const added = newRecords(desired, service, slots, { ...inputs, serviceRecords, staying: [...current, ...resumed] })
   const isRetainedForDependents =
     service.count === 0 && service.isFailingOver !== true && hasDependents(desired, service, records)
-  const surplus = isRetainedForDependents ? [] : surplusToDrain(service, current, outdated, isCordoned)
+  const surplus = isRetainedForDependents
+    ? []
+    : surplusToDrain(service, current, outdated, isCordoned).filter(
+        (record) => isReplacedByOwner(record) || !mayBeBusy(desired, service, record),
+      )
   // Cancel pending workers if a dependency has become unready since their records were added.
   const premature = areDependenciesReady || service.isFixed ? [] : current.filter(({ phase }) => phase === 'pending')
   // A confirmation lasts for one revision, so it cannot wait for the end of a pause.
@@ -209,6 +216,12 @@ function diffService(
   }
 }
 
+/** Whether the autoscaler's count cannot account for a worker's jobs, as after the agent has lost its state. */
+function mayBeBusy({ autoscaling }: DesiredState, { isFixed }: ServiceSpec, record: InstanceRecord): boolean {
+  if (autoscaling === undefined || isFixed) return false
+  return autoscaling.hasTargets ? isAwaitingContact(record) : hasJoined(record)
+}
+
 /** Removes a machine for which the desired state has no slot. Without a confirmation, one with data is only stopped. */
 function removalUpdates(desired: DesiredState, record: InstanceRecord, inputs: DiffInputs): readonly RecordUpdate[] {
   if (!hasData(record)) return [drainUpdateFor('scale-down', record)]
@@ -223,7 +236,11 @@ function confirmedUpdateFor(
   record: InstanceRecord,
   { isLost }: DiffInputs,
 ): RecordUpdate {
-  const isDown = isLost(record) || record.stoppedSince !== undefined || record.slot.service === UNIDENTIFIED_SERVICE
+  const isDown =
+    isLost(record) ||
+    isAwaitingContact(record) ||
+    record.stoppedSince !== undefined ||
+    record.slot.service === UNIDENTIFIED_SERVICE
   const termination = { ...terminationOf(reason), isConfirmed: true }
   return { record: record.name, event: { type: isDown ? 'terminate' : 'drain', termination } }
 }

@@ -238,6 +238,14 @@ export function hasData({ dataSince }: InstanceRecord): boolean {
   return dataSince !== undefined
 }
 
+/**
+ * Whether this is a stateless machine that was adopted, and has never connected to this agent. If the agent has new keys
+ * it never will, so its silence does not show that it is broken or idle.
+ */
+export function isAwaitingContact(record: InstanceRecord): boolean {
+  return record.phase === 'joined' && record.peer === undefined && !hasData(record)
+}
+
 /** Tolerated difference between the agent's clock and the cloud's. */
 const CLOUD_CLOCK_SKEW_MS = 300_000
 

@@ -1,7 +1,7 @@
 import type { AgentState, StateInputs, StateStep } from './agent-state.ts'
 import { ALARM_FRACTION, exceedsAlarmThreshold } from './alarms.ts'
 import { applyUpdates } from './apply-updates.ts'
-import { hasData, type InstanceRecord, isWorking, terminationOf } from './instance-record.ts'
+import { hasData, type InstanceRecord, isAwaitingContact, isWorking, terminationOf } from './instance-record.ts'
 import type { RecordUpdate } from './next-record.ts'
 
 /** When each joined machine became unreachable, in epoch milliseconds, by record name. */
@@ -100,7 +100,7 @@ export function isLost(
 
 /** Cordoned machines are exempt, because their owner may power them off. */
 function shouldBeReachable(record: InstanceRecord): boolean {
-  return isWorking(record) && record.stop === undefined
+  return isWorking(record) && record.stop === undefined && !isAwaitingContact(record)
 }
 
 function alarmAfter(

@@ -100,7 +100,8 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
       deps.remoteReadinessPoller.readyCount(cluster, service, cloud),
     )
     if (!isTerminating) scaleVacuumServices(deployment, deps)
-    const targets = isTerminating || !isAutoscaled(deployment) ? undefined : deps.scaling.of(cluster)
+    const followsQueue = !isTerminating && isAutoscaled(deployment)
+    const targets = followsQueue ? deps.scaling.of(cluster) : undefined
     const scaledState = scaleDesiredState(desired, targets, recordsOf(reconciler.state(), cluster), clock.now())
     // Only a head can choose another cloud. In a cluster without a head, a worker that requests a move is replaced in
     // this cloud.
@@ -108,7 +109,12 @@ export function createClusterController(deps: ClusterControllerDeps): Service {
     const neededElsewhere = deps.remoteDependents.neededElsewhere(deployment)
     reconciler.dispatch({
       type: 'desired-state',
-      desired: { ...scaledState, ...replacements, neededElsewhere },
+      desired: {
+        ...scaledState,
+        ...replacements,
+        neededElsewhere,
+        autoscaling: followsQueue ? { hasTargets: targets !== undefined } : undefined,
+      },
       readiness,
     })
     if (!isTerminating) reportBlockedServices(deployment, readiness)

@@ -1,6 +1,6 @@
 import { clusterTag, instanceName } from '@muster/clouds/cloud/instance-name.ts'
 import type { Slot } from '@muster/mesh/mesh.ts'
-import { describe, expect, test } from 'vitest'
+import { assert, describe, expect, test } from 'vitest'
 import { type AgentState, EMPTY_STATE, nextState, type StateEvent } from '../../src/lifecycle/agent-state.ts'
 import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { DEFAULT_LIMITS } from '../../src/lifecycle/limits.ts'
@@ -186,6 +186,47 @@ test('an adopted machine drains before it is deleted, even if its peer was not k
     record: { phase: 'draining', peer: 'peer' },
     effects: ['drain'],
   })
+})
+
+describe("a previous agent's worker that never connects", () => {
+  const adopt = () => follow([{ type: 'listed', instances: found('clu_a', [{}]) }, desiredFor('clu_a', 1)]).state
+  const phasesOf = ({ records }: AgentState) => Array.from(records.values(), ({ phase }) => phase)
+
+  test('is not deleted for its silence', () => {
+    const state = adopt()
+    const unreachableSince = new Map(Array.from(state.records.keys(), (name) => [name, 0]))
+    const event = { type: 'unreachable', unreachableSince, suspectedSince: new Map() } as const
+    expect(phasesOf(nextState(state, event, { ...RULES, now: 86_400_000 }).state)).toEqual(['joined'])
+  })
+
+  test('is removed by its owner, but not by the autoscaler', () => {
+    const state = adopt()
+    const event = desiredFor('clu_a', 0)
+    assert(event.type === 'desired-state')
+    const desired = { ...event.desired, autoscaling: { hasTargets: true } }
+    expect(phasesOf(follow([{ ...event, desired }], state).state)).toEqual(['joined'])
+    const controls = {
+      deleteData: new Set<string>(),
+      stopped: new Set<string>(),
+      restarts: new Map(),
+      toReplace: new Set(state.records.keys()),
+    }
+    expect(phasesOf(follow([{ ...event, desired: { ...desired, controls } }], state).state)).toEqual(['draining'])
+  })
+})
+
+test('an adopted worker is not scaled down until the head has sent its targets', () => {
+  const { state } = follow([{ type: 'listed', instances: found('clu_a', [{}]) }, desiredFor('clu_a', 1)])
+  const [name = ''] = state.records.keys()
+  const joined = { type: 'joined', peer: 'peer', address: undefined, isWorker: true } as const
+  const connected = follow([{ type: 'record', update: { record: name, event: joined } }], state).state
+  const event = desiredFor('clu_a', 0)
+  assert(event.type === 'desired-state')
+  const phaseWith = (hasTargets: boolean) =>
+    follow([{ ...event, desired: { ...event.desired, autoscaling: { hasTargets } } }], connected).state.records.get(
+      name,
+    )?.phase
+  expect([phaseWith(false), phaseWith(true)]).toEqual(['joined', 'draining'])
 })
 
 test('addresses are fetched immediately for machines that people log in to, but not for workers', () => {
