@@ -85,8 +85,8 @@ export interface AppDeps {
 export interface AppOptions {
   /** The public origin. @default the listen address */
   readonly publicUrl?: string
-  /** Whether the public origin is this server's own HTTPS port, and plain HTTP comes through a tunnel. @default false */
-  readonly hasOwnTls?: boolean
+  /** Set if the public origin is this server's own HTTPS port, and plain HTTP comes through a tunnel. */
+  readonly tlsPin?: string | undefined
   /** Folder of the built web UI. @default none: only the API is served */
   readonly webRoot?: string
   /** Whether anyone can create an account. @default true */
@@ -128,7 +128,7 @@ export async function buildApp(deps: AppDeps, options: AppOptions = {}): Promise
 
   app.decorateRequest('principal', null)
   app.decorateRequest('publicOrigin', parts.publicUrl)
-  app.decorateRequest('hasOwnTls', options.hasOwnTls ?? false)
+  app.decorateRequest('hasOwnTls', options.tlsPin !== undefined)
   app.setValidatorCompiler(compileValidator)
   addJsonParser(app)
   const allowed = rememberRoutes(app)
@@ -239,6 +239,7 @@ async function createParts(
     isFirstAccountOpen: options.isFirstAccountOpen ?? false,
     areMetricsOpen: options.areMetricsOpen ?? true,
     providers: (options.providers ?? []).map((config) => createProviderClient(config, deps)),
+    tlsPin: options.tlsPin,
     publicUrl: options.publicUrl === undefined ? () => listeningOrigin(app) : () => publicOrigin,
   }
 }

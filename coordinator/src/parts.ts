@@ -49,6 +49,8 @@ export interface Parts {
   readonly releases: ReleaseFolder | undefined
   /** The coordinator's public origin, without a trailing slash. */
   publicUrl(): string
+  /** The pin of that origin's self-signed certificate, if it has one. */
+  readonly tlsPin: string | undefined
   /** Aborts on shutdown, which ends streams and long polls. */
   readonly stopping: AbortSignal
 }

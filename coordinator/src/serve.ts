@@ -50,7 +50,7 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
     },
     {
       webRoot: config.webRoot,
-      hasOwnTls: tls !== undefined,
+      tlsPin: tls?.identity.pin,
       isRegistrationOpen: config.isRegistrationOpen,
       isFirstAccountOpen: config.isFirstAccountOpen,
       areMetricsOpen: config.areMetricsOpen,

@@ -1,3 +1,4 @@
+import { pinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import { API_BASE } from '@muster/protocol/wire/common.ts'
 import { Meta } from '@muster/protocol/wire/coordinator/meta.ts'
 import { Type } from 'typebox'
@@ -72,7 +73,7 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
       version: VERSION,
       apiVersions: ['v2'],
       apiBase: API_BASE,
-      url: parts.publicUrl(),
+      url: parts.tlsPin === undefined ? parts.publicUrl() : pinnedUrl(parts.publicUrl(), parts.tlsPin),
       isRegistrationOpen: await isRegistrationOpen(parts, parts.store.read),
       ...(parts.providers.length === 0
         ? {}

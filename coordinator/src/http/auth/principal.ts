@@ -36,7 +36,7 @@ declare module 'fastify' {
     principal: Principal | null
     /** The coordinator's public scheme, host and port. */
     publicOrigin(): string
-    /** See `AppOptions.hasOwnTls`. */
+    /** See `AppOptions.tlsPin`. */
     hasOwnTls: boolean
   }
 }

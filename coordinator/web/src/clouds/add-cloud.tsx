@@ -1,12 +1,17 @@
-import { Button, Group, Stack, Text, TextInput } from '@mantine/core'
+import { Button, Code, Divider, Group, Stack, Text, TextInput } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
+import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import { IconPlus } from '@tabler/icons-react'
+import { useQuery } from '@tanstack/react-query'
 import { type FormEvent, useState } from 'react'
 import { useAddCloud } from '../api/cloud-mutations.ts'
+import { metaQuery } from '../api/queries.ts'
+import { isLocalAddress } from '../bootstrap/local-address.ts'
 import { Dialog } from '../shell/dialog.tsx'
+import { HelpLink } from '../shell/help-link.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { cloudNameProblem } from './cloud-name-problem.ts'
-import { EnrollmentView } from './enrollment-view.tsx'
+import { Command, EnrollmentView } from './enrollment-view.tsx'
 
 /** Button and dialog that register a cloud and wait for its agent. The token is discarded when the dialog closes. */
 export function AddCloud() {
@@ -28,12 +33,46 @@ export function AddCloud() {
         size="xl"
       >
         {add.data === undefined ? (
-          <NameForm isPending={add.isPending} error={add.error} onSubmit={add.mutate} onCancel={close} />
+          <Stack>
+            <UpCommand />
+            <Divider label="Or install an agent yourself" />
+            <NameForm isPending={add.isPending} error={add.error} onSubmit={add.mutate} onCancel={close} />
+          </Stack>
         ) : (
           <EnrollmentView enrollment={add.data} onClose={close} />
         )}
       </Dialog>
     </>
+  )
+}
+
+function UpCommand() {
+  const url = useQuery(metaQuery).data?.url ?? window.location.origin
+  const isOnGateway = splitPinnedUrl(url) !== undefined
+  return (
+    <Stack gap="xs">
+      <Text size="sm">
+        Run this on the computer that has your cloud credentials. It shows what it will create and what that costs, and
+        then sets up a small gateway VM and {isOnGateway ? 'extends your cluster to that cloud' : 'a Slurm cluster'}.{' '}
+        <HelpLink document="guides/gateway" about="gateways" />
+      </Text>
+      <Command text={isOnGateway ? 'muster up --add-cloud NAME' : 'muster up --cloud NAME'} />
+      <Text size="sm" c="dimmed">
+        <Code>NAME</Code> is what the cloud’s own client calls your account, such as an AWS profile.{' '}
+        {isLocalAddress(url) ? (
+          <>
+            A gateway cannot reach this coordinator, so run <Code>muster logout</Code> first. The gateway then runs its
+            own.
+          </>
+        ) : (
+          !isOnGateway && (
+            <>
+              Sign in first with <Code>muster login --server {url}</Code>.
+            </>
+          )
+        )}
+      </Text>
+    </Stack>
   )
 }
 

@@ -52,7 +52,8 @@ export function EnrollmentView({ enrollment, onClose }: EnrollmentViewProps) {
   )
 }
 
-function Command({ text }: { readonly text: string }) {
+/** A shell command with a button that copies it. */
+export function Command({ text }: { readonly text: string }) {
   return (
     <Stack gap={4}>
       <Code block className="breakable" style={{ whiteSpace: 'pre-wrap' }} aria-label="Command" tabIndex={0}>

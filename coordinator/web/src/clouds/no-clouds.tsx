@@ -16,7 +16,7 @@ export function NoClouds() {
         </EmptyState.Actions>
       </EmptyState>
       <Text size="sm" c="dimmed">
-        From a terminal: <Code>muster cloud add NAME</Code>
+        From a terminal: <Code>muster up</Code>
       </Text>
     </Stack>
   )
