@@ -83,6 +83,7 @@ import { addMarketShow } from './commands/market/show.ts'
 import { addMarketStarAndReport } from './commands/market/star-report.ts'
 import { addMarketWithdraw } from './commands/market/withdraw.ts'
 import { addNames } from './commands/names.ts'
+import { addOpen } from './commands/open.ts'
 import { addClusterOrigin, addContextOrigin } from './commands/origin.ts'
 import { addPair } from './commands/pair.ts'
 import { addSessionCommands } from './commands/session.ts'
@@ -121,7 +122,8 @@ export function createProgram(host: CommandHost): Command {
     .addHelpText('after', EXAMPLES)
     .showSuggestionAfterError()
     .configureHelp({ showGlobalOptions: true })
-  for (const add of [addUp, addRun, addDown, addPair, addJobs, addLogs, addCancel, addNotebook]) add(program, host)
+  for (const add of [addUp, addRun, addDown, addPair, addJobs, addLogs, addCancel, addNotebook, addOpen])
+    add(program, host)
   addLogin(program, host)
   addLogout(program, host)
   addWhoami(program, host)

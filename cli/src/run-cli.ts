@@ -7,6 +7,7 @@ import { type Command, CommanderError } from 'commander'
 import { exitCodeOf } from './cli-error.ts'
 import type { CommandHost, GlobalOptions } from './command-host.ts'
 import type { CliDeps } from './deps.ts'
+import { refreshBackups } from './gateway/gateway-backups.ts'
 import { createProgram } from './program.ts'
 import { reportError } from './terminal/report-error.ts'
 import { createTerminal, type Terminal, type TerminalStreams } from './terminal/terminal.ts'
@@ -28,12 +29,15 @@ export async function runCli(inputs: CliInputs): Promise<ExitCode> {
         isJson: options.json === true,
         isQuiet: options.quiet === true,
       })
+      const deps = { ...inputs, fetch: withPinning(inputs.fetch), terminal, server: options.server }
       try {
-        exitCode = await work({ ...inputs, fetch: withPinning(inputs.fetch), terminal, server: options.server })
+        exitCode = await work(deps)
       } catch (error) {
         reportError(terminal, error)
         exitCode = exitCodeOf(error)
       }
+      // Any command may have signed or seen a change, even one that failed.
+      await refreshBackups(deps)
     },
   }
   // On a usage error, commander exits before parsing options, so detect --json manually.

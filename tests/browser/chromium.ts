@@ -15,8 +15,8 @@ const QUIET = [
 const PAGE_TIMEOUT_MS = 30_000
 
 /** Launches Debian's headless-only Chromium build, which uses a fifth less CPU time. */
-export async function launchChromium(): Promise<Browser> {
-  return await chromium.launch({ executablePath: CHROMIUM, headless: true, args: QUIET })
+export async function launchChromium(executablePath = CHROMIUM): Promise<Browser> {
+  return await chromium.launch({ executablePath, headless: true, args: QUIET })
 }
 
 /** A page and the errors that it has logged. */

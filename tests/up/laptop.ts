@@ -27,7 +27,7 @@ const UID = 1500
 const OFFLINE = 'table inet offline { chain output { type filter hook output priority 0; oifname eth0 drop; }; }'
 
 /** Creates the laptop in the site's control network. Each project is a remote of the same name. */
-export async function createLaptop(site: Site): Promise<Laptop> {
+export async function createLaptop(site: Site, hostname = 'laptop'): Promise<Laptop> {
   const folder = mkdtempSync(join(tmpdir(), 'muster-laptop-'))
   const [home, prefix, shell] = [join(folder, 'home'), join(folder, 'usr'), join(folder, 'shell')]
   const { namespace } = site.control
@@ -38,7 +38,7 @@ export async function createLaptop(site: Site): Promise<Laptop> {
   await runTool('chown', ['-R', `${UID}:${UID}`, home])
   // OpenSSH takes the home folder from the account rather than from $HOME.
   writeFileSync(join(folder, 'passwd'), `root:x:0:0::/root:/bin/sh\nada:x:${UID}:${UID}::${home}:/bin/bash\n`)
-  writeFileSync(shell, shellScript(folder, namespace), { mode: 0o755 })
+  writeFileSync(shell, shellScript(folder, namespace, hostname), { mode: 0o755 })
   const start = (command: string) => startProgram(shell, ['sh', '-ec', command], { cwd: '/' })
   return {
     home,
@@ -76,11 +76,11 @@ async function addRemotes(site: Site, folder: string): Promise<void> {
 }
 
 /** The checkout is hidden, so that the installed packages must be complete. */
-function shellScript(folder: string, namespace: string): string {
+function shellScript(folder: string, namespace: string, hostname: string): string {
   return `#!/bin/sh
 [ $# -gt 0 ] || set -- bash
 exec nsenter --net=/run/netns/${namespace} unshare --mount --uts sh -ec '
-  echo laptop > /proc/sys/kernel/hostname
+  echo ${hostname} > /proc/sys/kernel/hostname
   mount --bind "$0/passwd" /etc/passwd
   cd "$0/home"
   mount -t tmpfs tmpfs "${PROJECT_ROOT}"

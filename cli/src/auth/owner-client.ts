@@ -105,10 +105,11 @@ function nameOf({ environment }: CliDeps): string {
   return `muster on ${environment.hostname}`.replaceAll(/[@/]/g, ' ').slice(0, 100)
 }
 
-async function storedRecords({ environment }: CliDeps, server: string): Promise<readonly ClientRecord[]> {
+/** This CLI's keys for each account on a server, or on all servers. */
+export async function storedRecords({ environment }: CliDeps, server?: string): Promise<readonly ClientRecord[]> {
   const stored = await readKeys(environment.configFolder)
   return Object.entries(stored?.clients ?? {}).flatMap(([entry, record]) =>
-    entry.startsWith(`${coordinatorIdentity(server)} `) ? [record] : [],
+    server === undefined || entry.startsWith(`${coordinatorIdentity(server)} `) ? [record] : [],
   )
 }
 

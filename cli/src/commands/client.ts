@@ -37,6 +37,7 @@ import { CliError } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
 import type { CliDeps } from '../deps.ts'
 import { requireNewFile, writeNewFile } from '../files/new-file.ts'
+import { revokeOnGateways, trustOnGateways } from '../gateway-access/authorize-clients.ts'
 import { timeAgo } from '../terminal/format-age.ts'
 import { formatTable } from '../terminal/table.ts'
 
@@ -59,7 +60,7 @@ The key is shown only once. Together with a token or your password, it can chang
 
 const RESET_HELP = `
 Use this only if you have no linked device and no recovery key. It changes what the coordinator lists, which convinces no
-cloud agent or machine: each of them needs a command on its own host afterward.`
+cloud agent or machine: each of them needs a command on its own host afterward. On your gateways, it is run for you.`
 
 /** `muster client …`: manages the browsers, CLIs and keys that can change an account's machines and clusters. */
 export function addClientCommands(parent: Command, host: CommandHost): void {
@@ -108,6 +109,22 @@ function addRecoveryCommands(parent: Command, host: CommandHost): void {
     .description('Link this CLI with a client key, without another device')
     .option('--key-file <file>', 'Read the key from a file ("-" for standard input) instead of prompting')
   recover.action(({ keyFile }: { keyFile?: string }) => host.run(recover, (deps) => recoverWithKey(deps, keyFile)))
+
+  const exporting = parent
+    .command('export')
+    .description('Write a file that links another computer to your account, gateways and clusters')
+    .argument('<file>', 'A new file, readable only by you')
+  exporting.action((file: string) =>
+    host.run(exporting, async (deps) => (await import('../up/access-file.ts')).exportAccess(deps, file)),
+  )
+
+  const importing = parent
+    .command('import')
+    .description('Link this computer with a file from "muster client export", and set up ssh')
+    .argument('<file>', 'The file ("-" for standard input)')
+  importing.action((file: string) =>
+    host.run(importing, async (deps) => (await import('../up/access-file.ts')).importAccess(deps, file)),
+  )
 
   const reset = parent
     .command('reset')
@@ -210,6 +227,7 @@ async function removeByName(deps: CliDeps, reference: string, options: RemoveOpt
   await confirmOrFail(deps, options, `Stop trusting "${name}"?`)
   const { clusters: results, accessLists } = await removeClient(client, signing, approved, signingOptions(deps))
   terminal.print(`Your machines no longer trust "${name}".`)
+  await revokeOnGateways(deps, client)
   const report = reportSync(deps, results)
   const lists = reportSync(deps, accessLists, 'Re-signed')
   const rotated = results.length > 0 ? await rotateIfConfirmed(deps, client, options) : []
@@ -260,6 +278,7 @@ async function rotateIfConfirmed(
 async function syncAll(deps: CliDeps): Promise<ExitCode> {
   const client = await openOwnerClient(deps, await openServer(deps))
   const report = reportSync(deps, await syncClusters(client, signingOptions(deps)))
+  await revokeOnGateways(deps, client)
   if (report.failed.length === 0) deps.terminal.print('All your clusters are up to date with your clients.')
   deps.terminal.printJson(report)
   return report.failed.length === 0 ? EXIT.done : EXIT.failed
@@ -297,7 +316,11 @@ async function recoverWithKey(deps: CliDeps, keyFile: string | undefined): Promi
 async function resetKeyring(deps: CliDeps, options: ConfirmOptions & Confirmation): Promise<ExitCode> {
   const { terminal, signal } = deps
   const client = await openStoredClient(deps, await openServer(deps))
-  if (await client.synchronize(signal)) return reportLinked(deps)
+  if (await client.synchronize(signal)) {
+    // Completes a reset that did not reach every gateway.
+    await trustOnGateways(deps, client)
+    return reportLinked(deps)
+  }
   const kept = client.isLinked() ? client.keyring().clients.map(({ name }) => printable(name)) : ['this CLI']
   terminal.note(
     `Only these clients will be listed: ${kept.join(', ')}. If you have a recovery key, use "muster client recover" instead.`,
@@ -311,6 +334,7 @@ On the host of each cloud agent:  muster-cloud-agent trust ${pin}
 Then, for each cluster:           muster cluster deploy FILE --force
 For each cloud that you share:    muster cloud share CLOUD   (review it, then add --renew within an hour)
 On each paired machine:           muster-agent pair --add`)
+  await trustOnGateways(deps, client)
   terminal.printJson({ isKnown: true, pin })
   return EXIT.done
 }

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isGatewayId } from '@muster/clouds/cloud/gateway-names.ts'
-import { GatewayPortsSchema } from '@muster/clouds/cloud/gateway-setup.ts'
+import { GatewayPortsSchema, GatewaySetup } from '@muster/clouds/cloud/gateway-setup.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
 import { type Static, Type } from 'typebox'
@@ -10,8 +10,9 @@ import { readPrivateFile, writePrivateFile } from '../files/private-file.ts'
 
 const Settings = Type.Record(Type.String(), Type.String())
 
-const GatewayRecord = Type.Object({
-  id: Type.String(),
+/** Validates a `GatewayRecord`. */
+export const GatewayRecord = Type.Object({
+  id: GatewaySetup.properties.gateway,
   cloudName: Type.String(),
   hasCoordinator: Type.Boolean(),
   /** The public host keys that the gateway may present. */
@@ -76,7 +77,20 @@ export async function saveGatewayRecord(deps: Deps, record: GatewayRecord): Prom
   await writePrivateFile(join(gatewaysFolder(deps), `${record.id}.json`), record)
 }
 
-/** Forgets a gateway and its host keys. The sign-in to its coordinator is not affected. */
+/** The files of a gateway's backup. */
+export function backupPaths(deps: Deps, id: string) {
+  const sealed = join(gatewaysFolder(deps), `${id}.backup`)
+  return {
+    sealed,
+    /** Digest of what this CLI had seen at the last attempt. Without it, the backup is due. */
+    attempt: `${sealed}.attempt`,
+    /** The backup of a gateway that was removed from another computer. */
+    retired: `${sealed}.old`,
+  }
+}
+
+/** Forgets a gateway, its host keys and its backup. The sign-in to its coordinator is not affected. */
 export async function removeGatewayRecord(deps: Deps, id: string): Promise<void> {
+  for (const path of Object.values(backupPaths(deps, id))) await rm(path, { force: true })
   for (const suffix of ['known_hosts', 'json']) await rm(join(gatewaysFolder(deps), `${id}.${suffix}`), { force: true })
 }

@@ -1,8 +1,11 @@
-import { spawn } from 'node:child_process'
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises'
+import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import { MAX_GATEWAY_MESSAGE_CHARS } from '@muster/clouds/cloud/gateway-setup.ts'
 import { GATEWAY_PORTS } from '@muster/clouds/cloud/infrastructure.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { createFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
@@ -14,7 +17,10 @@ import { GatewayError } from '../gateway-error.ts'
 import { type GatewayRecord, gatewaysFolder } from './gateway-records.ts'
 
 /** A gateway to connect to. A `GatewayRecord` is one. */
-export type SshTarget = Pick<GatewayRecord, 'id' | 'addresses' | 'hostKeys'>
+export interface SshTarget extends Pick<GatewayRecord, 'id' | 'addresses' | 'hostKeys'> {
+  /** A private key to use instead of this computer's. */
+  readonly identityFile?: string
+}
 
 /** A key pair in OpenSSH's formats. */
 export interface SshKeyPair {
@@ -33,7 +39,6 @@ type Deps = Pick<CliDeps, 'environment' | 'clock' | 'signal'>
 
 /** The exit code of ssh when it fails itself, as opposed to the remote command. */
 const SSH_FAILED = 255
-const MAX_OUTPUT_CHARS = 1024 * 1024
 const KEYGEN_TIMEOUT_MS = 30_000
 const LOGIN_KEY = 'ssh-key'
 
@@ -65,7 +70,10 @@ const OPTIONS = [
  *
  * @throws {GatewayError} gateway-unreachable - it has no address yet
  */
-export async function gatewaySshArguments(deps: Deps, { id, addresses, hostKeys }: SshTarget): Promise<string[]> {
+export async function gatewaySshArguments(
+  deps: Deps,
+  { id, addresses, hostKeys, identityFile }: SshTarget,
+): Promise<string[]> {
   if (addresses === undefined) {
     throw new GatewayError('gateway-unreachable', `The gateway ${id} has no address yet`, { hint: 'Run "muster up".' })
   }
@@ -77,7 +85,7 @@ export async function gatewaySshArguments(deps: Deps, { id, addresses, hostKeys 
     ...OPTIONS,
     `HostKeyAlias=${id}`,
     `UserKnownHostsFile=${quote(knownHosts)}`,
-    `IdentityFile=${quote(join(gatewaysFolder(deps), LOGIN_KEY))}`,
+    `IdentityFile=${quote(identityFile ?? join(gatewaysFolder(deps), LOGIN_KEY))}`,
     `Port=${(addresses.ports ?? GATEWAY_PORTS).ssh}`,
   ]
   return [...options.flatMap((option) => ['-o', option]), '--', `root@${addresses.public}`]
@@ -96,14 +104,51 @@ export async function runOnGateway(
 ): Promise<RemoteResult> {
   const args = [...(await gatewaySshArguments(deps, target)), command]
   const child = spawn('ssh', args, { env: deps.environment.childEnv, signal: deps.signal })
+  // A command that ends without reading its input breaks the pipe, and its exit code says why.
+  pipeline(typeof input === 'string' ? Readable.from([input]) : input, child.stdin).catch(() => undefined)
+  return await resultOf(deps, target, child)
+}
+
+/**
+ * Forwards a port of this computer's loopback to the gateway's, until `deps.signal` aborts. Resolves once ssh listens.
+ *
+ * @returns `closed`, which rejects with the reason why the tunnel has ended
+ * @throws {GatewayError} gateway-unreachable, gateway-intercepted; {CliError} usage - the local port is in use
+ */
+export async function openTunnel(deps: Deps, target: SshTarget, localPort: number, remotePort: number) {
+  // One by one, because ssh accepts a port of `localhost` that another program has in one address family.
+  const hasIpv6 = Object.values(networkInterfaces())
+    .flat()
+    .some((one) => one?.address === '::1')
+  const hosts = hasIpv6 ? ['127.0.0.1', '[::1]'] : ['127.0.0.1']
+  const forwards = hosts.flatMap((host) => ['-L', `${host}:${localPort}:127.0.0.1:${remotePort}`])
+  // The command starts once the ports are bound, and ends with its input, even if this process is killed.
+  const args = [
+    '-o',
+    'ExitOnForwardFailure=yes',
+    ...forwards,
+    ...(await gatewaySshArguments(deps, target)),
+    'echo; cat',
+  ]
+  const child = spawn('ssh', args, { env: deps.environment.childEnv, signal: deps.signal })
+  const closed = resultOf(deps, target, child).then(({ errors }) => Promise.reject(sshError(target, errors)))
+  await Promise.race([once(child.stdout, 'data'), closed]).catch((cause: unknown) => {
+    if (!(cause instanceof GatewayError && cause.message.includes('local forwarding'))) throw cause
+    throw new CliError('usage', `Port ${localPort} of this computer is in use`, {
+      cause,
+      hint: 'If "muster open" is already running, stop it first. Otherwise, choose another port with --port.',
+    })
+  })
+  return { closed }
+}
+
+async function resultOf(deps: Deps, target: SshTarget, child: ChildProcessWithoutNullStreams): Promise<RemoteResult> {
   const texts = { output: '', errors: '' }
   const collect = (name: keyof typeof texts) => (chunk: string) => {
-    texts[name] = (texts[name] + chunk).slice(-MAX_OUTPUT_CHARS)
+    if (texts[name].length < MAX_GATEWAY_MESSAGE_CHARS) texts[name] += chunk
   }
   child.stdout.setEncoding('utf8').on('data', collect('output'))
   child.stderr.setEncoding('utf8').on('data', collect('errors'))
-  // A command that ends without reading its input breaks the pipe, and its exit code says why.
-  pipeline(typeof input === 'string' ? Readable.from([input]) : input, child.stdin).catch(() => undefined)
   const exitCode = await new Promise<number>((resolve, reject) => {
     child.once('error', (error) => reject(systemCode(error) === 'ENOENT' ? missingProgramError('ssh') : error))
     child.once('close', (code) => resolve(code ?? SSH_FAILED))
@@ -130,7 +175,7 @@ export function sshError({ id, addresses }: SshTarget, errors: string): GatewayE
   return new GatewayError('gateway-unreachable', `Cannot reach the gateway at ${address} over ssh: ${reason}`, {
     details: { isDenied },
     hint: isDenied
-      ? "The gateway does not accept this computer's key. Its image may not run cloud-init, or may forbid root to sign in."
+      ? "The gateway does not accept this computer's key. It may have been revoked. On a new gateway, the image may not run cloud-init, or may forbid root to sign in."
       : `Check that this network allows connections to port ${(addresses?.ports ?? GATEWAY_PORTS).ssh} of ${address}. A private address may need a VPN, or a ProxyJump in ~/.ssh/config.`,
   })
 }

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import {
   ConnectResult,
   GATEWAY_COORDINATOR_PORT,
@@ -25,9 +26,10 @@ import { signInAndLink } from '../auth/sign-in.ts'
 import { CliError } from '../cli-error.ts'
 import { findCatalog } from '../clouds/cloud.ts'
 import type { CliDeps } from '../deps.ts'
+import { authorizeClients } from '../gateway-access/authorize-clients.ts'
 import { callGateway, exclusively, requireSuccess } from '../gateway-access/gateway-commands.ts'
 import { listGatewayRecords, saveGatewayRecord } from '../gateway-access/gateway-records.ts'
-import { runOnGateway, type SshTarget } from '../gateway-access/gateway-ssh.ts'
+import { ensureLoginKey, runOnGateway, type SshTarget } from '../gateway-access/gateway-ssh.ts'
 import { GatewayError } from '../gateway-error.ts'
 import { type GatewayRun, waitFor } from './gateway-run.ts'
 
@@ -80,7 +82,7 @@ export function requireSameCoordinator({ enrollment }: GatewayStatus, server: st
 /** Signs this CLI in to the gateway's own coordinator, unless it has a token that will last. */
 export async function signInToGateway(run: GatewayRun, login: string): Promise<ApiClient> {
   const { deps } = run
-  const { id, addresses, server: earlier } = run.record()
+  const { addresses, server: earlier } = run.record()
   const origin = `https://${addresses?.public}:${(addresses?.ports ?? GATEWAY_PORTS).coordinator}`
   const { signIns } = await loadCredentials(deps.environment.configFolder)
   const stored = earlier === undefined ? undefined : signIns[earlier]
@@ -91,8 +93,7 @@ export async function signInToGateway(run: GatewayRun, login: string): Promise<A
       if (await isSignedIn(deps, api)) return api
     }
     run.step("Signing in to the gateway's coordinator")
-    const args = ['bootstrap', '--gateway', id, '--login', login, '--token-name', clientName(deps)]
-    const { pin, token } = await callGateway(deps, run.record(), gatewayCoordinatorCommand(args), Bootstrapped)
+    const { pin, token } = await bootstrapOwner(deps, run.record(), login)
     const server = pinnedUrl(origin, pin)
     const { api } = await signInAndLink(deps, server, new Secret(token))
     if (earlier !== undefined && earlier !== server) await removeSignIn(deps.environment.configFolder, earlier)
@@ -105,6 +106,18 @@ export async function signInToGateway(run: GatewayRun, login: string): Promise<A
       hint: `Check that this network and the cloud's firewall allow connections to ${origin}.`,
     })
   }
+}
+
+/**
+ * Issues this computer's token at a gateway's coordinator, and revokes its previous one.
+ *
+ * @param login - the name of the owner's account, if that is new
+ */
+export async function bootstrapOwner(deps: CliDeps, gateway: SshTarget, login = 'owner'): Promise<Bootstrapped> {
+  // Two computers can have the same host name.
+  const name = `${clientName(deps).slice(0, 90)} (${hash('sha256', await ensureLoginKey(deps)).slice(0, 6)})`
+  const args = ['bootstrap', '--gateway', gateway.id, '--login', login, '--token-name', name]
+  return await callGateway(deps, gateway, gatewayCoordinatorCommand(args), Bootstrapped)
 }
 
 async function isSignedIn({ signal }: CliDeps, api: ApiClient): Promise<boolean> {
@@ -161,6 +174,13 @@ export async function enrollAgent(
     })
   }
   const client = await openOwnerClient(deps, api)
+  if (!client.isLinked()) {
+    await run.save({ server: api.baseUrl })
+    throw new CliError('not-allowed', 'The gateway is running, but this computer is not linked to your account', {
+      hint: 'Run "muster client import FILE" with a file from "muster client export". If you have lost all linked computers and have no such file, run "muster client reset".',
+    })
+  }
+  await authorizeClients(deps, run.record(), client)
   let cloud: Cloud
   if (decision.action === 'keep') cloud = decision.cloud
   else {
@@ -172,7 +192,7 @@ export async function enrollAgent(
         : await inConfirmedSession({ ...deps, server: api.baseUrl }, {}, purpose, ({ clouds }) =>
             clouds.renewToken(decision.cloud.id, call),
           )
-    const token = client.isLinked() ? joinEnrollmentToken(issued.token, client.keyring()) : issued.token
+    const token = joinEnrollmentToken(issued.token, client.keyring())
     const enroll = gatewayUserCommand('muster-cloud-agent', ['enroll', '--coordinator', coordinatorUrl])
     requireSuccess(await runOnGateway(deps, run.record(), exclusively(enroll), token))
     cloud = issued.cloud
@@ -203,7 +223,9 @@ export async function waitForCatalog(run: GatewayRun, api: ApiClient, { id }: Cl
   const { deps } = run
   await waitFor(deps, 'the catalog', Number.POSITIVE_INFINITY, async (waitedMs) => {
     const cloud = await api.clouds.get(id, { signal: deps.signal })
-    if (cloud.isOnline && (await findCatalog(api, cloud, deps.signal)) !== undefined) return true
+    // After a rebuild, the coordinator still has the report of the previous instance, and a deployment would sign its address.
+    const isCurrent = cloud.report?.addresses.some((one) => one.includes(`/${run.record().addresses?.private}/`))
+    if (cloud.isOnline && isCurrent && (await findCatalog(api, cloud, deps.signal)) !== undefined) return true
     if (waitedMs < CATALOG_TIMEOUT_MS) return undefined
     const [problem] = cloud.report?.problems ?? []
     const log = async () => (await runOnGateway(deps, run.record(), AGENT_LOG)).output.trim().replaceAll('\n', ' | ')

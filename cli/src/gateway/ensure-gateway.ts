@@ -1,3 +1,4 @@
+import { rm } from 'node:fs/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
@@ -21,7 +22,7 @@ import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { callGateway, probeGateway } from '../gateway-access/gateway-commands.ts'
-import { type GatewayRecord, readGatewayRecord } from '../gateway-access/gateway-records.ts'
+import { backupPaths, type GatewayRecord, readGatewayRecord } from '../gateway-access/gateway-records.ts'
 import { isLoginDenied } from '../gateway-access/gateway-ssh.ts'
 import { GatewayError } from '../gateway-error.ts'
 import { version } from '../version.ts'
@@ -35,6 +36,7 @@ import {
   signInToGateway,
   waitForCatalog,
 } from './enroll-gateway.ts'
+import { checkLostState, readBackup } from './gateway-backups.ts'
 import {
   attachVolume,
   deleteInstances,
@@ -83,6 +85,7 @@ export async function ensureGateway(
   const { gateway } = job.spec
   const [stored, cloud] = await Promise.all([readGatewayRecord(deps, gateway), job.openCloud({})])
   const survey = await surveyGateway(cloud, gateway, stored, deps.signal)
+  if (survey.volume === undefined) await checkLostState(deps, job, survey)
   const record = recordFor(job, stored, survey)
   const finished = new AbortController()
   const run = startRun(
@@ -207,6 +210,7 @@ async function setUp(run: GatewayRun, reached: Reached): Promise<ReadyGateway> {
   }
   const finish = async (api: ApiClient, { id, name }: ReadyGateway['cloud']): Promise<ReadyGateway> => {
     await run.save({ server: api.baseUrl, cloudName: name, version: newerPrograms ? found?.version : version })
+    await rm(backupPaths(deps, setup.gateway).attempt, { force: true })
     return { server: api.baseUrl, cloud: { id, name }, addresses }
   }
 
@@ -277,7 +281,12 @@ async function install(
   run.step(found?.setup === undefined ? 'Installing the gateway' : 'Updating the gateway')
   const agent = `${GATEWAY_PROGRAMS_FOLDER}/${setup.programs['muster-cloud-agent']}`
   const mountRequest = { access, sizeGiB: volume.sizeGiB }
-  const status = await callGateway(deps, run.record(), [agent, 'gateway', 'mount'], GatewayStatus, mountRequest)
+  let status = await callGateway(deps, run.record(), [agent, 'gateway', 'mount'], GatewayStatus, mountRequest)
+  const backup = status.version === undefined ? await readBackup(deps, setup.gateway) : undefined
+  if (backup !== undefined) {
+    run.step("Restoring the gateway from this computer's backup")
+    status = await callGateway(deps, run.record(), [agent, 'gateway', 'restore'], GatewayStatus, backup)
+  }
   // Saved before sshd switches to it.
   const lasting = status.hostKey === undefined ? lastingHostKeys(run.record()) : [status.hostKey]
   await run.save({ hostKeys: [...lasting, ...(launch?.hostKey === undefined ? [] : [launch.hostKey.publicKey])] })

@@ -8,6 +8,8 @@ export interface Survey {
   readonly volume: Volume | undefined
   /** Normally one. It includes those that are being deleted. */
   readonly instances: readonly Instance[]
+  /** Whether its clusters have machines in this cloud. */
+  readonly hasMachines: boolean
 }
 
 /** What a record says about the resources of a gateway, and about access to them. */
@@ -39,7 +41,8 @@ export async function surveyGateway(
   const known = new Set([record?.launch?.id ?? '', ...(volume?.attachments ?? []).map(({ instance }) => instance)])
   const unlisted = [...known].filter((id) => id !== '' && !listed.some((instance) => instance.id === id))
   const instances = [...listed, ...(await Promise.all(unlisted.map((id) => cloud.get(id, signal))))].filter(isOwn)
-  return { volume, instances }
+  const hasMachines = listed.some(({ tags, state }) => tags?.agent === gateway && state !== 'ending')
+  return { volume, instances, hasMachines }
 }
 
 /** A lost response can leave a second, empty volume. The one in use is attached, is remembered, or is the oldest. */
@@ -69,7 +72,9 @@ export function decideInstance(gateway: string, record: GatewayAccess | undefine
   const { volume } = survey
   const live = survey.instances.filter(({ state }) => state !== 'ending')
   if (volume === undefined)
-    return live.length === 0 ? { action: 'create' } : { action: 'rebuild', reason: 'its state volume is gone' }
+    return live.length === 0 && !survey.hasMachines
+      ? { action: 'create' }
+      : { action: 'rebuild', reason: 'its state volume is gone' }
   const access = isRecordCurrent(record, survey) ? record : { hostKeys: [] }
   const hasLastingKey = lastingHostKeys(access).length > 0
   const name = access.launch && gatewayInstanceTags(gateway, access.launch.generation).name

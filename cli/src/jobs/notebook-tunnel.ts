@@ -1,10 +1,8 @@
 import { rm } from 'node:fs/promises'
 import { createServer } from 'node:net'
-import { pathToFileURL } from 'node:url'
-import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { CliDeps } from '../deps.ts'
-import { openBrowser } from '../platform/platform.ts'
+import { openSecretUrl } from '../platform/platform.ts'
 import { type Connection, reconnecting } from './connection.ts'
 import { statePath } from './local-state.ts'
 
@@ -34,7 +32,6 @@ export async function serveNotebook(
   const local = await freePort(JUPYTER_PORT).catch(() => freePort(0))
   const origin = `http://127.0.0.1:${local}`
   const url = `${origin}/lab?token=${server.token}`
-  // The browser is given this private file, because other users can read its arguments.
   const page = statePath(deps, `notebook-${local}.html`)
   const failed = new AbortController()
   const signal = AbortSignal.any([deps.signal, failed.signal])
@@ -43,10 +40,7 @@ export async function serveNotebook(
     while (!(await responds({ ...deps, signal }, origin))) await deps.clock.sleep(PROBE.intervalMs, signal)
     terminal.report(`JupyterLab is ready: ${url}`, { url })
     terminal.note('Press Ctrl-C to end the job and fetch the files that you have saved.')
-    // A browser on Windows cannot open a path in WSL.
-    if (!opensBrowser || environment.platform === 'wsl') return
-    await replaceFile(page, `<!doctype html><meta http-equiv="refresh" content="0;url=${url}">`)
-    await openBrowser(environment, pathToFileURL(page).href)
+    if (opensBrowser) await openSecretUrl(environment, url, page)
   }
 
   const ports = { local, node: server.node, remote: server.port }

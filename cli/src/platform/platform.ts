@@ -1,5 +1,7 @@
 import { spawn } from 'node:child_process'
 import { isAbsolute, join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { CliError } from '../cli-error.ts'
 
 /** The kind of computer that the CLI runs on. Other Unix systems count as Linux. */
@@ -105,4 +107,12 @@ export async function openBrowser(environment: Computer, url: string): Promise<b
   const child = spawn(program, args, { env: environment.childEnv, stdio: 'ignore', detached: true })
   child.unref()
   return await new Promise((resolve) => child.once('spawn', () => resolve(true)).once('error', () => resolve(false)))
+}
+
+/** Opens a URL with a secret through a private file, which the caller removes. Other users can read a browser's arguments. */
+export async function openSecretUrl(environment: Computer, url: string, file: string): Promise<void> {
+  // A browser on Windows cannot open a path in WSL.
+  if (environment.platform === 'wsl') return
+  await replaceFile(file, `<!doctype html><meta http-equiv="refresh" content="0;url=${url}">`)
+  await openBrowser(environment, pathToFileURL(file).href)
 }

@@ -7,6 +7,7 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { probeCoordinator } from '../auth/probe-coordinator.ts'
 import { CliError, exitCodeOf, isAbort } from '../cli-error.ts'
 import { installSshConfig } from '../clusters/configure-ssh.ts'
 import { deployFile } from '../clusters/deploy-file.ts'
@@ -16,6 +17,7 @@ import { requirePosix } from '../platform/platform.ts'
 import { readIfPresent } from '../ssh/config-files.ts'
 import { findLocalKeys, readKeyArguments } from '../ssh/public-keys.ts'
 import { reportError } from '../terminal/report-error.ts'
+import { type DefinitionText, findDefinition } from './definition.ts'
 import { formatPlan } from './format-plan.ts'
 import { ownerOf, userOf } from './inventory.ts'
 import { type Proposal, propose, type UpFlags } from './propose.ts'
@@ -24,7 +26,7 @@ import { asStep, startSteps } from './steps.ts'
 import { architectureOf, specOf } from './survey.ts'
 import { removeUnusedGateways } from './take-down.ts'
 import type { GatewayTarget } from './targets.ts'
-import { updateUpState } from './up-state.ts'
+import { loadUpState, updateUpState } from './up-state.ts'
 
 /** `muster up`: plans, asks once, sets up the gateways, deploys the cluster, and verifies that ssh works. */
 export async function bringUp(deps: CliDeps, argument: string | undefined, flags: UpFlags): Promise<ExitCode> {
@@ -166,15 +168,8 @@ async function carryOut(outer: CliDeps, proposal: Proposal, flags: UpFlags): Pro
 /** Saves the gateways' IDs before anything carries them, so that an interrupted run continues with the same ones. */
 async function remember(deps: CliDeps, proposal: Proposal): Promise<void> {
   const { cluster, definition } = proposal
-  const { file, text } = definition
-  if ((await readIfPresent(file)) !== text) {
-    await replaceFile(file, text).catch((cause: unknown) => {
-      throw new CliError('bad-file', `Cannot write ${file}`, {
-        cause,
-        hint: 'Run this in a folder that you can write to.',
-      })
-    })
-  }
+  const { file } = definition
+  if (!isDefinitionUnknown(proposal)) await saveDefinition(definition)
   const choices = Object.fromEntries(gatewayTargets(proposal).map((target) => [target.cloud, target.choices]))
   const clouds = cluster.clouds.map(({ name, cloud = name }) => cloud)
   await updateUpState(deps, (state) => {
@@ -183,6 +178,32 @@ async function remember(deps: CliDeps, proposal: Proposal): Promise<void> {
     const clusters = { ...state.clusters, [cluster.name]: { file, clouds: all } }
     return { ...state, clouds: { ...state.clouds, ...choices }, clusters }
   })
+}
+
+async function saveDefinition({ file, text }: DefinitionText): Promise<void> {
+  if ((await readIfPresent(file)) !== text) {
+    await replaceFile(file, text).catch((cause: unknown) => {
+      throw new CliError('bad-file', `Cannot write ${file}`, {
+        cause,
+        hint: 'Run this in a folder that you can write to.',
+      })
+    })
+  }
+}
+
+/** Whether the definition is only a template, while the real one may be on a coordinator that has to be rebuilt first. */
+function isDefinitionUnknown({ definition, coordinator, isRunning }: Proposal): boolean {
+  return definition.isNew && isRunning && coordinator.state !== 'ready'
+}
+
+/** Saves the definition that a rebuilt coordinator has, so that the template is never deployed over a running cluster. */
+async function recoverDefinition(deps: CliDeps, template: DefinitionText): Promise<void> {
+  const known = { state: await loadUpState(deps), coordinator: await probeCoordinator(deps) }
+  if (known.coordinator.state !== 'ready')
+    throw new CliError('not-ready', 'The coordinator has stopped responding', { hint: 'Run the same command again.' })
+  const stored = await findDefinition(deps, known, template.name)
+  if (!stored.isNew) deps.terminal.note(`${stored.name} exists, so its stored definition is used unchanged.`)
+  await saveDefinition(stored.isNew ? template : stored)
 }
 
 /** @returns the coordinator's URL */
@@ -212,6 +233,7 @@ async function ensureGateways(deps: CliDeps, proposal: Proposal, flags: UpFlags,
     }
     server = (await ensureGateway({ ...deps, server }, job, (text) => step(`${cloud}: ${text}`))).server
   }
+  if (isDefinitionUnknown(proposal)) await recoverDefinition({ ...deps, server }, proposal.definition)
   return server
 }
 

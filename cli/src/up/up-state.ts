@@ -5,7 +5,8 @@ import { readPrivateFile, writePrivateFile } from '../files/private-file.ts'
 
 const Settings = Type.Record(Type.String(), Type.String())
 
-const SavedCloud = Type.Object({
+/** Validates a `SavedCloud`. */
+export const SavedCloud = Type.Object({
   /** The gateway's ID. It is saved before anything is created, and kept after `down` to find the volumes again. */
   gateway: Type.String(),
   /** `OpenAccount.identity`. */

@@ -1,4 +1,11 @@
-import { ConnectRequest, InstallRequest, MountRequest } from '@muster/clouds/cloud/gateway-setup.ts'
+import {
+  AuthorizeRequest,
+  ConnectRequest,
+  GatewayBackup,
+  InstallRequest,
+  MAX_GATEWAY_MESSAGE_CHARS,
+  MountRequest,
+} from '@muster/clouds/cloud/gateway-setup.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { print } from '@muster/runtime/commands/command-io.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
@@ -10,12 +17,12 @@ import { AgentError } from '../enrollment/agent-error.ts'
 import { requireEnrollment, writeEnrollment } from '../enrollment/enrollment.ts'
 import { readGatewayStatus } from '../gateway/gateway-status.ts'
 import { installGateway } from '../gateway/install-gateway.ts'
-import { storeSshKeys } from '../gateway/ssh-keys.ts'
+import { changeLoginKeys, storeSshKeys, withAuthorized } from '../gateway/ssh-keys.ts'
+import { backUpState, restoreState } from '../gateway/state-backup.ts'
 import { mountStateVolume } from '../gateway/state-volume.ts'
 import type { AgentIo } from './agent-io.ts'
 import { runCommand } from './run-command.ts'
 
-const MAX_REQUEST_CHARS = 1024 * 1024
 const CHECK_TIMEOUT_MS = 30_000
 
 /** Registers `gateway` and its subcommands. */
@@ -42,6 +49,17 @@ export function registerGateway(program: Command, io: AgentIo): void {
   add('install', 'create users, configuration and services, and start them', async () =>
     installGateway(await readRequest(io, InstallRequest)),
   )
+  add('authorize', "add and revoke the ssh keys of the owner's clients", async () => {
+    const request = await readRequest(io, AuthorizeRequest)
+    await changeLoginKeys((lines) => withAuthorized(lines, request))
+    return {}
+  })
+  add('backup', "print the gateway's secret keys and its coordinator's database", backUpState)
+  add('restore', 'restore a backup onto a blank state volume', async () => {
+    await restoreState(await readRequest(io, GatewayBackup))
+    await storeSshKeys()
+    return await readGatewayStatus()
+  })
   add('check', "test the cloud credential; run it as the agent's user", () => check(io))
   add('connect', "set the enrolled coordinator's URL and show the agent's keys; run it as the agent's user", () =>
     connect(io),
@@ -81,9 +99,9 @@ async function readRequest<S extends TSchema>({ input }: AgentIo, schema: S): Pr
   let text = ''
   for await (const chunk of input.setEncoding('utf8')) {
     text += chunk
-    if (text.length > MAX_REQUEST_CHARS) break
+    if (text.length > MAX_GATEWAY_MESSAGE_CHARS) break
   }
-  const request = text.length > MAX_REQUEST_CHARS ? undefined : decodeJson(schema, text)
+  const request = text.length > MAX_GATEWAY_MESSAGE_CHARS ? undefined : decodeJson(schema, text)
   if (request !== undefined) return request
   throw new AgentError('install-failed', 'The request on standard input is not valid', {
     hint: 'Run "muster up" with a CLI that is at least as new as the gateway.',

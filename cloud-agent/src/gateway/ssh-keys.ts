@@ -1,11 +1,16 @@
 import { mkdir, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { GATEWAY_SSHD_CONFIG, GATEWAY_SSHD_SETTINGS } from '@muster/clouds/cloud/gateway-setup.ts'
+import {
+  type AuthorizeRequest,
+  GATEWAY_SSHD_CONFIG,
+  GATEWAY_SSHD_SETTINGS,
+} from '@muster/clouds/cloud/gateway-setup.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { installError, readText, runTool, tryTool, writePublicFile } from './host.ts'
 import { ON_VOLUME } from './layout.ts'
 
 const AUTHORIZED_KEYS = '/root/.ssh/authorized_keys'
+const CLIENT_COMMENT = ' muster-client:'
 /** A copy, so that ssh works without the state volume. cloud-init would replace a key named `ssh_host_*`. */
 const HOST_KEY = '/etc/ssh/muster_host_key'
 
@@ -20,10 +25,27 @@ export async function storeSshKeys(): Promise<void> {
     await runTool(['ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-C', '', '-f', ON_VOLUME.hostKey])
     await runTool(['sync', '--file-system', ON_VOLUME.hostKey])
   }
+  await changeLoginKeys((lines) => lines)
+}
+
+/** Changes the lines of root's `authorized_keys`, both on this instance and on the state volume. */
+export async function changeLoginKeys(change: (lines: readonly string[]) => readonly string[]): Promise<void> {
   const paths = [ON_VOLUME.authorizedKeys, AUTHORIZED_KEYS]
   const lines = (await Promise.all(paths.map(readText))).flatMap((text) => text?.split('\n') ?? [])
   const merged = [...new Set(lines.map((line) => line.trim()).filter((line) => line !== ''))]
-  for (const path of paths) await replaceFile(path, `${merged.join('\n')}\n`)
+  for (const path of paths) await replaceFile(path, `${change(merged).join('\n')}\n`)
+}
+
+/** Applies a request to lines of `authorized_keys`. A key's comment names its client; keys added by hand stay. */
+export function withAuthorized(lines: readonly string[], { clients, added }: AuthorizeRequest): readonly string[] {
+  const revoked = lines.flatMap((line) => {
+    const [key = '', client] = line.split(CLIENT_COMMENT)
+    return client === undefined || clients.includes(client) ? [] : [key]
+  })
+  // By key, because cloud-init adds it without a comment.
+  const dropped = [...revoked, ...added.map(({ key }) => key)]
+  const kept = lines.filter((line) => !dropped.some((key) => line.includes(key)))
+  return [...kept, ...added.map(({ key, client }) => key + CLIENT_COMMENT + client)]
 }
 
 /** The public half of the lasting host key. */

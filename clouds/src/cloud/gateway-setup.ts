@@ -67,6 +67,7 @@ const Sha256 = Type.String({ pattern: '^[0-9a-f]{64}$' })
 const Version = Type.String({ maxLength: 40 })
 const Address = Type.String({ pattern: '^\\d{1,3}(\\.\\d{1,3}){3}$' })
 const Settings = Type.Record(Type.String({ pattern: '^[\\w.-]+$' }), Type.String(), { additionalProperties: false })
+const SshPublicKey = Type.String({ pattern: '^ssh-ed25519 [A-Za-z0-9+/=]{68}$' })
 const Path = Type.String({ pattern: '^/[\\w./-]+$' })
 
 /** Validates `GatewayPorts`. */
@@ -135,7 +136,7 @@ export const GatewayStatus = Type.Object({
   /** Whether the state volume holds a coordinator's data. */
   hasCoordinator: Type.Boolean(),
   /** The public half of the lasting host key. */
-  hostKey: Type.Optional(Type.String({ pattern: '^ssh-ed25519 [A-Za-z0-9+/=]{68}$' })),
+  hostKey: Type.Optional(SshPublicKey),
   /** What was last installed completely on this instance. */
   setup: Type.Optional(GatewaySetup),
   /** Whether all services of that setup are running. */
@@ -150,6 +151,23 @@ export const ConnectRequest = Type.Object({ coordinatorUrl: Type.String({ patter
 
 /** The output of `gateway connect`: the agent's public keys. */
 export const ConnectResult = Type.Object({ peer: Text, sealing: Text })
+
+const SigningKey = Type.String({ pattern: '^[\\w-]{43}$' })
+
+/** The input of `gateway authorize`. */
+export const AuthorizeRequest = Type.Object({
+  /** The owner's linked clients. The ssh keys of all other clients are revoked. */
+  clients: Type.Array(SigningKey, { minItems: 1 }),
+  added: Type.Array(Type.Object({ client: SigningKey, key: SshPublicKey })),
+})
+export type AuthorizeRequest = Static<typeof AuthorizeRequest>
+
+/** The output of `gateway backup`, and the input of `gateway restore`: base64 of gzip, by path. Contains secret keys. */
+export const GatewayBackup = Type.Object({ files: Type.Record(Type.String(), Type.String()) })
+export type GatewayBackup = Static<typeof GatewayBackup>
+
+/** Maximum length of a request or a response. The largest is a backup. */
+export const MAX_GATEWAY_MESSAGE_CHARS = 32 * 1024 * 1024
 
 /** The last line on standard error of a `gateway` command that has failed. */
 export const GatewayFailure = Type.Object({

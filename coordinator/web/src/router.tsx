@@ -19,6 +19,7 @@ type Search = Readonly<Record<string, unknown>>
 /** Each page is loaded as a separate chunk. */
 const pages = {
   signIn: lazyPage(async () => (await import('./pages/accounts/sign-in-page.tsx')).SignInPage),
+  signInFromCli: lazyPage(async () => (await import('./pages/accounts/sign-in-from-cli-page.tsx')).SignInFromCliPage),
   signInByCode: lazyPage(async () => (await import('./pages/accounts/sign-in-by-code-page.tsx')).SignInByCodePage),
   providerReply: lazyPage(async () => (await import('./pages/accounts/provider-reply-page.tsx')).ProviderReplyPage),
   signUp: lazyPage(async () => (await import('./pages/accounts/sign-up-page.tsx')).SignUpPage),
@@ -70,6 +71,12 @@ const signInByCode = createRoute({
   path: '/signin/code',
   validateSearch: decodeNext,
   component: pages.signInByCode,
+})
+
+const signInFromCli = createRoute({
+  getParentRoute: () => root,
+  path: '/signin/cli',
+  component: pages.signInFromCli,
 })
 
 const providerReply = createRoute({
@@ -260,6 +267,7 @@ const settings = createRoute({
 const routeTree = root.addChildren([
   signIn,
   signInByCode,
+  signInFromCli,
   providerReply,
   signUp,
   signedIn.addChildren([

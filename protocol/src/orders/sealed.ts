@@ -7,20 +7,20 @@ import { OrderError } from './order-error.ts'
 /**
  * Encrypts bytes to age keys, as base64url. Any one of the keys can decrypt the result.
  *
- * @throws {OrderError} too-large - it exceeds the coordinator's message size limit
+ * @throws {OrderError} too-large - it exceeds `maxChars`, by default the coordinator's message size limit
  */
-export async function sealFor(recipients: readonly string[], bytes: Uint8Array): Promise<string> {
+export async function sealFor(
+  recipients: readonly string[],
+  bytes: Uint8Array,
+  maxChars = MAX_SEALED_CHARS,
+): Promise<string> {
   const encrypter = new Encrypter()
   for (const recipient of recipients) encrypter.addRecipient(recipient)
   const sealed = encodeBase64url(await encrypter.encrypt(bytes))
-  if (sealed.length > MAX_SEALED_CHARS) {
-    throw new OrderError(
-      'too-large',
-      `The message has ${sealed.length} characters, but the limit is ${MAX_SEALED_CHARS}`,
-      {
-        hint: 'Use a smaller context: download large files in its script instead of embedding them.',
-      },
-    )
+  if (sealed.length > maxChars) {
+    throw new OrderError('too-large', `The message has ${sealed.length} characters, but the limit is ${maxChars}`, {
+      hint: 'Use a smaller context: download large files in its script instead of embedding them.',
+    })
   }
   return sealed
 }

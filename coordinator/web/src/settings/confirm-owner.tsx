@@ -1,4 +1,4 @@
-import { Button, Group, PasswordInput, Stack, Text } from '@mantine/core'
+import { Button, Code, Group, PasswordInput, Stack, Text } from '@mantine/core'
 import type { IdentityList } from '@muster/protocol/wire/accounts/providers.ts'
 import { type FormEvent, useState } from 'react'
 import { useConfirm, useRedirectToProvider } from '../api/provider-mutations.ts'
@@ -67,7 +67,14 @@ export function ConfirmAtProvider({ identities, page, onCancel }: ConfirmAtProvi
   return (
     <Stack>
       {leave.error !== null && <ProblemAlert error={leave.error} />}
-      <Text size="sm">Sign in again to confirm your identity. You will return to this page.</Text>
+      {identities.items.length === 0 ? (
+        <Text size="sm">
+          Your account has no password. To confirm your identity, restart <Code>muster open</Code>, and return to this
+          page within ten minutes.
+        </Text>
+      ) : (
+        <Text size="sm">Sign in again to confirm your identity. You will return to this page.</Text>
+      )}
       <Group>
         <CancelButton onCancel={onCancel} />
         {[...providers].map(([name, title]) => (

@@ -40,6 +40,7 @@ export function SessionSection() {
 /** Users who sign in through a provider must change their password there. */
 function passwordAdvice(identities: IdentityList | undefined): string {
   if (identities === undefined || identities.hasPassword) return 'change your password'
+  if (identities.items.length === 0) return 'review your linked devices'
   const names = identities.items.map(({ provider, issuer }) => provider?.title ?? issuer)
   return `change your password at ${names.join(' and ')}`
 }

@@ -1,9 +1,12 @@
-import { Anchor, Text } from '@mantine/core'
+import { Alert, Anchor, Code, Text } from '@mantine/core'
+import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
+import { useQuery } from '@tanstack/react-query'
 import { Link, useNavigate, useSearch } from '@tanstack/react-router'
 import { CredentialsForm } from '../../accounts/credentials-form.tsx'
 import { nextPage } from '../../accounts/next-page.ts'
 import { ProviderButtons } from '../../accounts/provider-buttons.tsx'
 import { useSignIn } from '../../api/account-mutations.ts'
+import { metaQuery } from '../../api/queries.ts'
 import { PlainFrame } from '../../shell/frame/plain-frame.tsx'
 
 const INVITATION = '/groups/join'
@@ -14,11 +17,17 @@ export function SignInPage() {
   const { next } = useSearch({ from: '/signin' })
   const navigate = useNavigate()
   const signIn = useSignIn()
+  const isOnGateway = splitPinnedUrl(useQuery(metaQuery).data?.url ?? '') !== undefined
   return (
     <PlainFrame
       title="Sign in"
       lead={next?.startsWith(INVITATION) ? INVITED : 'Configure and manage your machines and clusters.'}
     >
+      {isOnGateway && (
+        <Alert variant="light" mb="md">
+          If this is your gateway, you need no password. Restart <Code>muster open</Code> to sign in.
+        </Alert>
+      )}
       <ProviderButtons next={nextPage(next)} />
       <CredentialsForm
         action="Sign in"

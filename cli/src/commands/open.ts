@@ -1,0 +1,50 @@
+import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { Command } from 'commander'
+import { findServer } from '../auth/server.ts'
+import { CliError, isAbort } from '../cli-error.ts'
+import type { CommandHost } from '../command-host.ts'
+import type { CliDeps } from '../deps.ts'
+import { type PagesOptions, servePages } from '../gateway/serve-pages.ts'
+import { findCoordinatorGateway } from '../gateway-access/gateway-session.ts'
+import { integerOption } from '../option-parsers.ts'
+import { openBrowser } from '../platform/platform.ts'
+
+const HELP = `
+If the coordinator runs on your gateway, this signs the browser in, links it to your account, and keeps an ssh tunnel
+open until you press Ctrl-C.`
+
+/** `muster open` */
+export function addOpen(parent: Command, host: CommandHost): void {
+  const command = parent
+    .command('open')
+    .description("Open your coordinator's web pages")
+    .option('--no-browser', 'Only print the address')
+    .option(
+      '--port <port>',
+      'Local port of the tunnel (default: a fixed one for each gateway)',
+      integerOption(1024, 65_535),
+    )
+    .addHelpText('after', HELP)
+  command.action((options: PagesOptions) => host.run(command, (deps) => open(deps, options)))
+}
+
+async function open(deps: CliDeps, options: PagesOptions): Promise<ExitCode> {
+  const server = await findServer(deps)
+  const gateway = await findCoordinatorGateway(deps, server)
+  if (gateway !== undefined) {
+    await servePages(deps, gateway, options).catch((error: unknown) => {
+      if (!isAbort(error)) throw error
+    })
+    return EXIT.done
+  }
+  if (splitPinnedUrl(server) !== undefined) {
+    throw new CliError('not-allowed', "This computer has no ssh access to the coordinator's gateway", {
+      hint: 'Run "muster client export FILE" on the computer that set it up, and "muster client import FILE" here.',
+    })
+  }
+  deps.terminal.print(server)
+  deps.terminal.printJson({ url: server })
+  if (options.browser) await openBrowser(deps.environment, server)
+  return EXIT.done
+}

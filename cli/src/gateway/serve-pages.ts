@@ -1,0 +1,103 @@
+import { hash } from 'node:crypto'
+import { on, once } from 'node:events'
+import { rm } from 'node:fs/promises'
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import { GATEWAY_COORDINATOR_PORT } from '@muster/clouds/cloud/gateway-setup.ts'
+import { admitClient } from '@muster/clusters/deploy/sync-clusters.ts'
+import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { OwnerClient } from '@muster/protocol/orders/client.ts'
+import { decodeLink } from '@muster/protocol/orders/link.ts'
+import type { Secret } from '@muster/protocol/secret.ts'
+import { openOwnerClient } from '../auth/owner-client.ts'
+import { reportSync, signingOptions } from '../auth/report-sync.ts'
+import { openServer } from '../auth/server.ts'
+import type { CliDeps } from '../deps.ts'
+import { gatewaysFolder } from '../gateway-access/gateway-records.ts'
+import { approveOverSsh } from '../gateway-access/gateway-session.ts'
+import { openTunnel, type SshTarget } from '../gateway-access/gateway-ssh.ts'
+import { openSecretUrl } from '../platform/platform.ts'
+import { refreshBackups } from './gateway-backups.ts'
+
+/** The options of `muster open`. */
+export interface PagesOptions {
+  readonly browser: boolean
+  readonly port?: number
+}
+
+/** Below the ports that systems assign to outgoing connections. */
+const LOCAL_PORTS = { first: 20_000, count: 10_000 } as const
+
+/**
+ * Shows the pages of a gateway's coordinator through an ssh tunnel, until `deps.signal` aborts.
+ *
+ * The browser gets an approved device code, which signs it in. It then redirects to a loopback port of this process
+ * with its public keys, so that no secret key is ever in a URL.
+ *
+ * @throws the signal's reason; {GatewayError} the tunnel has ended; {CliError} usage - the port is in use
+ */
+export async function servePages(deps: CliDeps, gateway: SshTarget, options: PagesOptions): Promise<void> {
+  const { terminal } = deps
+  const api = await openServer(deps)
+  const client = await openOwnerClient(deps, api)
+  client.requireAdmitted()
+  const { account } = await api.accounts.session({ signal: deps.signal })
+  const port = options.port ?? defaultPort(api.baseUrl)
+  // Not 127.0.0.1: cookies ignore ports, so the session would also be sent to `muster notebook`.
+  const origin = `http://localhost:${port}`
+  const page = join(gatewaysFolder(deps), `open-${port}.html`)
+  const finished = new AbortController()
+  const scoped = { ...deps, signal: AbortSignal.any([deps.signal, finished.signal]) }
+  const callback = createServer()
+
+  async function signInBrowser(): Promise<void> {
+    const code = await approveOverSsh(scoped, gateway, api, account.login)
+    await once(callback.listen(0, '127.0.0.1'), 'listening')
+    const url = `${origin}/signin/cli#code=${encodeURIComponent(code.reveal())}&port=${(callback.address() as AddressInfo).port}`
+    terminal.report(`This link signs you in, once: ${url}`, { url })
+    terminal.note(`The pages stay at ${origin} until you press Ctrl-C.`)
+    await Promise.all([
+      linkBrowser(scoped, client, callback, code, origin),
+      options.browser && openSecretUrl(deps.environment, url, page),
+    ])
+    await refreshBackups(scoped)
+  }
+
+  try {
+    const { closed } = await openTunnel(scoped, gateway, port, GATEWAY_COORDINATOR_PORT)
+    await Promise.all([closed, signInBrowser()])
+  } finally {
+    finished.abort()
+    callback.close().closeAllConnections()
+    await rm(page, { force: true })
+  }
+}
+
+/** A browser stores its keys by origin, so each coordinator needs a port of its own that does not change. */
+function defaultPort(server: string): number {
+  return LOCAL_PORTS.first + (hash('sha256', coordinatorIdentity(server), 'buffer').readUInt32BE() % LOCAL_PORTS.count)
+}
+
+/** Waits for the one browser that knows `code`, links it if it sends its keys, and redirects it to `origin`. */
+async function linkBrowser(deps: CliDeps, client: OwnerClient, callback: Server, code: Secret, origin: string) {
+  for await (const event of on(callback, 'request', { signal: deps.signal })) {
+    const [request, response] = event as [IncomingMessage, ServerResponse]
+    const query = URL.parse(request.url ?? '', origin)?.searchParams
+    // Digests are compared, so that the time taken reveals nothing about the code.
+    if (hash('sha256', query?.get('code') ?? '') !== hash('sha256', code.reveal())) {
+      response.writeHead(403).end()
+      continue
+    }
+    callback.close()
+    const link = query?.get('client')
+    if (link) {
+      const browser = decodeLink(link)
+      reportSync(deps, await admitClient(client, browser, signingOptions(deps)))
+      deps.terminal.note(`Linked "${printable(browser.name)}" to your account.`)
+    }
+    response.writeHead(303, { location: origin, connection: 'close' }).end()
+    return
+  }
+}

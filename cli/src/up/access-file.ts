@@ -1,0 +1,171 @@
+import { rm } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { findDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { requireDeployed } from '@muster/clusters/deploy/revise-deployment.ts'
+import { linkWith, syncClusters } from '@muster/clusters/deploy/sync-clusters.ts'
+import { withUser } from '@muster/clusters/planning/plan-users.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { CodedError } from '@muster/protocol/errors/coded-error.ts'
+import { createClientKey, decodeClientKey } from '@muster/protocol/orders/client-key.ts'
+import { openParty } from '@muster/protocol/orders/party.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { type Static, Type } from 'typebox'
+import { openClientOfKey, openOwnerClient, openStoredClient } from '../auth/owner-client.ts'
+import { reportSync, signingOptions } from '../auth/report-sync.ts'
+import { openServer } from '../auth/server.ts'
+import { signInAndLink } from '../auth/sign-in.ts'
+import { CliError } from '../cli-error.ts'
+import { installSshConfig } from '../clusters/configure-ssh.ts'
+import { withClusterControl } from '../clusters/control/select-control.ts'
+import type { CliDeps } from '../deps.ts'
+import { requireNewFile, writeNewFile } from '../files/new-file.ts'
+import { readBytes } from '../files/text-file.ts'
+import { bootstrapOwner } from '../gateway/enroll-gateway.ts'
+import { authorizeClients } from '../gateway-access/authorize-clients.ts'
+import { GatewayRecord, gatewaysFolder, listGatewaysOf, saveGatewayRecord } from '../gateway-access/gateway-records.ts'
+import { generateSshKey } from '../gateway-access/gateway-ssh.ts'
+import { requirePosix } from '../platform/platform.ts'
+import { findOwnUser, isKeyOf } from '../ssh/own-user.ts'
+import { findLocalKeys } from '../ssh/public-keys.ts'
+import { ensureSshKey, verifyLogin } from './ssh-login.ts'
+import { asStep } from './steps.ts'
+import { entryOf, loadUpState, SavedCloud, updateUpState } from './up-state.ts'
+
+/** What another computer needs to link itself. Both keys are made for the file, so removing its client revokes it. */
+const AccessFile = Type.Object({
+  format: Type.Literal('muster-access/1'),
+  server: Type.String(),
+  clientKey: Type.String(),
+  sshKey: Type.String(),
+  gateways: Type.Array(GatewayRecord),
+  clouds: Type.Record(Type.String(), SavedCloud),
+})
+type AccessFile = Static<typeof AccessFile>
+
+const MAX_FILE_BYTES = 256 * 1024
+
+/** `muster client export`. @throws {CliError} bad-file; {GatewayError}; {OrderError} unknown-client */
+export async function exportAccess(deps: CliDeps, file: string): Promise<ExitCode> {
+  requireNewFile(file)
+  const client = await openOwnerClient(deps, await openServer(deps))
+  const server = client.api.baseUrl
+  const gateways = await listGatewaysOf(deps, server)
+  // A gateway that is unreachable fails here, before a client is added.
+  for (const gateway of gateways) await authorizeClients(deps, gateway, client)
+  const name = basename(file)
+    .replaceAll(/[^\w.-]/g, '-')
+    .slice(0, 100)
+  const key = await createClientKey(client, { name, now: () => isoTime(deps.clock.now()) }, deps.signal)
+  const report = reportSync(deps, await syncClusters(client, signingOptions(deps)))
+  const { signing } = (await openParty(decodeClientKey(key).party)).keys
+  const { privateKey, publicKey } = await generateSshKey(deps)
+  for (const gateway of gateways) await authorizeClients(deps, gateway, client, [{ client: signing, key: publicKey }])
+  const clouds = Object.entries((await loadUpState(deps)).clouds)
+    .filter(([, { gateway }]) => gateways.some(({ id }) => id === gateway))
+    .map(([cloud, { credentials: _localPath, ...choices }]) => [cloud, choices] as const)
+  const access: AccessFile = {
+    format: 'muster-access/1',
+    server,
+    clientKey: key.reveal(),
+    sshKey: privateKey,
+    gateways: [...gateways],
+    clouds: Object.fromEntries(clouds),
+  }
+  await writeNewFile(file, `${JSON.stringify(access)}\n`)
+  deps.terminal.print(`Wrote ${file}. Keep it secret: it gives full access to your clusters and gateways.
+On the other computer:  muster client import FILE
+To revoke the file:     muster client remove ${name}`)
+  deps.terminal.printJson({ file, name, ...report })
+  return EXIT.done
+}
+
+/** `muster client import`. It can be repeated. @throws {CliError} bad-file, usage, not-signed-in; {GatewayError} */
+export async function importAccess(outer: CliDeps, file: string): Promise<ExitCode> {
+  const { terminal, signal } = outer
+  requirePosix(outer.environment, 'muster client import')
+  const access = decodeJson(AccessFile, await readBytes(terminal, file, MAX_FILE_BYTES))
+  if (access === undefined) throw new CliError('bad-file', `${file} is not from "muster client export"`)
+  const deps = asStep({ ...outer, server: access.server })
+  await requireFreeNames(deps, access)
+  const api = await linkComputer(deps, access)
+  const hosts: string[] = []
+  let isComplete = true
+  for (const { id, name, owner } of await allItems((page) => api.clusters.list(page), { signal })) {
+    if (owner !== undefined || (await findDeployment(api, id, { signal }))?.state !== 'running') continue
+    try {
+      if (await setUpLogin(deps, name)) hosts.push(name)
+    } catch (error) {
+      if (!(error instanceof CodedError)) throw error
+      terminal.warn(printable(`"ssh ${name}" is not set up; run this command again later. ${error.message}`))
+      isComplete = false
+    }
+  }
+  terminal.print(['This computer is linked.', ...hosts.map((host) => `Log in with "ssh ${host}".`)].join(' '))
+  terminal.printJson({ server: access.server, hosts })
+  return isComplete ? EXIT.done : EXIT.failed
+}
+
+/** `down` would lose track of a gateway whose entry is overwritten. */
+async function requireFreeNames(deps: CliDeps, access: AccessFile): Promise<void> {
+  const { clouds } = await loadUpState(deps)
+  for (const [cloud, { gateway }] of Object.entries(access.clouds)) {
+    const own = entryOf(clouds, cloud)
+    if (own?.isUp !== true || own.gateway === gateway) continue
+    throw new CliError('usage', `This computer already has another gateway in ${cloud}: ${own.gateway}`, {
+      hint: 'Remove it with "muster down" first, or use another XDG_CONFIG_HOME.',
+    })
+  }
+}
+
+/** Uses the file's keys to give this computer a token, a client and ssh access of its own. */
+async function linkComputer(deps: CliDeps, access: AccessFile): Promise<ApiClient> {
+  const identityFile = join(gatewaysFolder(deps), 'imported-key')
+  await replaceFile(identityFile, access.sshKey)
+  try {
+    const home = access.gateways.find(({ hasCoordinator }) => hasCoordinator)
+    if (home !== undefined) {
+      const { token } = await bootstrapOwner(deps, { ...home, identityFile })
+      await signInAndLink(deps, access.server, new Secret(token))
+    }
+    const api = await openServer(deps)
+    const client = await openStoredClient(deps, api)
+    if (!(await client.synchronize(deps.signal))) {
+      const trusted = await openClientOfKey(deps, api, new Secret(access.clientKey))
+      reportSync(deps, await linkWith(trusted, client, signingOptions(deps)))
+    }
+    for (const gateway of access.gateways) {
+      await authorizeClients(deps, { ...gateway, identityFile }, client)
+      await saveGatewayRecord(deps, gateway)
+    }
+    await updateUpState(deps, (state) => ({ ...state, clouds: { ...state.clouds, ...access.clouds } }))
+    return api
+  } finally {
+    await rm(identityFile, { force: true })
+  }
+}
+
+/** Adds this computer's ssh key to the owner's user in a cluster, and logs in. @returns false if she has no user there */
+async function setUpLogin(deps: CliDeps, cluster: string): Promise<boolean> {
+  const user = await withClusterControl(deps, cluster, undefined, async (control) => {
+    const { roster } = requireDeployed(await control.verified()).state
+    const own = await findOwnUser(deps, control.login, roster?.users ?? [])
+    if (own === undefined) return undefined
+    await ensureSshKey(deps)
+    const local = await findLocalKeys(deps)
+    if (local.some((key) => isKeyOf(own, key))) return own
+    deps.terminal.note(`Adding this computer's ssh key to the user ${own.name} of ${cluster}.`)
+    const keys = local.slice(0, 1).map(({ key }) => key)
+    await control.changeUsers((before) => withUser(before, { name: own.name, keys }))
+    return own
+  })
+  if (user === undefined) return false
+  await installSshConfig(deps, cluster, user.name)
+  await verifyLogin(deps, cluster, 'true', false)
+  return true
+}

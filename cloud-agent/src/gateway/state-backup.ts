@@ -1,0 +1,66 @@
+import { existsSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import { gunzipSync, gzipSync } from 'node:zlib'
+import { type GatewayBackup, gatewayCoordinatorCommand } from '@muster/clouds/cloud/gateway-setup.ts'
+import { replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { openRegular, readUpTo } from '@muster/runtime/files/read-file.ts'
+import { installError, runTool } from './host.ts'
+import { ON_VOLUME } from './layout.ts'
+import { isStateMounted } from './state-volume.ts'
+
+const DATABASE = `${ON_VOLUME.coordinator}/muster.sqlite`
+const SNAPSHOT = `${ON_VOLUME.coordinator}/snapshot`
+/** A file is compressed in memory, and a gateway may have only 1 GiB. */
+const MAX_FILE_BYTES = 128 * 1024 * 1024
+
+/**
+ * What a backup contains. The cloud credential is issued anew. The agent's journal is left out on purpose: an agent
+ * without one adopts all of its machines, whereas an old one would make it delete the workers launched since.
+ */
+const FILES = [
+  ON_VOLUME.hostKey,
+  `${ON_VOLUME.hostKey}.pub`,
+  ON_VOLUME.authorizedKeys,
+  ...['mesh.key', 'sealing.key', 'enrollment.json', 'keyring-pins.json'].map((name) => `${ON_VOLUME.agent}/${name}`),
+  ...['mesh.key', 'tls.pem'].map((name) => `${ON_VOLUME.coordinator}/${name}`),
+  DATABASE,
+]
+
+/** Reads the gateway's keys, and a snapshot of its coordinator's database. @throws {AgentError} install-failed */
+export async function backUpState(): Promise<GatewayBackup> {
+  if (!existsSync(ON_VOLUME.version)) throw installError('The state volume is not mounted, or is blank')
+  const removeSnapshot = () => Promise.all(['', '.json', '.mesh-key'].map((end) => rm(SNAPSHOT + end, { force: true })))
+  await removeSnapshot()
+  if (existsSync(DATABASE)) await runTool(gatewayCoordinatorCommand(['backup', SNAPSHOT]))
+  try {
+    const files: Record<string, string> = {}
+    for (const path of FILES) {
+      // This runs as root, so it must not follow a link that a service has put into its folder.
+      const opened = await openRegular(path === DATABASE ? SNAPSHOT : path)
+      if (opened === undefined) continue
+      await using file = opened.handle
+      if (opened.sizeBytes > MAX_FILE_BYTES) throw installError(`${path} is too large to back up`)
+      files[path] = gzipSync(await readUpTo(file, MAX_FILE_BYTES)).toString('base64')
+    }
+    return { files }
+  } finally {
+    await removeSnapshot()
+  }
+}
+
+/**
+ * Restores a backup onto a state volume that was never installed. `installGateway` then sets the files' owners.
+ *
+ * @throws {AgentError} install-failed
+ */
+export async function restoreState({ files }: GatewayBackup): Promise<void> {
+  if (!(await isStateMounted()) || existsSync(ON_VOLUME.version))
+    throw installError('A backup can be restored only onto a blank state volume')
+  // An interrupted installation may have given this folder to the agent already, and would not do so again.
+  await rm(ON_VOLUME.agent, { recursive: true, force: true })
+  for (const path of FILES) {
+    const content = files[path]
+    if (content !== undefined)
+      await replaceFile(path, gunzipSync(Buffer.from(content, 'base64'), { maxOutputLength: MAX_FILE_BYTES }))
+  }
+}
