@@ -57,6 +57,8 @@ function codeOf({ status, headers }: CloudResponse, message: string, isRepeatabl
     case 403:
       return /flavor|disk|image/i.test(message) && !/policy/i.test(message) ? 'invalid' : 'denied'
     case 404:
+      // Keystone's response to a login with one that was revoked.
+      if (/Could not find Application Credential/i.test(message)) return 'auth'
       // A create can name something that does not exist. Otherwise the request has not reached the service.
       return /could not be found|is not reachable from/i.test(message) ? 'invalid' : 'unavailable'
     case 409:

@@ -80,6 +80,11 @@ test.each<[string, readonly Part[], string, DriverSettings?]>([
     [pool('melbourne'), network('data', '10.0.0.0/16', { shared: true }), NECTAR],
     'Classic Provider: reached directly',
   ],
+  [
+    "Nectar's default network again",
+    [NECTAR, network('qld', '203.0.113.0/24', { shared: true }), machineIn('qld')],
+    'reuse network Classic',
+  ],
   ['a shared external network', [network('Ext-Net', undefined, SHARED_POOL)], 'Ext-Net: reached directly'],
   [
     'a new network beside a shared pool without DHCP',
@@ -122,6 +127,10 @@ test.each<[string, readonly Part[], string, DriverSettings?]>([
 test.each<[string, readonly Part[], DriverSettings?]>([
   ['Set "public_network" to one of: public, dmz', [PUBLIC, pool('dmz')]],
   ['Set "network" to one of: a, b', [PUBLIC, routed('a'), routed('b'), { quotas: { network: FULL } }]],
+  [
+    'Set "network" to one of: Ext-Net, Metal',
+    ['Ext-Net', 'Metal'].map((name) => network(name, undefined, SHARED_POOL)),
+  ],
   ['routers: 1 needed, 1 of 1 in use', [PUBLIC, { quotas: { router: FULL } }]],
   [
     'floating IPs: 1 needed',

@@ -91,6 +91,7 @@ describe('an OpenStack error', () => {
       'capacity',
     ],
     [409, { conflictingRequest: { message: 'Port 1 is still in use.' } }, 'conflict'],
+    [404, { error: { message: 'Could not find Application Credential: 0a1b.' } }, 'auth'],
     [429, { overLimit: { message: 'This request was rate-limited.' } }, 'throttled'],
     [400, { badRequest: { message: 'Invalid imageRef provided.' } }, 'invalid'],
     [503, '<html><h1>503 Service Unavailable</h1></html>', 'ambiguous'],

@@ -33,8 +33,8 @@ const Listed = Type.Object({
 })
 const Created = Type.Object({ application_credential: Type.Object({ id: Type.String(), secret: Type.String() }) })
 
-/** Keystone's policy forbids it, or Keystone or its proxy does not have the feature. */
-const UNSUPPORTED = [403, 404, 405, 501]
+/** The login's access rules or Keystone's policy forbid it, or Keystone or its proxy does not have the feature. */
+const UNSUPPORTED = [401, 403, 404, 405, 501]
 const MEMBER = /^_?member_?$/i
 const NOT_PERMITTED = 'You may not create an application credential (identity:create_application_credential)'
 const USE_LASTING_LOGIN =
@@ -117,6 +117,7 @@ async function replaceCredential(
   const fields = {
     name: resourceName(gateway),
     description: descriptionIn(region),
+    unrestricted: false,
     roles: chooseRoles(roles).map((name) => ({ name })),
   }
   const response = await send(client, { method: 'POST', body: { application_credential: fields } }, signal)

@@ -60,7 +60,9 @@ export function chooseTopology(situation: Situation): Topology {
   const own = inventory.networks.find(({ name }) => name === resourceName(gateway))
   const current = networkInUse(situation)
   if (settings.network === undefined) {
-    if (current !== undefined && current !== own) return givenNetwork(situation, current)
+    // Nova replaces Nectar's default network with that of one zone, which machines in other zones cannot use.
+    const placeholder = current?.shared ? inventory.networks.find(({ id }) => id === NIL_UUID) : undefined
+    if (current !== undefined && current !== own) return givenNetwork(situation, placeholder ?? current)
     return own === undefined ? chooseByDefault(situation) : ownNetwork(situation, own)
   }
   const requested = settings.network === 'new' ? own : chooseNetwork(inventory.networks, settings.network)
@@ -96,7 +98,8 @@ function chooseByDefault(situation: Situation): Topology {
 
   const hasRouter = inventory.routers.some((router) => mayUseRouter(situation, router)) || hasQuota(inventory, 'router')
   const canCreate = canFloat && hasRouter && hasQuota(inventory, 'network') && hasQuota(inventory, 'subnet')
-  if (canCreate) return ownNetwork(situation, undefined)
+  // With several public networks, the user chooses one rather than paying for a router.
+  if (canCreate && !direct.some(isReady)) return ownNetwork(situation, undefined)
   const shared = usable.filter((network) => network.shared && !isPlaceholder(network))
   // Some releases hide the operators' router even from the owner of the network.
   const owned = usable.filter((network) => !network.shared && routersOf(inventory, network).length === 0)
