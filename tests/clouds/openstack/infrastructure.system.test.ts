@@ -197,9 +197,9 @@ test.each(LAYOUTS.map((layout) => [layout.title, layout] as const))('a project w
   expect(again.addresses).toEqual(addresses)
   const worker = await launch(agent)
   await running(agent, worker, signal)
-  const [shown, ports] = await site.openstack(`server show ${worker}`, `port list --server ${worker}`)
+  const [shown, ports] = await site.openstack(`server show ${worker}`, `port list --server ${again.id}`)
   expect(shown).toMatchObject(expected)
-  expect(ports).toMatchObject([{ Name: roles.includes('no-ports') ? '' : shown.name }])
+  expect(ports).toMatchObject([{ Name: roles.includes('no-ports') ? '' : gatewayInstanceTags(SPEC.gateway, 1).name }])
   await down(user)
   expect(await site.inventory()).toEqual(before)
 })
@@ -302,6 +302,20 @@ describe('an agent without a gateway', () => {
     ])
     await deleted(cloud, id, signal)
     expect(await site.inventory()).toEqual(before)
+  })
+
+  test('leaves the port to Nova with network = auto, and in a shared network without subnets', async () => {
+    const site = await openSite()
+    await site.giveNetwork('10.6.0.0/24', {})
+    const cloud = await openCloud(site, { network: 'auto' })
+    const { id, addresses } = await running(cloud, await launch(cloud), signal)
+    expect(addresses).toEqual([expect.stringMatching(/^10\.6\.0\./)])
+    await deleted(cloud, id, signal)
+    const { id: network } = await site.give('network', { name: 'Classic Provider' })
+    await site.share(network)
+    // Only Nectar's own Nova substitutes a real network. This one's refusal shows that it was given no port.
+    await expect(launch(await openCloud(site, { network }))).rejects.toThrow(`Network ${network} requires a subnet`)
+    expect(await site.openstack('port list')).toEqual([[]])
   })
 
   test('moves on to the next zone after "No valid host", and needs no floating IP in a shared network', async () => {

@@ -33,11 +33,12 @@ const RABBITMQ: ServiceProgram = {
 
 const KEYSTONE = wsgi('keystone', SERVICE_URLS.identity, '/usr/bin/keystone-wsgi-public')
 
-/** Runs cinder-volume. Its test driver, which stores nothing, lacks the step that enlarges the storage. */
+/** Runs cinder-volume. Its test driver, which stores nothing, lacks the steps that enlarge a volume and fill it with an image. */
 const CINDER_VOLUME = `import sys
 from cinder.cmd.volume import main
 from cinder.tests.fake_driver import FakeLoggingVolumeDriver
 FakeLoggingVolumeDriver.extend_volume = lambda *_: None
+FakeLoggingVolumeDriver.clone_image = lambda *_: (None, True)
 sys.argv[0] = "cinder-volume"
 main()`
 

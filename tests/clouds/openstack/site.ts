@@ -56,6 +56,8 @@ export async function openSite(...roles: readonly string[]) {
   }
   /** Creates a Neutron resource in the project. */
   const give = (kind: string, fields: object) => make(kind, { ...fields, project_id: project })
+  const share = (object_id: string) =>
+    make('rbac_policy', { object_type: 'network', object_id, action: 'access_as_shared', target_tenant: project })
   const uplink = { name: 'uplink', external_gateway_info: { network_id: outside } }
   const openstack = async (...commands: readonly string[]) => {
     const output = await outputOf(startProgram('/usr/bin/python3', ['-c', CLIENT, ...commands], { env: variables }))
@@ -69,6 +71,7 @@ export async function openSite(...roles: readonly string[]) {
     project,
     variables,
     give,
+    share,
     openstack,
     /** Everything that the user sees with the official client. */
     async inventory() {
@@ -87,13 +90,7 @@ export async function openSite(...roles: readonly string[]) {
       const add = isShared ? make : give
       const { id } = await add('network', { name: 'given', port_security_enabled: hasFirewall })
       const subnet = await add('subnet', { network_id: id, ip_version: 4, cidr, enable_dhcp: hasDhcp })
-      if (isShared)
-        await make('rbac_policy', {
-          object_type: 'network',
-          object_id: id,
-          action: 'access_as_shared',
-          target_tenant: project,
-        })
+      if (isShared) await share(id)
       if (!isRouted) return
       const router = await make('router', uplink)
       const path = `/v2.0/routers/${router.id}`

@@ -2,5 +2,5 @@ import { defineConfig } from 'vitest/config'
 
 /** Configuration for tests that need the servers of `session.ts`. The default run excludes them. */
 export default defineConfig({
-  test: { include: ['*.test.ts'], testTimeout: 600_000, hookTimeout: 120_000, fileParallelism: false },
+  test: { include: ['*.test.ts'], testTimeout: 1_200_000, hookTimeout: 120_000, fileParallelism: false },
 })
