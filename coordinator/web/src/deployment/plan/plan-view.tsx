@@ -102,14 +102,20 @@ function ServicePlan({ service, placements }: ServicePlanProps) {
 
 function CloudPlan({ placement }: { readonly placement: PlannedMachines }) {
   const { cloud, count, flavor, image, reason } = placement
-  const imageText =
-    image && [formatImage(image), formatImageUpdate(placement), formatFallbacks(placement)].filter(Boolean).join(' · ')
+  const imageText = image && [formatImage(image), formatImageUpdate(placement)].filter(Boolean).join(' · ')
+  const fallbacks = formatFallbacks(placement)
+  const fallbackLine = fallbacks !== undefined && (
+    <Text size="sm" c="dimmed" className="breakable">
+      Fallback: {fallbacks}
+    </Text>
+  )
   if (count === 0 || flavor === undefined) {
     return (
       <div>
         <Text size="sm" c="dimmed" className="breakable">
           None in {cloud}: {reason ?? 'not needed'}.
         </Text>
+        {fallbackLine}
         {imageText !== undefined && (
           <Text size="sm" c="dimmed" className="breakable">
             Image: {imageText}
@@ -130,6 +136,7 @@ function CloudPlan({ placement }: { readonly placement: PlannedMachines }) {
       <Text size="sm" className="breakable">
         {[flavor.name, ...size, price].join(' · ')}
       </Text>
+      {fallbackLine}
       {spot !== undefined && (
         <Text size="sm" className="breakable">
           {spot}
