@@ -40,9 +40,8 @@ test('an agent that has also lost its key keeps the machines that no longer reco
   cloud.start()
   await hasCatalog()
   await muster('cluster', 'deploy', file, '--yes', '--no-wait', '--accept-agent', 'here')
-  const isUnreachable = async () =>
-    (await muster('cluster', 'show', 'farm')).match(/^worker-here-\d .*(unreachable|not respond)/gm)?.length === 5
-  await until('the machines to be reported', async () => (await isUnreachable()) || undefined)
+  const areAdopted = async () => (await muster('cluster', 'events', 'farm')).match(/adopted back/g)?.length === 5
+  await until('the machines to be adopted', async () => (await areAdopted()) || undefined)
   expect(await cloud.processes()).toEqual(before)
   for (const slot of before.keys()) await muster('cluster', 'replace', 'farm', `worker-here-${slot}`, '--yes')
   await until(

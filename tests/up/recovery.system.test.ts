@@ -56,6 +56,13 @@ async function loseInstanceAndVolume(cloud: string): Promise<void> {
 /** The ID, start time and node of each running job. A job that was requeued has another start time. */
 const runningJobs = (computer: Laptop) => computer.run('ssh lab squeue -h -t running -o %i,%S,%N')
 
+function waitForJob(computer: Laptop): Promise<string> {
+  return until('the job to start', async () => (await runningJobs(computer)) || undefined, {
+    timeoutMs: TIMEOUT_MS,
+    everyMs: 5000,
+  })
+}
+
 async function expectUndisturbed(computer: Laptop): Promise<void> {
   await until(
     'the worker to be ready',
@@ -91,10 +98,7 @@ describe('access to a gateway, and its recovery', { timeout: TIMEOUT_MS }, () =>
   test('a cluster runs a long job', async () => {
     await laptop.run(`muster up --cloud ${HOME} --cpus 2 --max-workers 1 --yes`)
     await laptop.run(`ssh lab 'echo draft > thesis; sbatch --mem 10 --wrap "sleep infinity"'`)
-    job = await until('the job to start', async () => (await runningJobs(laptop)) || undefined, {
-      timeoutMs: TIMEOUT_MS,
-      everyMs: 5000,
-    })
+    job = await waitForJob(laptop)
     resources = await clusterResources()
     expect(resources).toHaveLength(3)
   })
@@ -168,18 +172,21 @@ describe('access to a gateway, and its recovery', { timeout: TIMEOUT_MS }, () =>
     await replacement.run('muster client reset --yes')
     await replacement.run('muster cluster clone lab lab; muster cluster deploy lab.yaml --force --yes')
     await replacement.run('muster up --yes')
+    // New cluster secrets make Slurm requeue the job.
+    job = await waitForJob(replacement)
     await expectUndisturbed(replacement)
     await expect(laptop.run('muster token create thief --scope account:read')).rejects.toThrow('Permission denied')
     laptop = replacement
   })
 
   test('a gateway without a coordinator gets its keys back', async () => {
-    await laptop.run(`muster up --add-cloud ${OTHER} --yes`)
+    // A cluster of its own, because a home that spans clouds needs an NFS server, which this site cannot run.
+    await laptop.run(`muster up annex --cloud ${OTHER} --yes`)
     const peer = async () => /"peer": ?"(\w+)"/.exec(await laptop.run(`muster cloud show ${OTHER} --json`))?.[1]
     const before = await peer()
     expect(before).toBeDefined()
     await loseInstanceAndVolume(OTHER)
-    await laptop.run('muster up --yes')
+    await laptop.run('muster up annex --yes')
     expect(await peer()).toBe(before)
     await expectUndisturbed(laptop)
   })
@@ -187,8 +194,8 @@ describe('access to a gateway, and its recovery', { timeout: TIMEOUT_MS }, () =>
   test('a linked computer takes everything down', async () => {
     const tablet = await addComputer('tablet')
     await laptop.run('ssh lab scancel --me; muster client export access.json')
-    await tablet.run(`muster client import ${laptop.home}/access.json; muster down --yes`)
+    await tablet.run(`muster client import ${laptop.home}/access.json; muster down --all --yes`)
     const left = (await site.inventory()).filter((line) => /^(instance|volume) /.test(line))
-    expect(left).toEqual([expect.stringMatching(/^volume /)])
+    expect(left).toEqual([HOME, OTHER].map((cloud) => expect.stringContaining(`volume ${cloud}/`)))
   })
 })

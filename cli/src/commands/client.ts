@@ -328,7 +328,7 @@ async function resetKeyring(deps: CliDeps, options: ConfirmOptions & Confirmatio
   await confirmOrFail(deps, options, 'Replace the list of clients?')
   await inConfirmedSession(deps, options, 'replace your list of clients', (api) => client.reset(api, signal))
   const pin = formatKeyringPin(client.keyring())
-  terminal.print(`The list was replaced. Your cloud agents and machines still trust the clients that they knew.
+  terminal.print(`The list was replaced. Except on your gateways, cloud agents and machines still trust the clients that they knew.
 
 On the host of each cloud agent:  muster-cloud-agent trust ${pin}
 Then, for each cluster:           muster cluster deploy FILE --force

@@ -177,7 +177,7 @@ export async function enrollAgent(
   if (!client.isLinked()) {
     await run.save({ server: api.baseUrl })
     throw new CliError('not-allowed', 'The gateway is running, but this computer is not linked to your account', {
-      hint: 'Run "muster client import FILE" with a file from "muster client export". If you have lost all linked computers and have no such file, run "muster client reset".',
+      hint: 'Run "muster client link", or "muster client import FILE". If you have lost all linked devices and have no such file, run "muster client reset".',
     })
   }
   await authorizeClients(deps, run.record(), client)

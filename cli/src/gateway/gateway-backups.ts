@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { rename } from 'node:fs/promises'
 import { GatewayBackup, MAX_GATEWAY_MESSAGE_CHARS } from '@muster/clouds/cloud/gateway-setup.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
@@ -9,6 +10,7 @@ import { openSealed, sealFor } from '@muster/protocol/orders/sealed.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { storedRecords } from '../auth/owner-client.ts'
+import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { callGateway, INSTALLED_AGENT } from '../gateway-access/gateway-commands.ts'
@@ -88,8 +90,16 @@ export async function checkLostState(deps: CliDeps, job: GatewayJob, { hasMachin
       },
     )
   }
-  if (hasMachines || !existsSync(sealed)) return
-  const resources = await withRetries(deps, (signal) => job.infrastructure.list(signal))
-  // Another computer has run `down`, and this backup would bring the deleted clusters back.
-  if (!resources.some((resource) => resource.gateway === gateway)) await rename(sealed, retired)
+  // After `down` on another computer, this backup would bring the deleted clusters back.
+  if (!hasMachines && existsSync(sealed) && (await wasTakenDown(deps, job))) await rename(sealed, retired)
+}
+
+/** Whether nothing is left of a gateway that has no machines. In an existing network, only its coordinator can tell. */
+async function wasTakenDown(deps: CliDeps, { spec, infrastructure, coordinator, cloudName }: GatewayJob) {
+  const resources = await withRetries(deps, (signal) => infrastructure.list(signal))
+  if (resources.some(({ gateway }) => gateway === spec.gateway)) return false
+  if (coordinator.type === 'own') return true
+  const api = await openServer({ ...deps, server: coordinator.server })
+  const clouds = await allItems((page) => api.clouds.list(page), { signal: deps.signal })
+  return !clouds.some(({ name, owner }) => owner === undefined && name === cloudName)
 }
