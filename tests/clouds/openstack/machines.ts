@@ -40,7 +40,7 @@ export function playServers(project: TriedProject, folder: string): PlayedServer
     const { servers } = await project.call<{ servers: readonly Server[] }>(
       'compute',
       'GET',
-      '/servers/detail?all_tenants=1',
+      `/servers/detail?all_tenants=1&project_id=${project.id}`,
     )
     const played = new Set((await machines.list(signal)).map(({ id }) => id))
     for (const server of servers) {
