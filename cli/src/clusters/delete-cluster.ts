@@ -25,8 +25,8 @@ export interface DeleteOptions {
   readonly keepDefinition?: boolean
   readonly yes?: boolean | undefined
   readonly deleteData?: boolean | undefined
-  /** Set by `muster down`, which has asked already. Unlike `yes`, it leaves the prompt about data loss. */
-  readonly isConfirmed?: boolean
+  /** Set by `muster down`, which has asked already and prints its own summary. Unlike `yes`, it leaves the prompt about data loss. */
+  readonly isStep?: boolean
   readonly via?: Via
 }
 
@@ -37,7 +37,7 @@ export async function deleteCluster(deps: CliDeps, reference: string, options: D
     throw new CliError('usage', '--forget requires the coordinator and cannot be combined with --via')
   }
   const { terminal } = deps
-  const needsPrompt = yes !== true && options.isConfirmed !== true
+  const needsPrompt = yes !== true && options.isStep !== true
   return await withClusterControl(deps, reference, via, async (control) => {
     const { cluster, deleteDefinition } = control
     const { id, name } = cluster
@@ -60,6 +60,7 @@ export async function deleteCluster(deps: CliDeps, reference: string, options: D
       return EXIT.done
     }
     if (isDeleted) await deleteDefinition()
+    if (options.isStep === true) return EXIT.done
     terminal.print(
       isDeleted ? `Deleted cluster ${name}.` : `All machines of ${name} are terminated. Its definition was kept.`,
     )

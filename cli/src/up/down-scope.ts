@@ -1,5 +1,66 @@
 import { parseInstanceName } from '@muster/clouds/cloud/instance-name.ts'
-import type { Inventory } from './inventory.ts'
+import { CliError } from '../cli-error.ts'
+import { hasRemovable, type Inventory, nameOfVolume } from './inventory.ts'
+
+/** A cluster that this computer or the coordinator knows. */
+export interface KnownCluster {
+  readonly name: string
+  readonly clouds: readonly string[]
+  /** Whether `up` deployed it from this computer, or it runs on one of the user's gateways. */
+  readonly isFromUp: boolean
+  /** Set if the coordinator has it. */
+  readonly id?: string
+  readonly isRunning?: boolean
+}
+
+/** What the user has named. */
+export interface Selection {
+  readonly name?: string | undefined
+  readonly all?: boolean | undefined
+  /** A cloud with a known gateway. Nothing outside it is selected. */
+  readonly cloud?: string | undefined
+}
+
+/**
+ * Selects the clusters that `down` deletes. One that did not come from `up` is selected only by its name. If no cluster
+ * is known at all, none is selected, and the tags in the cloud decide.
+ *
+ * @throws {CliError} usage, not-found
+ */
+export function selectClusters(clusters: readonly KnownCluster[], { name, all, cloud }: Selection): readonly KnownCluster[] {
+  if (name !== undefined && all === true) throw new CliError('usage', 'Name a cluster or add --all, but not both')
+  const namesOf = (some: readonly KnownCluster[]) => some.map((one) => one.name).join(', ')
+  const selected = clusters.filter((one) =>
+    name === undefined ? one.isFromUp && (cloud === undefined || one.clouds.includes(cloud)) : one.name === name,
+  )
+  if (name !== undefined && selected.length === 0 && clusters.length > 0)
+    throw new CliError('not-found', `You have no cluster named "${name}"`, { hint: `You have ${namesOf(clusters)}.` })
+  if (selected.length > 1 && all !== true)
+    throw new CliError('usage', `You have several clusters: ${namesOf(selected)}`, { hint: 'Name one of them, or add --all.' })
+  const wider = selected.find(({ clouds }) => cloud !== undefined && clouds.some((other) => other !== cloud))
+  if (wider === undefined) return selected
+  throw new CliError('usage', `${wider.name} runs on ${wider.clouds.join(', ')}, not only on ${cloud}`, {
+    hint: `To remove all of it, leave out --cloud. To give up only ${cloud}, delete it from the definition, run "muster up", and then "muster down --cloud ${cloud}".`,
+  })
+}
+
+/**
+ * Checks a name that neither this computer nor a coordinator knows, so that a typo removes nothing. In the cloud, only
+ * the volumes carry the name of their cluster.
+ *
+ * @throws {CliError} not-found
+ */
+export function requireClusterInTags(name: string, candidates: readonly Candidate[]): void {
+  for (const { cloud, inventory } of candidates.filter((one) => hasRemovable(one.inventory))) {
+    const attached = inventory.volumes.filter(({ attachments }) => attachments.length > 0)
+    const volumes = (attached.length > 0 ? attached : inventory.volumes).map(nameOfVolume)
+    if (volumes.some((volume) => volume.startsWith(`${name}.`))) continue
+    const found = volumes.length === 0 ? '' : `, but it has ${volumes.join(', ')}`
+    throw new CliError('not-found', `Your gateway in ${cloud} shows no sign of a cluster named "${name}"${found}`, {
+      hint: `Nothing was changed. To see and remove what is there, run "muster down --cloud ${cloud}" without a name.`,
+    })
+  }
+}
 
 /** A gateway that `down` might remove. */
 export interface Candidate {

@@ -16,27 +16,19 @@ import { deleteCluster } from '../clusters/delete-cluster.ts'
 import type { CliDeps } from '../deps.ts'
 import { listGatewayRecords, readGatewayRecord, removeGatewayRecord } from '../gateway-access/gateway-records.ts'
 import { removeSshFiles, sshFilesOf } from '../ssh/config-files.ts'
-import { type Candidate, findStayingGateways } from './down-scope.ts'
+import { type Candidate, findStayingGateways, type KnownCluster, requireClusterInTags, selectClusters } from './down-scope.ts'
 import { hasRemovable, inventoryOf, listInventories } from './inventory.ts'
 import { describeVolumes, type KeptVolume } from './kept-volumes.ts'
 import type { OpenAccount } from './open-account.ts'
 import { formatRemovable, removeGateway } from './remove-gateway.ts'
 import { asStep, startSteps } from './steps.ts'
 import { type AccountFlags, type GatewayTarget, openOwnGateway } from './targets.ts'
-import { loadUpState, type UpState, updateUpState } from './up-state.ts'
+import { findAccounts } from './accounts.ts'
+import { entryOf, loadUpState, type UpState, updateUpState } from './up-state.ts'
 
 /** The options of `muster down`. */
 export interface DownFlags extends AccountFlags, DataFlags {
   readonly all?: boolean
-}
-
-/** A cluster that this computer or the coordinator knows. */
-interface KnownCluster {
-  readonly name: string
-  readonly clouds: readonly string[]
-  /** Set if the coordinator has it. */
-  readonly id?: string
-  readonly isRunning?: boolean
 }
 
 interface OpenGateway extends Candidate {
@@ -48,12 +40,15 @@ export async function takeDown(deps: CliDeps, name: string | undefined, flags: D
   const { terminal } = deps
   const state = await loadUpState(deps)
   const coordinator = await probeCoordinator(deps)
-  const clusters = await listClusters(deps, state, coordinator)
-  const deleted = selectClusters(clusters, name, flags)
   const own = await listOwnClouds(deps, state)
-  const gateways = await openGateways(deps, state, own, { deleted, isLast: deleted.length === clusters.length }, flags)
+  const clusters = await listClusters(deps, state, coordinator, own)
+  const onlyCloud = flags.cloud !== undefined && own.has(flags.cloud) ? flags.cloud : undefined
+  const deleted = selectClusters(clusters, { name, all: flags.all, cloud: onlyCloud })
+  const isLast = onlyCloud === undefined && clusters.every((one) => !one.isFromUp || deleted.includes(one))
+  const gateways = await openGateways(deps, state, own, { deleted, isLast }, flags)
+  if (name !== undefined && deleted.length === 0) requireClusterInTags(name, gateways)
   const staying =
-    flags.all === true
+    flags.all === true && isLast
       ? new Map<string, string>()
       : findStayingGateways(gateways, {
           clusters: clusters.filter((one) => !deleted.includes(one)),
@@ -92,6 +87,7 @@ export async function takeDown(deps: CliDeps, name: string | undefined, flags: D
     ...formatKept(kept),
   ]
   terminal.print(lines.map((line) => printable(line)).join('\n'))
+  if (own.size === 0 && hasWork && stored.length === 0) await noteUnsearchedClouds(deps, clouds)
   terminal.printJson({
     clusters: deleted.map((one) => one.name),
     removedGateways: clouds,
@@ -99,6 +95,13 @@ export async function takeDown(deps: CliDeps, name: string | undefined, flags: D
     keptVolumes: kept,
   })
   return EXIT.done
+}
+
+/** One cloud's tags do not show whether a cluster also ran in another, where it would go on costing money. */
+async function noteUnsearchedClouds(deps: CliDeps, searched: readonly string[]): Promise<void> {
+  const others = (await findAccounts(deps)).accounts.map(({ cloud }) => cloud).filter((one) => !searched.includes(one))
+  if (others.length > 0)
+    deps.terminal.note(`Not searched: ${others.join(', ')}. If you had a gateway there, run "muster down --cloud NAME".`)
 }
 
 /** Removes the gateways of a failed `up`, except those that have machines by now, or that others depend on. */
@@ -118,9 +121,14 @@ export async function removeUnusedGateways(deps: CliDeps, targets: readonly Gate
     deps.terminal.note(printable(line))
 }
 
-async function listClusters(deps: CliDeps, state: UpState, coordinator: Coordinator): Promise<readonly KnownCluster[]> {
+async function listClusters(
+  deps: CliDeps,
+  state: UpState,
+  coordinator: Coordinator,
+  own: ReadonlyMap<string, boolean>,
+): Promise<readonly KnownCluster[]> {
   const clusters = new Map<string, KnownCluster>(
-    Object.entries(state.clusters).map(([name, { clouds }]) => [name, { name, clouds }]),
+    Object.entries(state.clusters).map(([name, { clouds }]) => [name, { name, clouds, isFromUp: true }]),
   )
   if (coordinator.state !== 'ready') return [...clusters.values()]
   const call = { signal: deps.signal }
@@ -131,21 +139,11 @@ async function listClusters(deps: CliDeps, state: UpState, coordinator: Coordina
     const isRunning = deployment !== undefined && deployment.state !== 'ended'
     if (!isRunning && !clusters.has(name)) continue
     const { definition } = (await api.clusters.get(id, call)).value
-    const clouds = [...(clusters.get(name)?.clouds ?? []), ...definition.clouds.map((one) => one.cloud ?? one.name)]
-    clusters.set(name, { name, id, isRunning, clouds: [...new Set(clouds)] })
+    const clouds = definition.clouds.map((one) => one.cloud ?? one.name)
+    const isFromUp = clusters.has(name) || clouds.some((cloud) => own.has(cloud))
+    clusters.set(name, { name, id, isRunning, isFromUp, clouds })
   }
   return [...clusters.values()]
-}
-
-/** @throws {CliError} usage, not-found */
-function selectClusters(clusters: readonly KnownCluster[], name: string | undefined, { all }: DownFlags) {
-  const names = clusters.map((one) => one.name).join(', ')
-  if (all === true || clusters.length === 0 || (name === undefined && clusters.length === 1)) return clusters
-  if (name === undefined)
-    throw new CliError('usage', `You have several clusters: ${names}`, { hint: 'Name one of them, or add --all.' })
-  const selected = clusters.filter((one) => one.name === name)
-  if (selected.length > 0) return selected
-  throw new CliError('not-found', `You have no cluster named "${name}"`, { hint: `You have ${names}.` })
 }
 
 /** The clouds in which this computer knows of a gateway, and whether that runs the coordinator. */
@@ -166,13 +164,14 @@ async function openGateways(
   { deleted, isLast }: { readonly deleted: readonly KnownCluster[]; readonly isLast: boolean },
   flags: DownFlags,
 ): Promise<readonly OpenGateway[]> {
-  const known = [...own.keys()].filter((cloud) => isLast || deleted.some(({ clouds }) => clouds.includes(cloud)))
+  const used = deleted.flatMap(({ name, clouds }) => [...clouds, ...(entryOf(state.clusters, name)?.clouds ?? [])])
+  const known = [...own.keys()].filter((cloud) => isLast || used.includes(cloud))
   const isNamed = (flags.cloud ?? flags.credentials ?? flags.gateway ?? flags.set) !== undefined
   const requests: AccountFlags[] = isNamed ? [flags] : []
   requests.push(...known.map((cloud) => ({ cloud })))
   if (requests.length === 0 && deleted.every(({ id }) => id === undefined)) {
-    const used = Object.keys(state.clouds)
-    requests.push(...(used.length === 0 ? [{}] : used.map((cloud) => ({ cloud }))))
+    const earlier = Object.keys(state.clouds)
+    requests.push(...(earlier.length === 0 ? [{}] : earlier.map((cloud) => ({ cloud }))))
   }
   const gateways: OpenGateway[] = []
   const opened = new Set<string | undefined>()
@@ -294,7 +293,7 @@ async function deleteThroughAgents(
       (one) => one.cloud === cloud && (!isOnline || !one.inventory.instances.some(({ state }) => state === 'running')),
     )
   const forget = (deployment?.clouds ?? []).filter((one) => isLost(one.name, one.isOnline)).map((one) => one.name)
-  await deleteCluster(asStep(deps), name, { forget, yes, deleteData, isConfirmed: true })
+  await deleteCluster(asStep(deps), name, { forget, yes, deleteData, isStep: true })
 }
 
 /** The gateway with the coordinator goes last. @returns the volumes that are kept */
