@@ -1,4 +1,5 @@
 import type { CpuQuota, InfrastructurePlan, PlannedResource } from '@muster/clouds/cloud/infrastructure.ts'
+import { planHome } from '@muster/clusters/planning/plan-home.ts'
 import type { VolumeCatalog } from '@muster/clouds/cloud/volumes.ts'
 import { monthlyPrice } from '@muster/clusters/costs/volume-costs.ts'
 import { volumeNameOf } from '@muster/clusters/definition/volumes.ts'
@@ -15,6 +16,7 @@ import { GATEWAY_MINIMUM, type GatewayInspection, STATE_VOLUME_GIB } from '../ga
 /** What was read from one cloud for the plan. */
 export interface CloudSurvey {
   readonly cloud: string
+  readonly driver: string | undefined
   readonly catalog: CloudCatalog
   /** Undefined for a cloud that is connected already. */
   readonly gateway?: GatewaySurvey | undefined
@@ -95,7 +97,7 @@ export function planUp(
     definition.clouds.flatMap(({ name: key, cloud = key }) => {
       const survey = surveys.find((one) => one.cloud === cloud)
       if (survey === undefined) return []
-      return [[key, { catalog: { ...survey.catalog, quota: isRunning ? {} : quotaAfterGateway(survey) } }] as const]
+      return [[key, { catalog: { ...survey.catalog, quota: isRunning && !isNew(survey) ? {} : quotaAfterGateway(survey) } }] as const]
     }),
   )
   const machines = planDeployment(definition, catalogs, { software: findServiceSoftware(definition, new Map()) })
@@ -115,8 +117,23 @@ export function planUp(
       ),
       ...surveys.flatMap((survey) => rootVolumeProblems(survey, lines)),
       ...machineProblems(definition, machines, catalogs),
+      ...homeProblems(definition, machines, surveys),
     ],
   }
+}
+
+function isNew({ gateway }: CloudSurvey): boolean {
+  return gateway?.inspection.action === 'create'
+}
+
+/** A home that stays in the user's own cloud account needs no warning. */
+function homeProblems(definition: ClusterDefinition, { machines }: DeploymentPlan, surveys: readonly CloudSurvey[]) {
+  if (definition.clouds.length === 1 && surveys.every(({ gateway }) => gateway !== undefined)) return []
+  return planHome(definition, {
+    machines,
+    running: undefined,
+    driverOf: ({ name, cloud = name }) => surveys.find((one) => one.cloud === cloud)?.driver,
+  })
 }
 
 function gatewayLines({ cloud, gateway }: CloudSurvey): readonly PlanLine[] {
@@ -145,7 +162,7 @@ function clusterLines(
   isRunning: boolean,
 ): readonly PlanLine[] {
   const { cloud, gateway } = survey
-  const isKept = isRunning && gateway?.inspection.action !== 'create'
+  const isKept = isRunning && !isNew(survey)
   const entry = clouds.find((one) => (one.cloud ?? one.name) === cloud)
   const addressPrice = gateway?.infrastructure.machineAddressPrice
   return services.flatMap((service): PlanLine[] => {

@@ -22,6 +22,7 @@ import { entryOf, loadUpState } from './up-state.ts'
 export interface UpFlags extends GatewayFlags, SizeFlags, DeployerFlags {
   readonly addCloud?: string
   readonly name?: string
+  readonly home?: NewCluster['home']
   readonly gatewayFlavor?: string
   readonly dryRun?: boolean
   readonly yes?: boolean
@@ -59,7 +60,7 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
   const withClouds = editClusterFile(found.text, { name, clouds: own })
   const survey = clouds.find(({ target }) => target === focus)?.survey ?? { cloud: focus.cloud }
   const services = chooseServiceEdits(parseDefinition(withClouds), survey, flags, found.isNew)
-  const text = editClusterFile(withClouds, { services })
+  const text = editClusterFile(withClouds, { services, home: flags.home })
   const cluster = parseDefinition(text)
   const isRunning = await isClusterRunning(deps, known, name, targets)
   const plan = planUp(

@@ -23,7 +23,7 @@ export async function surveyCloud(
   if (target.type === 'connected') {
     const stored =
       coordinator.state === 'ready' ? await findCatalog(coordinator.api, target.listed, deps.signal) : undefined
-    if (stored !== undefined) return { cloud, catalog: stored.catalog }
+    if (stored !== undefined) return { cloud, driver: target.listed.report?.driver, catalog: stored.catalog }
     throw new CliError('agent-silent', `The agent of ${cloud} has not listed its flavors yet`, {
       hint: `See "muster cloud show ${cloud}".`,
     })
@@ -49,7 +49,7 @@ export async function surveyCloud(
     hasInstance: inventory.instances.length > 0,
     keptVolumes: inventory.volumes.map(nameOfVolume),
   }
-  return { cloud, catalog, gateway }
+  return { cloud, driver: account.driver, catalog, gateway }
 }
 
 /** What to set up for a cloud's gateway. */

@@ -1,4 +1,4 @@
-import type { FlavorSpec, ImageSpec } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ClusterDefinition, FlavorSpec, ImageSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 import { isMap, isSeq, parseDocument, type YAMLMap } from 'yaml'
 
 /** Changes to a definition file. What is undefined stays as it is. */
@@ -6,6 +6,7 @@ export interface DefinitionEdits {
   readonly name?: string | undefined
   /** The clouds, by `agent`. Entries that the file has already keep their settings. */
   readonly clouds?: readonly string[] | undefined
+  readonly home?: ClusterDefinition['home']
   /** By service name. A flavor's keys are added to the existing ones. */
   readonly services?: Readonly<Record<string, ServiceEdits>> | undefined
 }
@@ -20,11 +21,12 @@ export interface ServiceEdits {
 }
 
 /** Edits a valid definition file, and keeps its comments. Returns the same text if no value changes. */
-export function editClusterFile(text: string, { name, clouds, services = {} }: DefinitionEdits): string {
+export function editClusterFile(text: string, { name, clouds, home, services = {} }: DefinitionEdits): string {
   const document = parseDocument(text)
   const before = JSON.stringify(document)
   const mapsIn = (node: unknown) => (isSeq(node) ? node.items.filter((item): item is YAMLMap => isMap(item)) : [])
   if (name !== undefined) document.setIn(['metadata', 'name'], name)
+  if (home !== undefined) document.set('home', document.createNode(home, { flow: true }))
   const list = document.get('clouds')
   if (clouds !== undefined && isSeq(list)) {
     const entries = mapsIn(list)

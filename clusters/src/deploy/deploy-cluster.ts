@@ -186,7 +186,9 @@ export async function draftDeployment(
   const { network, problems } = planNetwork(definition, { clouds, deployed: running && current?.active?.signed })
   const predecessor = await findPredecessor(client, { name, definition }, clouds)
   const users = planUsers(definition, { deployed: signedUsersOf(current), predecessor, deployer })
-  const ofHome = planHome(definition, { machines: placed.machines, clouds, running })
+  const ofHome = planHome(definition, {
+ machines: placed.machines, running,
+ driverOf: ({ agents = [] }) => clouds.find(({ peer }) => agents.some((agent) => agent.peer === peer))?.report?.driver })
   const plan = { ...placed, problems: [...placed.problems, ...users.problems, ...problems, ...ofHome] }
   const machines = deployedMachines(plan)
   const steps = deploymentSteps(running, { definition, machines }, deployment?.clouds)

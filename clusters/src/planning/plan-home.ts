@@ -1,4 +1,3 @@
-import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { findHomeVolume } from '../definition/volumes.ts'
 import { isCloudEnabled } from './machine-targets.ts'
@@ -7,9 +6,9 @@ import type { PlanProblem } from './plan-problem.ts'
 
 /** Inputs of `planHome`. */
 export interface HomeInputs {
-  readonly machines: readonly Pick<PlannedMachines, 'service' | 'cloud' | 'count' | 'flavor'>[]
-  /** The clouds that the account can use, with their agents' reports. */
-  readonly clouds: readonly Pick<Cloud, 'peer' | 'report'>[]
+  readonly machines: readonly Pick<PlannedMachines, 'service' | 'cloud' | 'count' | 'flavor' | 'image'>[]
+  /** The name of a cloud's driver, if it is known. */
+  driverOf(cloud: ClusterDefinition['clouds'][number]): string | undefined
   readonly running: { readonly definition: Pick<ClusterDefinition, 'home'> | undefined } | undefined
 }
 
@@ -30,7 +29,7 @@ export function planHome(definition: ClusterDefinition, inputs: HomeInputs): rea
 function distanceProblems(
   definition: ClusterDefinition,
   used: readonly string[],
-  { machines, clouds }: HomeInputs,
+  { machines, driverOf }: HomeInputs,
 ): PlanProblem[] {
   const { home, services } = definition
   if (used.length < 2) return []
@@ -55,14 +54,18 @@ function distanceProblems(
     message: `Workers in ${list.format(far)} are far from their home in ${near}: each small file costs them about three round trips`,
     hint: 'Keep software and temporary files in /scratch, a container image or CernVM-FS.',
   }
-  const agents = definition.clouds.find(({ name }) => name === near)?.agents ?? []
-  const driver = clouds.find(({ peer }) => agents.some((agent) => agent.peer === peer))?.report?.driver
-  if (driver !== 'incus') return [distance]
-  const message = `If ${server} is a container in ${near}, it cannot serve the home to other clouds`
-  return [
-    distance,
-    { severity: 'warning', message, hint: 'Use virtual machines, one cloud, or "home: { mounted: true }".' },
-  ]
+  const incus = definition.clouds.filter((cloud) => driverOf(cloud) === 'incus').map(({ name }) => name)
+  const containers = machines.filter(({ cloud, image }) => incus.includes(cloud) && image?.tags.includes('container'))
+  const hint =
+    'Use virtual machines (the setting image_type=virtual-machine), or "home: { mounted: true }" if both sites mount the same /home.'
+  if (containers.some(({ service, cloud }) => service === server && cloud === near)) {
+    const message = `${server} is a container in ${near}, so it cannot serve the home to ${list.format(far)} over NFS`
+    return [{ severity: 'error', message, hint }]
+  }
+  const unable = used.filter((name) => containers.some(({ cloud }) => cloud === name))
+  if (unable.length === 0) return [distance]
+  const message = `The containers in ${list.format(unable)} can mount the home only if they are privileged, and take no jobs otherwise`
+  return [distance, { severity: 'warning', message, hint }]
 }
 
 function ownerProblems(used: readonly string[]): PlanProblem[] {

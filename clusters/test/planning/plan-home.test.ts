@@ -10,7 +10,9 @@ function messagesOf(
   names: readonly string[],
   home: ClusterDefinition['home'],
   deployed?: Pick<ClusterDefinition, 'home'>,
+  withContainers?: string,
 ) {
+  const imageIn = (cloud: string) => ({ id: 'i', name: 'i', tags: cloud === withContainers ? ['container'] : [] })
   const definition: ClusterDefinition = {
     services: [
       { name: 'head', kind: 'singleton', volumes: [{ name: 'home', sizeGiB: 1 }] },
@@ -20,10 +22,10 @@ function messagesOf(
     ...(home && { home }),
   }
   const machines = names.flatMap((cloud, index) => [
-    { service: 'head', cloud, flavor, count: index === 0 ? 1 : 0 },
-    { service: 'worker', cloud, flavor, count: 0 },
+    { service: 'head', cloud, flavor, image: imageIn(cloud), count: index === 0 ? 1 : 0 },
+    { service: 'worker', cloud, flavor, image: imageIn(cloud), count: 0 },
   ])
-  return planHome(definition, { machines, clouds: [], running: { definition: deployed } }).map(({ message }) => message)
+  return planHome(definition, { machines, driverOf: () => 'incus', running: { definition: deployed } }).map(({ message }) => message)
 }
 
 test('the plan names the far workers, and everybody who could read the home', () => {
@@ -42,4 +44,13 @@ test('the plan warns when a running cluster gets another home, or loses it', () 
   expect(messagesOf(['a'], { volume: 'home' }, deployed).some(isChange)).toBe(false)
   expect(messagesOf(['a'], { mounted: true }, deployed).some(isChange)).toBe(true)
   expect(messagesOf(['a'], undefined, deployed).some(isChange)).toBe(true)
+})
+
+test('containers share a home volume only within one cloud', () => {
+  const about = (clouds: readonly string[], home: ClusterDefinition['home'], withContainers: string) =>
+    messagesOf(clouds, home, undefined, withContainers).filter((message) => message.includes('container'))
+  expect(about(['a', 'b'], { volume: 'home' }, 'a')).toEqual([expect.stringContaining('cannot serve the home to b')])
+  expect(about(['a', 'b'], { volume: 'home' }, 'b')).toEqual([expect.stringContaining('in b can mount the home only')])
+  expect(about(['a'], { volume: 'home' }, 'a')).toEqual([])
+  expect(about(['a', 'b'], { mounted: true }, 'a')).toEqual([])
 })
