@@ -33,7 +33,7 @@ export interface DeployFlags extends DeployerFlags {
   readonly deleteData?: boolean
   readonly wait: boolean
   readonly yes?: boolean
-  /** Set by `muster up`, which has its own plan and its own last words. */
+  /** Set by `muster up`, which has its own plan and its own summary. */
   readonly step?: { readonly isPlanAccepted: boolean }
 }
 
@@ -74,21 +74,23 @@ async function planAndDeploy(
   const { terminal } = deps
   const { deleteData, yes } = flags
   const deleteDataAtEnd = deleteData === true && definition.endsAt !== undefined
-  const isAccepted = flags.step?.isPlanAccepted === true && draft.deployment?.state !== 'running'
+  const { passphraseFile, newSecrets, force, acceptAgent: acceptedAgents, wait: isWaiting, step } = flags
+  const isRunning = draft.deployment?.state === 'running'
+  const isSame = isNoOp(draft.steps) && changes.length === 0 && !newSecrets && !force && flags.secret.length === 0
+  // The plan of `up` lists what is added, but not what changes on machines that are running.
+  const isAccepted = step !== undefined && (isSame || (step.isPlanAccepted && (!isRunning || addsOnlyClouds(draft))))
   if (!isAccepted) terminal.note(planText(terminal, draft, deleteDataAtEnd))
   noteOtherSigner(terminal, draft, client.accountId)
-  if (draft.deployment?.state === 'running') terminal.note(changeText(terminal, draft.steps, changes))
+  if (isRunning && !isAccepted) terminal.note(changeText(terminal, draft.steps, changes))
   const notices = await contextNotices(api, copyDefinition(draft), { signal: deps.signal })
   for (const notice of formatContextNotices(notices)) terminal.note(printable(notice))
   warnAboutDraft(terminal, draft)
-  if (flags.step === undefined) warnAboutDeployerFlags(deps, draft, flags)
+  if (step === undefined) warnAboutDeployerFlags(deps, draft, flags)
   requireDeployable(draft)
-  const { passphraseFile, newSecrets, force, acceptAgent: acceptedAgents, wait: isWaiting } = flags
   if (newSecrets === true && draft.running !== undefined) terminal.note('All generated cluster secrets are replaced.')
   const howTo = newSecrets === true ? '' : ' To do so, deploy with --new-secrets.'
   for (const advice of formatRotationAdvice(draft)) terminal.note(advice + howTo)
-  const isSame = isNoOp(draft.steps) && changes.length === 0 && !newSecrets && !force && flags.secret.length === 0
-  const prompt = flags.yes === true || isSame || isAccepted ? undefined : formatPrompt(draft)
+  const prompt = flags.yes === true || isSame ? undefined : formatPrompt(draft)
   return await deploy(deps, client, draft, {
     passphraseFile,
     newSecrets,
@@ -102,8 +104,15 @@ async function planAndDeploy(
     notices,
     prompt,
     isWaiting,
-    isLoginSetUp: flags.step !== undefined,
+    step: step && { isPlanAccepted: isAccepted },
   })
+}
+
+function addsOnlyClouds(draft: DeploymentDraft): boolean {
+  return (
+    draft.steps.every(({ kind }) => kind === 'add' || kind === 'keep') &&
+    definitionChanges(draft).every(({ change, subject }) => change === 'added' && subject.startsWith('cloud '))
+  )
 }
 
 /** Reads `--secret` values from files, so that they never appear in an argument list. */

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { ConcurrentChangeError } from '@muster/clusters/deploy/concurrent-change.ts'
 import type { BundleContents } from '@muster/clusters/deploy/context-bundle.ts'
 import {
@@ -8,6 +9,7 @@ import {
 } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { formatClusterReview } from '@muster/clusters/review/format-review.ts'
 import { readClusterReview } from '@muster/clusters/review/read-review.ts'
+import { reviewCluster, type ServiceReview } from '@muster/clusters/review/review-cluster.ts'
 import { recordFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -17,6 +19,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError, isAbort } from '../cli-error.ts'
 import { plainText } from '../contexts/stored-context.ts'
 import type { CliDeps } from '../deps.ts'
+import { readTemplates } from '../files/templates.ts'
 import { rememberAgents } from './agent-addresses.ts'
 import { confirmDataLoss, type DataFlags } from './confirm-data-loss.ts'
 import { draftJson } from './format-deployment.ts'
@@ -46,8 +49,8 @@ export interface DeployOptions extends DataFlags {
   readonly prompt: string | undefined
   /** Whether to wait until all machines are ready. */
   readonly isWaiting: boolean
-  /** Whether the caller sets up ssh, so that the user needs no instructions. */
-  readonly isLoginSetUp?: boolean
+  /** Set by `muster up`. If the user has accepted its plan, `prompt` is shown only for code that is not Muster's own. */
+  readonly step?: { readonly isPlanAccepted: boolean } | undefined
 }
 
 /** Confirms a draft, signs and starts the deployment, and shows its progress. */
@@ -59,16 +62,17 @@ export async function deploy(
 ): Promise<ExitCode> {
   const { terminal, signal } = deps
   const { api } = client
-  const { acceptedAgents } = options
+  const { acceptedAgents, step } = options
   requireAcceptedAgents(draft, acceptedAgents)
   const contents = options.keepsBundle === true ? undefined : await packContents(deps, client, draft, options)
   const review =
     contents &&
     (await readClusterReview(api, draft.definition, { packed: contents.contexts, owner: draft.owner, signal }))
-  const code = formatClusterReview(review ?? [])
+  const code = formatClusterReview((review && step ? await withoutBuiltIn(review) : review) ?? [])
   if (code !== undefined) terminal.note(code)
   const deleteData = await confirmDataLoss(deps, draft.dataLoss, options)
-  if (options.prompt !== undefined && !(await terminal.confirm(options.prompt, signal))) {
+  const isAccepted = step?.isPlanAccepted === true && code === undefined
+  if (options.prompt !== undefined && !isAccepted && !(await terminal.confirm(options.prompt, signal))) {
     throw new CliError('declined', 'Nothing was changed')
   }
   const known = draft.existingCluster === undefined ? [] : await readLog(deps, api, draft.existingCluster.id, 0)
@@ -86,7 +90,7 @@ export async function deploy(
   const source = coordinatorSource(deps, api, cluster.id, known.at(-1)?.number ?? 0)
   try {
     const code = await waitUntilReady(deps, source, cluster.name, result)
-    if (draft.running === undefined && draft.users.roster !== undefined && options.isLoginSetUp !== true)
+    if (draft.running === undefined && draft.users.roster !== undefined)
       terminal.print(`\nTo log in: muster cluster ssh-config ${referenceOf(draft)} && ssh ${cluster.name}`)
     return code
   } catch (error) {
@@ -94,6 +98,18 @@ export async function deploy(
       terminal.note(formatResumeHint(referenceOf(draft)))
     throw error
   }
+}
+
+/** Omits the services that run exactly what a built-in context does. This CLI's copy counts, not the coordinator's. */
+async function withoutBuiltIn(reviews: readonly ServiceReview[]): Promise<readonly ServiceReview[]> {
+  const templates = await readTemplates('context')
+  return reviews.filter((review) => {
+    const { service, context = '' } = review
+    const text = templates.find(({ name }) => context.split('@')[0] === `muster/${name}`)?.text
+    const texts = new Map([[context, { text, isSealed: false }]])
+    const [builtIn] = reviewCluster({ services: [{ name: service, kind: 'singleton', context }] }, texts)
+    return text === undefined || !isDeepStrictEqual(review, builtIn)
+  })
 }
 
 /** Like `startDeployment`. If someone else was faster, it prints what they changed before it throws. */

@@ -49,7 +49,11 @@ export function addUp(parent: Command, host: CommandHost): void {
     .option('--gateway-flavor <name>', 'Flavor of the gateway')
     .option('--max-workers <count>', 'Maximum number of workers', integerOption(1, 10_000))
     .option('--home-size <GiB>', 'Size of the volume for /home', integerOption(1, 65_536))
-    .option('--home <source>', 'Use your site\'s /home: an NFS share as HOST:/PATH, or "mounted" if machines have it', parseHome)
+    .option(
+      '--home <source>',
+      'Use your site\'s /home: an NFS share as HOST:/PATH, or "mounted" if machines have it',
+      parseHome,
+    )
     .option('--ssh-from <cidrs>', 'Comma-separated address ranges that may use ssh (default: all)', parseRanges)
     .option('--copy-credentials', 'Let the gateway have your own credential if the cloud can issue no other')
     .addOption(new Option('--dry-run', 'Show the plan, and change nothing').conflicts('yes'))

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { mkdir, rmdir, stat, utimes } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
@@ -30,6 +31,11 @@ export async function withFileLock<T>(path: string, work: () => Promise<T>, sign
     done.abort()
     await unlock(lock)
   }
+}
+
+/** Whether `withFileLock` would have to wait. */
+export function isLocked(path: string): boolean {
+  return existsSync(`${path}.lock`)
 }
 
 async function keepFresh(lock: string, signal: AbortSignal): Promise<never> {

@@ -26,17 +26,20 @@ import { asStep, startSteps } from './steps.ts'
 import { architectureOf, specOf } from './survey.ts'
 import { removeUnusedGateways } from './take-down.ts'
 import type { GatewayTarget } from './targets.ts'
-import { loadUpState, updateUpState } from './up-state.ts'
+import { loadUpState, updateUpState, withUpLock } from './up-state.ts'
 
 /** `muster up`: plans, asks once, sets up the gateways, deploys the cluster, and verifies that ssh works. */
 export async function bringUp(deps: CliDeps, argument: string | undefined, flags: UpFlags): Promise<ExitCode> {
-  const { terminal } = deps
   requirePosix(deps.environment, 'muster up')
   await requireSsh(deps)
+  return await withUpLock(deps, () => planAndCarryOut(deps, argument, flags))
+}
+
+async function planAndCarryOut(deps: CliDeps, argument: string | undefined, flags: UpFlags): Promise<ExitCode> {
+  const { terminal } = deps
   const proposal = await propose(deps, argument, flags)
   const { plan, cluster, definition } = proposal
-  // For a running cluster with healthy gateways, the deployment shows what changes, and asks by itself.
-  const isOnlyChange = proposal.isRunning && plan.lines.every(({ action }) => action === 'keep' || action === 'reuse')
+  const isOnlyChange = hasNothingToSetUp(proposal)
   if (!isOnlyChange || flags.dryRun === true) await showPlan(deps, proposal, flags)
   requireFeasible(deps, proposal)
   if (flags.dryRun === true) {
@@ -52,6 +55,11 @@ export async function bringUp(deps: CliDeps, argument: string | undefined, flags
   } catch (error) {
     return await handleFailure(deps, accepted, flags, error)
   }
+}
+
+/** For a running cluster with healthy gateways, the deployment shows what changes, and prompts by itself. */
+function hasNothingToSetUp({ isRunning, plan }: Proposal): boolean {
+  return isRunning && plan.lines.every(({ action }) => action === 'keep' || action === 'reuse')
 }
 
 async function showPlan(deps: CliDeps, { plan, clouds, cluster, definition, isRunning }: Proposal, flags: UpFlags) {
@@ -124,7 +132,7 @@ async function carryOut(outer: CliDeps, proposal: Proposal, flags: UpFlags): Pro
   await remember(outer, proposal)
   if (isForPeople(cluster) && flags.sshKey.length === 0) await ensureSshKey(outer)
   const deps = asStep({ ...outer, server: await ensureGateways(outer, proposal, flags, step) })
-  step(`Deploying ${name}`)
+  step(`${isRunning ? 'Checking' : 'Deploying'} ${name}`)
   await deployFile(deps, definition.file, {
     ...withoutUndefined({ user: flags.user, deleteData: flags.deleteData, yes: flags.yes }),
     sshKey: flags.sshKey,
@@ -133,7 +141,7 @@ async function carryOut(outer: CliDeps, proposal: Proposal, flags: UpFlags): Pro
     wait: true,
     // The gateways' keys were pinned as read over ssh, so any other key from the coordinator must be refused.
     acceptAgent: [],
-    step: { isPlanAccepted: !isRunning },
+    step: { isPlanAccepted: !hasNothingToSetUp(proposal) },
   })
   const result = { name, file: definition.file, server: deps.server, cost: { now: plan.now, most: plan.most } }
   if (!isForPeople(cluster)) {

@@ -27,7 +27,10 @@ export interface Selection {
  *
  * @throws {CliError} usage, not-found
  */
-export function selectClusters(clusters: readonly KnownCluster[], { name, all, cloud }: Selection): readonly KnownCluster[] {
+export function selectClusters(
+  clusters: readonly KnownCluster[],
+  { name, all, cloud }: Selection,
+): readonly KnownCluster[] {
   if (name !== undefined && all === true) throw new CliError('usage', 'Name a cluster or add --all, but not both')
   const namesOf = (some: readonly KnownCluster[]) => some.map((one) => one.name).join(', ')
   const selected = clusters.filter((one) =>
@@ -36,7 +39,9 @@ export function selectClusters(clusters: readonly KnownCluster[], { name, all, c
   if (name !== undefined && selected.length === 0 && clusters.length > 0)
     throw new CliError('not-found', `You have no cluster named "${name}"`, { hint: `You have ${namesOf(clusters)}.` })
   if (selected.length > 1 && all !== true)
-    throw new CliError('usage', `You have several clusters: ${namesOf(selected)}`, { hint: 'Name one of them, or add --all.' })
+    throw new CliError('usage', `You have several clusters: ${namesOf(selected)}`, {
+      hint: 'Name one of them, or add --all.',
+    })
   const wider = selected.find(({ clouds }) => cloud !== undefined && clouds.some((other) => other !== cloud))
   if (wider === undefined) return selected
   throw new CliError('usage', `${wider.name} runs on ${wider.clouds.join(', ')}, not only on ${cloud}`, {

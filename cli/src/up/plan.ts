@@ -1,11 +1,11 @@
 import type { CpuQuota, InfrastructurePlan, PlannedResource } from '@muster/clouds/cloud/infrastructure.ts'
-import { planHome } from '@muster/clusters/planning/plan-home.ts'
 import type { VolumeCatalog } from '@muster/clouds/cloud/volumes.ts'
 import { monthlyPrice } from '@muster/clusters/costs/volume-costs.ts'
 import { volumeNameOf } from '@muster/clusters/definition/volumes.ts'
 import type { FlavorAndImage, FlavorAndImageResult } from '@muster/clusters/planning/choose-flavor-and-image.ts'
 import { formatImage, formatQuota, formatSize } from '@muster/clusters/planning/format-catalog.ts'
 import { type CatalogResult, type DeploymentPlan, planDeployment } from '@muster/clusters/planning/plan-deployment.ts'
+import { planHome } from '@muster/clusters/planning/plan-home.ts'
 import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
 import { findServiceSoftware } from '@muster/clusters/planning/service-software.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
@@ -97,7 +97,12 @@ export function planUp(
     definition.clouds.flatMap(({ name: key, cloud = key }) => {
       const survey = surveys.find((one) => one.cloud === cloud)
       if (survey === undefined) return []
-      return [[key, { catalog: { ...survey.catalog, quota: isRunning && !isNew(survey) ? {} : quotaAfterGateway(survey) } }] as const]
+      return [
+        [
+          key,
+          { catalog: { ...survey.catalog, quota: isRunning && !isNew(survey) ? {} : quotaAfterGateway(survey) } },
+        ] as const,
+      ]
     }),
   )
   const machines = planDeployment(definition, catalogs, { software: findServiceSoftware(definition, new Map()) })

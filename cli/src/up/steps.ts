@@ -11,11 +11,10 @@ export function startSteps({ terminal, clock }: CliDeps): (text: string) => void
   }
 }
 
-/** Runs another command as a step: its results become progress, so that only ours reach standard output. */
+/** Runs another command as a step: its progress is indented below the step, and its result is left to our summary. */
 export function asStep(deps: CliDeps): CliDeps {
   const { terminal } = deps
-  return {
-    ...deps,
-    terminal: { ...terminal, print: terminal.note, printText: terminal.note, printJson: () => undefined },
-  }
+  const note = (text: string) => terminal.note(text.replaceAll(/^(?=.)/gm, ' '.repeat('[0:00]   '.length)))
+  const omit = () => undefined
+  return { ...deps, terminal: { ...terminal, note, print: omit, printText: omit, printJson: omit } }
 }

@@ -16,15 +16,21 @@ import { deleteCluster } from '../clusters/delete-cluster.ts'
 import type { CliDeps } from '../deps.ts'
 import { listGatewayRecords, readGatewayRecord, removeGatewayRecord } from '../gateway-access/gateway-records.ts'
 import { removeSshFiles, sshFilesOf } from '../ssh/config-files.ts'
-import { type Candidate, findStayingGateways, type KnownCluster, requireClusterInTags, selectClusters } from './down-scope.ts'
+import { findAccounts } from './accounts.ts'
+import {
+  type Candidate,
+  findStayingGateways,
+  type KnownCluster,
+  requireClusterInTags,
+  selectClusters,
+} from './down-scope.ts'
 import { hasRemovable, inventoryOf, listInventories } from './inventory.ts'
 import { describeVolumes, type KeptVolume } from './kept-volumes.ts'
 import type { OpenAccount } from './open-account.ts'
 import { formatRemovable, removeGateway } from './remove-gateway.ts'
 import { asStep, startSteps } from './steps.ts'
 import { type AccountFlags, type GatewayTarget, openOwnGateway } from './targets.ts'
-import { findAccounts } from './accounts.ts'
-import { entryOf, loadUpState, type UpState, updateUpState } from './up-state.ts'
+import { entryOf, loadUpState, type UpState, updateUpState, withUpLock } from './up-state.ts'
 
 /** The options of `muster down`. */
 export interface DownFlags extends AccountFlags, DataFlags {
@@ -37,6 +43,10 @@ interface OpenGateway extends Candidate {
 
 /** `muster down`: deletes a cluster, and the gateways that nothing else uses. @throws {CliError}; {CloudError} */
 export async function takeDown(deps: CliDeps, name: string | undefined, flags: DownFlags): Promise<ExitCode> {
+  return await withUpLock(deps, () => planAndRemove(deps, name, flags))
+}
+
+async function planAndRemove(deps: CliDeps, name: string | undefined, flags: DownFlags): Promise<ExitCode> {
   const { terminal } = deps
   const state = await loadUpState(deps)
   const coordinator = await probeCoordinator(deps)
@@ -101,7 +111,9 @@ export async function takeDown(deps: CliDeps, name: string | undefined, flags: D
 async function noteUnsearchedClouds(deps: CliDeps, searched: readonly string[]): Promise<void> {
   const others = (await findAccounts(deps)).accounts.map(({ cloud }) => cloud).filter((one) => !searched.includes(one))
   if (others.length > 0)
-    deps.terminal.note(`Not searched: ${others.join(', ')}. If you had a gateway there, run "muster down --cloud NAME".`)
+    deps.terminal.note(
+      `Not searched: ${others.join(', ')}. If you had a gateway there, run "muster down --cloud NAME".`,
+    )
 }
 
 /** Removes the gateways of a failed `up`, except those that have machines by now, or that others depend on. */

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { type Static, Type } from 'typebox'
 import type { CliDeps } from '../deps.ts'
+import { isLocked, withFileLock } from '../files/file-lock.ts'
 import { readPrivateFile, writePrivateFile } from '../files/private-file.ts'
 
 const Settings = Type.Record(Type.String(), Type.String())
@@ -47,6 +48,13 @@ export async function loadUpState(deps: CliDeps): Promise<UpState> {
 /** Changes the state atomically. */
 export async function updateUpState(deps: CliDeps, change: (state: UpState) => UpState): Promise<void> {
   await writePrivateFile(pathOf(deps), change(await loadUpState(deps)))
+}
+
+/** Runs `work` while no other `up` or `down` runs on this computer. Two at once would each create a gateway. */
+export function withUpLock<T>(deps: CliDeps, work: () => Promise<T>): Promise<T> {
+  if (isLocked(pathOf(deps)))
+    deps.terminal.note('Waiting for another "muster up" or "muster down". If it was killed, this takes 10 seconds.')
+  return withFileLock(pathOf(deps), work, deps.signal)
 }
 
 /** Looks up a name that comes from the user, such as `constructor`, in a record of the state. */
