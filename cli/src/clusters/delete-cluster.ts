@@ -60,14 +60,23 @@ export async function deleteCluster(deps: CliDeps, reference: string, options: D
       return EXIT.done
     }
     if (isDeleted) await deleteDefinition()
-    if (options.isStep === true) return EXIT.done
-    terminal.print(
-      isDeleted ? `Deleted cluster ${name}.` : `All machines of ${name} are terminated. Its definition was kept.`,
-    )
-    for (const cloud of forget) terminal.warn(`any machines still running in ${cloud} must be deleted at the provider`)
-    terminal.printJson({ clusterId: id, isDeleted, forgotten: forget, ...printKeptVolumes(deps, kept) })
+    if (options.isStep !== true) printResult(deps, cluster, { isDeleted, forget, kept })
     return EXIT.done
   })
+}
+
+function printResult(
+  deps: CliDeps,
+  { id, name }: KnownCluster,
+  result: { readonly isDeleted: boolean; readonly forget: readonly string[]; readonly kept: readonly CloudVolume[] },
+): void {
+  const { terminal } = deps
+  const { isDeleted, forget, kept } = result
+  terminal.print(
+    isDeleted ? `Deleted cluster ${name}.` : `All machines of ${name} are terminated. Its definition was kept.`,
+  )
+  for (const cloud of forget) terminal.warn(`any machines still running in ${cloud} must be deleted at the provider`)
+  terminal.printJson({ clusterId: id, isDeleted, forgotten: forget, ...printKeptVolumes(deps, kept) })
 }
 
 /** @throws {CliError} usage */

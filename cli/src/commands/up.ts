@@ -16,8 +16,8 @@ Examples:
   muster up muster/htcondor --name pool      # Start from a market entry
   muster up --add-cloud aws                  # Extend the cluster to another cloud
 
-Credentials are found where the clients of AWS, Incus and LXD look for them. Other clouds need an agent that you
-install yourself: see "muster cloud add --help". This command is experimental.`
+Credentials are found where the official clients of OpenStack, AWS, Incus, LXD, OpenNebula and CloudStack look for them.
+If the command is interrupted, run it again.`
 
 const DOWN_HELP = `
 Examples:
@@ -25,8 +25,7 @@ Examples:
   muster down --all --yes    # The same for all clusters, in a script
   muster down --cloud site   # From another computer, or after the gateway was lost
 
-It removes only what carries your gateway's ID, and then verifies with the cloud that it is gone.
-This command is experimental: read its list before you confirm.`
+It removes only what carries your gateway's ID, and then verifies with the cloud that it is gone.`
 
 /** `muster up` */
 export function addUp(parent: Command, host: CommandHost): void {
@@ -34,7 +33,7 @@ export function addUp(parent: Command, host: CommandHost): void {
     .command('up')
     .description('Create a cluster from your cloud credentials, or update it')
     .argument('[cluster]', 'A name (default: "lab"), a definition file, or a market entry as OWNER/NAME')
-    .option('--cloud <name>', 'An AWS profile, an Incus remote, or a connected cloud')
+    .option('--cloud <name>', 'An entry of clouds.yaml, an AWS profile, an Incus remote, or a connected cloud')
     .option('--add-cloud <name>', 'Extend the cluster to this cloud; the other options then apply to it')
   addAccountFlags(command)
   command
@@ -74,8 +73,8 @@ export function addDown(parent: Command, host: CommandHost): void {
     .description('Remove what "muster up" created, except the volumes with your files')
     .argument('[cluster]', 'Cluster name (default: your only one)')
     .option('--all', 'Remove all your clusters and gateways')
-    .option('--cloud <name>', 'The cloud to search, if this computer does not know the cluster')
     .option('--set <key=value>', 'A setting that the search needs, such as zone=NAME (repeatable)', collectSetting)
+    .option('--cloud <name>', 'Remove only what is in this cloud, even if this computer does not know it')
   addAccountFlags(command)
   command.option('-y, --yes', 'Skip the confirmation prompt').addHelpText('after', DOWN_HELP)
   addDeleteData(command, 'Confirm that data which is on no volume is destroyed')

@@ -113,7 +113,7 @@ async function promptForAccount({ terminal, signal }: CliDeps, accounts: readonl
 function noCredentialsError({ terminal }: CliDeps, { searched }: AccountList): CliError {
   terminal.note(['Searched for credentials in:', ...searched.map((line) => `  ${printable(line)}`)].join('\n'))
   return new CliError('no-credentials', 'No cloud credentials were found', {
-    hint: 'Run "aws configure" or "incus remote add". For other clouds, see "muster cloud add --help".',
+    hint: 'For OpenStack, download clouds.yaml from its dashboard into this folder. Otherwise set up the official client ("aws configure", "incus remote add"), or use --credentials FILE.',
     details: { searched },
   })
 }

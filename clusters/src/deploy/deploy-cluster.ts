@@ -187,8 +187,11 @@ export async function draftDeployment(
   const predecessor = await findPredecessor(client, { name, definition }, clouds)
   const users = planUsers(definition, { deployed: signedUsersOf(current), predecessor, deployer })
   const ofHome = planHome(definition, {
- machines: placed.machines, running,
- driverOf: ({ agents = [] }) => clouds.find(({ peer }) => agents.some((agent) => agent.peer === peer))?.report?.driver })
+    machines: placed.machines,
+    running,
+    driverOf: ({ agents = [] }) =>
+      clouds.find(({ peer }) => agents.some((agent) => agent.peer === peer))?.report?.driver,
+  })
   const plan = { ...placed, problems: [...placed.problems, ...users.problems, ...problems, ...ofHome] }
   const machines = deployedMachines(plan)
   const steps = deploymentSteps(running, { definition, machines }, deployment?.clouds)

@@ -25,7 +25,9 @@ function messagesOf(
     { service: 'head', cloud, flavor, image: imageIn(cloud), count: index === 0 ? 1 : 0 },
     { service: 'worker', cloud, flavor, image: imageIn(cloud), count: 0 },
   ])
-  return planHome(definition, { machines, driverOf: () => 'incus', running: { definition: deployed } }).map(({ message }) => message)
+  return planHome(definition, { machines, driverOf: () => 'incus', running: { definition: deployed } }).map(
+    ({ message }) => message,
+  )
 }
 
 test('the plan names the far workers, and everybody who could read the home', () => {
