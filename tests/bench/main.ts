@@ -29,6 +29,7 @@ import { type Benchmark, type BenchOptions, type BenchResult, renderResult } fro
 import { scaling } from './scaling.ts'
 import { dayApart, meshScenarios, scenarios } from './scenarios.ts'
 import { stockWorker } from './stock-worker.ts'
+import { up } from './up.ts'
 
 const BENCHMARKS: readonly Benchmark[] = [
   decodeAndPlan,
@@ -56,6 +57,7 @@ const BENCHMARKS: readonly Benchmark[] = [
   greedyGuest,
   realCluster,
   stockWorker,
+  up,
   clusterNetwork,
   scaling,
 ]

@@ -9,7 +9,7 @@ const DEFAULT_ID_BASE = 1_000_000
  * Mounts one host folder at /home in every machine of both clouds. It takes the place of NFS, which unprivileged
  * containers cannot mount.
  */
-export async function shareHomeFolder({ folder, clouds, lxc }: LxdClouds): Promise<void> {
+export async function shareHomeFolder({ folder, clouds, lxc }: Omit<LxdClouds, 'remove'>): Promise<void> {
   const home = join(folder, 'home')
   mkdirSync(home)
   const base = Number(/^root:(\d+):/m.exec(readSubuids())?.[1] ?? DEFAULT_ID_BASE)

@@ -1,8 +1,8 @@
-import { DISTRIBUTIONS } from '@muster/contexts/distributions/distributions.ts'
 import { until } from '../until.ts'
 import { startBatchCluster } from './batch-cluster.ts'
 import { readBed } from './bed.ts'
 import { instancesOf, lxc } from './machines.ts'
+import { HEAD_ADDRESS, plainSlurmUserData } from './plain-slurm.ts'
 
 /*
  * `time-first-job.ts RUNS`, in the control network of two clouds: prints one line of JSON for each run, with the seconds
@@ -10,7 +10,6 @@ import { instancesOf, lxc } from './machines.ts'
  */
 
 const CLOUD = 'cloud-a'
-const HEAD_ADDRESS = '10.81.1.10'
 const DEFINITION = `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: batch }
@@ -23,20 +22,6 @@ services:
   - { name: worker, type: scalable, min: 0, max: 1, context: slurm-worker, dependsOn: [head] }
 clouds: [{ agent: ${CLOUD} }]
 `
-const CONFIGURE = `printf '%064d' 7 > /etc/munge/munge.key
-cat > /etc/slurm/slurm.conf <<'CONF'
-ClusterName=plain
-SlurmctldHost=plain-head(${HEAD_ADDRESS})
-SlurmUser=slurm
-StateSaveLocation=/var/lib/slurm/slurmctld
-SlurmdSpoolDir=/var/lib/slurm/slurmd
-MaxNodeCount=100
-SelectType=select/cons_tres
-ProctrackType=proctrack/linuxproc
-PartitionName=main Nodes=ALL Default=YES State=UP
-CONF
-echo 'SLURMD_OPTIONS="-Z --conf CPUs=1"' > /etc/default/slurmd
-systemctl restart munge`
 /** Prints the time at which a job first runs. Containers share the host's clock. */
 const FIRST_JOB = `timeout 600 sh -c 'until srun --immediate=1 date +%s.%N 2>/dev/null; do sleep 0.2; done'`
 const LONG = { timeoutMs: 600_000, everyMs: 1000 }
@@ -44,7 +29,7 @@ const LONG = { timeoutMs: 600_000, everyMs: 1000 }
 const bed = readBed()
 await using batch = await startBatchCluster((line) => process.stderr.write(`${line}\n`))
 await batch.publish('spring')
-await launchPlain('plain-head', 'slurm-head', 'slurmctld', '--device', `eth0,ipv4.address=${HEAD_ADDRESS}`)
+await launchPlain('plain-head', 'slurm-head', '--device', `eth0,ipv4.address=${HEAD_ADDRESS}`)
 await batch.muster('cluster', 'deploy', batch.file('batch.yaml', DEFINITION), '--yes')
 await until('the plain head', () => onPlainHead('sinfo').catch(() => undefined), LONG)
 for (let run = 0; run < Number(process.argv[2]); run++) {
@@ -54,7 +39,7 @@ for (let run = 0; run < Number(process.argv[2]); run++) {
 }
 
 async function timePlain(name: string): Promise<number> {
-  const [ranAt] = await Promise.all([onPlainHead(FIRST_JOB), launchPlain(name, 'slurm-worker', 'slurmd')])
+  const [ranAt] = await Promise.all([onPlainHead(FIRST_JOB), launchPlain(name, 'slurm-worker')])
   const seconds = Number(ranAt) - (await createdAt(name))
   await administer('delete', '--force', name)
   await onPlainHead(`scontrol update NodeName=${name} State=DOWN Reason=deleted`)
@@ -73,10 +58,8 @@ async function timeMuster(): Promise<number> {
 }
 
 /** Launches the same image and size as Muster does, with the packages that its plugin installs. */
-function launchPlain(name: string, role: 'slurm-head' | 'slurm-worker', unit: string, ...options: readonly string[]) {
-  const software = DISTRIBUTIONS['debian-12'].software[role]
-  const packages = 'packages' in software ? software.packages : []
-  const userData = `#cloud-config\n${JSON.stringify({ packages, runcmd: [`${CONFIGURE}\nsystemctl restart ${unit}`] })}\n`
+function launchPlain(name: string, role: 'slurm-head' | 'slurm-worker', ...options: readonly string[]) {
+  const userData = plainSlurmUserData(role)
   const config = ['limits.cpu=1', 'limits.memory=1GiB', `cloud-init.user-data=${userData}`]
   return administer('launch', bed.image, name, ...config.flatMap((setting) => ['--config', setting]), ...options)
 }

@@ -1,0 +1,81 @@
+import type { Instance } from '@muster/clouds/cloud/cloud.ts'
+import { clusterTag, instanceName } from '@muster/clouds/cloud/instance-name.ts'
+import type { Volume } from '@muster/clouds/cloud/volumes.ts'
+import { expect, test } from 'vitest'
+import {
+  type Candidate,
+  findStayingGateways,
+  type Remainder,
+  requireClusterInTags,
+  selectClusters,
+} from '../../src/up/down-scope.ts'
+import { inventoryOf } from '../../src/up/inventory.ts'
+
+const LAB = { name: 'lab', clouds: ['a', 'b'], isFromUp: true }
+const POOL = { name: 'pool', clouds: ['c'], isFromUp: true }
+const BY_HAND = { name: 'production', clouds: ['site'], isFromUp: false }
+
+/** A gateway with one machine and one attached volume for each running cluster. That of cloud `a` has the coordinator. */
+function gateway(cloud: string, running: readonly string[], kept: readonly string[] = []): Candidate {
+  const slot = { service: 'head', cloud, slot: 0, generation: 0 }
+  const machines = running.map((name) => ({ tags: { name: instanceName(name, slot) } }) as Instance)
+  const volumes = [...running, ...kept].map(
+    (name): Volume => ({
+      id: name,
+      tags: { name, agent: 'gw0123456789', label: `acc_1/${name}.home` },
+      state: 'ready',
+      sizeGiB: 1,
+      zone: undefined,
+      isShareable: false,
+      createdAt: 0,
+      attachments: running.includes(name)
+        ? [{ instance: name, state: 'attached', access: { type: 'folder', path: '/mnt' } }]
+        : [],
+    }),
+  )
+  return { cloud, hasCoordinator: cloud === 'a', inventory: { ...inventoryOf([], 'gw0123456789'), machines, volumes } }
+}
+
+test('a cluster that was deployed by hand is deleted only by its name', () => {
+  expect(selectClusters([BY_HAND], {})).toEqual([])
+  expect(selectClusters([LAB, BY_HAND], {})).toEqual([LAB])
+  expect(selectClusters([LAB, POOL, BY_HAND], { all: true })).toEqual([LAB, POOL])
+  expect(selectClusters([LAB, BY_HAND], { name: 'production' })).toEqual([BY_HAND])
+})
+
+test.each([
+  [{}, 'several clusters: lab, pool'],
+  [{ name: 'lap' }, 'no cluster named "lap"'],
+  [{ name: 'lab', all: true }, 'not both'],
+  [{ cloud: 'b' }, 'not only on b'],
+  [{ cloud: 'b', all: true }, 'not only on b'],
+])('%j is refused', (selection, message) => {
+  expect(() => selectClusters([LAB, POOL], selection)).toThrow(message)
+})
+
+test('--cloud selects only the clusters in that cloud', () => {
+  expect(selectClusters([LAB, POOL], { cloud: 'c' })).toEqual([POOL])
+  expect(selectClusters([LAB, POOL], { cloud: 'unused' })).toEqual([])
+})
+
+test('without any state, a name must be that of the running cluster', () => {
+  const gateways = [gateway('a', ['lab'], ['old'])]
+  expect(() => requireClusterInTags('lab', gateways)).not.toThrow()
+  for (const name of ['la', 'old']) expect(() => requireClusterInTags(name, gateways)).toThrow('but it has lab.home')
+})
+
+test('a gateway stays while anything depends on it', () => {
+  const staying = (gateways: readonly Candidate[], remainder: Partial<Remainder> = {}) =>
+    Object.fromEntries(
+      findStayingGateways(gateways, { clusters: [], gateways: [], deletedTags: [clusterTag('lab')], ...remainder }),
+    )
+  const first = gateway('a', ['lab'])
+  expect(staying([first, gateway('b', ['lab'])])).toEqual({})
+  expect(staying([first], { gateways: ['c'] })).toEqual({ a: 'it runs the coordinator of c' })
+  expect(staying([gateway('c', [])], { clusters: [POOL] })).toEqual({ c: 'it is used by pool' })
+  expect(staying([first, gateway('b', ['guest'])])).toEqual({
+    a: 'it runs the coordinator of b',
+    b: 'it has machines of another cluster',
+  })
+  expect(staying([gateway('a', ['lab', 'pool'])], { deletedTags: undefined })).toHaveProperty('a')
+})

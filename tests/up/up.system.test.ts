@@ -1,0 +1,204 @@
+import { cachedNpmPackages } from '@muster/packaging/npm-packages.ts'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
+import { shareHomeFolder } from '../cluster/shared-folder.ts'
+import { imageMissing } from '../image/test-image.ts'
+import { until } from '../until.ts'
+import { createLaptop, type Laptop } from './laptop.ts'
+import { type Site, startSite } from './site.ts'
+
+const TIMEOUT_MS = 20 * 60_000
+const SLOWLY = { timeoutMs: 10 * 60_000, everyMs: 2000 }
+const ONE_CLUSTER = [
+  'certificate default',
+  'instance cloud-a',
+  'instance cloud-a',
+  'profile cloud-a',
+  'volume cloud-a',
+  'volume cloud-a',
+]
+
+let site: Site
+let laptop: Laptop
+let before: readonly string[]
+
+/** What the server lists beyond what it had at first, as `KIND PROJECT`. Nothing that it had may be gone. */
+async function created(): Promise<readonly string[]> {
+  const now = await site.inventory()
+  expect(now).toEqual(expect.arrayContaining([...before]))
+  return now.filter((line) => !before.includes(line)).map((line) => line.replace(/\/.*/, ''))
+}
+
+/** The instances in the first cloud, oldest first: gateway, head, workers. */
+async function instances(): Promise<readonly string[]> {
+  const rows: { name: string; created_at: string }[] = JSON.parse(
+    await site.lxc(['query', '/1.0/instances?recursion=1&project=cloud-a']),
+  )
+  return rows
+    .toSorted((one, other) => Date.parse(one.created_at) - Date.parse(other.created_at))
+    .map(({ name }) => name)
+}
+
+function inInstance(name: string, command: string): Promise<string> {
+  return site.lxc(['exec', '--project', 'cloud-a', name, '--', 'sh', '-c', command])
+}
+
+function limitInstances(count: number): Promise<string> {
+  return site.lxc(['project', 'set', 'cloud-a', `limits.instances=${count}`])
+}
+
+/**
+ * Repeats a command until it ends by itself. Each run is interrupted at the first step that no run has reached before,
+ * by `kill -9` and Ctrl-C in turn.
+ */
+async function interruptAtEachStep(command: string) {
+  const steps = new Set<string>()
+  for (let runs = 0; runs < 30; runs++) {
+    const program = laptop.start(`exec ${command}`)
+    program.child.stderr?.on('data', () => {
+      const step = program
+        .stderr()
+        .match(/(?<=^\[\d+:\d\d\] ).*(?=\n)/gm)
+        ?.at(-1)
+      if (step === undefined || steps.has(step) || program.child.killed) return
+      steps.add(step)
+      program.child.kill(runs % 2 === 0 ? 'SIGKILL' : 'SIGINT')
+    })
+    const { code, stdout, stderr } = await program.ended
+    expect(stderr).not.toContain('error[')
+    if (program.child.killed) continue
+    expect(code, stderr).toBe(0)
+    return { stdout, interruptions: runs }
+  }
+  throw new Error(`${command} never ended: ${[...steps].join('; ')}`)
+}
+
+describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
+  'a laptop with only the packed CLI and an LXD credential',
+  { timeout: TIMEOUT_MS },
+  () => {
+    const stack = new AsyncDisposableStack()
+    beforeAll(async () => {
+      site = stack.use(await startSite())
+      laptop = stack.use(await createLaptop(site))
+      await laptop.install(Object.values(await cachedNpmPackages()))
+      before = await site.inventory()
+    }, TIMEOUT_MS)
+    afterAll(() => stack.disposeAsync())
+
+    test('nothing is created without credentials, a choice of cloud, a yes, or enough quota', async () => {
+      await expect(laptop.run('HOME=$PWD/nobody muster up --yes')).rejects.toThrow(
+        /\.config\/lxc.*No cloud credentials/s,
+      )
+      await expect(laptop.run('muster up --yes')).rejects.toThrow('several clouds: cloud-a, cloud-b')
+      await expect(laptop.run('muster up --cloud cloud-a')).rejects.toThrow(/lab\.home.*Use --yes/s)
+      await limitInstances(1)
+      await expect(laptop.run('muster up --cloud cloud-a --yes')).rejects.toThrow(/1 machine of head.*0 machines/)
+      await limitInstances(8)
+      expect(await created()).toEqual([])
+    })
+
+    test('an intercepted first connection is refused, and down leaves nothing', async () => {
+      await laptop.run(`mkdir -p .ssh; ssh-keygen -q -t ed25519 -N '' -f rogue
+      echo "ProxyCommand /usr/sbin/sshd -i -f /dev/null -h $PWD/rogue" > .ssh/config`)
+      const { stderr } = await laptop.start('muster up --cloud cloud-a --yes').ended
+      await laptop.run('rm .ssh/config lab.yaml')
+      expect(stderr).toMatch(/gateway-intercepted.*step: Waiting for the gateway.*end of its console.*muster down lab/s)
+      await laptop.run('muster down lab --yes')
+      expect(await created()).toEqual([])
+    })
+
+    test('up carries on after an interruption at each step, and duplicates nothing', async () => {
+      const { stdout, interruptions } = await interruptAtEachStep('muster up --cloud cloud-a --cpus 1 --yes')
+      expect(stdout).toContain('lab is up')
+      expect(interruptions).toBeGreaterThan(8)
+      expect(await created()).toEqual(ONE_CLUSTER)
+      expect(await laptop.run('ssh lab whoami')).toBe('ada')
+    })
+
+    test('run takes an input file there, and brings back the output, the result and the exit code', async () => {
+      await laptop.run(`mkdir project; printf 'b\\na\\n' > project/input`)
+      const job = await laptop.start(`cd project; muster run -- sh -c 'sort input > result; hostname; exit 3'`).ended
+      expect(job, job.stderr).toMatchObject({ code: 3, stdout: 'worker-cloud-a-0\n' })
+      expect(await laptop.run('cat project/result')).toBe('a\nb')
+    })
+
+    test('the cluster grows while the laptop is disconnected', async () => {
+      const [, head = ''] = await instances()
+      const job = await laptop.run(`ssh lab "sbatch --parsable --hold --nodes=2 --output=nodes --wrap 'srun hostname'"`)
+      using _offline = laptop.disconnect()
+      await inInstance(head, `scontrol release ${job}`)
+      const hasRun = async () => (await inInstance(head, 'cat /home/ada/nodes; true')).includes('worker-cloud-a-1')
+      await until('the job on a second worker', async () => (await hasRun()) || undefined, SLOWLY)
+    })
+
+    test('up with other programs upgrades the gateway, and replaces no machine', async () => {
+      const [gateway = '', head] = await instances()
+      const digest = await laptop.run(`cp -rL ../usr/lib/node_modules/muster-linux-* newer
+      echo >> newer/muster-cloud-agent; sha256sum newer/muster-cloud-agent | cut -c-64`)
+      await laptop.run('MUSTER_PROGRAMS=$PWD/newer muster up --yes')
+      const running = 'readlink /proc/$(systemctl show --value --property=MainPID muster-cloud-agent)/exe'
+      expect(await inInstance(gateway, running)).toContain(digest)
+      expect((await instances()).slice(0, 2)).toEqual([gateway, head])
+    })
+
+    test('a cloud that could not get the home is refused before its gateway is created', async () => {
+      await expect(laptop.run('muster up --add-cloud cloud-b --yes')).rejects.toThrow(
+        'cannot serve the home to cloud-b',
+      )
+      expect(await created()).not.toContain('profile cloud-b')
+    })
+
+    test('the gateway stays while another cluster uses it', async () => {
+      await laptop.run('muster up second --yes')
+      await expect(laptop.run('muster down --yes')).rejects.toThrow('several clusters')
+      expect(await laptop.run('muster down second --yes')).toMatch(/stays, because it is used by lab.*second\.home/s)
+      await laptop.run('muster volume delete second.home --yes --delete-data; ssh lab sinfo')
+    })
+
+    test('down carries on after an interruption at each step, and leaves only the volume', async () => {
+      const { stdout, interruptions } = await interruptAtEachStep('muster down lab --yes')
+      expect(stdout).toContain('lab.home (50 GiB in cloud-a)')
+      expect(interruptions).toBeGreaterThan(3)
+      expect(await created()).toEqual(['volume cloud-a'])
+    })
+
+    test('up brings the files back, also when it is started twice at once', async () => {
+      await Promise.all([laptop.run('muster up --yes'), laptop.run('muster up --yes')])
+      expect(await laptop.run('ssh lab cat nodes')).toContain('worker-cloud-a-1')
+      expect(await created()).toEqual(ONE_CLUSTER)
+    })
+
+    test("down and volume need only the credentials when the gateway and the laptop's state are gone", async () => {
+      const [gateway = ''] = await instances()
+      await site.lxc(['delete', '--force', '--project', 'cloud-a', gateway])
+      await laptop.run('rm -r .config/muster lab.yaml')
+      await expect(laptop.run('muster down lap --cloud cloud-a --yes')).rejects.toThrow(
+        'no sign of a cluster named "lap"',
+      )
+      await laptop.run('muster down lab --cloud cloud-a --yes')
+      expect(await laptop.run('muster volume list --cloud cloud-a')).toMatch(/lab\.home.*kept/)
+      await expect(laptop.run('muster volume delete lab.home --cloud cloud-a --yes')).rejects.toThrow('--delete-data')
+      expect(await created()).toEqual(['volume cloud-a'])
+      await laptop.run('muster volume delete lab.home --cloud cloud-a --yes --delete-data')
+      expect(await created()).toEqual([])
+    })
+
+    test('--add-cloud runs jobs in a second cloud behind NAT', async () => {
+      await shareHomeFolder(site)
+      await laptop.run('muster up --cloud cloud-a --cpus 1 --home mounted --yes')
+      await limitInstances(2)
+      const progress = await laptop.run('muster up --add-cloud cloud-b --yes 2>&1')
+      expect(progress).toContain('from the first gateway')
+      expect(progress).not.toContain('Uploading')
+      await laptop.run(`cd project; muster run -- sh -c 'hostname > far'`)
+      expect(await laptop.run('cat project/far')).toBe('worker-cloud-b-0')
+    })
+
+    test('down removes both gateways, and the clouds list only the volume', async () => {
+      await expect(laptop.run('muster down --cloud cloud-b --yes')).rejects.toThrow('not only on cloud-b')
+      await laptop.run('muster down --yes')
+      expect(await created()).toEqual(['volume cloud-a'])
+    })
+  },
+)
