@@ -39,13 +39,13 @@ clouds: [{ agent: CLOUD }]
 
 /**
  * Commands that cannot succeed here: there is no release, no member, no singleton service, no second cloud, no real
- * instance or volume, and no identity provider.
+ * instance or volume, no identity provider, and no second computer.
  */
 const FAILING = new Set([
   ...['vm run', 'vm start', 'vm stop', 'vm delete'],
   ...['context user-data', 'cluster revoke', 'cluster replace', 'cluster stop', 'cluster move'],
   ...['cloud stop', 'cloud start', 'cloud terminate', 'volume delete', 'volume restore'],
-  ...['account link', 'account unlink'],
+  ...['account link', 'account unlink', 'client import'],
   ...['up', 'down', 'run', 'jobs', 'logs', 'cancel', 'notebook'],
 ])
 
