@@ -82,8 +82,22 @@ test('muster up and muster down carry on after kill -9, and leave nothing', asyn
     groups: 3,
   })
 
+  // Nova deletes a server even if it cannot delete its root volume.
+  const [volumes = []] = await site.openstack('volume list --long')
+  const root = volumes.find(({ Bootable }: { Bootable: string }) => Bootable === 'true')?.ID
+  const [, snapshots = []] = await site.openstack(
+    `volume snapshot create --force --volume ${root} mine`,
+    'volume snapshot list',
+  )
+
   for (const step of ['Deleting the gateway', 'Deleting security group'])
     await killWhen('down', (output) => output.includes(step))
+  await expect(outputOf(muster('down', '--yes'))).rejects.toThrow(`root volume ${root} cannot be deleted`)
+  await site.admin('volume', 'DELETE', `/snapshots/${snapshots[0]?.ID}`)
+  await until(
+    'the snapshot to go',
+    async () => (await site.openstack('volume snapshot list'))[0]?.length === 0 || undefined,
+  )
   await outputOf(laptopOf(site)('down', '--yes', '--cloud', 'site'))
   expect(await site.inventory()).toEqual(before)
 })

@@ -21,7 +21,8 @@ import { listZones } from './zones.ts'
 
 const AGENT_KEY = 'muster-agent'
 const LABEL_KEY = 'muster-label'
-const VOLUME_NOT_FOUND = /"itemNotFound".*Volume \S+ could not be found/s
+/** Matches Cinder's own 404, as opposed to that of a proxy. */
+export const VOLUME_NOT_FOUND = /"itemNotFound".*Volume \S+ could not be found/s
 /** Length at which virtio cuts a serial number. Nova sets it to the volume's ID. */
 const SERIAL_CHARS = 20
 
@@ -207,7 +208,8 @@ export function createCinderVolumes(
   })
 }
 
-function pathOf(id: string): string {
+/** The path of a volume in Cinder's API. */
+export function pathOf(id: string): string {
   return `/volumes/${encodeURIComponent(id)}`
 }
 

@@ -14,6 +14,7 @@ import { createOpenstackClient, type OpenstackClient } from './openstack-client.
 import type { OpenstackCredentials, OpenstackVariables } from './openstack-credentials.ts'
 import type { OpenstackSettings } from './openstack-settings.ts'
 import { createPorts } from './ports.ts'
+import { tagRootVolumes } from './root-volumes.ts'
 import { getServer, instanceOf, MUSTER_TAG, powerRequest } from './servers.ts'
 import { ZoneOrder } from './zones.ts'
 
@@ -106,10 +107,12 @@ export function createOpenstackCloud(
     list: (signal) => listTagged(MUSTER_TAG, signal),
     delete: asynchronousDelete({
       get,
-      async send({ id, status }, signal) {
+      async send(server, signal) {
+        const { id, status } = server
         // `release` follows only if the server has a record, so the ports of orphans and duplicates are deleted here.
-        // An outage of Neutron must not keep the server running.
+        // An outage of Neutron or Cinder must not keep the server running.
         const attached = await ports.portsOf(id, signal).catch(() => [])
+        await tagRootVolumes(client, server, signal).catch(() => {})
         const path = `/servers/${encodeURIComponent(id)}`
         // A soft-deleted server consumes quota until it is reclaimed or force-deleted.
         const request =

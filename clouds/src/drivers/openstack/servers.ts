@@ -25,6 +25,9 @@ const Server = Type.Object({
     ),
   ),
   fault: Type.Optional(Type.Object({ code: Type.Optional(Type.Number()), message: Type.Optional(Type.String()) })),
+  'os-extended-volumes:volumes_attached': Type.Optional(
+    Type.Array(Type.Object({ id: Type.String(), delete_on_termination: Type.Optional(Type.Boolean()) })),
+  ),
   'OS-EXT-AZ:availability_zone': Type.Optional(Type.Union([Type.String(), Type.Null()])),
   'OS-EXT-STS:task_state': Type.Optional(Type.Union([Type.String(), Type.Null()])),
 })
@@ -37,6 +40,8 @@ export function novaTagsOf({ name, agent }: InstanceTags): readonly string[] {
 /** An instance with Nova's own status, such as `SHELVED`. */
 export interface NovaInstance extends Instance {
   readonly status: string
+  /** IDs of the volumes that Nova deletes with it. */
+  readonly rootVolumes: readonly string[]
 }
 
 /** Gets a server. Undefined means that Nova confirms it does not exist. */
@@ -56,9 +61,11 @@ export function instanceOf(value: unknown): NovaInstance {
   const createdAt = Date.parse(server.created ?? '')
   const state = stateOf(server)
   const zone = server['OS-EXT-AZ:availability_zone']
+  const volumes = server['os-extended-volumes:volumes_attached'] ?? []
   return {
     id: server.id,
     status: server.status,
+    rootVolumes: volumes.filter((volume) => volume.delete_on_termination).map(({ id }) => id),
     tags: tagsOf(server.tags ?? []),
     state,
     failure: state === 'failed' ? failureOf(server.fault) : undefined,

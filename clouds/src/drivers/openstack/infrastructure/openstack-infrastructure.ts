@@ -19,6 +19,7 @@ import { type Neutron, type NeutronKind, neutronOf } from '../neutron.ts'
 import { createOpenstackClient, type OpenstackClient } from '../openstack-client.ts'
 import { hintIfDenied, ignoreDenied } from '../openstack-error.ts'
 import { OPENSTACK_FIELDS } from '../openstack-settings.ts'
+import { listRootVolumes } from '../root-volumes.ts'
 import { getServer } from '../servers.ts'
 import { issueCredential, listCredentials, planCredential } from './credential.ts'
 import { ensureGroups, type GroupIds, type GroupPart } from './firewall.ts'
@@ -82,8 +83,12 @@ export async function openOpenstackInfrastructure(
     expose: async (spec, instance, signal) => expose(await begin(spec, signal), instance),
     issueCredential: (spec, _instance, signal) => issueCredential(access, spec, signal),
     async list(signal) {
-      const [inventory, issued] = await Promise.all([readInventory(client, signal), listCredentials(client, signal)])
-      return [...createdResources(inventory), ...issued]
+      const [inventory, issued, rootVolumes] = await Promise.all([
+        readInventory(client, signal),
+        listCredentials(client, signal),
+        listRootVolumes(client, signal),
+      ])
+      return [...createdResources(inventory), ...issued, ...rootVolumes]
     },
     delete: (resource, signal) => deleteResource(client, resource, signal),
   }
