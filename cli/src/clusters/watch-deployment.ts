@@ -14,6 +14,8 @@ const MAX_POLL_INTERVAL_MS = 4000
 
 const PROBLEM_STATES: ReadonlySet<State> = new Set(['degraded', 'failed', 'unreachable', 'stopped'])
 
+const DRAINING_NOTE = 'Draining machines finish their jobs first. Ctrl-C stops waiting, but not the change.'
+
 /** A deployment that can be polled, at the coordinator or at a cloud agent. */
 export interface DeploymentSource {
   deployment(): Promise<DeploymentWithStatus>
@@ -75,6 +77,7 @@ export async function watchDeployment(deps: CliDeps, source: DeploymentSource): 
     const problems = isOver ? [] : [...(isProblem ? [status] : []), ...status.otherProblems]
     const texts = [
       countsLine(status),
+      ...(!isOver && status.counts.draining !== undefined ? [DRAINING_NOTE] : []),
       ...problems.map(({ reason, nextSteps }) => [`! ${printable(reason)}`, ...nextStepLines(nextSteps)].join('\n')),
     ]
     for (const text of texts.filter((one) => !printed.has(one))) {
