@@ -200,7 +200,6 @@ async function setUp(run: GatewayRun, reached: Reached): Promise<ReadyGateway> {
     forwardsPorts: site.forwardsPorts,
     driver: job.driver,
     driverSettings: site.agentSettings,
-    agentKeys: job.agentKeys,
   }
   const signIn = async (): Promise<ApiClient> => {
     if (server !== undefined) return await openServer({ ...deps, server })

@@ -35,8 +35,6 @@ export interface GatewayJob {
   readonly image: Pick<Image, 'id'>
   /** Of the image. */
   readonly architecture: 'x64' | 'arm64'
-  /** Top-level keys of the agent's configuration file, such as `default_image`. */
-  readonly agentKeys: Readonly<Record<string, string>>
   readonly coordinator: GatewayCoordinator
   /** Who sets it up, such as `ada@laptop`. */
   readonly owner: string

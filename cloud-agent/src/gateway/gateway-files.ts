@@ -63,7 +63,6 @@ function agentConfig(setup: GatewaySetup, credential: CredentialUse): string {
     forward_ports: `${ports.forwarded.first}-${ports.forwarded.last}`,
   }
   const keys = {
-    ...setup.agentKeys,
     driver,
     state: ON_VOLUME.agent,
     tag: gateway,

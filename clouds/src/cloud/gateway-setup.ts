@@ -105,7 +105,6 @@ export const GatewaySetup = Type.Object({
   forwardsPorts: Type.Boolean(),
   driver: Type.String({ pattern: '^[a-z0-9]+$' }),
   driverSettings: Settings,
-  agentKeys: Settings,
 })
 export type GatewaySetup = Static<typeof GatewaySetup>
 
