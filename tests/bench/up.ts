@@ -22,15 +22,15 @@ cd project
 muster run -- sort --output=result input 2>&1`
 
 const WITH_SCRIPT = `launch() {
-  lxc launch ${STOCK_IMAGE} "$@" --config limits.cpu=1 --config limits.memory=1GiB --config cloud-init.user-data="$(cat)" </dev/null
+  lxc launch --quiet ${STOCK_IMAGE} "$@" --config limits.cpu=1 --config limits.memory=1GiB --config cloud-init.user-data="$(cat)" </dev/null
   lxc exec $1 -- sh -c 'until [ -e /run/cloud-init/result.json ]; do sleep 0.2; done'
 }
+launch plain-head --device eth0,ipv4.address=${HEAD_ADDRESS} <<'END'
+${plainSlurmUserData('slurm-head', [...ON_EVERY_NODE, ...ON_THE_HEAD])}END
 launch plain-gateway <<'END'
 #cloud-config
 packages: [nftables, conntrack]
 END
-launch plain-head --device eth0,ipv4.address=${HEAD_ADDRESS} <<'END'
-${plainSlurmUserData('slurm-head', [...ON_EVERY_NODE, ...ON_THE_HEAD])}END
 launch plain-worker <<'END'
 ${plainSlurmUserData('slurm-worker', ON_EVERY_NODE)}END
 lxc exec plain-head -- timeout 120 sh -c 'until sinfo --noheader | grep -q idle; do sleep 0.2; done; srun sort' < project/input > project/result`
