@@ -3,6 +3,7 @@ import { type AgentOptions, Agent as HttpsAgent } from 'node:https'
 import { BlockList, isIP, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
+import { SocksClient } from 'socks'
 import { CloudError } from '../cloud/cloud-error.ts'
 
 /** Environment variables, of which `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and `NO_PROXY` are read in either case. */
@@ -84,7 +85,6 @@ export function createAgent(isTls: boolean, proxy: URL | undefined, options: Age
 
 /** The proxy resolves the name, also for `socks5://`: behind a jump host, this computer often cannot. */
 async function connectSocks(proxy: URL, { host, port }: ClientRequestArgs): Promise<Socket> {
-  const { SocksClient } = await import('socks')
   const login = { userId: decodeURIComponent(proxy.username), password: decodeURIComponent(proxy.password) }
   const { socket } = await SocksClient.createConnection({
     command: 'connect',
