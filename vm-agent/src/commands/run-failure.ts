@@ -23,7 +23,7 @@ export const EXIT_BY_AGENT_CODE: Readonly<Record<AgentErrorCode, ExitCode>> = {
  * rethrown with their stack.
  */
 export function reportFailure(error: unknown): void {
-  if (!(error instanceof CodedError) && !(error instanceof ConfigError)) throw error
+  if (!(error instanceof CodedError)) throw error
   const hint = error.hint === undefined ? '' : `  ${error.hint}\n`
   process.stderr.write(`muster-agent: ${error.message}\n${hint}`)
   process.exitCode = exitCodeOf(error)
