@@ -26,7 +26,7 @@ export interface DeleteOptions {
   readonly yes?: boolean | undefined
   readonly deleteData?: boolean | undefined
   /** Set by `muster down`, which has asked already and prints its own summary. Unlike `yes`, it leaves the prompt about data loss. */
-  readonly isStep?: boolean
+  readonly step?: { onConfirmed(): Promise<void> }
   readonly via?: Via
 }
 
@@ -37,7 +37,7 @@ export async function deleteCluster(deps: CliDeps, reference: string, options: D
     throw new CliError('usage', '--forget requires the coordinator and cannot be combined with --via')
   }
   const { terminal } = deps
-  const needsPrompt = yes !== true && options.isStep !== true
+  const needsPrompt = yes !== true && options.step === undefined
   return await withClusterControl(deps, reference, via, async (control) => {
     const { cluster, deleteDefinition } = control
     const { id, name } = cluster
@@ -60,7 +60,7 @@ export async function deleteCluster(deps: CliDeps, reference: string, options: D
       return EXIT.done
     }
     if (isDeleted) await deleteDefinition()
-    if (options.isStep !== true) printResult(deps, cluster, { isDeleted, forget, kept })
+    if (options.step === undefined) printResult(deps, cluster, { isDeleted, forget, kept })
     return EXIT.done
   })
 }
@@ -166,6 +166,7 @@ async function terminateMachines(
   const clouds = new Map(before.clouds.map((cloud) => [cloud.name, cloud]))
   // Skip past events, so that only the termination's progress is shown.
   await control.newEvents()
+  await options.step?.onConfirmed()
   await control.terminate(options.forget, deleteData)
   const confirmed = [...deleteData]
   // A machine that has joined only just now is stopped instead of deleted, so waiting for it would never end.
@@ -186,7 +187,7 @@ async function terminateMachines(
     await watchDeployment(deps, { deployment, newEvents: control.newEvents })
     return keptVolumes({ clouds: [...clouds.values()] })
   } catch (error) {
-    if (isAbort(error)) {
+    if (isAbort(error) && options.step === undefined) {
       deps.terminal.note(
         `Termination continues in the background. Run "muster cluster delete ${cluster.name}" again later to finish.`,
       )

@@ -2,7 +2,7 @@ import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { DeploymentWithStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { ClusterLogEntry } from '@muster/protocol/wire/clusters/deployments.ts'
-import type { State } from '@muster/protocol/wire/clusters/status.ts'
+import type { State, Status } from '@muster/protocol/wire/clusters/status.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
@@ -14,7 +14,9 @@ const MAX_POLL_INTERVAL_MS = 4000
 
 const PROBLEM_STATES: ReadonlySet<State> = new Set(['degraded', 'failed', 'unreachable', 'stopped'])
 
-const DRAINING_NOTE = 'Draining machines finish their jobs first. Ctrl-C stops waiting, but not the change.'
+/** An idle machine drains faster than this. */
+const SLOW_DRAIN_MS = 20_000
+const DRAINING_NOTE = 'Draining machines finish their jobs first. To go on sooner, cancel the jobs.'
 
 /** A deployment that can be polled, at the coordinator or at a cloud agent. */
 export interface DeploymentSource {
@@ -77,7 +79,7 @@ export async function watchDeployment(deps: CliDeps, source: DeploymentSource): 
     const problems = isOver ? [] : [...(isProblem ? [status] : []), ...status.otherProblems]
     const texts = [
       countsLine(status),
-      ...(!isOver && status.counts.draining !== undefined ? [DRAINING_NOTE] : []),
+      ...(!isOver && status.machines.some((one) => isSlowToDrain(one, clock.now())) ? [DRAINING_NOTE] : []),
       ...problems.map(({ reason, nextSteps }) => [`! ${printable(reason)}`, ...nextStepLines(nextSteps)].join('\n')),
     ]
     for (const text of texts.filter((one) => !printed.has(one))) {
@@ -89,6 +91,10 @@ export async function watchDeployment(deps: CliDeps, source: DeploymentSource): 
     await clock.sleep(pauseMs, signal)
     pauseMs = Math.min(2 * pauseMs, MAX_POLL_INTERVAL_MS)
   }
+}
+
+function isSlowToDrain({ state, since }: Status, now: number): boolean {
+  return state === 'draining' && now - Date.parse(since) > SLOW_DRAIN_MS
 }
 
 /**

@@ -231,6 +231,17 @@ else
 fi`
 }
 
+/** Reports how many jobs each user has `queued` or running in Slurm. */
+export const QUEUE_SCRIPT = `${COMMON}
+squeue --noheader --format=%u | sort | uniq -c | while read -r count user; do report queued "$count" "$user"; done`
+
+/** Cancels all jobs in Slurm or HTCondor. Without sudo, it cancels the user's own. */
+export const CANCEL_ALL_SCRIPT = `if command -v scancel; then
+  squeue --noheader --format=%F | sort -u | xargs -r sudo -n scancel || scancel --me
+else
+  sudo -n condor_rm -all || condor_rm "$USER"
+fi`
+
 /** Cancels a run's job, unless it has ended. */
 export function cancelScript(run: string): string {
   return `${inRun(run)}

@@ -37,7 +37,7 @@ export async function connectToCluster(deps: CliDeps, named: string | undefined)
     })
   }
   throw new CliError('not-found', 'No cluster is set up on this computer', {
-    hint: 'Create one with "muster up", or set up an existing one with "muster cluster ssh-config NAME".',
+    hint: 'Run "muster up" and let it finish, or set up an existing one with "muster cluster ssh-config NAME".',
   })
 }
 

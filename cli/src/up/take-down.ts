@@ -10,7 +10,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { inConfirmedSession } from '../auth/confirmed-session.ts'
 import { removeSignIn } from '../auth/credentials.ts'
 import { type Coordinator, probeCoordinator } from '../auth/probe-coordinator.ts'
-import { CliError } from '../cli-error.ts'
+import { CliError, isAbort } from '../cli-error.ts'
 import type { DataFlags } from '../clusters/confirm-data-loss.ts'
 import { deleteCluster } from '../clusters/delete-cluster.ts'
 import type { CliDeps } from '../deps.ts'
@@ -27,6 +27,7 @@ import {
 import { hasRemovable, inventoryOf, listInventories } from './inventory.ts'
 import { describeVolumes, type KeptVolume } from './kept-volumes.ts'
 import type { OpenAccount } from './open-account.ts'
+import { cancelRemainingJobs, describeRemainingJobs } from './remaining-jobs.ts'
 import { formatRemovable, removeGateway } from './remove-gateway.ts'
 import { asStep, startSteps } from './steps.ts'
 import { type AccountFlags, type GatewayTarget, openOwnGateway } from './targets.ts'
@@ -43,7 +44,10 @@ interface OpenGateway extends Candidate {
 
 /** `muster down`: deletes a cluster, and the gateways that nothing else uses. @throws {CliError}; {CloudError} */
 export async function takeDown(deps: CliDeps, name: string | undefined, flags: DownFlags): Promise<ExitCode> {
-  return await withUpLock(deps, () => planAndRemove(deps, name, flags))
+  return await withUpLock(deps, () => planAndRemove(deps, name, flags)).catch((error: unknown) => {
+    if (isAbort(error)) deps.terminal.note('What is left may still cost money. Run "muster down" again to finish.')
+    throw error
+  })
 }
 
 async function planAndRemove(deps: CliDeps, name: string | undefined, flags: DownFlags): Promise<ExitCode> {
@@ -240,9 +244,14 @@ async function confirm(
   const volumes = await Promise.all(
     removed.map(({ account, inventory }) => describeVolumes(deps, account, inventory.gateway, inventory.volumes)),
   )
+  const clusters: string[] = []
+  for (const { name, isRunning } of stored) {
+    const jobs = isRunning === true ? await describeRemainingJobs(deps, name) : []
+    clusters.push(`  the cluster ${name}`, ...(jobs ?? ['with any jobs that it has']).map((line) => `    ${line}`))
+  }
   const lines = [
     'This removes:',
-    ...stored.map(({ name }) => `  the cluster ${name}, and any jobs that are running on it`),
+    ...clusters,
     ...removed.flatMap(({ cloud, inventory }) => formatRemovable(inventory).map((what) => `  ${cloud}: ${what}`)),
     ...(staying.size + volumes.flat().length === 0 ? [] : ['This stays:']),
     ...volumes
@@ -305,7 +314,8 @@ async function deleteThroughAgents(
       (one) => one.cloud === cloud && (!isOnline || !one.inventory.instances.some(({ state }) => state === 'running')),
     )
   const forget = (deployment?.clouds ?? []).filter((one) => isLost(one.name, one.isOnline)).map((one) => one.name)
-  await deleteCluster(asStep(deps), name, { forget, yes, deleteData, isStep: true })
+  const onConfirmed = () => cancelRemainingJobs(deps, name)
+  await deleteCluster(asStep(deps), name, { forget, yes, deleteData, step: { onConfirmed } })
 }
 
 /** The gateway with the coordinator goes last. @returns the volumes that are kept */
@@ -374,6 +384,6 @@ function formatKept(volumes: readonly KeptVolume[]): readonly string[] {
       (volume) =>
         `  ${volume.name} (${volume.sizeGiB} GiB in ${volume.cloud}): ${volume.price === undefined ? 'no price is published' : formatVolumeCost([volume])}`,
     ),
-    '"muster up" brings them back. To delete them for good, run "muster volume delete NAME".',
+    '"muster up" brings them back. To delete them for good, run "muster volume delete NAME --cloud CLOUD".',
   ]
 }

@@ -1,4 +1,5 @@
 import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
 import { probeCoordinator } from '../auth/probe-coordinator.ts'
 import { openServer } from '../auth/server.ts'
 import type { CliDeps } from '../deps.ts'
@@ -27,6 +28,11 @@ export async function findVolumeSource(
     const isGateway = (await listGatewayRecords(deps)).some(({ server }) => server === coordinator.server)
     return isGateway ? undefined : await openServer(deps)
   }
-  const isTakenDown = cloud !== undefined && entryOf((await loadUpState(deps)).clouds, cloud)?.isUp === false
-  return isTakenDown ? undefined : coordinator.api
+  const { api } = coordinator
+  const { clouds } = await loadUpState(deps)
+  const isTakenDown = (name: string) => entryOf(clouds, name)?.isUp === false
+  if (cloud !== undefined) return isTakenDown(cloud) ? undefined : api
+  if (!Object.keys(clouds).some(isTakenDown)) return api
+  const listed = await allItems((page) => api.clouds.list(page), { signal: deps.signal })
+  return listed.every(({ name, owner }) => owner === undefined && isTakenDown(name)) ? undefined : api
 }

@@ -1,0 +1,53 @@
+import { join } from 'node:path'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { type Connection, openConnection } from '../jobs/connection.ts'
+import { endOf } from '../jobs/job-status.ts'
+import { listRuns } from '../jobs/runs.ts'
+import { CANCEL_ALL_SCRIPT, QUEUE_SCRIPT } from '../jobs/scripts.ts'
+import { listSshHosts } from '../ssh/config-files.ts'
+
+const TIMEOUT_MS = 30_000
+
+/** Lists what a cluster's removal interrupts, one phrase each. Undefined if its head cannot be reached. */
+export function describeRemainingJobs(deps: CliDeps, cluster: string): Promise<readonly string[] | undefined> {
+  return onHead(deps, cluster, async (connection, signal) => {
+    const queued = await connection.run(QUEUE_SCRIPT, signal)
+    const unfetched = (await listRuns({ ...deps, signal }, connection)).filter(
+      ({ hasFiles, status }) => hasFiles && endOf(status) !== undefined,
+    )
+    return [
+      ...queued.map(([, count, user]) => `${formatCount(Number(count), 'job')} of ${user} will be canceled`),
+      ...(unfetched.length === 0
+        ? []
+        : [`you have not fetched the results of ${formatCount(unfetched.length, 'job')}: see "muster jobs"`]),
+    ]
+  })
+}
+
+/** Cancels a cluster's jobs if its head can be reached. Its workers would otherwise wait for them, for up to a day. */
+export async function cancelRemainingJobs(deps: CliDeps, cluster: string): Promise<void> {
+  await onHead(deps, cluster, (connection, signal) => connection.run(CANCEL_ALL_SCRIPT, signal))
+}
+
+/** A broken cluster must still be removable, so a failure yields undefined. */
+async function onHead<T>(
+  deps: CliDeps,
+  cluster: string,
+  work: (connection: Connection, signal: AbortSignal) => Promise<T>,
+): Promise<T | undefined> {
+  if (!(await listSshHosts(join(deps.environment.home, '.ssh', 'config'))).includes(cluster)) return undefined
+  const limit = timeoutSignal(deps.clock, TIMEOUT_MS, deps.signal)
+  try {
+    await using connection = await openConnection(deps, cluster)
+    return await work(connection, limit.signal)
+  } catch (error) {
+    deps.signal.throwIfAborted()
+    if (error instanceof CliError || limit.signal.aborted) return undefined
+    throw error
+  } finally {
+    limit.cancel()
+  }
+}
