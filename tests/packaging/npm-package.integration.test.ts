@@ -1,4 +1,6 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { cachedCliPackage } from '@muster/packaging/npm-packages.ts'
@@ -38,4 +40,29 @@ test('on Windows, commands that need a Unix shell point to WSL', async () => {
     .ended
   expect(stderr).toContain('wsl --install')
   expect(code).toBe(1)
+})
+
+const OPENRC = { OS_AUTH_URL: 'https://keystone.example/v3', OS_USER_ID: 'ada', OS_PASSWORD: 'x', OS_PROJECT_ID: 'lab' }
+
+test('up speaks to a SOCKS proxy', async () => {
+  const versions: number[] = []
+  await using proxy = createServer((socket) =>
+    socket.once('data', (greeting: Buffer) => {
+      versions.push(greeting.readUInt8())
+      socket.destroy()
+    }),
+  )
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  const url = `socks5h://127.0.0.1:${(proxy.address() as AddressInfo).port}`
+  await muster(['up', '--dry-run'], { ...OPENRC, HTTPS_PROXY: url, https_proxy: url }).ended
+  expect(versions).toContain(5)
+})
+
+test('up explains a misspelled setting, and refuses a misspelled limit', async () => {
+  const { stderr } = await muster(['up', '--dry-run', '--set', 'netwrk=x'], OPENRC).ended
+  expect(stderr).toMatch(/error\[invalid\].*netwrk.*next:.*network/s)
+  await outputOf(muster(['cluster', 'new', '--from', 'slurm']))
+  const template = readFileSync(join(folder, 'slurm.yaml'), 'utf8')
+  writeFileSync(join(folder, 'typo.yaml'), template.replace(' max:', ' maxx:'))
+  expect((await muster(['up', 'typo.yaml'], OPENRC).ended).stderr).toContain('has an unknown key')
 })

@@ -8,6 +8,7 @@ import { lxdMissing } from '../clouds/lxd/lxd-clouds.ts'
 import { CONTROL_ADDRESS } from '../clouds/lxd/networks.ts'
 import { imageMissing } from '../image/test-image.ts'
 import { outputOf, PROJECT_ROOT, startProgram } from '../program.ts'
+import { until } from '../until.ts'
 import { createLaptop } from './laptop.ts'
 import { type Site, startSite } from './site.ts'
 
@@ -32,7 +33,7 @@ data = ${join(folder, 'coordinator')}
 }
 
 test.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
-  'up uses the coordinator that the laptop is signed in to, and down leaves nothing there',
+  'up uses the coordinator that the laptop is signed in to, and down does not wait for a running job',
   { timeout: 30 * 60_000 },
   async () => {
     await using site = await startSite()
@@ -47,8 +48,15 @@ test.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
     expect(await laptop.run(`muster cluster list --server ${coordinator.url}`)).toMatch(/lab.*ready/)
     expect(await laptop.run('mkdir project; cd project; muster run -- hostname')).toBe('worker-cloud-a-0')
 
-    await laptop.run('muster down --yes; muster volume delete lab.home --yes --delete-data')
+    await expect(laptop.run('muster up --home-size 10G --dry-run')).rejects.toThrow('cannot shrink')
+    await expect(laptop.run('muster up --home-size 10G --yes')).rejects.toThrow('cannot shrink')
+    expect(await laptop.run('cat lab.yaml')).toContain('sizeGiB: 50')
+
+    await laptop.run('cd project; muster run --detach -- sleep 1d')
+    await until('the job to start', async () => (await laptop.run('ssh lab squeue -h -t running')) || undefined)
+    expect(await laptop.run('muster down --yes 2>&1')).toContain('1 job of ada will be canceled')
+    await laptop.run('muster volume delete lab.home --yes --delete-data')
     expect(await site.inventory()).toEqual(before)
-    expect(await laptop.run('muster cloud list; muster cluster list')).not.toMatch(/cloud-a|\blab\b/)
+    expect(await laptop.run('muster cluster list')).not.toMatch(/\blab\b/)
   },
 )

@@ -43,15 +43,15 @@ export async function requireCluster(deps: CliDeps, file: string): Promise<NewCl
   return (await requireClusterWithOrigin(deps, file)).cluster
 }
 
-/** Like `requireCluster`, but also returns the file's origin. @throws {CliError} bad-file, invalid-context */
+/** Like `requireCluster`, but also returns the file's origin and warnings. @throws {CliError} bad-file, invalid-context */
 export async function requireClusterWithOrigin(
   deps: CliDeps,
   file: string,
-): Promise<{ readonly cluster: NewCluster; readonly origin: string | undefined }> {
+): Promise<CheckedCluster & { readonly cluster: NewCluster }> {
   const checked = await checkCluster(deps, file)
-  const { cluster, origin } = checked
+  const { cluster } = checked
   if (cluster === undefined) throw invalidCluster(checked)
-  return { cluster, origin }
+  return { ...checked, cluster }
 }
 
 /** Creates the error for an invalid definition whose diagnostics have already been printed. */

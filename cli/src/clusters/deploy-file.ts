@@ -6,6 +6,7 @@ import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
 import { contextNotices, formatContextNotices } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
+import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { openOwnerClient } from '../auth/owner-client.ts'
 import { openServer } from '../auth/server.ts'
@@ -53,13 +54,20 @@ export async function deployFile(deps: CliDeps, file: string, flags: DeployFlags
   }
 }
 
-async function planAndDeploy(
+/** Prints what a definition would change in its running cluster. @throws {DeployError} if it would be refused */
+export async function previewChanges(deps: CliDeps, cluster: NewCluster, flags: DeployerFlags): Promise<void> {
+  const { terminal } = deps
+  const { draft } = await prepareDraft(deps, cluster, flags)
+  terminal.note(changeText(terminal, draft.steps, definitionChanges(draft)))
+  warnAboutDraft(terminal, draft)
+  requireDeployable(draft)
+}
+
+async function prepareDraft(
   deps: CliDeps,
-  { cluster, origin }: Awaited<ReturnType<typeof requireClusterWithOrigin>>,
-  flags: DeployFlags,
-): Promise<ExitCode> {
-  const { name, ...definition } = cluster
-  const secrets = await readSecrets(deps, flags.secret)
+  { name, ...definition }: NewCluster,
+  flags: DeployerFlags & Partial<DeployFlags>,
+) {
   const api = await openServer(deps)
   const client = await openOwnerClient(deps, api)
   client.requireAdmitted()
@@ -70,10 +78,20 @@ async function planAndDeploy(
     { signal: deps.signal, now: deps.clock.now(), force: flags.force },
   )
   await requireKnownCloud(api, draft, { signal: deps.signal })
+  return { api, client, draft }
+}
+
+async function planAndDeploy(
+  deps: CliDeps,
+  { cluster, origin }: Awaited<ReturnType<typeof requireClusterWithOrigin>>,
+  flags: DeployFlags,
+): Promise<ExitCode> {
+  const secrets = await readSecrets(deps, flags.secret)
+  const { api, client, draft } = await prepareDraft(deps, cluster, flags)
   const changes = definitionChanges(draft)
   const { terminal } = deps
   const { deleteData, yes } = flags
-  const deleteDataAtEnd = deleteData === true && definition.endsAt !== undefined
+  const deleteDataAtEnd = deleteData === true && cluster.endsAt !== undefined
   const { passphraseFile, newSecrets, force, acceptAgent: acceptedAgents, wait: isWaiting, step } = flags
   const isRunning = draft.deployment?.state === 'running'
   const isSame = isNoOp(draft.steps) && changes.length === 0 && !newSecrets && !force && flags.secret.length === 0

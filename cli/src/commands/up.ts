@@ -41,13 +41,13 @@ export function addUp(parent: Command, host: CommandHost): void {
     .option('--name <name>', 'Name of a cluster that starts from a market entry')
     .option('--image <image>', 'A distribution such as ubuntu-24.04, or the name or ID of an image')
     .option('--cpus <count>', 'Minimum CPUs of each worker', integerOption(1, 4096))
-    .option('--memory <GiB>', 'Minimum memory of each worker', integerOption(1, 65_536))
+    .option('--memory <GiB>', 'Minimum memory of each worker', parseGiB)
     .option('--gpus <count>', 'GPUs of each worker', integerOption(1, 64))
     .option('--flavor <name>', 'Flavor of the workers (default: the cheapest that is large enough)')
     .option('--head-flavor <name>', 'Flavor of the head')
     .option('--gateway-flavor <name>', 'Flavor of the gateway')
     .option('--max-workers <count>', 'Maximum number of workers', integerOption(1, 10_000))
-    .option('--home-size <GiB>', 'Size of the volume for /home', integerOption(1, 65_536))
+    .option('--home-size <GiB>', 'Size of the volume for /home', parseGiB)
     .option(
       '--home <source>',
       'Use your site\'s /home: an NFS share as HOST:/PATH, or "mounted" if machines have it',
@@ -88,6 +88,10 @@ export function addAccountFlags(command: Command): void {
   command
     .option('--credentials <file>', "Read the cloud's credentials from this file only")
     .option('--gateway <id>', 'Your gateway, if this computer does not know it', parseGateway)
+}
+
+function parseGiB(text: string): number {
+  return integerOption(1, 65_536)(text.replace(/G(i?B)?$/i, ''))
 }
 
 function parseHome(text: string): UpFlags['home'] {

@@ -24,13 +24,14 @@ export interface AccountList {
 
 const MAX_CLOUD_NAME_CHARS = 30
 
-/** Finds credentials where the official clients do. @param file - the only file to read */
-export async function findAccounts({ environment }: CliDeps, file?: string): Promise<AccountList> {
+/** Finds credentials where the official clients do. For `file` and `name`, see `AccountSearch`. */
+export async function findAccounts({ environment }: CliDeps, file?: string, name?: string): Promise<AccountList> {
   const search = {
     environment: environment.variables,
     home: environment.home,
     folder: environment.workingFolder,
     file: file === undefined ? undefined : resolve(file),
+    name,
   }
   const kinds = await Promise.all(
     Object.entries(PROVIDERS).map(async ([driver, load]) => {

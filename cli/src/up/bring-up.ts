@@ -1,6 +1,7 @@
 import { relative } from 'node:path'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
+import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import { isForPeople } from '@muster/clusters/planning/plan-users.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
@@ -10,7 +11,7 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { probeCoordinator } from '../auth/probe-coordinator.ts'
 import { CliError, exitCodeOf, isAbort } from '../cli-error.ts'
 import { installSshConfig } from '../clusters/configure-ssh.ts'
-import { deployFile } from '../clusters/deploy-file.ts'
+import { deployFile, previewChanges } from '../clusters/deploy-file.ts'
 import type { CliDeps } from '../deps.ts'
 import { ensureGateway } from '../gateway/ensure-gateway.ts'
 import { requirePosix } from '../platform/platform.ts'
@@ -32,7 +33,8 @@ import { loadUpState, updateUpState, withUpLock } from './up-state.ts'
 export async function bringUp(deps: CliDeps, argument: string | undefined, flags: UpFlags): Promise<ExitCode> {
   requirePosix(deps.environment, 'muster up')
   await requireSsh(deps)
-  return await withUpLock(deps, () => planAndCarryOut(deps, argument, flags))
+  const work = () => planAndCarryOut(deps, argument, flags)
+  return await (flags.dryRun === true ? work() : withUpLock(deps, work))
 }
 
 async function planAndCarryOut(deps: CliDeps, argument: string | undefined, flags: UpFlags): Promise<ExitCode> {
@@ -43,6 +45,7 @@ async function planAndCarryOut(deps: CliDeps, argument: string | undefined, flag
   if (!isOnlyChange || flags.dryRun === true) await showPlan(deps, proposal, flags)
   requireFeasible(deps, proposal)
   if (flags.dryRun === true) {
+    if (isOnlyChange) await previewChanges(deps, cluster, flags)
     terminal.note('Nothing was changed (--dry-run).')
     terminal.printJson({ name: cluster.name, file: definition.file, definition: definition.text, ...plan })
     return EXIT.done
@@ -50,11 +53,18 @@ async function planAndCarryOut(deps: CliDeps, argument: string | undefined, flag
   const accepted = await withCredentialConsent(deps, proposal, flags)
   if (!isOnlyChange && flags.yes !== true && !(await terminal.confirm(`Bring up ${cluster.name}?`, deps.signal)))
     throw new CliError('declined', 'Nothing was changed')
+  const previous = await readIfPresent(definition.file)
   try {
     return await carryOut(deps, accepted, flags)
   } catch (error) {
+    // Otherwise the next `up` would repeat the options that were refused.
+    if (isOnlyChange && previous !== '' && isRefusal(error)) await saveDefinition({ ...definition, text: previous })
     return await handleFailure(deps, accepted, flags, error)
   }
+}
+
+function isRefusal(error: unknown): boolean {
+  return error instanceof DeployError || (error instanceof CliError && ['declined', 'usage'].includes(error.code))
 }
 
 /** For a running cluster with healthy gateways, the deployment shows what changes, and prompts by itself. */
@@ -77,7 +87,7 @@ async function showPlan(deps: CliDeps, { plan, clouds, cluster, definition, isRu
   const notes = [
     ...credentials,
     ...(isForPeople(cluster) && !isRunning ? [`You log in with ${await describeKey(deps, flags)}.`] : []),
-    `The definition is saved as ${relative('.', definition.file)}. To change the cluster later, edit it and run "muster up" again.`,
+    `The definition will be saved as ${relative('.', definition.file)}. To change the cluster later, edit it and run "muster up" again.`,
   ]
   terminal.note(
     `${formatPlan(terminal, plan, new Map(headings))}\n\n${notes.map((note) => printable(note)).join('\n')}\n`,

@@ -94,7 +94,10 @@ export function parseDefinition(text: string): NewCluster {
 }
 
 async function readDefinition(deps: CliDeps, file: string): Promise<DefinitionText> {
-  const { cluster } = await requireClusterWithOrigin(deps, file)
+  const { cluster, diagnostics } = await requireClusterWithOrigin(deps, file)
+  // Ignoring a misspelled "max" or "budget" would remove the limit on what the cluster costs.
+  if (diagnostics.some(({ code }) => code === 'unknown-key'))
+    throw new CliError('invalid-context', `${file} has an unknown key`, { hint: 'Correct it, or remove it.' })
   return { name: cluster.name, file, text: await readIfPresent(file), isNew: false }
 }
 

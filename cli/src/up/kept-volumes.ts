@@ -54,7 +54,7 @@ export async function listVolumesInCloud(deps: CliDeps, flags: AccountFlags): Pr
   const state = await loadUpState(deps)
   const volumes: KeptVolume[] = []
   for (const cloud of cloudsToSearch(state, flags)) {
-    const list = await findAccounts(deps, flags.credentials ?? entryOf(state.clouds, cloud ?? '')?.credentials)
+    const list = await findAccounts(deps, flags.credentials ?? entryOf(state.clouds, cloud ?? '')?.credentials, cloud)
     const { account, inventories } = await listAccount(deps, state, await chooseAccount(deps, list, cloud), flags)
     for (const one of inventories.filter(({ gateway }) => (flags.gateway ?? gateway) === gateway))
       volumes.push(...(await describeVolumes(deps, account, one.gateway, one.volumes)))

@@ -190,12 +190,17 @@ function clusterLines(
       action: isKept ? 'keep' : 'create',
       name: service.name,
       service: service.name,
-      kind: max === count ? formatCount(count, 'machine') : `${count} to ${formatCount(max, 'machine')}`,
+      kind: formatRange(count, max),
       hasSpot: service.spot !== undefined,
       ...machineLine({ flavor, image, fallbackFlavors }, service.flavor?.diskGiB, gateway, addressPrice),
     }
     return [machines, ...(count === 0 ? [] : volumeLines(name, service, survey, isRunning))]
   })
+}
+
+function formatRange(count: number, max: number): string {
+  if (max === Number.POSITIVE_INFINITY) return `${count} or more machines`
+  return max === count ? formatCount(count, 'machine') : `${count} to ${formatCount(max, 'machine')}`
 }
 
 function volumeLines(

@@ -75,7 +75,7 @@ export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlag
   const enrolled = (name: string | undefined) => clouds.find((one) => referenceOf(one) === name && one.isEnrolled)
   const connected = (listed: Cloud): Target => ({ type: 'connected', cloud: referenceOf(listed), listed })
   const name = flags.cloud ?? (flags.credentials === undefined ? defaultCloud(state, clouds) : undefined)
-  const list = await findAccounts(deps, flags.credentials ?? entryOf(state.clouds, name ?? '')?.credentials)
+  const list = await findAccounts(deps, flags.credentials ?? entryOf(state.clouds, name ?? '')?.credentials, name)
   const named = enrolled(name)
   if (named?.isOnline === true && accountNamed(list, name ?? '') === undefined) return connected(named)
   const chosen = await chooseAccount(deps, list, name)
@@ -164,7 +164,11 @@ export async function openOwnGateway(
   state: UpState,
   flags: AccountFlags,
 ): Promise<{ readonly account: OpenAccount; readonly inventory: Inventory | undefined }> {
-  const list = await findAccounts(deps, flags.credentials ?? entryOf(state.clouds, flags.cloud ?? '')?.credentials)
+  const list = await findAccounts(
+    deps,
+    flags.credentials ?? entryOf(state.clouds, flags.cloud ?? '')?.credentials,
+    flags.cloud,
+  )
   const { account, inventories, gateway } = await listAccount(
     deps,
     state,

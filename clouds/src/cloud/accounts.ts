@@ -8,6 +8,8 @@ export interface AccountSearch {
   readonly folder: string
   /** A file that the user named. Only it is read, and a file in another cloud's format yields no accounts. */
   readonly file?: string | undefined
+  /** An account that the user named. It is found even if the environment selects another. */
+  readonly name?: string | undefined
 }
 
 /** A cloud account whose credentials are on this computer. It contains no secret. */

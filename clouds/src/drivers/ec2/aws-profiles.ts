@@ -52,9 +52,9 @@ export function keyInEnvironment(environment: Environment) {
 
 /**
  * Finds the accounts that the AWS CLI could use, the default one first. If the environment has a key or selects a
- * profile, only that account is returned.
+ * profile, only that account is returned, and the one that the user named.
  */
-export const findEc2Accounts: FindAccounts = async ({ environment, home, file }) => {
+export const findEc2Accounts: FindAccounts = async ({ environment, home, file, name: named }) => {
   const files = file === undefined ? sharedFilesOf(environment, home) : { filepath: file, configFilepath: file }
   const paths = [...new Set([files.filepath, files.configFilepath])]
   const profiles = await readProfiles(files)
@@ -76,6 +76,9 @@ export const findEc2Accounts: FindAccounts = async ({ environment, home, file })
   const accounts = keyInEnvironment(environment)
     ? [accountOf('aws', KEY_VARIABLES, {}, profiles.get(selected ?? 'default') ?? {})]
     : (selected === undefined ? names : [selected]).map((profile) => accountOf(profile, paths.join(', '), { profile }))
+  if (named !== undefined && names.includes(named) && !accounts.some(({ name }) => name === named)) {
+    accounts.push(accountOf(named, paths.join(', '), { profile: named }))
+  }
   // CloudShell and containers name the source of their role's credentials in the environment.
   const variable = Object.keys(environment).find((name) =>
     /^AWS_(CONTAINER_CREDENTIALS_\w+_URI|WEB_IDENTITY_TOKEN_FILE)$/.test(name),

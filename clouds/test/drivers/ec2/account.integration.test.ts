@@ -59,6 +59,8 @@ test('finds the profiles that can sign in, and says what to do about unusable on
   const connection = { region: 'eu-west-1', endpoint: 'https://ec2.example.org', certificates: '/etc/site.pem' }
   expect(accounts[0]?.settings).toEqual({ ...connection, profile: 'default' })
   expect((await find({ AWS_ENDPOINT_URL: 'http://a' }))[0]?.settings['endpoint']).toBe('http://a')
+  const named = await findEc2Accounts({ environment: { AWS_PROFILE: 'default' }, home, folder: home, name: 'sso' })
+  expect(named.accounts.map(({ name }) => name)).toEqual(['default', 'sso'])
   expect(await find({ AWS_PROFILE: 'typo' })).toMatchObject([
     { problem: { message: 'AWS profile typo does not exist' } },
   ])
