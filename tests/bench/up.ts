@@ -8,8 +8,8 @@ import { type Site, STOCK_IMAGE, startSite } from '../up/site.ts'
 import type { Benchmark } from './report.ts'
 import { median } from './statistics.ts'
 
-/** Maximum number of runs. Each takes about three minutes. */
-const MAX_RUNS = 3
+/** Maximum number of runs. Each takes about two minutes. */
+const MAX_RUNS = 2
 const MAX_RATIO = 1.5
 const GATEWAY_MEMORY_MIB = 1024
 

@@ -260,7 +260,7 @@ interface SettledClouds {
  */
 function decisionKeyOf(
   { services }: ClusterDefinition,
-  { targets, phases, allowances }: ScalingDecision,
+  { targets, phases, allowances, queues }: ScalingDecision,
   reading: QueueSnapshot | undefined,
 ): unknown {
   const counts = Array.from(targets, ([cloud, all]) => [cloud, all.map(({ count, idle }) => [count, idle])])
@@ -271,7 +271,9 @@ function decisionKeyOf(
   const onSpot = services.flatMap(({ name, spot }) =>
     spot === undefined ? [] : reading?.workers.filter(({ service }) => service === name).length,
   )
-  return [counts, [...phases], allowances, unused, onSpot, reading?.workers.length, reading?.unlisted]
+  // A cloud that could launch nothing at its last response, as before the head was ready, may be able to now.
+  const isShort = Array.from(queues.values(), ({ waiting, free }) => waiting > free)
+  return [counts, [...phases], allowances, unused, isShort, onSpot, reading?.workers.length, reading?.unlisted]
 }
 
 /** Whether every cloud has responded since `since` and acknowledged the last targets. */

@@ -27,12 +27,12 @@ const MINUTE = 60_000
 function startHead(definition = DEFINITION) {
   const clock = createVirtualClock()
   const queue = { jobs: 0, fault: undefined as QueueError | undefined }
-  const agent = { isAway: false, requests: [] as ScaleRequest[], provisioning: 0 }
+  const agent = { isAway: false, isReady: true, requests: [] as ScaleRequest[], provisioning: 0 }
   const placeholders: string[] = []
   const document = JSON.stringify(definition)
   const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value))
   const response = (): ScaleResponse => ({
-    ...{ number: 1, isReady: true, machines: 1 },
+    ...{ number: 1, isReady: agent.isReady, machines: 1 },
     services: [
       {
         service: 'worker',
@@ -103,6 +103,16 @@ test('new jobs launch machines at the next poll, even after a quiet period', asy
   queue.jobs = 8
   const requests = await run(5_000)
   expect(requests.at(-1)?.targets).toMatchObject([{ service: 'worker', count: 2 }])
+})
+
+test('the first job launches a machine at the next poll, although the cloud was not ready at its last response', async () => {
+  const { queue, agent, run } = startHead()
+  agent.isReady = false
+  await run(5_000)
+  agent.isReady = true
+  queue.jobs = 1
+  await run(5_000)
+  expect(agent.provisioning).toBe(1)
 })
 
 test('a spike causes one limited scale-up, and booting machines are neither duplicated nor terminated', async () => {
