@@ -5,6 +5,8 @@ import { DemoError } from './demo-error.ts'
 /** Options of `npm start`. */
 export interface DemoOptions {
   readonly isTour: boolean
+  /** Whether the cluster starts without jobs. */
+  readonly isIdle: boolean
   readonly isHelp: boolean
   /** Persistent state folder. Without it, a temporary folder is used and deleted on exit. */
   readonly dataFolder: string | undefined
@@ -19,6 +21,7 @@ whose console is printed here, and an autoscaling cluster on two local clouds. P
 
   --tour        Run an automated tour and exit with 0 or 1. It pairs and configures the machine, deploys the
                 cluster, lets it scale up, heal and scale down during a coordinator outage, and deletes it
+  --idle        Start the cluster without jobs
   --data DIR    Store state in DIR instead of a temporary folder, so that the next start resumes from it
   --dist DIR    Serve the agent releases in DIR to stock images. To create a release:
                   npm run build:bin
@@ -39,13 +42,14 @@ export function parseDemoOptions(args: readonly string[]): DemoOptions {
       args: [...args],
       options: {
         tour: { type: 'boolean' },
+        idle: { type: 'boolean' },
         help: { type: 'boolean', short: 'h' },
         data: { type: 'string' },
         dist: { type: 'string' },
       },
     })
-    const { tour = false, help = false, data, dist } = values
-    return { isTour: tour, isHelp: help, dataFolder: data, distFolder: dist }
+    const { tour = false, idle = false, help = false, data, dist } = values
+    return { isTour: tour, isIdle: idle, isHelp: help, dataFolder: data, distFolder: dist }
   } catch (cause) {
     const message = messageOf(cause)
     throw new DemoError('usage', message, { cause, hint: 'See npm start -- --help.' })

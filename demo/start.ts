@@ -20,6 +20,9 @@ const checkout = join(import.meta.dirname, '..')
 const binFolder = join(checkout, 'bin')
 const samples = join(checkout, 'contexts/library')
 
+/** The number of jobs that the cluster starts with. They keep four workers busy for about five minutes. */
+const FIRST_JOBS = 40
+
 const write = (line: string) => process.stdout.write(`${line}\n`)
 
 interface Stage {
@@ -87,8 +90,12 @@ async function runMachines(stage: Stage): Promise<number> {
   const { folder, options, coordinator, startAgain, previousUrl, account, signal } = stage
   if (!options.isTour) showAccount(coordinator.url, account)
   const demo = createDemoCluster({
-    ...{ account, binFolder, signal },
-    ...{ folder: join(folder, 'cluster'), queueFolder: join(folder, 'queue') },
+    account,
+    binFolder,
+    signal,
+    folder: join(folder, 'cluster'),
+    queueFolder: join(folder, 'queue'),
+    jobs: options.isTour || options.isIdle ? 0 : FIRST_JOBS,
   })
   let machine: RunningMachine | undefined
   try {

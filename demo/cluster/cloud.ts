@@ -26,6 +26,8 @@ export interface DemoCloudOptions {
   /** Holds all of the cloud's state. State from a previous run is reused. */
   readonly folder: string
   readonly name: string
+  /** The made-up price of a machine, in EUR per hour. */
+  readonly price: number
   /** Port of the web servers on its machines. */
   readonly webPort: number
   /** Folder of the job queue that the workers serve. */
@@ -45,7 +47,7 @@ export async function startCloud(options: DemoCloudOptions): Promise<DemoCloud> 
   try {
     const machineProgram = await writeMachineProgram(options, lockFile, power.pid)
     const config = join(folder, 'cloud-agent.conf')
-    await writeFile(config, await settingsOf(folder, machinesFolder, machineProgram))
+    await writeFile(config, await settingsOf(options, machinesFolder, machineProgram))
     await enroll(options, config)
     signal.throwIfAborted()
     const agent = startAgent(options, ['run', '--config', config])
@@ -67,7 +69,11 @@ export async function startCloud(options: DemoCloudOptions): Promise<DemoCloud> 
 
 const SILENT = { onOutput: () => undefined, onError: () => undefined }
 
-async function settingsOf(folder: string, machinesFolder: string, machineProgram: string): Promise<string> {
+async function settingsOf(
+  { folder, price }: DemoCloudOptions,
+  machinesFolder: string,
+  machineProgram: string,
+): Promise<string> {
   const lines = [
     'driver = process',
     `state = ${join(folder, 'state')}`,
@@ -81,6 +87,7 @@ async function settingsOf(folder: string, machinesFolder: string, machineProgram
     `folder = ${machinesFolder}`,
     `agent_program = ${machineProgram}`,
     `max_machines = ${MAX_MACHINES}`,
+    `price = ${price}`,
   ]
   return `${lines.join('\n')}\n`
 }

@@ -49,6 +49,8 @@ export interface DemoClusterOptions {
   readonly folder: string
   /** Folder of the job queue. Users type this path. */
   readonly queueFolder: string
+  /** How many jobs to submit at the start. */
+  readonly jobs: number
   readonly signal: AbortSignal
 }
 
@@ -58,7 +60,10 @@ export const DNS_PORT = 5300
 const PREFERRED_PORT = 8088
 /** Must match `demo.yaml`. */
 const CLUSTER_NAME = 'demo'
-const CLOUDS = ['meadow', 'harbor'] as const
+const CLOUDS = [
+  { name: 'meadow', price: 0.18 },
+  { name: 'harbor', price: 0.42 },
+] as const
 /** The contexts that `demo.yaml` references. */
 const CONTEXTS = [
   { name: 'demo-web', file: 'web.context', description: 'Web server that provides input data for jobs' },
@@ -90,9 +95,10 @@ async function startAll(options: DemoClusterOptions, running: { stop(): Promise<
   const { folder, queueFolder, signal } = options
   const { api, client } = options.account
   const queue = await openQueue(queueFolder)
+  if (options.jobs > 0) await queue.add(options.jobs)
   const port = await freePort(PREFERRED_PORT)
-  const starts = CLOUDS.map(async (name) => {
-    const cloud = await startCloud({ ...options, folder: join(folder, name), name, webPort: port })
+  const starts = CLOUDS.map(async ({ name, price }) => {
+    const cloud = await startCloud({ ...options, folder: join(folder, name), name, price, webPort: port })
     running.push(cloud)
     return cloud
   })
@@ -137,7 +143,7 @@ async function waitForCatalogs(api: ApiClient, signal: AbortSignal): Promise<voi
       },
     )
   }
-  for (const name of CLOUDS) {
+  for (const { name } of CLOUDS) {
     const found = await pollUntil(async () => ((await hasCatalog(name)) ? true : undefined), signal)
     if (found === undefined) throw new DemoError('cloud-failed', `The cloud ${name} did not report its catalog`)
   }

@@ -23,3 +23,4 @@ services:
 clouds:
   - { agent: meadow, weight: 2, max: 3 }
   - { agent: harbor, openAfterSeconds: 5, closeAfterSeconds: 10 } # typically 120 and 900
+budget: { amount: 20, currency: EUR, per: day } # the demo's prices are made up

@@ -38,7 +38,7 @@ function formatInstructions(
 ): readonly string[] {
   return [
     '',
-    '  A demo cluster is also running, on two local clouds. It has a job queue and launches workers only when there are jobs.',
+    '  A demo cluster is also running, on two local clouds with made-up prices. It launches workers only when there are jobs.',
     '',
     `  Cluster       ${url}/clusters/${cluster.id}`,
     `  Clouds        ${url}/clouds`,
@@ -48,7 +48,7 @@ function formatInstructions(
     '',
     `       ${queue.submit} 8`,
     '',
-    '  2. Watch the events on the cluster page under "Machines", or from a terminal in this folder:',
+    '  2. Watch the events on the cluster page, or from a terminal in this folder:',
     '',
     `       bin/muster login --server ${url}`,
     '       bin/muster cluster events demo --follow',

@@ -11,8 +11,8 @@ export interface JobQueue {
   readonly report: string
   /** Path of the `submit COUNT COMMAND` script. */
   readonly submit: string
-  /** Runs `submit`. @throws {DemoError} tour-failed */
-  add(count: number, command: string): Promise<void>
+  /** Runs `submit`, by default with a job of 30 seconds. @throws {DemoError} tour-failed */
+  add(count: number, command?: string): Promise<void>
   /** Lists the jobs that have started, in submission order. */
   startedJobs(): Promise<readonly StartedJob[]>
 }
@@ -41,7 +41,7 @@ export async function openQueue(folder: string): Promise<JobQueue> {
     folder,
     submit,
     report: join(folder, 'report'),
-    async add(count, command) {
+    async add(count, command = '') {
       const lines: string[] = []
       const keep = (line: string) => void lines.push(line)
       const args = [String(count), command]

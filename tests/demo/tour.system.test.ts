@@ -13,7 +13,7 @@ import { until } from '../until.ts'
 
 /** The entry point of `npm start`, which stops its children when it is signaled. */
 const startWorld = (args: readonly string[], env: Readonly<Record<string, string>> = {}, isStdinOpen = false) =>
-  startProgram(process.execPath, [join(PROJECT_ROOT, 'demo/start.ts'), ...args], {
+  startProgram(process.execPath, [join(PROJECT_ROOT, 'demo/start.ts'), '--idle', ...args], {
     ...{ env, isStdinOpen, orphanSignal: 'SIGTERM' },
   })
 const LONG = { timeoutMs: 480_000 }
@@ -185,6 +185,7 @@ test('a folder with unrelated content is rejected', async () => {
 test('options are parsed', () => {
   expect(parseDemoOptions(['--tour', '--data', 'x', '--dist', 'dist/release'])).toEqual({
     isTour: true,
+    isIdle: false,
     isHelp: false,
     dataFolder: 'x',
     distFolder: 'dist/release',

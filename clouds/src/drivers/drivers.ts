@@ -14,10 +14,14 @@ export const DRIVERS: ReadonlyMap<string, Driver> = new Map([
     'process',
     driverOf(
       PROCESS_FIELDS,
-      async ({ folder, agent_program, max_machines }, { clock, stateFolder }) => {
+      async ({ folder, agent_program, max_machines, price: amount, currency }, { clock, stateFolder }) => {
         const { createProcessCloud } = await import('./process/process-cloud.ts')
         const machines = folder ?? join(stateFolder, 'machines')
-        return createProcessCloud({ folder: machines, agentProgram: agent_program, maxInstances: max_machines }, clock)
+        const price = amount === undefined ? undefined : { amount, currency }
+        return createProcessCloud(
+          { folder: machines, agentProgram: agent_program, maxInstances: max_machines, price },
+          clock,
+        )
       },
       processGuestNotice,
     ),

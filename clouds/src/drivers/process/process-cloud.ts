@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { mkdir, readdir, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { isRunning, type ProcessIdentity } from '@muster/runtime/process/process-identity.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -20,6 +21,8 @@ export interface ProcessCloudSettings {
   /** The `muster-agent` executable that simulates a machine. */
   readonly agentProgram: string
   readonly maxInstances: number | undefined
+  /** Of one machine, per hour. */
+  readonly price?: Price | undefined
 }
 
 /** Content of `instance.json` in a machine's folder. If the file is missing, creation never completed. */
@@ -72,7 +75,7 @@ export function createProcessCloud(settings: ProcessCloudSettings, clock: Clock)
       const remaining = settings.maxInstances === undefined ? undefined : Math.max(0, settings.maxInstances - length)
       const size = { cpus: 1, memoryMiB: MEMORY_MIB, diskGiB: undefined }
       return {
-        flavors: [{ id: FLAVOR, name: FLAVOR, ...size, tags: [], price: undefined }],
+        flavors: [{ id: FLAVOR, name: FLAVOR, ...size, tags: [], price: settings.price }],
         images: [{ id: IMAGE, name: IMAGE, tags: [], minDiskGiB: undefined, minMemoryMiB: undefined }],
         quota: { instances: remaining, cpus: undefined, memoryMiB: undefined },
       }

@@ -1,6 +1,6 @@
 import type { GuestNotice } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { type Field, flag, integer, text } from '@muster/runtime/config/config.ts'
-import { optionalText } from '../settings/setting-decoders.ts'
+import { currency, money, optionalText } from '../settings/setting-decoders.ts'
 
 /** Settings of the `process` driver. */
 export const PROCESS_FIELDS = {
@@ -9,6 +9,9 @@ export const PROCESS_FIELDS = {
   /** The `muster-agent` executable that simulates a machine: a path, or a name to look up in `PATH`. */
   agent_program: { decode: text, default: 'muster-agent' } as Field<string>,
   max_machines: { decode: integer(0, 10_000), default: undefined } as Field<number | undefined>,
+  /** A made-up hourly price of a machine, for trying costs and budgets. */
+  price: { decode: money, default: undefined } as Field<number | undefined>,
+  currency: { decode: currency, default: 'EUR' } as Field<string>,
   /** Whether other accounts may use the cloud, although their commands then run as the agent's user. */
   allow_guests: { decode: flag, default: false } as Field<boolean>,
 } as const
