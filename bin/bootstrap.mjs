@@ -149,7 +149,6 @@ function buildPages(node) {
     ...['protocol', 'contexts', 'clusters'].flatMap((name) => filesBelow(join(root, name))),
     // The built-in help is generated from these.
     ...filesBelow(join(root, 'docs')),
-    join(root, 'README.md'),
   ]
   const expected = digestOf(sources)
   if (existsSync(join(root, 'coordinator/web/dist/index.html')) && readStamp('pages') === expected) return

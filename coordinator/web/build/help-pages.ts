@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs'
-import { join, posix } from 'node:path'
+import { join } from 'node:path'
 import { escapeHtml, renderMarkdown } from './markdown.ts'
 
 /** A help file, with its path relative to `/help/`. */
@@ -8,12 +8,8 @@ export interface HelpFile {
   readonly content: string | Uint8Array
 }
 
-/** Navigation headings, each with the `docs/` folder that it lists. */
-const SECTIONS = [
-  { title: 'Overview', folder: '.' },
-  { title: 'Guides', folder: 'guides' },
-  { title: 'Reference', folder: 'reference' },
-] as const
+/** The list of all documents, relative to `docs/`. */
+const INDEX = 'README.md'
 
 /** Contributor documentation to exclude. It links to source files, which the coordinator does not serve. */
 const NOT_SHOWN = /^(architecture\.md$|recipes\/)/
@@ -25,25 +21,27 @@ interface Page {
   readonly html: string
 }
 
+interface Section {
+  readonly heading: string
+  readonly pages: readonly Page[]
+}
+
 /**
- * Renders the user documentation in `docs/` as static pages that work offline. The index page is the README's list of
- * documents.
+ * Renders the user documentation in `docs/` as static pages that work offline. The index page and the navigation come from
+ * `docs/README.md`.
  *
  * @param root - repository root
  */
 export function renderHelp(root: string): readonly HelpFile[] {
   const docs = join(root, 'docs')
-  const overview = listOfDocuments(root)
   const files = readdirSync(docs, { recursive: true, encoding: 'utf8' }).sort()
   const pages = files
     .filter((path) => path.endsWith('.md') && !NOT_SHOWN.test(path))
     .map((path) => readPage(docs, path))
-    // Use the README's order, which puts the most important documents first.
-    .sort((a, b) => overview.indexOf(pathOf(a.source)) - overview.indexOf(pathOf(b.source)))
+  const sections = readSections(docs, pages)
   const others = files.filter((path) => path.endsWith('.png') || path.endsWith('.schema.json'))
   return [
-    { path: 'index.html', content: frame('Help', overview, pages, undefined) },
-    ...pages.map((page) => ({ path: pathOf(page.source), content: frame(page.title, page.html, pages, page.source) })),
+    ...pages.map((page) => ({ path: pathOf(page.source), content: frame(page, sections) })),
     ...others.map((path) => ({ path, content: readFileSync(join(docs, path)) })),
   ]
 }
@@ -53,14 +51,15 @@ function readPage(docs: string, source: string): Page {
   return { source, html, title: headings[0]?.text ?? source }
 }
 
-/** Renders the README's "Documentation" section, whose links start with `docs/`. */
-function listOfDocuments(root: string): string {
-  const readme = readFileSync(join(root, 'README.md'), 'utf8')
-  const start = readme.indexOf('\n## Documentation\n')
-  if (start === -1) throw new Error('README.md has no "Documentation" section, which is used as the help index')
-  const end = readme.indexOf('\n## ', start + 1)
-  const list = readme.slice(start, end === -1 ? undefined : end).replace('## Documentation', '# Help')
-  return renderMarkdown(list, (address) => toPage(address.replace(/^docs\//, ''))).html
+/** Reads the index's headings, each with the first page that its list items link to. */
+function readSections(docs: string, pages: readonly Page[]): readonly Section[] {
+  const parts = readFileSync(join(docs, INDEX), 'utf8').split(/^## /m).slice(1)
+  return parts.map((part) => ({
+    heading: part.slice(0, part.indexOf('\n')),
+    pages: Array.from(part.matchAll(/^- \[.+?\]\((.+?)\)/gm)).flatMap(([, path]) =>
+      pages.filter(({ source }) => source === path),
+    ),
+  }))
 }
 
 /** Rewrites a link to a Markdown document into a link to its HTML page. */
@@ -69,14 +68,12 @@ function toPage(address: string): string {
 }
 
 function pathOf(source: string): string {
-  return source.replace(/\.md$/, '.html')
+  return source === INDEX ? 'index.html' : source.replace(/\.md$/, '.html')
 }
 
-function frame(title: string, html: string, pages: readonly Page[], current: string | undefined): string {
-  const sections = SECTIONS.map(({ title: heading, folder }) => {
-    const links = pages
-      .filter(({ source }) => posix.dirname(source) === folder)
-      .map(({ source, title: text }) => link(`/help/${pathOf(source)}`, text, source === current))
+function frame({ source: current, title, html }: Page, sections: readonly Section[]): string {
+  const lists = sections.map(({ heading, pages }) => {
+    const links = pages.map(({ source, title: text }) => link(`/help/${pathOf(source)}`, text, source === current))
     return `<h2>${heading}</h2><ul>${links.join('')}</ul>`
   })
   return `<!doctype html>
@@ -92,7 +89,7 @@ function frame(title: string, html: string, pages: readonly Page[], current: str
 <body>
 <header><a href="/"><img src="/favicon.svg" alt="" width="28" height="28"><b>Muster</b></a><a href="/help/">Help</a></header>
 <main id="main">${html}</main>
-<nav aria-label="Documents">${sections.join('')}<h2>For developers</h2><ul>${link('/docs', 'API explorer', false)}</ul></nav>
+<nav aria-label="Documents">${lists.join('')}<h2>For developers</h2><ul>${link('/docs', 'API explorer', false)}</ul></nav>
 </body>
 </html>
 `

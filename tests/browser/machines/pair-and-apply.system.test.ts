@@ -10,6 +10,7 @@ import { readAccount } from '../../trees/accounts.ts'
 import { unlabeledControls } from '../accessibility.ts'
 import type { MonitoredPage } from '../chromium.ts'
 import { chooseContext, expectInView, pasteContext, signUpInPage, watchList } from '../page-actions.ts'
+import { saveScreenshot } from '../screenshots.ts'
 import { type Stack, startStack } from '../stack.ts'
 
 /** Programs start sequentially, and the test host may be busy. */
@@ -61,6 +62,7 @@ describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a conf
     const activeLine = page.locator('.cm-lineNumbers .cm-activeLineGutter')
     await activeLine.getByText(String(MISTAKE_LINE), { exact: true }).waitFor()
     expect(await unlabeledControls(page)).toEqual([])
+    await saveScreenshot(page, 'editor')
     await page.getByRole('button', { name: 'Save version 1' }).click()
     await page.getByRole('heading', { level: 1, name: 'atlas' }).waitFor()
   })
@@ -114,6 +116,7 @@ describe.runIf(hasChromium() && canBuildTrees())('from a fresh account to a conf
     await page.getByRole('button', { name: 'Find machine' }).click()
     const card = page.getByRole('region', { name: 'The machine' })
     await card.getByText('Only continue if this is your machine').waitFor()
+    await saveScreenshot(page, 'pair')
     await card.getByRole('button', { name: 'Yes, this is my machine' }).click()
   })
 

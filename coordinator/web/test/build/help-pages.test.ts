@@ -15,8 +15,16 @@ function targetsIn(path: string, html: string): readonly URL[] {
 }
 
 describe('the help pages', () => {
-  test("start with the README's list of documents", () => {
-    expect(files.get('/help/index.html')).toContain('<a href="guides/pairing.html">Pairing</a>')
+  test('start with an index of every document', () => {
+    const linked = targetsIn('/help/', files.get('/help/index.html') ?? '').map(({ pathname }) => pathname)
+    const pages = [...files.keys()].filter((path) => /(?<!index)\.html$/.test(path) && !path.includes('/sites/'))
+    expect(pages.filter((path) => !linked.includes(path))).toEqual([])
+  })
+
+  test('have the sections of the index as their navigation', () => {
+    expect(files.get('/help/glossary.html')).toMatch(
+      /<nav.*Tutorials.*How-to guides.*pairing\.html.*Reference.*Explanation/,
+    )
   })
 
   test('link to each other, to existing headings and to images', () => {
