@@ -1,8 +1,8 @@
-import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
+import { formatHourlyCost, formatPrice } from '@muster/clusters/costs/format-costs.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatTable } from '../terminal/table.ts'
 import type { Terminal } from '../terminal/terminal.ts'
-import { type Cost, MONTH_HOURS, type PlanLine, type UpPlan } from './plan.ts'
+import type { PlanLine, UpPlan } from './plan.ts'
 
 /**
  * Formats a plan: one table for each cloud, then the cost.
@@ -48,18 +48,10 @@ function formatLinePrice({ price, isBilled, max }: PlanLine): string {
 }
 
 function formatCosts({ now, most, otherCharges }: UpPlan): readonly string[] {
-  if (most.prices.length === 0) return ['Cost: unknown, because no prices are published for these machines.']
+  if ((most ?? now).prices.length === 0) return ['Cost: unknown, because no prices are published for these machines.']
   return [
-    `Cost now:     ${formatCost(now)}`,
-    `Cost at most: ${formatCost(most)}`,
+    `Cost now:     ${formatHourlyCost(now, 'item')}`,
+    `Cost at most: ${formatHourlyCost(most, 'item')}`,
     ...otherCharges.map((charges) => `Not included: ${charges}`),
   ]
-}
-
-function formatCost({ prices, unpriced }: Cost): string {
-  const sum = (hours: number) =>
-    prices.map((price) => formatPrice({ ...price, amount: price.amount * hours })).join(' + ')
-  const unknown = `${unpriced} ${unpriced === 1 ? 'item' : 'items'} without a known price`
-  if (prices.length === 0) return unknown
-  return `${sum(1)} per hour (${sum(MONTH_HOURS)} a month)${unpriced === 0 ? '' : `, plus ${unknown}`}`
 }

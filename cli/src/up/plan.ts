@@ -1,5 +1,7 @@
 import type { CpuQuota, InfrastructurePlan, PlannedResource } from '@muster/clouds/cloud/infrastructure.ts'
 import type { VolumeCatalog } from '@muster/clouds/cloud/volumes.ts'
+import { costCeiling, type HourlyCost, highestPrice, hourlyCost } from '@muster/clusters/costs/cost-ceiling.ts'
+import { MONTH_HOURS } from '@muster/clusters/costs/format-costs.ts'
 import { monthlyPrice } from '@muster/clusters/costs/volume-costs.ts'
 import { volumeNameOf } from '@muster/clusters/definition/volumes.ts'
 import type { FlavorAndImage, FlavorAndImageResult } from '@muster/clusters/planning/choose-flavor-and-image.ts'
@@ -61,26 +63,16 @@ export interface PlanLine extends Omit<PlannedResource, 'action'> {
   readonly isBilled: boolean
 }
 
-/** An hourly cost. */
-export interface Cost {
-  readonly prices: readonly Price[]
-  /** The number of machines and volumes whose price is unknown. */
-  readonly unpriced: number
-}
-
 /** Everything that `muster up` will create, and what it costs. */
 export interface UpPlan {
   readonly lines: readonly PlanLine[]
-  readonly now: Cost
-  /** With the maximum number of workers, each in the cloud and flavor that cost the most. */
-  readonly most: Cost
+  readonly now: HourlyCost
+  /** See `costCeiling`. */
+  readonly most: HourlyCost | undefined
   /** What neither cost includes. */
   readonly otherCharges: readonly string[]
   readonly problems: readonly PlanProblem[]
 }
-
-/** The hours of an average month. */
-export const MONTH_HOURS = 730
 
 /**
  * Plans gateways and cluster together. The machines come from the planner that the deployment uses afterwards.
@@ -112,8 +104,8 @@ export function planUp(
   ])
   return {
     lines,
-    now: costOf(lines),
-    most: costOf(withMostWorkers(lines, definition)),
+    now: hourlyCost(lines.filter(({ isBilled }) => isBilled)),
+    most: ceilingOf(lines, definition),
     otherCharges: [...new Set(surveys.flatMap(({ gateway }) => gateway?.infrastructure.otherCharges ?? []))],
     problems: [
       ...surveys.flatMap((survey) => gatewayProblems(survey, lines)),
@@ -243,43 +235,27 @@ function machineLine(
   const diskGiB =
     defaultGiB === undefined ? (rootVolumeGiB ?? 0) : Math.max(flavor.diskGiB ?? requestedGiB ?? defaultGiB, imageGiB)
   const extras = (addressPrice?.amount ?? 0) + (diskGiB * (gateway?.volumes?.price?.amount ?? 0)) / MONTH_HOURS
-  const highestPrice = (flavors: readonly CatalogFlavor[]) =>
-    flavor.price && { ...flavor.price, amount: Math.max(...flavors.map(({ price }) => price?.amount ?? 0)) + extras }
+  const withExtras = (price: Price | undefined) => price && { ...price, amount: price.amount + extras }
   const size = formatSize(diskGiB === 0 ? flavor : { ...flavor, diskGiB })
   return {
     flavor,
     fallbackFlavors,
     rootVolumeGiB,
     detail: `${flavor.name} (${size}), ${formatImage(image)}${addressPrice === undefined ? '' : ', public address'}`,
-    price: highestPrice([flavor]),
-    maxPrice: highestPrice([flavor, ...fallbackFlavors]),
+    price: withExtras(flavor.price),
+    maxPrice: withExtras(highestPrice(flavor, fallbackFlavors)),
   }
 }
 
-/** Fills each scalable service up to its maximum, starting with the most expensive cloud. */
-function withMostWorkers(lines: readonly PlanLine[], { services }: ClusterDefinition): readonly PlanLine[] {
-  const left = new Map(services.filter(({ kind }) => kind === 'scalable').map(({ name, max }) => [name, max ?? 0]))
-  return lines
-    .map((line) => ({ ...line, price: line.maxPrice ?? line.price }))
-    .toSorted((one, other) => (other.price?.amount ?? 0) - (one.price?.amount ?? 0))
-    .map((line) => {
-      const remaining = left.get(line.service ?? '')
-      if (remaining === undefined) return { ...line, count: line.max }
-      const count = Math.min(line.max, remaining)
-      left.set(line.name, remaining - count)
-      return { ...line, count }
-    })
-}
-
-function costOf(lines: readonly PlanLine[]): Cost {
-  const amounts = new Map<string, number>()
-  let unpriced = 0
-  for (const line of lines.filter((one) => one.count > 0)) {
-    const { price } = line
-    if (price !== undefined) amounts.set(price.currency, (amounts.get(price.currency) ?? 0) + price.amount * line.count)
-    else if (line.isBilled) unpriced += line.count
-  }
-  return { prices: Array.from(amounts, ([currency, amount]) => ({ currency, amount })), unpriced }
+function ceilingOf(lines: readonly PlanLine[], definition: ClusterDefinition): HourlyCost | undefined {
+  const keyOf = (cloud: string) => definition.clouds.find((one) => one.cloud === cloud)?.name ?? cloud
+  const priced = lines.map((line) => ({ ...line, cloud: keyOf(line.cloud), price: line.maxPrice ?? line.price }))
+  const machines = priced.flatMap(({ service, ...line }) => (service === undefined ? [] : [{ ...line, service }]))
+  return costCeiling(
+    definition,
+    machines,
+    priced.filter(({ service, isBilled }) => service === undefined && isBilled),
+  )
 }
 
 function quotaAfterGateway({ catalog: { quota }, gateway }: CloudSurvey): CloudQuota {

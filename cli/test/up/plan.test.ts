@@ -1,8 +1,9 @@
+import { MONTH_HOURS } from '@muster/clusters/costs/format-costs.ts'
 import type { CloudQuota } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { expect, test } from 'vitest'
 import { chooseGatewayMachine } from '../../src/up/choose-sizes.ts'
-import { type CloudSurvey, MONTH_HOURS, planUp } from '../../src/up/plan.ts'
+import { type CloudSurvey, planUp } from '../../src/up/plan.ts'
 
 const euros = (amount: number) => ({ currency: 'EUR', amount })
 
@@ -54,7 +55,7 @@ test('the cost includes the gateway, its address and all volumes, and at most al
 })
 
 test('with two clouds, the workers count once, in the more expensive one', () => {
-  expect(plan(survey('a', 10), survey('b', 30)).most.prices).toEqual([euros(307)])
+  expect(plan(survey('a', 10), survey('b', 30)).most?.prices).toEqual([euros(307)])
 })
 
 test.each([

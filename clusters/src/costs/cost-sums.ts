@@ -31,7 +31,8 @@ export function sumDays(parts: readonly DayCosts[]): readonly DayCosts[] {
   }).toSorted((left, right) => compareStrings(left.day, right.day))
 }
 
-function sumMoney(prices: readonly Price[]): Price[] {
+/** Sums amounts by currency. */
+export function sumMoney(prices: readonly Price[]): Price[] {
   const sums = new Map<string, number>()
   for (const { currency, amount } of prices) sums.set(currency, (sums.get(currency) ?? 0) + amount)
   return Array.from(sums, ([currency, amount]) => ({ amount, currency }))

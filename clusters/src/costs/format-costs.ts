@@ -1,5 +1,7 @@
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { CloudDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import type { HourlyCost } from './cost-ceiling.ts'
 import { type CostSum, sumCosts } from './cost-sums.ts'
 
 /** The costs of one service, cloud or day. */
@@ -20,6 +22,8 @@ export interface CostOverview {
 export const STOPPED_MACHINES_NOTE =
   'Stopped machines are counted in full, in budgets too. Your provider may charge less: EC2 bills only their disks and addresses.'
 
+/** The hours of an average month. */
+export const MONTH_HOURS = 730
 const HOUR_S = 3600
 
 /** Sums a cluster's costs by service, by cloud and by day. */
@@ -48,4 +52,19 @@ export function formatMoney({ money, unpricedSeconds }: CostSum): string {
 /** Formats an amount with its currency, using four decimals for amounts below 1. */
 export function formatPrice({ amount, currency }: Price): string {
   return `${amount.toFixed(amount > 0 && amount < 1 ? 4 : 2)} ${currency}`
+}
+
+/**
+ * Formats a cost or a ceiling: `2.00 EUR per hour (1460.00 EUR a month), plus 3 machines without a known price`.
+ *
+ * @param cost - undefined for a cluster without a ceiling
+ */
+export function formatHourlyCost(cost: HourlyCost | undefined, noun = 'machine'): string {
+  if (cost === undefined) return 'unlimited, because the workers have no maximum'
+  const { prices, unpriced } = cost
+  const sum = (hours: number) =>
+    prices.map((price) => formatPrice({ ...price, amount: price.amount * hours })).join(' + ')
+  const known = prices.length === 0 ? [] : [`${sum(1)} per hour (${sum(MONTH_HOURS)} a month)`]
+  const unknown = unpriced === 0 ? [] : [`${formatCount(unpriced, noun)} without a known price`]
+  return [...known, ...unknown].join(', plus ') || 'nothing'
 }

@@ -1,5 +1,6 @@
 import type { Budget, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { budgetForecast, budgetMismatch, formatBudget } from '../costs/budget.ts'
+import { hourlyCost } from '../costs/cost-ceiling.ts'
 import type { DeploymentPlan, PlannedMachines } from './plan-deployment.ts'
 import { sumOf } from './spread-machines.ts'
 
@@ -44,13 +45,5 @@ export function pricesOf(machines: readonly PlannedMachines[]): Pick<DeploymentP
       { price: flavor?.price, count: count - spotMachines },
     ]
   })
-  const amounts = new Map<string, number>()
-  for (const { price, count } of parts) {
-    if (price === undefined || count === 0) continue
-    amounts.set(price.currency, (amounts.get(price.currency) ?? 0) + price.amount * count)
-  }
-  return {
-    prices: Array.from(amounts, ([currency, amount]) => ({ currency, amount })),
-    unpriced: sumOf(parts.filter(({ price }) => price === undefined)),
-  }
+  return hourlyCost(parts)
 }
