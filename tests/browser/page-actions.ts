@@ -19,6 +19,19 @@ export async function chooseContext(page: Page, name: string): Promise<void> {
   await page.getByRole('option', { name }).first().click()
 }
 
+/** Switches the editor of a cluster's definition to one of its two views. */
+export async function showEditorView(page: Page, view: 'Form' | 'YAML'): Promise<void> {
+  await page.getByRole('radiogroup', { name: 'Editor view' }).getByText(view).click()
+}
+
+/** Creates a cluster from YAML, without deploying it. */
+export async function saveClusterInPage(page: Page, definition: string): Promise<void> {
+  await page.goto('/clusters/new')
+  await showEditorView(page, 'YAML')
+  await page.getByRole('textbox', { name: 'Definition' }).fill(definition)
+  await page.getByRole('button', { name: 'Save without launching' }).click()
+}
+
 /** Signs up through the form and waits for the next page. */
 export async function signUpInPage(page: Page, login: string, password: string): Promise<void> {
   await page.goto('/signup')

@@ -122,7 +122,8 @@ describe('muster cluster', () => {
     const planned = await muster('cluster', 'plan', definition())
     expect(planned.code, planned.stderr).toBe(2)
     expect(planned.stdout).toMatch(/head +cloud-\d+ +1 +small +Debian 13 +0\.0100 EUR/)
-    expect(planned.stdout).toMatch(/Quota left in cloud-\d+: 7 machines\.\nCost: 0\.0300 EUR per hour\./)
+    expect(planned.stdout).toMatch(/Quota left in cloud-\d+: 7 machines\./)
+    expect(planned.stdout).toMatch(/^Cost now: 0\.0300 EUR per hour.*\nCost at most: 0\.0600 EUR per hour/)
     expect(await muster('cluster', 'deploy', definition(), ...passphrase())).toMatchObject({
       code: 64,
       stderr: expect.stringContaining(`Launch 3 machines for ${clusterFile()}?`),
@@ -179,9 +180,7 @@ describe('muster cluster', () => {
     const file = definition((text) =>
       text.replace('max: 5', 'max: 6, idleSeconds: 60').replace(`agent: ${cloud()}`, '$&, weight: 2, max: 9'),
     )
-    const changes = `= 2 worker in ${cloud()}: unchanged
-
-Definition changes:
+    const changes = `Definition changes:
 ~ service worker
     Machines: 2 to 5 → 2 to 6
     Idle timeout: none → 1 min
@@ -367,7 +366,9 @@ Definition changes:
       const planned = await muster('cluster', 'plan', file, '--on', cloud())
       expect(planned.code, planned.stderr).toBe(2)
       expect(planned.stdout).toMatch(/^head +cloud-\d+ +1 +small/m)
-      expect(planned.stdout).toMatch(/^worker +cloud-\d+ +0 +large .*scales up when jobs are pending/m)
+      expect(planned.stdout).toMatch(
+        /^worker +cloud-\d+ +0 +large .*^worker in cloud-\d+: scales up when jobs are pending/ms,
+      )
     },
   )
 

@@ -58,7 +58,7 @@ export async function deployFile(deps: CliDeps, file: string, flags: DeployFlags
 export async function previewChanges(deps: CliDeps, cluster: NewCluster, flags: DeployerFlags): Promise<void> {
   const { terminal } = deps
   const { draft } = await prepareDraft(deps, cluster, flags)
-  terminal.note(changeText(terminal, draft.steps, definitionChanges(draft)))
+  terminal.note(`\n${changeText(terminal, draft)}`)
   warnAboutDraft(terminal, draft)
   requireDeployable(draft)
 }
@@ -99,7 +99,6 @@ async function planAndDeploy(
   const isAccepted = step !== undefined && (isSame || (step.isPlanAccepted && (!isRunning || addsOnlyClouds(draft))))
   if (!isAccepted) terminal.note(planText(terminal, draft, deleteDataAtEnd))
   noteOtherSigner(terminal, draft, client.accountId)
-  if (isRunning && !isAccepted) terminal.note(changeText(terminal, draft.steps, changes))
   const notices = await contextNotices(api, copyDefinition(draft), { signal: deps.signal })
   for (const notice of formatContextNotices(notices)) terminal.note(printable(notice))
   warnAboutDraft(terminal, draft)

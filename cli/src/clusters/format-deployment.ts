@@ -1,12 +1,13 @@
 import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
-import type { DefinitionDifference } from '@muster/clusters/definition/compare-definitions.ts'
 import { formatGpus } from '@muster/clusters/definition/gpus.ts'
 import { isStateful } from '@muster/clusters/definition/stateful.ts'
 import { formatAgentChange } from '@muster/clusters/deploy/agent-pins.ts'
 import { lastSignerOf } from '@muster/clusters/deploy/concurrent-change.ts'
+import { definitionChanges } from '@muster/clusters/deploy/definition-changes.ts'
 import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { formatPlanCosts } from '@muster/clusters/deploy/format-plan-costs.ts'
 import { formatEnd } from '@muster/clusters/operations/data-loss.ts'
-import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deployment-steps.ts'
+import { type DeploymentStep, formatStep, type StepKind } from '@muster/clusters/planning/deployment-steps.ts'
 import {
   formatFallbacks,
   formatImage,
@@ -18,53 +19,58 @@ import { plannedVolumeTable, volumeNotes } from '@muster/clusters/planning/forma
 import { type DeploymentPlan, isDeployable, type PlannedMachines } from '@muster/clusters/planning/plan-deployment.ts'
 import { formatUserPlan } from '@muster/clusters/planning/plan-users.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import { formatTable } from '../terminal/table.ts'
 import type { Style, Terminal } from '../terminal/terminal.ts'
+import { wrapLine } from '../terminal/wrap.ts'
 import { differenceText } from './format-difference.ts'
 
-/** Formats a plan: machines, remaining quota, hourly cost and end time. */
-export function planText(
-  terminal: Terminal,
-  { plan, users, definition }: DeploymentDraft,
-  deleteDataAtEnd = false,
-): string {
+/** Formats a plan: first what changes in a running cluster, then the costs, then the details. */
+export function planText(terminal: Terminal, draft: DeploymentDraft, deleteDataAtEnd = false): string {
+  const { plan, users, definition, deployment } = draft
   const rows = plan.machines.map((one) => [
     one.service,
     one.cloud,
     String(one.count),
-    ...[formatFlavor(one), one.image === undefined ? '' : formatImage(one.image)],
+    formatFlavor(one),
+    one.image === undefined ? '' : formatImage(one.image),
     one.flavor?.price === undefined ? '' : formatPrice(one.flavor.price),
-    [one.reason ?? (one.count === 0 ? 'not needed' : ''), formatSpot(one) ?? ''].filter(Boolean).join('; '),
   ])
-  const head = ['SERVICE', 'CLOUD', 'MACHINES', 'FLAVOR', 'IMAGE', 'PRICE PER HOUR', 'NOTE']
-  const rooms = plan.quotas.map(({ cloud, quota }) => `Quota left in ${cloud}: ${formatQuota(quota)}.`)
-  const budget = plan.budget === undefined ? [] : [`Budget: ${plan.budget}.`]
+  const volumes = (plan.volumes ?? []).filter(
+    ({ action, growsFromGiB }) => action !== 'stay' || growsFromGiB !== undefined,
+  )
   const hasChoice = !deleteDataAtEnd && definition.services.some(isStateful)
   const choice = hasChoice ? ' To delete those disks too, deploy with --delete-data.' : ''
   const end =
     plan.endsAt === undefined
       ? []
       : [`Ends: ${formatTime(plan.endsAt)}. ${formatEnd(definition, deleteDataAtEnd)}${choice}`]
+  // The cost of a plan that lacks machines would mislead.
+  const costs = isDeployable(plan) ? formatPlanCosts(draft).map(({ label, value }) => `${label}: ${value}.`) : []
+  const paragraph = (lines: readonly string[]) =>
+    lines.map((line) => wrapLine(printable(line), terminal.columns)).join('\n')
   return [
-    formatTable(terminal, head, rows),
-    '',
-    ...(plan.volumes === undefined ? [] : [formatTable(terminal, ...plannedVolumeTable(plan.volumes)), '']),
-    ...rooms,
-    describeCost(plan),
-    ...volumeNotes(plan.volumes ?? [], definition).map((line) => printable(line)),
-    ...budget,
-    ...formatUserPlan(users).map((line) => printable(line)),
-    ...end,
-    ...adviceLines(plan),
-  ].join('\n')
+    deployment?.state === 'running' ? changeText(terminal, draft) : '',
+    paragraph([...costs, ...end]),
+    formatTable(terminal, ['SERVICE', 'CLOUD', 'MACHINES', 'FLAVOR', 'IMAGE', 'PRICE PER HOUR'], rows),
+    volumes.length === 0 ? '' : formatTable(terminal, ...plannedVolumeTable(volumes)),
+    paragraph([
+      ...plan.quotas.map(({ cloud, quota }) => `Quota left in ${cloud}: ${formatQuota(quota)}.`),
+      ...volumeNotes(volumes, definition),
+      ...formatUserPlan(users),
+      ...adviceLines(plan),
+    ]),
+  ]
+    .filter((part) => part !== '')
+    .join('\n\n')
 }
 
-/** Formats the fallback flavors, the available image updates, and the plan's warnings. Errors are left to the command. */
+/** Formats the notes on each service and cloud, and the plan's warnings. Errors are left to the command. */
 function adviceLines({ machines, problems }: DeploymentPlan): readonly string[] {
   const updates = machines.flatMap((one) => {
-    const notes = [formatFallbacks(one), formatImageUpdate(one)].filter((note) => note !== undefined)
+    const notes = [one.reason, formatSpot(one), formatFallbacks(one), formatImageUpdate(one)].filter(
+      (note) => note !== undefined,
+    )
     return notes.map((note) => `${one.service} in ${one.cloud}: ${note}.`)
   })
   const services = [...new Set(machines.flatMap(({ service, newerImage }) => (newerImage ? [service] : [])))]
@@ -74,14 +80,7 @@ function adviceLines({ machines, problems }: DeploymentPlan): readonly string[] 
     ...updates,
     ...(services.length === 0 ? [] : [howTo]),
     ...warnings.map(({ message, hint }) => `Warning: ${message}. ${hint}`),
-  ].map((line) => printable(line))
-}
-
-function describeCost({ prices, unpriced }: DeploymentPlan): string {
-  const known = prices.map(formatPrice).join(' and ')
-  const unknown = unpriced === 0 ? '' : `${formatCount(unpriced, 'machine')} without a known price`
-  if (known === '') return unknown === '' ? 'No cost.' : `Cost: ${unknown}.`
-  return `Cost: ${known} per hour${unknown === '' ? '' : `, plus ${unknown}`}.`
+  ]
 }
 
 const SIGNS: Readonly<Record<StepKind, readonly [string, Style]>> = {
@@ -91,32 +90,20 @@ const SIGNS: Readonly<Record<StepKind, readonly [string, Style]>> = {
   remove: ['-', 'red'],
   keep: ['=', 'dim'],
 }
-const STEP_LABELS: Readonly<Record<StepKind, string>> = {
-  add: 'new',
-  replace: 'replaced',
-  context: 'context updated in place',
-  remove: 'drained, then deleted',
-  keep: 'unchanged',
-}
 
 /** Formats one line for each change to a running cluster. */
 export function stepLines(terminal: Terminal, steps: readonly DeploymentStep[]): readonly string[] {
-  return steps.map(({ kind, service, cloud, count, change }) => {
-    const [sign, style] = SIGNS[kind]
-    const why = change === undefined ? '' : ` (${printable(change)})`
-    return `${terminal.paint(style, sign, 'errors')} ${count} ${service} in ${cloud}: ${STEP_LABELS[kind]}${why}`
+  return steps.map((step) => {
+    const [sign, style] = SIGNS[step.kind]
+    return `${terminal.paint(style, sign, 'errors')} ${printable(formatStep(step))}`
   })
 }
 
-/** Formats all changes to a running cluster: machines first, then the definition. */
-export function changeText(
-  terminal: Terminal,
-  steps: readonly DeploymentStep[],
-  changes: readonly DefinitionDifference[],
-): string {
-  const definition =
-    changes.length === 0 ? [] : ['', 'Definition changes:', ...changes.map((one) => differenceText(terminal, one))]
-  return ['', ...stepLines(terminal, steps), ...definition].join('\n')
+/** Formats all changes to a running cluster: its settings with old and new values, then the effect on its machines. */
+export function changeText(terminal: Terminal, draft: DeploymentDraft): string {
+  const changes = definitionChanges(draft).map((one) => differenceText(terminal, one))
+  const definition = changes.length === 0 ? [] : ['Definition changes:', ...changes, '']
+  return [...definition, ...stepLines(terminal, draft.steps)].join('\n').trimEnd()
 }
 
 /** Warns about what the coordinator has returned that differs from what was signed or pinned. */

@@ -28,7 +28,7 @@ export function replaceClouds(definition: ClusterDefinition, references: readonl
 }
 
 /** Creates the entry for a new cloud. Its name gets the owner as a prefix if two owners use the same cloud name. */
-function newCloud(reference: string, usedNames: ReadonlySet<string>): ClusterCloud {
+export function newCloud(reference: string, usedNames: ReadonlySet<string>): ClusterCloud {
   const [owner = '', name] = reference.split('/')
   if (name === undefined) return { name: reference }
   const isFree = !usedNames.has(name)

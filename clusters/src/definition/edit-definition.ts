@@ -1,5 +1,5 @@
 import type { ClusterDefinition, FlavorSpec, ImageSpec } from '@muster/protocol/wire/clusters/clusters.ts'
-import { isMap, isSeq, parseDocument, type YAMLMap } from 'yaml'
+import { isCollection, isMap, isSeq, parseDocument, type YAMLMap } from 'yaml'
 
 /** Changes to a definition file. What is undefined stays as it is. */
 export interface DefinitionEdits {
@@ -50,4 +50,24 @@ export function editClusterFile(text: string, { name, clouds, home, services = {
     }
   }
   return JSON.stringify(document) === before ? text : document.toString({ lineWidth: 120 })
+}
+
+/** The keys and indexes that lead to a value in a definition file. */
+export type FilePath = readonly (string | number)[]
+
+/**
+ * Sets one value in a file that `readDefinitionForm` accepts, and keeps the other values and the comments.
+ *
+ * @param value - undefined removes the key or list entry, and a `flavor` that is empty without it
+ */
+export function setInClusterFile(text: string, path: FilePath, value: unknown): string {
+  const document = parseDocument(text)
+  if (value === undefined && !document.hasIn(path)) return text
+  if (value === undefined) document.deleteIn(path)
+  else document.setIn(path, value)
+  const parentPath = path.slice(0, -1)
+  const parent = document.getIn(parentPath)
+  if (parentPath.at(-1) === 'flavor' && isCollection(parent) && parent.items.length === 0) document.deleteIn(parentPath)
+  // Without a line width, ssh keys stay on one line.
+  return document.toString({ lineWidth: 0 })
 }

@@ -11,7 +11,7 @@ import { CLUSTER_API_VERSION } from './file-schema.ts'
  */
 export function writeClusterFile(name: string, definition: ClusterDefinition, origin?: string): string {
   const { description, services, clouds } = definition
-  return stringify({
+  const file = {
     apiVersion: CLUSTER_API_VERSION,
     kind: 'Cluster',
     metadata: {
@@ -22,7 +22,8 @@ export function writeClusterFile(name: string, definition: ClusterDefinition, or
     services: services.map(serviceToFile),
     clouds: clouds.map(({ name: agent, agents: _agents, ...rest }) => ({ agent, ...rest })),
     ...settingsOf(definition),
-  })
+  }
+  return stringify(file, { lineWidth: 0 })
 }
 
 function serviceToFile({ name, kind, ...rest }: ClusterService) {

@@ -29,11 +29,13 @@ import { DeployError } from '../planning/deploy-error.ts'
 import { type DeploymentStep, deploymentSteps } from '../planning/deployment-steps.ts'
 import { fetchCatalogs } from '../planning/fetch-catalogs.ts'
 import { applyCountOverrides, type CountOverride } from '../planning/machine-targets.ts'
+import type { PlanCosts } from '../planning/plan-costs.ts'
 import { type DeploymentPlan, planDeployment, type RunningCluster } from '../planning/plan-deployment.ts'
 import { planHome } from '../planning/plan-home.ts'
 import { planNetwork } from '../planning/plan-network.ts'
 import { type Deployer, planUsers, type UserPlan } from '../planning/plan-users.ts'
 import { createVolumePlanner, type VolumeInputs, type VolumePlanner } from '../planning/plan-volumes.ts'
+import { runningCosts, withRunningWorkers } from '../planning/running-workers.ts'
 import { findServiceSoftware } from '../planning/service-software.ts'
 import { recipientsOf } from '../revisions/sign-revision.ts'
 import { findCluster } from '../sharing/find-cluster.ts'
@@ -89,7 +91,10 @@ export interface DeploymentDraft {
   readonly owner?: string | undefined
   /** The definition with its agents filled in and its contexts pinned to versions. */
   readonly definition: ClusterDefinition
+  /** For display. Unlike `machines`, it includes the workers that autoscaling has launched. */
   readonly plan: DeploymentPlan
+  /** Undefined if the cluster is not running. */
+  readonly costsBefore: PlanCosts | undefined
   readonly users: UserPlan
   /** Undefined if the machines use their clouds' own networks. */
   readonly network: OverlayNetwork | undefined
@@ -204,7 +209,8 @@ export async function draftDeployment(
     name,
     owner,
     definition,
-    plan,
+    plan: withRunningWorkers(plan, definition, { steps, catalogs }),
+    costsBefore: runningCosts(running, { steps, catalogs }),
     network,
     machines,
     steps,
@@ -315,7 +321,7 @@ export function requireDeployable({ plan, agents }: DeploymentDraft): void {
 }
 
 /** Formats each cloud's reason for not providing the missing machines. */
-function formatShortfallReasons({ machines, missing }: DeploymentPlan): string {
+export function formatShortfallReasons({ machines, missing }: DeploymentPlan): string {
   const shortEntries = machines.filter(({ service }) => missing.some((shortfall) => shortfall.service === service))
   const reasons = shortEntries.flatMap(({ cloud, reason }) => (reason === undefined ? [] : [`${cloud}: ${reason}. `]))
   return [...new Set(reasons)].slice(0, MAX_REASONS).join('')

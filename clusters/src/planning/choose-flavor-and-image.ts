@@ -10,6 +10,7 @@ import { MAX_FALLBACK_FLAVORS } from '@muster/protocol/wire/clusters/deployments
 import type { Gpus } from '@muster/protocol/wire/clusters/gpus.ts'
 import { formatGpus, gpusOfService, hasGpus } from '../definition/gpus.ts'
 import { chooseImage, commonArchitecture } from './choose-image.ts'
+import { formatMemory, formatSize } from './format-catalog.ts'
 
 /** Maximum number of alternatives in a refusal. */
 const MAX_CHOICES = 6
@@ -160,13 +161,21 @@ function formatNoFlavor(service: ClusterService, image: CatalogImage, taggedFlav
   const needs = [
     ...(gpus === undefined ? [] : [formatGpus(gpus)]),
     `${cpus} ${cpus === 1 ? 'CPU' : 'CPUs'}`,
-    ...(memoryMiB === 0 ? [] : [`${memoryMiB} MiB of memory`]),
+    ...(memoryMiB === 0 ? [] : [`${formatMemory(memoryMiB)} of memory`]),
     ...(diskGiB === 0 ? [] : [`${diskGiB} GiB of disk`]),
   ]
   const kind = taggedFlavors.some((flavor) => isLargeEnough(flavor, minimum))
     ? `${image.architecture} flavor`
     : 'flavor'
-  return `no ${kind} has ${needs.join(' and ')}`
+  const bootable = taggedFlavors.filter((flavor) => canBoot(flavor, image)).toSorted(bySize)
+  // The largest one in the dimension that falls short.
+  const dimension =
+    (['cpus', 'memoryMiB', 'diskGiB'] as const).find((key) =>
+      bootable.every((flavor) => (flavor[key] ?? minimum[key]) < minimum[key]),
+    ) ?? 'cpus'
+  const largest = bootable.toSorted((left, right) => (left[dimension] ?? 0) - (right[dimension] ?? 0)).at(-1)
+  const alternative = largest === undefined ? '' : `; the largest is ${largest.name} with ${formatSize(largest)}`
+  return `no ${kind} has ${needs.join(' and ')}${alternative}`
 }
 
 function priceOf({ price }: CatalogFlavor): number {

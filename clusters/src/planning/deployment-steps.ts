@@ -56,6 +56,19 @@ export function deploymentSteps(
   ]
 }
 
+const STEP_LABELS: Readonly<Record<StepKind, string>> = {
+  add: 'new',
+  replace: 'replaced',
+  context: 'context updated in place',
+  remove: 'drained, then deleted',
+  keep: 'unchanged',
+}
+
+/** Formats one step, such as `2 worker in cern: new`. */
+export function formatStep({ kind, service, cloud, count, change }: DeploymentStep): string {
+  return `${count} ${service} in ${cloud}: ${STEP_LABELS[kind]}${change === undefined ? '' : ` (${change})`}`
+}
+
 /** Whether a deployment leaves every machine unchanged. */
 export function isNoOp(steps: readonly DeploymentStep[]): boolean {
   return steps.every(({ kind }) => kind === 'keep')

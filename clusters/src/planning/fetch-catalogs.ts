@@ -63,7 +63,8 @@ export async function fetchCatalogs(
   return new Map(await Promise.all(clouds.map(async (cloud) => [cloud.name, await resultOf(cloud)] as const)))
 }
 
-function unavailableReason({ isEnabled, isEnrolled, isOnline, name, owner, report }: Cloud): string | undefined {
+/** Why a cloud cannot launch machines now; undefined if it can. */
+export function unavailableReason({ isEnabled, isEnrolled, isOnline, name, owner, report }: Cloud): string | undefined {
   if (owner !== undefined && report?.guestNotice !== undefined) {
     return `its agent is not configured to accept guests; ask ${owner} to follow the hint in "muster cloud show ${name}"`
   }

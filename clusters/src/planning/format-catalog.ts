@@ -54,6 +54,13 @@ export function formatSize({
   ].join(', ')
 }
 
+/** Formats a flavor with its size and price: `m1 · 2 CPUs, 4 GiB · 0.1000 EUR per hour each`. */
+export function formatPricedFlavor(flavor: CatalogFlavor): string {
+  const price = flavor.price === undefined ? 'price unknown' : `${formatPrice(flavor.price)} per hour each`
+  // The size is unknown for running machines whose flavor is no longer in the catalog.
+  return [flavor.name, ...(flavor.cpus === 0 ? [] : [formatSize(flavor)]), price].join(' · ')
+}
+
 /** Formats how many of the planned machines are spot instances; undefined if the service does not use spot. */
 export function formatSpot({ count, flavor, spot }: PlannedMachines): string | undefined {
   if (spot === undefined || flavor === undefined) return undefined
@@ -102,6 +109,7 @@ function quotaParts({ instances, cpus, memoryMiB }: CloudQuota): readonly string
   ]
 }
 
-function formatMemory(mib: number): string {
+/** Formats an amount of memory: `512 MiB`, `7.5 GiB`. */
+export function formatMemory(mib: number): string {
   return mib < 1024 ? `${mib} MiB` : `${(mib / 1024).toLocaleString('en', { maximumFractionDigits: 1 })} GiB`
 }

@@ -1,6 +1,5 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { formatPrice } from '../costs/format-costs.ts'
-import { formatVolumeCost } from '../costs/volume-costs.ts'
 import { isStateful } from '../definition/stateful.ts'
 import type { PlannedVolume } from './plan-volumes.ts'
 
@@ -31,7 +30,7 @@ export function plannedVolumeTable(
   return [['VOLUME', 'CLOUD', 'SIZE', 'PRICE PER MONTH', 'CHANGE'], rows]
 }
 
-/** Explains in full sentences what the planned volumes cost, and what they mean for their services. */
+/** Explains in full sentences what the planned volumes mean for their services. */
 export function volumeNotes(
   volumes: readonly PlannedVolume[],
   { services }: Pick<ClusterDefinition, 'services'>,
@@ -52,5 +51,5 @@ export function volumeNotes(
         : [`If ${service.name} fails, it is replaced automatically, and only the files on its volumes are kept.`]),
     ]
   })
-  return [`Storage: ${formatVolumeCost(volumes)}. Volumes are kept when the cluster is deleted.`, ...ofServices]
+  return ['Volumes are kept when the cluster is deleted.', ...ofServices]
 }

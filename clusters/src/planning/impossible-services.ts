@@ -3,16 +3,19 @@ import type { DeploymentPlan } from './plan-deployment.ts'
 import type { PlanProblem } from './plan-problem.ts'
 
 /**
- * Finds services for which no cloud has a flavor and an image, but of which no machine is missing. Autoscaled services
+ * Finds services that no cloud would launch, but of which no machine is missing. Autoscaled services
  * start with 0 machines, so the problem would otherwise go unnoticed until jobs are stuck. It is an error if the cluster
  * could get no worker at all.
+ *
+ * @param usable - an entry for each service and cloud in which it can have machines
  */
 export function findImpossibleServices(
   services: readonly ClusterService[],
   { machines, missing }: Pick<DeploymentPlan, 'machines' | 'missing'>,
+  usable: readonly { readonly service: string }[],
 ): readonly PlanProblem[] {
   const allocationsOf = (name: string) => machines.filter(({ service }) => service === name)
-  const isPossible = (name: string) => allocationsOf(name).some(({ flavor }) => flavor !== undefined)
+  const isPossible = (name: string) => usable.some(({ service }) => service === name)
   const hasWorkers = services.some(({ name, kind }) => kind === 'scalable' && isPossible(name))
   return services
     .filter(({ name }) => allocationsOf(name).length > 0 && !isPossible(name))
@@ -21,10 +24,13 @@ export function findImpossibleServices(
       const reasons = allocationsOf(name).flatMap(({ cloud, reason }) =>
         reason === undefined ? [] : [`${cloud}: ${reason}`],
       )
+      const hasFlavor = allocationsOf(name).some(({ flavor }) => flavor !== undefined)
       return {
         severity: kind === 'scalable' && max !== 0 && !hasWorkers ? 'error' : 'warning',
-        message: `No cloud has a suitable machine for ${name} (${reasons.join('; ')})`,
-        hint: 'Lower its requirements in the definition, or choose other clouds.',
+        message: `No cloud ${hasFlavor ? 'would launch a' : 'has a suitable'} machine for ${name} (${reasons.join('; ')})`,
+        hint: hasFlavor
+          ? "Change that limit or ask the cloud's owner to, or choose other clouds."
+          : 'Lower its requirements in the definition, or choose other clouds.',
       }
     })
 }

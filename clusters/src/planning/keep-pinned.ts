@@ -83,7 +83,8 @@ function isSatisfiedBy({ image = {} }: ClusterService, cloud: string, pinned: Ca
   return !isSpecific && pinned.isStock === true && keyOf(pinned) === keyOf(chosen)
 }
 
-function unlistedFlavor(id: string): CatalogFlavor {
+/** Stands in for a deployed flavor that is not in its cloud's catalog. */
+export function unlistedFlavor(id: string): CatalogFlavor {
   return { id, name: id, tags: [], cpus: 0, memoryMiB: 0 }
 }
 

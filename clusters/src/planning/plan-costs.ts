@@ -1,6 +1,6 @@
-import type { Budget, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Budget, ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { budgetForecast, budgetMismatch, formatBudget } from '../costs/budget.ts'
-import { hourlyCost } from '../costs/cost-ceiling.ts'
+import { costCeiling, type HourlyCost, highestPrice, hourlyCost } from '../costs/cost-ceiling.ts'
 import type { DeploymentPlan, PlannedMachines } from './plan-deployment.ts'
 import { sumOf } from './spread-machines.ts'
 
@@ -33,11 +33,25 @@ export function planBudget(
   return `${forecast}. Never launched, because ${noPriceReason}: ${locations}`
 }
 
+/** What a cluster's machines cost per hour. */
+export interface PlanCosts extends HourlyCost {
+  /** See `costCeiling`. */
+  readonly ceiling: HourlyCost | undefined
+}
+
+/** The hourly cost of these machines, and of the cluster at its full size. */
+export function costsOf(definition: ClusterDefinition, machines: readonly PlannedMachines[]): PlanCosts {
+  const priced = machines
+    .filter(({ flavor }) => flavor !== undefined)
+    .map((one) => ({ ...one, price: highestPrice(one.flavor, one.fallbackFlavors) }))
+  return { ...pricesOf(machines), ceiling: costCeiling(definition, priced) }
+}
+
 /**
  * The total hourly price of the planned machines. Spot instances without a spot price count at the on-demand price,
  * which is an upper bound.
  */
-export function pricesOf(machines: readonly PlannedMachines[]): Pick<DeploymentPlan, 'prices' | 'unpriced'> {
+function pricesOf(machines: readonly PlannedMachines[]): HourlyCost {
   const parts = machines.flatMap(({ flavor, count, spot }) => {
     const spotMachines = flavor?.spotPrice === undefined ? 0 : (spot?.count ?? 0)
     return [

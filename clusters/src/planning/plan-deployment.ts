@@ -1,10 +1,4 @@
-import type {
-  CatalogFlavor,
-  CatalogImage,
-  CloudCatalog,
-  CloudQuota,
-  Price,
-} from '@muster/protocol/wire/clusters/clouds.ts'
+import type { CatalogFlavor, CatalogImage, CloudCatalog, CloudQuota } from '@muster/protocol/wire/clusters/clouds.ts'
 import type {
   Budget,
   ClusterCloud,
@@ -21,7 +15,7 @@ import { findImageProblems, preferredDistributions, type UsedImage } from './ima
 import { findImpossibleServices } from './impossible-services.ts'
 import { type KeptPin, keepPinned } from './keep-pinned.ts'
 import { type CountOverride, isCloudEnabled, type MachineTarget, machineTargetOf } from './machine-targets.ts'
-import { planBudget, pricesOf } from './plan-costs.ts'
+import { costsOf, type PlanCosts, planBudget } from './plan-costs.ts'
 import type { PlanProblem } from './plan-problem.ts'
 import type { PlannedVolume, VolumePlanner } from './plan-volumes.ts'
 import type { ServiceSoftware } from './service-software.ts'
@@ -55,12 +49,9 @@ export interface PlannedMachines extends Pick<KeptPin, 'fallbackFlavors' | 'succ
 }
 
 /** The planned placement and cost of a cluster's machines. */
-export interface DeploymentPlan {
+export interface DeploymentPlan extends PlanCosts {
   /** One entry per service and cloud, in definition order. */
   readonly machines: readonly PlannedMachines[]
-  /** Total hourly price per currency. Machines without a price are counted in `unpriced`. */
-  readonly prices: readonly Price[]
-  readonly unpriced: number
   /** The quota that would remain in each cloud that is enabled and reachable. */
   readonly quotas: readonly { readonly cloud: string; readonly quota: CloudQuota }[]
   /** The shortfall of each service that could not be fully placed. The plan can be deployed only if this is empty. */
@@ -239,15 +230,20 @@ export function planDeployment(
     (cloud) => isCloudEnabled(cloud) && 'catalog' in (catalogs.get(cloud.name) ?? {}),
   )
   const remainingQuotas = reachableClouds.map(({ name }) => ({ cloud: name, quota: quotas.get(name) ?? {} }))
+  // An unreachable cloud may come back, but a reachable one that refuses a flavor will keep refusing it.
+  const usable = allAllocations.filter(
+    ({ flavor, cloud, count, reason }) =>
+      flavor !== undefined && (count > 0 || reason === undefined || 'unavailable' in (catalogs.get(cloud) ?? NO_AGENT)),
+  )
   const plan = {
     machines,
     quotas: remainingQuotas,
     missing,
     problems: [
-      ...findImpossibleServices(services, { machines, missing }),
+      ...findImpossibleServices(services, { machines, missing }, usable),
       ...findImageProblems(usedImages(serviceAllocations), software),
     ],
-    ...pricesOf(machines),
+    ...costsOf(definition, machines),
     ...(endsAt === undefined ? {} : { endsAt }),
   }
   return withVolumes(budget === undefined ? plan : { ...plan, budget: planBudget(budget, services, plan) }, volumes)

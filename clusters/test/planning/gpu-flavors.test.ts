@@ -15,12 +15,15 @@ const catalog = { flavors, images: [{ id: 'i', name: 'i', tags: [] }], quota: {}
 
 test.each<[FlavorSpec, string]>([
   [{}, 'plain'],
-  [{ cpus: 8 }, 'no flavor has 8 CPUs'],
+  [{ cpus: 8 }, 'no flavor has 8 CPUs; the largest is plain with 4 CPUs, 8 GiB'],
   [{ gpus: 1 }, 'cheap'],
   [{ gpus: 2 }, 'large'],
   [{ gpus: 1, gpuModel: 'a100' }, 'large'],
   [{ gpus: 1, gpuModel: 'a10' }, 'no flavor has 1 GPU (a10); there are flavors with 1 GPU (t4), 4 GPUs (a100-80gb)'],
-  [{ gpus: 1, cpus: 64 }, 'no flavor has 1 GPU and 64 CPUs'],
+  [
+    { gpus: 1, cpus: 64 },
+    'no flavor has 1 GPU and 64 CPUs; the largest is large with 32 CPUs, 8 GiB, 4 GPUs (a100-80gb)',
+  ],
   [{ names: { here: 'cheap' } }, `the flavor cheap has GPUs; set "gpus" in the service's flavor to use them`],
   [{ gpus: 1, names: { here: 'plain' } }, 'plain'],
 ])('%j gets: %s', (spec, expected) => {

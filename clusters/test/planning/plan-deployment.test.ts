@@ -105,7 +105,8 @@ describe('a deployment plan', () => {
         { services: [head, worker({ min: 0, flavor: { cpus } }), ...others], clouds: [{ name: 'here' }] },
         new Map([['here', { catalog: CATALOG }]]),
       )
-    const message = 'No cloud has a suitable machine for worker (here: no flavor has 99 CPUs)'
+    const message =
+      'No cloud has a suitable machine for worker (here: no flavor has 99 CPUs; the largest is large with 8 CPUs, 16 GiB)'
     expect(plan(1)).toMatchObject({ missing: [], problems: [] })
     expect(plan(99)).toMatchObject({ missing: [], problems: [{ severity: 'error', message }] })
     expect(plan(99, worker({ name: 'small', min: 0 })).problems).toMatchObject([{ severity: 'warning', message }])

@@ -181,6 +181,7 @@ const clusters = createRoute({
 const newCluster = createRoute({
   getParentRoute: () => signedIn,
   path: '/clusters/new',
+  validateSearch: ({ from }: Search): { readonly from?: string } => (typeof from === 'string' ? { from } : {}),
   component: pages.newCluster,
 })
 

@@ -12,7 +12,7 @@ import { fallSilent } from '../../running/fall-silent.ts'
 import { until } from '../../until.ts'
 import { findViolations, findViolationsInEachLayout, unlabeledControls } from '../accessibility.ts'
 import { launchChromium, type MonitoredPage, openPage, openPageOf } from '../chromium.ts'
-import { expectInView, signUpInPage } from '../page-actions.ts'
+import { expectInView, saveClusterInPage, signUpInPage } from '../page-actions.ts'
 
 /** Machines are processes that start sequentially, and the test host may be busy. */
 const LONG_TIMEOUT = { timeout: 240_000 }
@@ -115,14 +115,12 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await page.getByRole('switch', { name: 'Launch machines in here' }).press('Space')
     await page.getByText('Turned off').waitFor()
 
-    await page.goto('/clusters/new')
-    await page.getByRole('textbox', { name: 'Definition' }).fill(DEFINITION)
-    await page.getByRole('button', { name: 'Create cluster “farm”' }).click()
+    await saveClusterInPage(page, DEFINITION)
     await page.getByRole('tab', { name: 'Machines' }).click()
     path = new URL(page.url()).pathname
     await page.getByRole('button', { name: 'Plan deployment' }).click()
     await page.getByText('None in here: it is turned off.').waitFor()
-    expect(await page.getByRole('button', { name: /^Launch|^Deploy/ }).isDisabled()).toBe(true)
+    expect(await page.getByRole('button', { name: /^Launch|^Deploy/ }).count()).toBe(0)
     expect(await findViolations(page)).toEqual([])
 
     await page.getByRole('link', { name: 'Clouds' }).click()

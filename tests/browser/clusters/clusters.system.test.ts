@@ -9,7 +9,7 @@ import { type Coordinator, startCoordinator } from '../../running/coordinator.ts
 import { until } from '../../until.ts'
 import { findViolations, findViolationsInEachLayout, unlabeledControls } from '../accessibility.ts'
 import { launchChromium, type MonitoredPage, openPage } from '../chromium.ts'
-import { signUpInPage } from '../page-actions.ts'
+import { showEditorView, signUpInPage } from '../page-actions.ts'
 
 /** Programs start sequentially, and the test host may be busy. */
 vi.setConfig({ testTimeout: 180_000 })
@@ -66,10 +66,11 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
 
   test('an error in a definition is shown with its line, and nothing is created', async () => {
     await page.getByRole('link', { name: 'New cluster' }).first().click()
+    await showEditorView(page, 'YAML')
     const text = page.getByRole('textbox', { name: 'Definition' })
     await text.fill(DEFINITION.replace('type: scalable', 'type: scalabel'))
     await page.getByRole('list', { name: 'Problems' }).getByText('line 10').waitFor()
-    expect(await page.getByRole('button', { name: 'Create cluster' }).isDisabled()).toBe(true)
+    expect(await page.getByRole('button', { name: 'Save without launching' }).isDisabled()).toBe(true)
     await text.fill(DEFINITION)
     await page.getByText('No problems found').waitFor()
     expect(await findViolations(page)).toEqual([])
@@ -87,7 +88,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
   })
 
   test('a new cluster leads to its first machines, not to an empty map', async () => {
-    await page.getByRole('button', { name: 'Create cluster “lab”' }).click()
+    await page.getByRole('button', { name: 'Save without launching' }).click()
     await page.getByRole('heading', { level: 1, name: 'lab' }).waitFor()
     path = new URL(page.url()).pathname
     await page.getByText('This cluster has no machines yet').waitFor()

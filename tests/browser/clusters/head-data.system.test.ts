@@ -5,7 +5,7 @@ import { startCoordinator } from '../../running/coordinator.ts'
 import { until } from '../../until.ts'
 import { findViolations } from '../accessibility.ts'
 import { launchChromium, openPage } from '../chromium.ts'
-import { signUpInPage } from '../page-actions.ts'
+import { saveClusterInPage, signUpInPage } from '../page-actions.ts'
 
 const LONG = { timeout: 120_000 }
 const DEFINITION = `apiVersion: muster/v1
@@ -47,9 +47,7 @@ test.runIf(hasChromium())(
     await cloud.enroll(coordinator.url, (await dialog.getByLabel('Token').textContent()) ?? '')
     cloud.start()
     await dialog.getByText('The agent for here is connected').waitFor(LONG)
-    await page.goto('/clusters/new')
-    await page.getByRole('textbox', { name: 'Definition' }).fill(DEFINITION)
-    await button('Create cluster “lab”').click()
+    await saveClusterInPage(page, DEFINITION)
     await page.getByRole('tab', { name: 'Machines' }).click()
     const path = new URL(page.url()).pathname
     await button('Plan deployment').click()

@@ -5,7 +5,7 @@ import { createCloudHere } from '../../clouds/cloud-agent.ts'
 import { startCoordinator } from '../../running/coordinator.ts'
 import { findViolationsInEachLayout } from '../accessibility.ts'
 import { launchChromium, openPage } from '../chromium.ts'
-import { signUpInPage } from '../page-actions.ts'
+import { saveClusterInPage, signUpInPage } from '../page-actions.ts'
 
 const LONG = { timeout: 120_000 }
 const WIDTHS = [375, 1280]
@@ -50,9 +50,7 @@ test.runIf(hasChromium())(
     await cloud.enroll(coordinator.url, (await dialog.getByLabel('Token').textContent()) ?? '')
     cloud.start()
     await dialog.getByText('The agent for here is connected').waitFor(LONG)
-    await page.goto('/clusters/new')
-    await page.getByRole('textbox', { name: 'Definition' }).fill(DEFINITION)
-    await button('Create cluster “lab”').click()
+    await saveClusterInPage(page, DEFINITION)
     await button('Plan deployment').click()
 
     await page.getByText('Nobody can log in').waitFor(LONG)

@@ -102,7 +102,7 @@ describe.runIf(hasChromium())('a new user with an empty account', () => {
     await page.goto('/clusters/new')
     expect(await findViolations(page)).toEqual([])
     await page.getByRole('button', { name: /^slurm-lhc/ }).click()
-    await page.getByRole('button', { name: 'Create cluster “slurm-lhc”' }).click()
+    await page.getByRole('button', { name: 'Save without launching' }).click()
     await page.getByRole('heading', { level: 1, name: 'slurm-lhc' }).waitFor()
     expect([...(await stored()).keys()]).not.toContain('slurm-lhc-worker')
   })

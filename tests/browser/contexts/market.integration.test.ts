@@ -104,9 +104,9 @@ describe.runIf(hasChromium())('the market', () => {
 
     const { page, consoleErrors } = await open(bob, `/market/${value.id}`)
     await page.getByText('0 to 10').waitFor()
-    await page.getByRole('button', { name: 'Create a copy…' }).click()
-    await page.getByLabel('Name').fill('mine')
-    await page.getByRole('button', { name: 'Create cluster' }).click()
+    await page.getByRole('link', { name: 'Use this cluster' }).click()
+    await page.getByLabel('Cluster name').fill('mine')
+    await page.getByRole('button', { name: 'Save without launching' }).click()
     await page.getByText('Copied from alice/farm, version 1').waitFor()
 
     await api.clusters.define(value.id, definition(50), etag)

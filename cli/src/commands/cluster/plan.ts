@@ -15,7 +15,7 @@ import { openServer } from '../../auth/server.ts'
 import { dataLossLines } from '../../clusters/confirm-data-loss.ts'
 import { requireCluster } from '../../clusters/definition-file.ts'
 import { addDeployerFlags, type DeployerFlags, findDeployer, warnAboutDeployerFlags } from '../../clusters/deployer.ts'
-import { changeText, draftJson, noteOtherSigner, planText, warnAboutDraft } from '../../clusters/format-deployment.ts'
+import { draftJson, noteOtherSigner, planText, warnAboutDraft } from '../../clusters/format-deployment.ts'
 import { requireKnownCloud } from '../../clusters/known-cloud.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
@@ -77,7 +77,6 @@ async function plan(
   const { terminal } = deps
   terminal.print(planText(terminal, draft))
   noteOtherSigner(terminal, draft, client.accountId)
-  if (draft.deployment?.state === 'running') terminal.print(changeText(terminal, draft.steps, changes))
   const packed = await deployedContexts(client, draft)
   const review = await readClusterReview(api, draft.definition, { packed, owner: draft.owner, signal: deps.signal })
   const code = formatClusterReview(review)

@@ -13,9 +13,7 @@ import { QueryView } from '../shell/query-view.tsx'
 
 /** Actions for a cluster listing. */
 export function ClusterActions({ id }: { readonly id: string }) {
-  const { data: cluster } = useQuery(clusterQuery(id))
-  // The owner has no need for a copy.
-  return cluster?.value.owner !== undefined && <CopyCluster cluster={cluster.value} />
+  return <CopyCluster cluster={{ id }} label="Use this cluster" />
 }
 
 function EntryReview({ definition }: { readonly definition: ClusterDefinition }) {

@@ -1,7 +1,8 @@
 import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deployment-steps.ts'
+import { formatStep } from '@muster/clusters/planning/deployment-steps.ts'
 import { expect, test } from 'vitest'
 import { endingStateOf } from '../../src/deployment/ending-state.ts'
-import { describeAction, describeStep } from '../../src/deployment/plan/format-step.ts'
+import { describeAction } from '../../src/deployment/plan/format-step.ts'
 
 const step = (kind: StepKind, count: number, change?: string): DeploymentStep => ({
   kind,
@@ -12,8 +13,8 @@ const step = (kind: StepKind, count: number, change?: string): DeploymentStep =>
 })
 
 test('a change is shown with its reason', () => {
-  expect(describeStep(step('add', 2))).toBe('2 worker in cern: new')
-  expect(describeStep(step('context', 1, 'a@1 → a@2'))).toBe('1 worker in cern: context updated in place (a@1 → a@2)')
+  expect(formatStep(step('add', 2))).toBe('2 worker in cern: new')
+  expect(formatStep(step('context', 1, 'a@1 → a@2'))).toBe('1 worker in cern: context updated in place (a@1 → a@2)')
 })
 
 test.each<[string, readonly DeploymentStep[], boolean]>([
@@ -22,7 +23,7 @@ test.each<[string, readonly DeploymentStep[], boolean]>([
   ['Terminate 2 machines', [step('keep', 2), step('remove', 2)], true],
   ['Apply changes', [step('add', 1), step('remove', 2)], true],
   ['Apply changes', [step('replace', 2)], true],
-  ['Apply definition', [step('keep', 2)], true],
+  ['Apply changes', [step('keep', 2)], true],
 ])('the button says %j', (label, steps, isRunning) => {
   expect(describeAction(steps, isRunning)).toBe(label)
 })

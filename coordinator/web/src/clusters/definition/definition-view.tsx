@@ -4,18 +4,27 @@ import { formatCloudSettings, formatServiceSettings } from '@muster/clusters/def
 import { includesRight } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { IconPencil } from '@tabler/icons-react'
+import { lazy, Suspense } from 'react'
 import { FactList } from '../../shell/fact-list.tsx'
+import { Loading } from '../../shell/loading.tsx'
 import { AgeText } from '../../shell/time/age-text.tsx'
 import { DeleteCluster } from '../delete-cluster.tsx'
 import { UnsignedVersionNote } from '../members/unsigned-version.tsx'
 import { TerminateMachines } from '../terminate-machines.tsx'
 import { CompareDefinitionVersions } from './compare-definition-versions.tsx'
-import { EditDefinition } from './edit-definition.tsx'
+
+/** Loaded lazily because it pulls in the planner, which viewing does not need. */
+const EditDefinition = lazy(async () => ({ default: (await import('./edit-definition.tsx')).EditDefinition }))
 
 /** The Definition tab: the cluster's services and clouds, with editing, version comparison and deletion. */
 export function DefinitionView({ cluster, etag }: { readonly cluster: Cluster; readonly etag: string }) {
   const [isEditing, editing] = useDisclosure(false)
-  if (isEditing) return <EditDefinition cluster={cluster} etag={etag} onDone={editing.close} />
+  if (isEditing)
+    return (
+      <Suspense fallback={<Loading what="editor" />}>
+        <EditDefinition cluster={cluster} etag={etag} onDone={editing.close} />
+      </Suspense>
+    )
   return (
     <Stack gap="lg">
       <Group justify="space-between">

@@ -7,7 +7,6 @@ import { useDefineCluster } from '../../api/cluster-mutations.ts'
 import { LeaveGuard } from '../../contexts/editing/leave-guard.tsx'
 import { DraftNote } from '../../drafts/draft-note.tsx'
 import { useDraft } from '../../drafts/use-draft.ts'
-import { ActionBar } from '../../shell/action-bar.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
 import { useSaveKey } from '../../shell/use-save-key.ts'
 import { DefinitionEditor } from './definition-editor.tsx'
@@ -19,7 +18,7 @@ interface EditDefinitionProps {
 }
 
 /**
- * Editor that saves a new version of a definition. A deployed cluster keeps its current version until it is redeployed.
+ * Editor that deploys a new version of a definition, or only saves it.
  */
 export function EditDefinition({ cluster, etag, onDone }: EditDefinitionProps) {
   const [original] = useState(() => writeClusterFile(cluster.name, cluster.definition))
@@ -29,7 +28,8 @@ export function EditDefinition({ cluster, etag, onDone }: EditDefinitionProps) {
   // Keep the original ETag so that a concurrent save causes a conflict instead of being overwritten.
   const [base, setBase] = useState(found?.['etag'] ?? etag)
   const [text, setText] = useState(found?.['text'] ?? original)
-  const { cluster: parsed, diagnostics } = useMemo(() => decodeClusterFile(text), [text])
+  const decoded = useMemo(() => decodeClusterFile(text), [text])
+  const parsed = decoded.cluster
   const define = useDefineCluster(cluster.id)
   const isDirty = text !== original && !define.isSuccess
   const isRenamed = parsed !== undefined && parsed.name !== cluster.name
@@ -50,17 +50,25 @@ export function EditDefinition({ cluster, etag, onDone }: EditDefinitionProps) {
   return (
     <Stack>
       <LeaveGuard isDirty={isDirty} onLeave={() => draft.keep(undefined)} />
-      {found !== undefined && isDirty && (
-        <DraftNote
-          onDiscard={() => {
-            setFound(undefined)
-            setBase(etag)
-            setText(original)
-          }}
-        />
-      )}
-      <DefinitionEditor text={text} onChange={setText} diagnostics={diagnostics} />
-      <ActionBar
+      <DefinitionEditor
+        text={text}
+        decoded={decoded}
+        onChange={setText}
+        cluster={cluster}
+        obstacle={whyNotDeployable(cluster, isRenamed, base !== etag)}
+        onDeployed={leave}
+        header={
+          found !== undefined &&
+          isDirty && (
+            <DraftNote
+              onDiscard={() => {
+                setFound(undefined)
+                setBase(etag)
+                setText(original)
+              }}
+            />
+          )
+        }
         notice={
           <>
             {define.error !== null && <ProblemAlert error={define.error} />}
@@ -71,14 +79,28 @@ export function EditDefinition({ cluster, etag, onDone }: EditDefinitionProps) {
             )}
           </>
         }
-      >
-        <Button variant="default" onClick={leave}>
-          Cancel
-        </Button>
-        <Button loading={define.isPending} disabled={!canSave} onClick={save}>
-          Save version {cluster.version + 1}
-        </Button>
-      </ActionBar>
+        buttons={
+          <>
+            {' '}
+            <Button variant="default" onClick={leave}>
+              Cancel
+            </Button>
+            <Button variant="default" loading={define.isPending} disabled={!canSave} onClick={save}>
+              Save version {cluster.version + 1}
+            </Button>
+          </>
+        }
+      />
     </Stack>
   )
+}
+
+function whyNotDeployable(
+  { owner, isAdministered }: Cluster,
+  isRenamed: boolean,
+  isOutdated: boolean,
+): string | undefined {
+  if (owner !== undefined && isAdministered !== true) return `Only ${owner} can see prices and deploy this cluster.`
+  if (isRenamed) return 'Restore the cluster’s name to see its price.'
+  return isOutdated ? 'A newer version was saved in the meantime. Cancel, and edit that one.' : undefined
 }

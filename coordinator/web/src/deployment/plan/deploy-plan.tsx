@@ -3,6 +3,7 @@ import { isStateful } from '@muster/clusters/definition/stateful.ts'
 import { ConcurrentChangeError } from '@muster/clusters/deploy/concurrent-change.ts'
 import { definitionChanges, formatRotationAdvice } from '@muster/clusters/deploy/definition-changes.ts'
 import { type DeploymentDraft, deletesDataAtEnd } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { formatPlanCosts } from '@muster/clusters/deploy/format-plan-costs.ts'
 import { formatEnd } from '@muster/clusters/operations/data-loss.ts'
 import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
@@ -10,13 +11,15 @@ import { isDeployable } from '@muster/clusters/planning/plan-deployment.ts'
 import { formatUserPlan } from '@muster/clusters/planning/plan-users.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
-import { useState } from 'react'
+import { type UseQueryResult, useQuery } from '@tanstack/react-query'
+import { type ReactElement, useState } from 'react'
 import { useStartDeployment } from '../../api/deployment-mutations.ts'
 import { StepTitle } from '../../applying/step-title.tsx'
 import { LinkNotice } from '../../orders/link-notice.tsx'
 import { ClusterReview, useClusterReview } from '../../plan/cluster-review.tsx'
 import { UnsealForm } from '../../sealing/unseal-form.tsx'
 import { ActionBar } from '../../shell/action-bar.tsx'
+import { FactList } from '../../shell/fact-list.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
 import { PlannedVolumes } from '../../volumes/planned-volumes.tsx'
@@ -25,10 +28,10 @@ import { useUsableClouds } from '../use-usable-clouds.ts'
 import { parseUserInput, type UserInput } from '../users/user-fields.tsx'
 import { FirstAdmin } from './first-admin.tsx'
 import { describeAction } from './format-step.ts'
-import { AgentChanges, DefinitionChanges, StartProblem } from './plan-changes.tsx'
-import { PlanView } from './plan-view.tsx'
+import { AgentChanges, DefinitionChanges, NameTaken, StartProblem } from './plan-changes.tsx'
+import { PlanProblems, PlanView } from './plan-view.tsx'
 import { StepList } from './step-list.tsx'
-import { isAsPlanned, useContents, useDraft } from './use-deployment-plan.ts'
+import { draftQuery, isAsPlanned, type PlanTarget, useContents } from './use-deployment-plan.ts'
 
 interface DeployPlanProps {
   readonly cluster: Cluster
@@ -44,63 +47,123 @@ export function DeployPlan({ cluster, counts, onClose }: DeployPlanProps) {
   const [updateImages, setUpdateImages] = useState<readonly string[]>([])
   const [admin, setAdmin] = useState<UserInput>()
   const { user: deployer, hasKeys } = parseUserInput(admin ?? { name: '', keys: '' })
-  const draft = useDraft(cluster, { on, counts, updateImages, deployer })
-  // The mutation lives here because the review unmounts briefly while the plan is recomputed for a changed definition.
-  const start = useStartDeployment()
-  const planAgain = () => {
-    start.reset()
-    void draft.refetch()
-  }
+  const draft = useQuery(draftQuery(cluster, { on, counts, updateImages, deployer }))
+  const known = useUsableClouds(cluster).data?.map(referenceOf)
+  // A copied definition may name clouds that only its author has.
+  const chosen = (on ?? cluster.definition.clouds.map(({ name, cloud = name }) => cloud)).filter(
+    (name) => known?.includes(name) ?? true,
+  )
   const [{ service, count } = {}] = counts
   return (
     <Stack>
       <StepTitle>{service === undefined ? 'Deployment plan' : `Scale ${service} to ${count}`}</StepTitle>
       <LinkNotice />
-      {service === undefined && (
-        <CloudChoice
-          cluster={cluster}
-          chosen={on ?? cluster.definition.clouds.map(({ name, cloud = name }) => cloud)}
-          onChange={setOn}
-        />
-      )}
+      {service === undefined && <CloudChoice known={known ?? []} chosen={chosen} onChange={setOn} />}
       {service === undefined && <ImageChoice draft={draft.data} chosen={updateImages} onChange={setUpdateImages} />}
       {service === undefined && <FirstAdmin draft={draft.data} value={admin} onChange={setAdmin} />}
-      {on?.length === 0 ? (
-        <Text size="sm">Choose at least one cloud.</Text>
-      ) : (
-        <QueryView query={draft} what="plan">
-          {(data) => (
-            <PlanReview
-              draft={data}
-              hasInvalidAdmin={hasKeys && deployer === undefined}
-              start={start}
-              onAgain={planAgain}
-              onClose={onClose}
-            />
-          )}
-        </QueryView>
-      )}
-      {(draft.data === undefined || on?.length === 0) && (
-        <ActionBar>
-          <Button variant="default" onClick={onClose}>
-            Cancel
-          </Button>
-        </ActionBar>
-      )}
+      <PlanOutcome
+        query={draft}
+        obstacle={
+          service === undefined && chosen.length === 0 ? <Text size="sm">Choose at least one cloud.</Text> : undefined
+        }
+        hasInvalidAdmin={hasKeys && deployer === undefined}
+        onBack={onClose}
+        onDeployed={onClose}
+      />
     </Stack>
   )
 }
 
-interface PlanReviewProps {
-  readonly draft: DeploymentDraft
-  /** Whether a key was entered that the plan lacks, because it or the name is invalid. */
-  readonly hasInvalidAdmin: boolean
-  readonly start: ReturnType<typeof useStartDeployment>
-  readonly onAgain: () => void
-  readonly onClose: () => void
+interface PlanExits {
+  readonly onBack: () => void
+  readonly onDeployed: (cluster: Cluster) => void
 }
 
-function PlanReview({ draft, hasInvalidAdmin, start, onAgain, onClose }: PlanReviewProps) {
+/** The plan of a definition in the editor. Starting it also saves the definition. */
+export function EditedPlan({ target, ...exits }: PlanExits & { readonly target: PlanTarget }) {
+  const draft = useQuery({ ...draftQuery(target, {}), refetchOnMount: 'always' })
+  const namesake = target.id === undefined ? draft.data?.existingCluster : undefined
+  return (
+    <Stack>
+      <StepTitle>{`Deployment plan for ${target.name}`}</StepTitle>
+      <LinkNotice />
+      <PlanOutcome
+        query={draft}
+        obstacle={namesake && <NameTaken cluster={namesake} />}
+        hasInvalidAdmin={false}
+        {...exits}
+      />
+    </Stack>
+  )
+}
+
+interface PlanOutcomeProps extends PlanExits {
+  readonly query: UseQueryResult<DeploymentDraft>
+  /** Shown instead of the plan. */
+  readonly obstacle: ReactElement | undefined
+  /** Whether a key was entered that the plan lacks, because it or the name is invalid. */
+  readonly hasInvalidAdmin: boolean
+}
+
+function PlanOutcome({ query, obstacle, ...review }: PlanOutcomeProps) {
+  // The mutation lives here because the review unmounts briefly while the plan is recomputed for a changed definition.
+  const start = useStartDeployment()
+  const planAgain = () => {
+    start.reset()
+    void query.refetch()
+  }
+  // Starting a new cluster takes its name, which is no obstacle to that same start.
+  const isBlocked = obstacle !== undefined && !start.isPending && !start.isSuccess
+  return (
+    <>
+      {isBlocked && start.error !== null && <ProblemAlert error={start.error} />}
+      {isBlocked ? (
+        obstacle
+      ) : (
+        <QueryView query={query} what="plan">
+          {(draft) => <PlanReview draft={draft} start={start} onAgain={planAgain} {...review} />}
+        </QueryView>
+      )}
+      {(query.data === undefined || isBlocked) && (
+        <ActionBar>
+          <Button variant="default" onClick={review.onBack}>
+            Back
+          </Button>
+        </ActionBar>
+      )}
+    </>
+  )
+}
+
+/** The top of a plan: what changes, what it costs, and what stands in its way. */
+function PlanSummary({ draft, isSame }: { readonly draft: DeploymentDraft; readonly isSame: boolean }) {
+  return (
+    <>
+      <DefinitionChanges changes={definitionChanges(draft)} />
+      {isDeployable(draft.plan) && (
+        <Paper component="section" withBorder p="md" aria-label="Summary">
+          <Stack>
+            {isSame ? (
+              <Text size="sm">No changes. The cluster already matches this plan.</Text>
+            ) : (
+              <StepList steps={draft.steps} />
+            )}
+            <FactList facts={formatPlanCosts(draft)} />
+          </Stack>
+        </Paper>
+      )}
+      <PlanProblems plan={draft.plan} />
+    </>
+  )
+}
+
+interface PlanReviewProps extends Omit<PlanOutcomeProps, 'query' | 'obstacle'> {
+  readonly draft: DeploymentDraft
+  readonly start: ReturnType<typeof useStartDeployment>
+  readonly onAgain: () => void
+}
+
+function PlanReview({ draft, hasInvalidAdmin, start, onAgain, onBack, onDeployed }: PlanReviewProps) {
   const [hasNewSecrets, setNewSecrets] = useState(false)
   const [acceptedAgents, setAcceptedAgents] = useState<readonly string[]>([])
   const { query: contents, sealed } = useContents(draft, hasNewSecrets)
@@ -115,7 +178,6 @@ function PlanReview({ draft, hasInvalidAdmin, start, onAgain, onClose }: PlanRev
   const isSame = isAsPlanned(draft) && !hasNewSecrets && deleteDataAtEnd === deletesDataAtEnd(draft)
   const isAccepted = draft.agentChanges.every(({ cloud }) => acceptedAgents.includes(cloud))
   const canStart =
-    isDeployable(draft.plan) &&
     contents.data !== undefined &&
     review.isSuccess &&
     isAccepted &&
@@ -127,20 +189,12 @@ function PlanReview({ draft, hasInvalidAdmin, start, onAgain, onClose }: PlanRev
     if (canStart)
       start.mutate(
         { draft, acceptedAgents, deleteData: data.deleteData, deleteDataAtEnd, contents: contents.data?.contents },
-        { onSuccess: onClose },
+        { onSuccess: ({ cluster }) => onDeployed(cluster) },
       )
   }
   return (
     <>
-      {isRunning && (
-        <Paper withBorder p="md">
-          {isSame ? (
-            <Text size="sm">No changes. The cluster already matches this plan.</Text>
-          ) : (
-            <StepList steps={draft.steps} />
-          )}
-        </Paper>
-      )}
+      <PlanSummary draft={draft} isSame={isSame} />
       {/* These come before the long parts, because the plan cannot be applied until they are confirmed. */}
       {data.warning}
       {draft.nameWarning !== undefined && (
@@ -149,7 +203,6 @@ function PlanReview({ draft, hasInvalidAdmin, start, onAgain, onClose }: PlanRev
         </Alert>
       )}
       <AgentChanges changes={draft.agentChanges} accepted={acceptedAgents} onChange={setAcceptedAgents} />
-      <DefinitionChanges changes={definitionChanges(draft)} />
       {formatUserPlan(draft.users).map((line) => (
         <Text key={line} size="sm" className="breakable">
           {line}
@@ -197,11 +250,11 @@ function PlanReview({ draft, hasInvalidAdmin, start, onAgain, onClose }: PlanRev
         </Alert>
       )}
       <ActionBar notice={start.error !== null && <StartProblem error={start.error} onAgain={onAgain} />}>
-        <Button variant="default" onClick={onClose}>
-          {isSame ? 'Back' : 'Cancel'}
+        <Button variant="default" onClick={onBack}>
+          Back
         </Button>
-        {!isSame && (
-          <Button loading={start.isPending} disabled={!canStart} onClick={begin}>
+        {!isSame && isDeployable(draft.plan) && (
+          <Button loading={start.isPending || start.isSuccess} disabled={!canStart} onClick={begin}>
             {describeAction(draft.steps, isRunning)}
           </Button>
         )}
@@ -239,22 +292,16 @@ function ImageChoice({ draft, chosen, onChange }: ImageChoiceProps) {
 }
 
 interface CloudChoiceProps {
-  readonly cluster: Cluster
   /** Cloud names, as formatted by `referenceOf`. */
+  readonly known: readonly string[]
   readonly chosen: readonly string[]
   readonly onChange: (names: readonly string[]) => void
 }
 
 /** Checkboxes for selecting a cluster's clouds. The clouds in the definition are selected initially. */
-function CloudChoice({ cluster, chosen, onChange }: CloudChoiceProps) {
-  const { data: clouds = [] } = useUsableClouds(cluster)
-  const known = clouds.map(referenceOf)
+function CloudChoice({ known, chosen, onChange }: CloudChoiceProps) {
   return (
-    <Checkbox.Group
-      label="Use these clouds"
-      value={chosen.filter((name) => known.includes(name))}
-      onChange={(names) => onChange(names)}
-    >
+    <Checkbox.Group label="Use these clouds" value={[...chosen]} onChange={(names) => onChange(names)}>
       <Group gap="md" mt={6}>
         {known.map((name) => (
           <Checkbox key={name} value={name} label={name} />

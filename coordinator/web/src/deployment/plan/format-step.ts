@@ -1,19 +1,5 @@
 import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deployment-steps.ts'
 
-const LABELS: Readonly<Record<StepKind, string>> = {
-  add: 'new',
-  keep: 'no change',
-  replace: 'replaced',
-  context: 'context updated in place',
-  remove: 'deleted after draining',
-}
-
-/** Formats one change, such as `2 worker in cern: new`. */
-export function describeStep({ kind, service, cloud, count, change }: DeploymentStep): string {
-  const why = change === undefined ? '' : ` (${change})`
-  return `${count} ${service} in ${cloud}: ${LABELS[kind]}${why}`
-}
-
 /** Returns the label of the button that applies a plan. */
 export function describeAction(steps: readonly DeploymentStep[], isRunning: boolean): string {
   const count = (kind: StepKind) =>
@@ -24,5 +10,5 @@ export function describeAction(steps: readonly DeploymentStep[], isRunning: bool
   if (isMore || (added > 0 && removed > 0)) return 'Apply changes'
   if (added > 0) return `Launch ${machines(added)}`
   if (removed > 0) return `Terminate ${machines(removed)}`
-  return isRunning ? 'Apply definition' : 'Deploy without machines'
+  return isRunning ? 'Apply changes' : 'Deploy without machines'
 }

@@ -1,8 +1,10 @@
-import { Alert, Button, Checkbox, Paper, Stack, Text } from '@mantine/core'
+import { Alert, Anchor, Button, Checkbox, Paper, Stack, Text } from '@mantine/core'
 import type { DefinitionDifference } from '@muster/clusters/definition/compare-definitions.ts'
 import { type AgentChange, formatAgentChange } from '@muster/clusters/deploy/agent-pins.ts'
 import { ConcurrentChangeError } from '@muster/clusters/deploy/concurrent-change.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { IconAlertTriangle } from '@tabler/icons-react'
+import { Link } from '@tanstack/react-router'
 import { DifferenceList } from '../../shell/difference-list.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
 
@@ -61,6 +63,24 @@ export function StartProblem({ error, onAgain }: { readonly error: Error; readon
           Plan again
         </Button>
       </Stack>
+    </Alert>
+  )
+}
+
+/** Refuses a new cluster that has the name of an existing one, which its plan would overwrite. */
+export function NameTaken({ cluster: { id, name } }: { readonly cluster: Cluster }) {
+  return (
+    <Alert color="red" variant="light" icon={<IconAlertTriangle />} title={`You already have a cluster named ${name}`}>
+      Choose another name, or{' '}
+      <Anchor
+        inherit
+        c="inherit"
+        underline="always"
+        renderRoot={(props) => <Link to="/clusters/$id" params={{ id }} {...props} />}
+      >
+        open that cluster
+      </Anchor>
+      .
     </Alert>
   )
 }

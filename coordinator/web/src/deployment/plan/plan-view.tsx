@@ -1,11 +1,11 @@
 import { Alert, Badge, Group, Paper, SimpleGrid, Stack, Text, Title } from '@mantine/core'
-import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
+import { formatShortfallReasons } from '@muster/clusters/deploy/deploy-cluster.ts'
 import {
   formatFallbacks,
   formatImage,
   formatImageUpdate,
+  formatPricedFlavor,
   formatQuota,
-  formatSize,
   formatSpot,
 } from '@muster/clusters/planning/format-catalog.ts'
 import type { DeploymentPlan, PlannedMachines } from '@muster/clusters/planning/plan-deployment.ts'
@@ -20,14 +20,6 @@ export function PlanView({ plan }: { readonly plan: DeploymentPlan }) {
   const services = Map.groupBy(plan.machines, ({ service }) => service)
   return (
     <Stack>
-      {plan.missing.length > 0 && (
-        <Alert color="red" variant="light" icon={<IconAlertTriangle />} title="Not enough capacity" role="alert">
-          Missing: {plan.missing.map(({ service, count }) => `${count} ${service}`).join(', ')}. See the reason for each
-          cloud below. Choose other clouds or change the definition.
-        </Alert>
-      )}
-      <Problems problems={plan.problems} severity="error" />
-      <Problems problems={plan.problems} severity="warning" />
       <SimpleGrid cols={{ base: 1, md: 2 }}>
         {Array.from(services, ([service, placements]) => (
           <ServicePlan key={service} service={service} placements={placements} />
@@ -35,8 +27,6 @@ export function PlanView({ plan }: { readonly plan: DeploymentPlan }) {
       </SimpleGrid>
       <FactList
         facts={[
-          { label: 'Price per hour', value: describeCost(plan) },
-          ...(plan.budget === undefined ? [] : [{ label: 'Budget', value: plan.budget }]),
           ...(plan.endsAt === undefined ? [] : [{ label: 'Ends', value: formatTime(plan.endsAt) }]),
           ...plan.quotas.map(({ cloud, quota }) => ({
             label: `Quota left in ${cloud}`,
@@ -45,6 +35,22 @@ export function PlanView({ plan }: { readonly plan: DeploymentPlan }) {
         ]}
       />
     </Stack>
+  )
+}
+
+/** Shows why a plan cannot be deployed, and its warnings. */
+export function PlanProblems({ plan }: { readonly plan: DeploymentPlan }) {
+  return (
+    <>
+      {plan.missing.length > 0 && (
+        <Alert color="red" variant="light" icon={<IconAlertTriangle />} title="Not enough capacity" role="alert">
+          Missing: {plan.missing.map(({ service, count }) => `${count} ${service}`).join(', ')}.{' '}
+          {formatShortfallReasons(plan)}Choose other clouds or change the definition.
+        </Alert>
+      )}
+      <Problems problems={plan.problems} severity="error" />
+      <Problems problems={plan.problems} severity="warning" />
+    </>
   )
 }
 
@@ -115,6 +121,11 @@ function CloudPlan({ placement }: { readonly placement: PlannedMachines }) {
         <Text size="sm" c="dimmed" className="breakable">
           None in {cloud}: {reason ?? 'not needed'}.
         </Text>
+        {flavor !== undefined && (
+          <Text size="sm" className="breakable">
+            {formatPricedFlavor(flavor)}
+          </Text>
+        )}
         {fallbackLine}
         {imageText !== undefined && (
           <Text size="sm" c="dimmed" className="breakable">
@@ -124,9 +135,6 @@ function CloudPlan({ placement }: { readonly placement: PlannedMachines }) {
       </div>
     )
   }
-  const price = flavor.price === undefined ? 'price unknown' : `${formatPrice(flavor.price)} per hour each`
-  // The size is unknown for running machines whose flavor is no longer in the catalog.
-  const size = flavor.cpus === 0 ? [] : [formatSize(flavor)]
   const spot = formatSpot(placement)
   return (
     <div>
@@ -134,7 +142,7 @@ function CloudPlan({ placement }: { readonly placement: PlannedMachines }) {
         {count} in {cloud}
       </Text>
       <Text size="sm" className="breakable">
-        {[flavor.name, ...size, price].join(' · ')}
+        {formatPricedFlavor(flavor)}
       </Text>
       {fallbackLine}
       {spot !== undefined && (
@@ -144,14 +152,8 @@ function CloudPlan({ placement }: { readonly placement: PlannedMachines }) {
       )}
       <Text size="sm" c="dimmed" className="breakable">
         {imageText !== undefined && `Image: ${imageText}`}
-        {reason !== undefined && ` · limited: ${reason}`}
+        {reason !== undefined && ` · ${reason}`}
       </Text>
     </div>
   )
-}
-
-function describeCost({ prices, unpriced }: DeploymentPlan): string {
-  const known = prices.map(formatPrice)
-  const unknown = unpriced === 0 ? [] : [`${formatCount(unpriced, 'machine')} without a known price`]
-  return [...known, ...unknown].join(', and ') || 'no cost'
 }

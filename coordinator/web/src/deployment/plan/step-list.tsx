@@ -1,7 +1,6 @@
 import { Group, Stack, Text } from '@mantine/core'
-import type { DeploymentStep, StepKind } from '@muster/clusters/planning/deployment-steps.ts'
+import { type DeploymentStep, formatStep, type StepKind } from '@muster/clusters/planning/deployment-steps.ts'
 import { IconEqual, IconMinus, IconPlus, IconRefresh, IconReplace } from '@tabler/icons-react'
-import { describeStep } from './format-step.ts'
 
 const STYLES: Readonly<Record<StepKind, { readonly color: string; readonly icon: typeof IconPlus }>> = {
   add: { color: 'teal', icon: IconPlus },
@@ -18,10 +17,10 @@ export function StepList({ steps }: { readonly steps: readonly DeploymentStep[] 
       {steps.map((step) => {
         const { color, icon: Icon } = STYLES[step.kind]
         return (
-          <Group component="li" key={describeStep(step)} gap={8} wrap="nowrap" align="flex-start">
+          <Group component="li" key={formatStep(step)} gap={8} wrap="nowrap" align="flex-start">
             <Icon size={16} color={`var(--mantine-color-${color}-text)`} aria-hidden style={{ flexShrink: 0 }} />
             <Text size="sm" className="breakable">
-              {describeStep(step)}
+              {formatStep(step)}
             </Text>
           </Group>
         )

@@ -2,50 +2,44 @@ import type { BundleContents } from '@muster/clusters/deploy/context-bundle.ts'
 import {
   canReuseBundle,
   type DeploymentDraft,
+  type DeploymentInput,
   deployedContexts,
   draftDeployment,
   packDraft,
 } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { isLatestRevision, readCluster, runningDefinition } from '@muster/clusters/deploy/read-cluster.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
-import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
-import type { Deployer } from '@muster/clusters/planning/plan-users.ts'
-import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ContextVersion } from '@muster/protocol/wire/contexts/contexts.ts'
-import { useQuery, useQueryClient } from '@tanstack/react-query'
+import { queryOptions, skipToken, useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { Value } from 'typebox/value'
 import { browserRandom } from '../../api/browser-random.ts'
 import { ensureOwner, useOwner } from '../../orders/owner-query.ts'
 import { textOnceOpened } from '../../sealing/opened-texts.ts'
 
-/** Overrides for a deployment plan. */
-export interface PlanInput {
-  /** Clouds to use instead of those in the definition. */
-  readonly on: readonly string[] | undefined
-  readonly counts: readonly CountOverride[]
-  /** Services whose pinned images are replaced by the newest ones. */
-  readonly updateImages: readonly string[]
-  readonly deployer: Deployer | undefined
+/** A definition to plan, which need not be saved. A cluster that does not exist yet has no `id`. */
+export interface PlanTarget extends Pick<DeploymentInput, 'name' | 'owner' | 'definition'> {
+  readonly id: string | undefined
 }
 
 /** Plans a deployment, and replans whenever a cloud changes. */
-export function useDraft(cluster: Cluster, { on, counts, updateImages, deployer }: PlanInput) {
-  const { name, owner, definition } = cluster
-  const queries = useQueryClient()
-  return useQuery({
-    queryKey: ['clouds', 'draft', owner, name, definition, on, counts, updateImages, deployer],
-    queryFn: async ({ signal }) => {
-      // Scaling starts from the deployed version, not from one that was only saved.
-      const { client } = await ensureOwner(queries)
-      const current = counts.length === 0 ? undefined : await readCluster(client, cluster, { signal })
-      const base = runningDefinition(current) ?? definition
-      return await draftDeployment(
-        client,
-        { name, owner, definition: base, on, counts, updateImages, deployer },
-        { signal, now: Date.now() },
-      )
-    },
+export function draftQuery(target: PlanTarget | undefined, overrides: Omit<DeploymentInput, keyof PlanTarget>) {
+  return queryOptions({
+    queryKey: ['clouds', 'draft', target?.owner, target?.name, target?.definition, overrides],
+    queryFn:
+      target === undefined
+        ? skipToken
+        : async ({ signal, client: queries }) => {
+            const { id, name, owner } = target
+            const { client } = await ensureOwner(queries)
+            // Scaling starts from the deployed version, not from one that was only saved.
+            const isScaling = id !== undefined && (overrides.counts ?? []).length > 0
+            const current = isScaling
+              ? await readCluster(client, { id, name, ...(owner !== undefined && { owner }) }, { signal })
+              : undefined
+            const definition = runningDefinition(current) ?? target.definition
+            return await draftDeployment(client, { name, owner, definition, ...overrides }, { signal, now: Date.now() })
+          },
     staleTime: Number.POSITIVE_INFINITY,
     gcTime: 0,
     retry: false,

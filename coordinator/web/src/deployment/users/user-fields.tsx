@@ -14,23 +14,24 @@ export function parseUserInput(input: UserInput) {
   const keys = input.keys.split('\n').flatMap((line) => line.trim() || [])
   const [keysError] = keys.flatMap((key) => keyProblem(key)?.message ?? [])
   const isComplete = name !== '' && keys.length > 0 && keysError === undefined
-  return { user: isComplete ? { name, keys } : undefined, keysError, hasKeys: keys.length > 0 }
+  return { user: isComplete ? { name, keys } : undefined, keys, keysError, hasKeys: keys.length > 0 }
 }
 
 interface UserFieldsProps {
   readonly value: UserInput
+  readonly nameError?: string | undefined
   readonly onChange: (value: UserInput) => void
 }
 
 /** The fields for a user's name and public keys. */
-export function UserFields({ value, onChange }: UserFieldsProps) {
+export function UserFields({ value, nameError, onChange }: UserFieldsProps) {
   const { keysError, hasKeys } = parseUserInput(value)
   return (
     <>
       <TextInput
         label="User name"
         value={value.name}
-        error={hasKeys && value.name.trim() === '' && 'Enter a user name'}
+        error={hasKeys && value.name.trim() === '' ? 'Enter a user name' : nameError}
         maxLength={32}
         autoCapitalize="none"
         spellCheck={false}

@@ -1,33 +1,80 @@
 import { Button, FileButton, Group, Text } from '@mantine/core'
 import { type ImportNote, isCernvmOnlineCluster } from '@muster/clusters/definition/import-cernvm-online.ts'
 import { decodeClusterFile, MAX_DEFINITION_CHARS } from '@muster/clusters/definition/parse-definition.ts'
+import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
+import { recordFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { IconUpload } from '@tabler/icons-react'
-import { useNavigate } from '@tanstack/react-router'
+import { useQuery } from '@tanstack/react-query'
+import { useNavigate, useSearch } from '@tanstack/react-router'
 import { useEffect, useMemo, useState } from 'react'
+import { api } from '../../api/api.ts'
+import { cloudsQuery } from '../../api/cloud-queries.ts'
 import { useCreateCluster } from '../../api/cluster-mutations.ts'
+import { clusterQuery, sessionQuery } from '../../api/queries.ts'
+import { ClusterNotices } from '../../clusters/cluster-notices.tsx'
 import { DefinitionEditor } from '../../clusters/definition/definition-editor.tsx'
-import { DEFINITION_EXAMPLE } from '../../clusters/definition/definition-example.ts'
 import { ImportNotes, ImportOldCluster } from '../../clusters/definition/import-old-cluster.tsx'
-import { TemplatePicker } from '../../clusters/definition/template-picker.tsx'
+import { READY_CLUSTERS } from '../../clusters/definition/ready-clusters.ts'
+import { type Creator, startingText } from '../../clusters/definition/starting-text.ts'
 import { LeaveGuard } from '../../contexts/editing/leave-guard.tsx'
 import { useDraft } from '../../drafts/use-draft.ts'
-import { ActionBar } from '../../shell/action-bar.tsx'
+import { Choices } from '../../shell/choices.tsx'
 import { Page } from '../../shell/page.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
+import { QueryView } from '../../shell/query-view.tsx'
 import { useSaveKey } from '../../shell/use-save-key.ts'
 
-/** `/clusters/new` */
+const DEFAULT_TEMPLATE = 'slurm'
+
+/** `/clusters/new`; with `?from=ID`, it starts from a market entry or a shared cluster. */
 export function NewClusterPage() {
-  const draft = useDraft('new cluster')
-  const [text, setText] = useState(draft.found?.['text'] ?? DEFINITION_EXAMPLE)
+  const { from } = useSearch({ from: '/signed-in/clusters/new' })
+  const login = useQuery(sessionQuery).data?.account.login ?? ''
+  const cloudList = useQuery(cloudsQuery)
+  const source = useQuery({ ...clusterQuery(from ?? ''), enabled: from !== undefined })
+  return (
+    <Page title="New cluster" lead="Nothing launches until you have reviewed the plan." width={1200}>
+      <QueryView query={cloudList} what="clouds">
+        {(clouds) =>
+          from === undefined ? (
+            <NewCluster creator={{ login, clouds }} />
+          ) : (
+            <QueryView query={source} what="cluster" keepsData>
+              {({ value }) => <NewCluster key={from} creator={{ login, clouds }} source={value} />}
+            </QueryView>
+          )
+        }
+      </QueryView>
+    </Page>
+  )
+}
+
+function templateText(name: string, creator: Creator): string {
+  const { cluster } = decodeClusterFile(READY_CLUSTERS.find((one) => one.name === name)?.text ?? '')
+  if (cluster === undefined) throw new Error(`the template ${name} is missing or invalid`)
+  return startingText(cluster, creator)
+}
+
+function copyText(source: Cluster, creator: Creator): string {
+  const origin = source.owner && `${referenceOf(source)}@${source.version}`
+  return startingText({ name: source.name, ...copyDefinition(source) }, creator, origin)
+}
+
+function NewCluster({ creator, source }: { readonly creator: Creator; readonly source?: Cluster }) {
+  const draft = useDraft(source === undefined ? 'new cluster' : `copy of ${source.id}`)
+  const [initial] = useState(() => (source ? copyText(source, creator) : templateText(DEFAULT_TEMPLATE, creator)))
+  const [text, setText] = useState(draft.found?.['text'] ?? initial)
   const [fileProblem, setFileProblem] = useState<string>()
   const [notes, setNotes] = useState<readonly ImportNote[]>([])
   const isOld = useMemo(() => isCernvmOnlineCluster(text), [text])
-  const { cluster, origin, diagnostics } = useMemo(() => decodeClusterFile(text), [text])
+  const decoded = useMemo(() => decodeClusterFile(text), [text])
+  const { cluster, origin } = decoded
   const create = useCreateCluster()
   const navigate = useNavigate()
 
-  const isDirty = !create.isSuccess && text !== DEFINITION_EXAMPLE
+  const isDirty = !create.isSuccess && text !== initial
   useEffect(() => draft.keep(isDirty ? { text } : undefined), [draft, isDirty, text])
 
   const read = async (file: File) => {
@@ -36,10 +83,14 @@ export function NewClusterPage() {
     if (!isTooLarge) setText(await file.text())
   }
   const { isPending, error } = create
+  const open = async (id: string) => {
+    draft.keep(undefined)
+    await navigate({ to: '/clusters/$id', params: { id }, search: {}, ignoreBlocker: true })
+  }
   const save = async () => {
     if (cluster === undefined || isPending) return
     const created = await create.mutateAsync({ cluster, origin })
-    await navigate({ to: '/clusters/$id', params: { id: created.value.id }, search: {}, ignoreBlocker: true })
+    await open(created.value.id)
   }
   const take = (definition: string, found: readonly ImportNote[]) => {
     setText(definition)
@@ -47,36 +98,53 @@ export function NewClusterPage() {
   }
   const trySave = () => void save().catch(() => undefined)
   useSaveKey(trySave)
-  return (
-    <Page
-      title="New cluster"
-      lead="Define the cluster’s services and the clouds they can run in. Nothing launches until you deploy it or add machines yourself."
-    >
-      <LeaveGuard isDirty={isDirty} onLeave={() => draft.keep(undefined)} />
-      <Group gap="xs">
-        <Text size="sm">Edit this example, pick a template, or start from</Text>
-        <FileButton onChange={(file) => file !== null && void read(file)}>
-          {(props) => (
-            <Button {...props} size="xs" variant="default" leftSection={<IconUpload size={14} />}>
-              A file…
-            </Button>
+  const header =
+    source === undefined ? (
+      <>
+        {' '}
+        <Group gap="xs">
+          <Text size="sm">Pick a template, or start from</Text>
+          <FileButton onChange={(file) => file !== null && void read(file)}>
+            {(props) => (
+              <Button {...props} size="xs" variant="default" leftSection={<IconUpload size={14} />}>
+                A file…
+              </Button>
+            )}
+          </FileButton>
+          {fileProblem !== undefined && (
+            <Text c="red" size="sm" role="alert">
+              {fileProblem}
+            </Text>
           )}
-        </FileButton>
-        {fileProblem !== undefined && (
-          <Text c="red" size="sm" role="alert">
-            {fileProblem}
-          </Text>
-        )}
-      </Group>
-      <TemplatePicker onChoose={setText} />
-      {isOld && <ImportOldCluster text={text} onImport={take} />}
-      {notes.length > 0 && <ImportNotes notes={notes} />}
-      <DefinitionEditor text={text} onChange={setText} diagnostics={isOld ? [] : diagnostics} />
-      <ActionBar notice={error !== null && <ProblemAlert error={error} />}>
-        <Button loading={isPending} disabled={cluster === undefined} onClick={trySave}>
-          {cluster === undefined ? 'Create cluster' : `Create cluster “${cluster.name}”`}
-        </Button>
-      </ActionBar>
-    </Page>
+        </Group>
+        <Choices choices={READY_CLUSTERS} onChoose={({ name }) => take(templateText(name, creator), [])} />
+        {isOld && <ImportOldCluster text={text} onImport={take} />}
+        {notes.length > 0 && <ImportNotes notes={notes} />}
+      </>
+    ) : (
+      <>
+        <Text size="sm">
+          Based on <b>{referenceOf(source)}</b>, version {source.version}.
+        </Text>
+        <ClusterNotices cluster={source} />
+      </>
+    )
+  return (
+    <>
+      <LeaveGuard isDirty={isDirty} onLeave={() => draft.keep(undefined)} />
+      <DefinitionEditor
+        text={text}
+        decoded={isOld ? { cluster, diagnostics: [] } : decoded}
+        onChange={setText}
+        onDeployed={({ id }) => void recordFileOrigin(api, id, origin, {}).then(() => open(id))}
+        header={header}
+        notice={error !== null && <ProblemAlert error={error} />}
+        buttons={
+          <Button variant="default" loading={isPending} disabled={cluster === undefined} onClick={trySave}>
+            Save without launching
+          </Button>
+        }
+      />
+    </>
   )
 }

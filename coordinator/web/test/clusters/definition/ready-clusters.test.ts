@@ -1,7 +1,7 @@
 import { decodeClusterFile } from '@muster/clusters/definition/parse-definition.ts'
-import { withCloudsFilledIn } from '@muster/clusters/definition/ready-cluster.ts'
 import { describe, expect, test } from 'vitest'
 import { READY_CLUSTERS } from '../../../src/clusters/definition/ready-clusters.ts'
+import { startingText } from '../../../src/clusters/definition/starting-text.ts'
 import { READY_CONTEXTS } from '../../../src/contexts/editing/ready-contexts.ts'
 
 describe.each(READY_CLUSTERS.map((cluster) => [cluster.name, cluster] as const))(
@@ -14,10 +14,11 @@ describe.each(READY_CLUSTERS.map((cluster) => [cluster.name, cluster] as const))
       for (const { context } of cluster?.services ?? []) expect(builtIn).toContain(context)
     })
 
-    test('runs in the clouds of the user who starts from it', () => {
-      const { cluster } = decodeClusterFile(withCloudsFilledIn(ready, ['cern', 'torino']))
-      expect(cluster?.clouds.map(({ name }) => name)).toEqual(['cern', 'torino'])
-      expect(withCloudsFilledIn(ready, [])).toBe(ready.text)
+    test('starts with its creator as the admin, in her own clouds and no shared one', () => {
+      const template = decodeClusterFile(ready.text).cluster ?? expect.unreachable()
+      const clouds = [{ name: 'cern' }, { name: 'torino' }, { name: 'free', owner: 'mallory' }]
+      const { cluster } = decodeClusterFile(startingText(template, { login: 'ann', clouds }))
+      expect(cluster).toEqual({ ...template, clouds: clouds.slice(0, 2), users: [{ name: 'ann', admin: true }] })
     })
   },
 )

@@ -1,0 +1,76 @@
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import { expect, test } from 'vitest'
+import { formatPlanCosts } from '../../src/deploy/format-plan-costs.ts'
+import { deploymentSteps } from '../../src/planning/deployment-steps.ts'
+import { type CatalogResult, isDeployable, planDeployment } from '../../src/planning/plan-deployment.ts'
+import { runningCosts, withRunningWorkers } from '../../src/planning/running-workers.ts'
+
+const catalog = {
+  flavors: [1, 4].map((cpus) => ({
+    id: `c${cpus}`,
+    name: `c${cpus}`,
+    cpus,
+    memoryMiB: 1024,
+    tags: [],
+    price: { amount: cpus, currency: 'EUR' },
+  })),
+  images: [{ id: 'image', name: 'image', tags: [] }],
+  quota: {},
+  maxUserDataBytes: 16_384,
+}
+const definitionOf = (max: number): ClusterDefinition => ({
+  services: [
+    { name: 'head', kind: 'singleton', demand: { source: 'slurm' } },
+    { name: 'worker', kind: 'scalable', max, flavor: { cpus: 4 } },
+  ],
+  clouds: [{ name: 'here' }],
+})
+const machines = [
+  { service: 'head', cloud: 'here', count: 1, flavor: 'c1', image: 'image' },
+  { service: 'worker', cloud: 'here', count: 0, flavor: 'c4', image: 'image' },
+]
+const running = { definition: definitionOf(4), machines }
+
+test('lowering the maximum counts the autoscaled workers, and shows the old and new ceiling', () => {
+  const definition = definitionOf(2)
+  const catalogs = new Map([['here', { catalog }]])
+  const workers = [0, 1, 2, 3].map(
+    (slot): MachineReport => ({
+      name: `worker-here-${slot}`,
+      service: 'worker',
+      slot,
+      generation: 1,
+      phase: 'joined',
+      since: '2026-01-01T00:00:00Z',
+      addresses: [],
+    }),
+  )
+  const steps = deploymentSteps(running, { definition, machines }, [{ name: 'here', machines: workers }])
+  const plan = withRunningWorkers(planDeployment(definition, catalogs, { running }), definition, { steps, catalogs })
+  expect(plan.machines.map(({ count }) => count)).toEqual([1, 4])
+  expect(plan.problems).toMatchObject([
+    { severity: 'warning', message: 'worker has 4 machines, 2 more than its maximum of 2' },
+  ])
+  expect(formatPlanCosts({ plan, costsBefore: runningCosts(running, { steps, catalogs }) })).toEqual([
+    { label: 'Cost now', value: '17.00 EUR per hour (12410.00 EUR a month)' },
+    {
+      label: 'Cost at most',
+      value: '17.00 EUR per hour (12410.00 EUR a month) → 9.00 EUR per hour (6570.00 EUR a month)',
+    },
+  ])
+})
+
+test.each<[string, boolean, CatalogResult, Partial<ClusterDefinition>]>([
+  [
+    "the cloud owner's limit cannot count",
+    false,
+    { catalog, whyRefused: ({ cpus }) => (cpus > 1 ? 'no price' : undefined) },
+    {},
+  ],
+  ['the budget cannot count', false, { catalog }, { budget: { amount: 9, currency: 'USD', per: 'day' } }],
+  ['only wait for their agent', true, { unavailable: 'its agent is offline' }, {}],
+])('a plan with workers that %s can be deployed: %s', (_title, expected, result, settings) => {
+  const plan = planDeployment({ ...definitionOf(4), ...settings }, new Map([['here', result]]), { running })
+  expect([plan.missing, isDeployable(plan)]).toEqual([[], expected])
+})

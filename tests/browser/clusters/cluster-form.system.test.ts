@@ -1,0 +1,196 @@
+import type { Page } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { hasChromium } from '../../capabilities.ts'
+import { FAKE_CATALOG, type PlayedAgent, startFakeAgent } from '../../cli/harness/fake-cloud-agent.ts'
+import { sshKeyOf } from '../../cli/harness/ssh-keys.ts'
+import { createCloudHere } from '../../clouds/cloud-agent.ts'
+import { createPersonAtTerminal, type PersonAtTerminal } from '../../clouds/person-at-terminal.ts'
+import { signUp } from '../../running/account.ts'
+import { startCoordinator } from '../../running/coordinator.ts'
+import { findViolationsInEachLayout } from '../accessibility.ts'
+import { launchChromium, openPageOf } from '../chromium.ts'
+import { showEditorView } from '../page-actions.ts'
+
+const WIDTHS = [390, 1280]
+const LONG = { timeout: 120_000 }
+
+describe.runIf(hasChromium())('the cluster form', LONG, () => {
+  const stack = new AsyncDisposableStack()
+  let url: string
+  let alice: PersonAtTerminal
+  let agent: PlayedAgent
+  let page: Page
+  const button = (name: string) => page.getByRole('button', { name, exact: true })
+  const field = (group: string, label: string) =>
+    page.getByRole('group', { name: group, exact: true }).getByLabel(label)
+  const shows = (region: string, text: string | RegExp) =>
+    page.getByRole('region', { name: region, exact: true }).getByText(text).waitFor()
+  const yaml = () => page.getByRole('textbox', { name: 'Definition' })
+  const saved = async (name: string) => (await alice.api.clusters.list({ name })).items[0]
+  const useEntry = async (reference: string) => {
+    await page.goto(`/market/${reference}`)
+    await page.getByRole('link', { name: 'Use this cluster' }).click()
+  }
+  beforeAll(async () => {
+    const coordinator = await startCoordinator()
+    stack.defer(() => coordinator.stop())
+    url = coordinator.url
+    alice = await createPersonAtTerminal(stack, url, 'alice')
+    const catalog = { ...FAKE_CATALOG, volumes: { isSupported: true, price: { amount: 0.05, currency: 'EUR' } } }
+    agent = stack.use(await startFakeAgent(url, (await alice.muster('cloud', 'add', 'north')).trim(), catalog))
+    const browser = await launchChromium()
+    stack.defer(() => browser.close())
+    page = (await openPageOf({ login: 'alice', password: 'a long enough password' }, browser, url)).page
+    await page.emulateMedia({ reducedMotion: 'reduce' })
+    await page.goto('/settings')
+    await page
+      .getByLabel('Recovery key', { exact: true })
+      .fill((await alice.muster('client', 'create', 'paper')).trim())
+    await button('Use key').click()
+    await button('Remove paper').waitFor()
+  })
+  afterAll(() => stack.disposeAsync())
+
+  test('prices a market entry as it is edited, and offers no plan that cannot work', async () => {
+    await useEntry('muster/slurm')
+    await shows('Estimate', '2.01 EUR per hour')
+    await shows('Estimate', 'Nobody can log in')
+    await field('worker', 'Memory (GiB)').fill('64')
+    await shows('Estimate', 'no flavor has 4 CPUs and 64 GiB of memory; the largest is large with 8 CPUs, 16 GiB')
+    expect(await button('Review plan').isDisabled()).toBe(true)
+    expect(await findViolationsInEachLayout(page, WIDTHS)).toEqual({})
+    await field('worker', 'Memory (GiB)').clear()
+    await field('worker', 'Memory (GiB)').pressSequentially('7.5')
+    await field('worker', 'Maximum machines').fill('4')
+    await shows('Estimate', '0.4100 EUR per hour')
+    await page.getByLabel('Home size (GiB)').fill('200')
+    await shows('Estimate', '10.00 EUR a month')
+  })
+
+  test('does not store a private key', async () => {
+    await field('User 1', 'Public ssh keys').fill('-----BEGIN OPENSSH PRIVATE KEY-----\nhunter2')
+    await shows('Users', 'This is a private key')
+    expect(await button('Review plan').isDisabled()).toBe(true)
+    expect(await page.evaluate('JSON.stringify(sessionStorage)')).not.toContain('hunter2')
+  })
+
+  test('launches what was entered', async () => {
+    await page.getByLabel('Cluster name').fill('lab')
+    await field('User 1', 'Public ssh keys').fill(sshKeyOf('alice'))
+    await button('Add a user').click()
+    await field('User 2', 'User name').fill('emmy')
+    await field('User 2', 'Public ssh keys').fill(sshKeyOf('emmy'))
+    await page.getByLabel('Spending limit').pressSequentially('100.05')
+    await shows('Estimate', '100.05 EUR a month')
+    expect(await findViolationsInEachLayout(page, WIDTHS)).toEqual({})
+    await button('Review plan').click()
+    await shows('Summary', '0.4100 EUR per hour')
+    await button('Launch 1 machine').click({ trial: true })
+    expect(await findViolationsInEachLayout(page, WIDTHS)).toEqual({})
+    expect(await saved('lab')).toBeUndefined()
+    await button('Launch 1 machine').click()
+    await page.getByRole('heading', { level: 1, name: 'lab' }).waitFor()
+    const { id = '', definition } = (await saved('lab')) ?? {}
+    expect(await alice.api.clusters.origin(id)).toMatchObject({ name: 'muster/slurm' })
+    expect(definition).toMatchObject({
+      services: [{ volumes: [{ sizeGiB: 200 }] }, { max: 4, flavor: { cpus: 4, memoryMiB: 7680 } }],
+      clouds: [{ name: 'north' }],
+      users: [
+        { name: 'alice', admin: true, keys: [sshKeyOf('alice')] },
+        { name: 'emmy', keys: [sshKeyOf('emmy')] },
+      ],
+      budget: { amount: 100.05, currency: 'EUR', per: 'month' },
+    })
+  })
+
+  test('shows a change as the CLI does, and both can change the cluster without new secrets', async () => {
+    const ceiling = '0.4100 EUR per hour (299.30 EUR a month) → 0.2100 EUR per hour (153.30 EUR a month)'
+    const edit = async () => {
+      await page.goto(`/clusters/${(await saved('lab'))?.id}?tab=definition`)
+      await button('Edit definition').click()
+    }
+    await edit()
+    await field('worker', 'Maximum machines').fill('2')
+    await button('Review plan').click()
+    await shows('Definition changes', 'Machines: 0 to 4 → 0 to 2')
+    await shows('Summary', ceiling)
+    await button('Back').click()
+    await showEditorView(page, 'YAML')
+    const text = await yaml().inputValue()
+    await button('Cancel').click()
+    const { code, stderr } = await alice.attempt('cluster', 'deploy', alice.cli.file('lab.yaml', text), '--yes')
+    expect(code, stderr).toBe(0)
+    expect(stderr).toMatch(/^Definition changes:\n~ service worker\n {4}Machines: 0 to 4 → 0 to 2\n/)
+    expect(stderr).toContain(`Cost at most: ${ceiling}`)
+
+    // Another context makes the browser decrypt the bundle that the CLI has sealed.
+    await edit()
+    await showEditorView(page, 'YAML')
+    await yaml().fill(text.replace('\nclouds:', '\n  - { name: cache, type: fixed, context: muster/squid-cache }$&'))
+    await button('Review plan').click()
+    await button('Launch 1 machine').click()
+    await button('Edit definition').waitFor()
+    await expect.poll(() => agent.bundles.at(-1)?.contexts, LONG).toHaveLength(3)
+    expect(new Set(agent.bundles.map(({ seed }) => seed)).size).toBe(1)
+  })
+
+  test('refuses a name that is taken, and keeps the YAML that it cannot show', async () => {
+    await page.goto('/clusters/new')
+    await page.getByLabel('Cluster name').fill('lab')
+    await shows('Estimate', 'You already have a cluster named lab')
+    expect(await button('Review plan').isDisabled()).toBe(true)
+    await field('worker', 'CPUs').fill('2')
+    await page.getByRole('button', { name: /^slurm-lhc/ }).click()
+    expect(await field('worker', 'CPUs').inputValue()).toBe('4')
+
+    await showEditorView(page, 'YAML')
+    const text = `${await yaml().inputValue()}network: native # for MPI\n`
+    await yaml().fill(text)
+    await showEditorView(page, 'Form')
+    await page.getByText(/only in the YAML.*network/).waitFor()
+    await field('worker', 'Maximum machines').fill('7')
+    await showEditorView(page, 'YAML')
+    expect(await yaml().inputValue()).toBe(text.replace('max: 20', 'max: 7'))
+    await yaml().fill('services: [')
+    await showEditorView(page, 'Form')
+    await page.getByText('The form cannot show this definition').waitFor()
+    await page.getByRole('link', { name: 'Clusters', exact: true }).click()
+    await button('Leave').click()
+  })
+
+  test("turns someone's market entry into running machines, in a cloud without prices", async () => {
+    const cloud = stack.use(await createCloudHere())
+    await cloud.enroll(url, (await alice.muster('cloud', 'add', 'here')).trim())
+    cloud.start()
+    const { api } = await signUp(url, 'bob')
+    const { value } = await api.clusters.create({
+      name: 'farm',
+      services: [{ name: 'worker', kind: 'scalable', max: 9 }],
+      clouds: [{ name: 'bobs' }],
+    })
+    await api.market.publish(value.id, {
+      version: 1,
+      summary: 'Plain workers',
+      description: '',
+      tags: [],
+      license: 'MIT',
+    })
+
+    await useEntry('bob/farm')
+    await shows('Machines', 'here: process')
+    await page.getByLabel('Spending limit').fill('10')
+    await page.getByRole('checkbox', { name: 'north' }).uncheck()
+    await shows('Estimate', 'No cloud would launch a machine for worker')
+    expect(await button('Review plan').isDisabled()).toBe(true)
+    await page.getByLabel('Unit').selectOption('machine hours')
+    await field('worker', 'Minimum machines').fill('1')
+    await button('Review plan').click()
+    await button('Launch 1 machine').click()
+    await page.getByRole('heading', { level: 1, name: 'farm' }).waitFor()
+    const id = (await saved('farm'))?.id ?? ''
+    await expect
+      .poll(async () => (await alice.api.clusters.status(id)).machines, { ...LONG, interval: 500 })
+      .toMatchObject([{ state: 'ready' }])
+    expect(await cloud.processes()).toHaveLength(1)
+  })
+})
