@@ -39,6 +39,7 @@ import { GatewayError } from './gateway-error.ts'
  * - `plan-refused`: the plan of `muster up` cannot work
  * - `not-removed`: a cloud still has something that was to be deleted
  * - `restore-failed`: a volume's backups cannot be listed or restored
+ * - `not-delivered`: a test notification or a confirmation code did not reach its channel
  */
 export type CliErrorCode =
   | 'usage'
@@ -64,6 +65,7 @@ export type CliErrorCode =
   | 'plan-refused'
   | 'not-removed'
   | 'restore-failed'
+  | 'not-delivered'
 
 /** An expected command failure. */
 export class CliError extends CodedError<CliErrorCode> {}
@@ -92,6 +94,7 @@ const EXIT_BY_CODE: Readonly<Record<CliErrorCode, ExitCode>> = {
   'plan-refused': EXIT.failed,
   'not-removed': EXIT.tryAgain,
   'restore-failed': EXIT.failed,
+  'not-delivered': EXIT.failed,
 }
 
 const EXIT_BY_ORDER: Readonly<Record<OrderErrorCode, ExitCode>> = {

@@ -83,6 +83,7 @@ import { addMarketShow } from './commands/market/show.ts'
 import { addMarketStarAndReport } from './commands/market/star-report.ts'
 import { addMarketWithdraw } from './commands/market/withdraw.ts'
 import { addNames } from './commands/names.ts'
+import { addNotifyCommands } from './commands/notify.ts'
 import { addOpen } from './commands/open.ts'
 import { addClusterOrigin, addContextOrigin } from './commands/origin.ts'
 import { addPair } from './commands/pair.ts'
@@ -130,6 +131,7 @@ export function createProgram(host: CommandHost): Command {
   addAccountCommands(program.command('account').description('Manage your account and sign-in methods'), host)
   addSessionCommands(program.command('session').description('Manage browser sessions'), host)
   addTokenCommands(program.command('token').description('Manage API tokens'), host)
+  addNotifyCommands(program.command('notify').description('Get notified by email, Slack, Mattermost or webhook'), host)
   const context = program.command('context').description('Manage contexts')
   for (const add of CONTEXT_COMMANDS) add(context, host)
   const machine = program.command('machine').description('Manage paired machines')

@@ -27,6 +27,8 @@ import { compileValidator } from './http/validation/validate.ts'
 import { isPageRequest, servePages } from './http/web-pages.ts'
 import { type CreateId, createIds } from './ids.ts'
 import { DEFAULT_LIMITS, type Limits } from './limits.ts'
+import type { NotificationConfig } from './notifications/config.ts'
+import { createNotifier } from './notifier/notifier.ts'
 import { createHealthCheck } from './operator/health.ts'
 import { createMetrics } from './operator/metrics.ts'
 import { observeRequests } from './operator/observe.ts'
@@ -39,6 +41,7 @@ import type { ReleaseFolder } from './releases/release-folder.ts'
 import { registerAccountRoutes } from './routes/accounts/accounts.ts'
 import { registerAdministrationRoutes } from './routes/accounts/administration.ts'
 import { registerDeviceRoutes } from './routes/accounts/devices.ts'
+import { registerNotificationRoutes } from './routes/accounts/notifications.ts'
 import { registerProviderRoutes } from './routes/accounts/providers.ts'
 import { registerSessionRoutes } from './routes/accounts/sessions.ts'
 import { registerTokenRoutes } from './routes/accounts/tokens.ts'
@@ -99,6 +102,8 @@ export interface AppOptions {
   readonly providers?: readonly ProviderConfig[]
   /** Addresses or networks of proxies whose X-Forwarded-For header is trusted. @default none */
   readonly trustedProxies?: readonly string[]
+  /** @default no mail, and webhooks to public hosts only */
+  readonly notifications?: NotificationConfig
   /** @default DEFAULT_LIMITS */
   readonly limits?: Partial<Limits>
   /** Adds memory, CPU and event-loop metrics to `/metrics`. @default false */
@@ -133,6 +138,7 @@ export async function buildApp(deps: AppDeps, options: AppOptions = {}): Promise
   addJsonParser(app)
   const allowed = rememberRoutes(app)
   app.decorate('sweep', () => sweep(parts))
+  app.decorate('notifier', createNotifier(parts))
   app.addHook('onRequest', (request, reply, done) => {
     plainForwarded(request.raw)
     setSecurityHeaders(request, reply)
@@ -177,6 +183,7 @@ function registerApi(api: App, parts: Parts): void {
   registerSessionRoutes(api, parts)
   registerProviderRoutes(api, parts)
   registerTokenRoutes(api, parts)
+  registerNotificationRoutes(api, parts)
   registerDeviceRoutes(api, parts)
   registerContextRoutes(api, parts)
   registerShareRoutes(api, parts)
@@ -240,6 +247,7 @@ async function createParts(
     areMetricsOpen: options.areMetricsOpen ?? true,
     providers: (options.providers ?? []).map((config) => createProviderClient(config, deps)),
     tlsPin: options.tlsPin,
+    notifications: options.notifications ?? { smtp: undefined, allowedWebhookHosts: [] },
     publicUrl: options.publicUrl === undefined ? () => listeningOrigin(app) : () => publicOrigin,
   }
 }

@@ -12,6 +12,7 @@ import {
 } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { decodeMesh, type MeshConfig, multiaddrs } from './clusters/mesh/config.ts'
+import { decodeNotifications, NOTIFICATION_FIELDS, type NotificationConfig } from './notifications/config.ts'
 import { type ProviderConfig, providerFields, providersIn } from './providers/config.ts'
 import type { ListenAddress } from './service.ts'
 import type { StoreLocation } from './store/store.ts'
@@ -48,6 +49,7 @@ const FIELDS = {
   'mesh-relay': { decode: flag, default: true },
   'mesh-multicast': { decode: flag, default: false },
   'mesh-key-file': { decode: text, default: '' },
+  ...NOTIFICATION_FIELDS,
 } as const satisfies Fields
 
 /** The coordinator's resolved configuration. */
@@ -79,6 +81,7 @@ export interface CoordinatorConfig {
   readonly hasProcessMetrics: boolean
   /** Undefined if the mesh is off. */
   readonly mesh: MeshConfig | undefined
+  readonly notifications: NotificationConfig
 }
 
 /** Where to listen with HTTPS. */
@@ -154,6 +157,7 @@ export async function readConfig(options: CommandOptions, facts: ProcessFacts): 
     stopTimeoutMs: file['stop-timeout-seconds'] * 1000,
     hasProcessMetrics: file['process-metrics'],
     mesh: meshOf(file, store, options, facts),
+    notifications: decodeNotifications(file),
   }
 }
 

@@ -24,6 +24,8 @@ export type IdPrefix =
   | 'clu'
   | 'cld'
   | 'ord'
+  | 'ntf'
+  | 'msg'
   | 'req'
 
 /** Returns a new id with a prefix, such as `ctx_01j…`. */

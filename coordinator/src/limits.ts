@@ -60,6 +60,13 @@ export interface Limits {
   /** Requests of a cloud's owner to list, stop or delete machines. An open page sends one every few seconds. */
   readonly cloudOrdersPerAccount: Limit
   readonly tokensPerAccount: number
+  /** Email addresses and webhooks for notifications. */
+  readonly channelsPerAccount: number
+  /** Requests to add, test or confirm a channel. This also limits guesses at a confirmation code. */
+  readonly channelRequestsPerAccount: Limit
+  /** Confirmation emails, which are the only mail that can reach a stranger. */
+  readonly mailCodesPerAccount: Limit
+  readonly mailCodesPerAddress: Limit
   /** Users and groups with which one resource can be shared. */
   readonly sharesPerResource: number
   /** Groups that one account can own or belong to. */
@@ -138,6 +145,10 @@ export const DEFAULT_LIMITS: Limits = {
   cloudOrdersPerAccount: { count: 1200, windowMs: 10 * MINUTE_MS },
   consolesPerAccount: { count: 60, windowMs: 10 * MINUTE_MS },
   tokensPerAccount: 100,
+  channelsPerAccount: 10,
+  channelRequestsPerAccount: { count: 30, windowMs: 60 * MINUTE_MS },
+  mailCodesPerAccount: { count: 5, windowMs: 24 * 60 * MINUTE_MS },
+  mailCodesPerAddress: { count: 3, windowMs: 24 * 60 * MINUTE_MS },
   sharesPerResource: 100,
   groupsPerAccount: 100,
   membersPerGroup: 500,

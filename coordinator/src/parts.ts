@@ -13,6 +13,7 @@ import type { RateLimits } from './http/throttling/rate-limit.ts'
 import type { Traffic } from './http/throttling/traffic.ts'
 import type { CreateId } from './ids.ts'
 import type { Limits } from './limits.ts'
+import type { NotificationConfig } from './notifications/config.ts'
 import type { Metrics } from './operator/metrics.ts'
 import type { PasswordHasher } from './password.ts'
 import type { ProviderClient } from './providers/client.ts'
@@ -47,6 +48,7 @@ export interface Parts {
   readonly meshes: ClusterMeshes | undefined
   /** Undefined if no release folder is configured. */
   readonly releases: ReleaseFolder | undefined
+  readonly notifications: NotificationConfig
   /** The coordinator's public origin, without a trailing slash. */
   publicUrl(): string
   /** The pin of that origin's self-signed certificate, if it has one. */

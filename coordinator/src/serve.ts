@@ -55,6 +55,7 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
       isFirstAccountOpen: config.isFirstAccountOpen,
       areMetricsOpen: config.areMetricsOpen,
       providers: config.providers,
+      notifications: config.notifications,
       hasProcessMetrics: config.hasProcessMetrics,
       ...(config.publicUrl === undefined ? {} : { publicUrl: config.publicUrl }),
       ...(config.trustedProxies.length === 0 ? {} : { trustedProxies: config.trustedProxies }),
@@ -66,6 +67,8 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
     ...(store.follow === undefined ? [] : [createFollower(store.follow, { clock, random, log })]),
     createSweeper(() => app.sweep().then(store.keepReserve), { clock, random, log }),
     ...(mesh === undefined ? [] : [mesh.service]),
+    // It stops after the HTTP server, whose shutdown aborts the deliveries in progress.
+    app.notifier,
     createCoordinatorService(
       app,
       config.listen,

@@ -200,6 +200,7 @@ describe('the commands', () => {
       'public-url ok',
       'mesh ok',
       'releases ok',
+      'mail ok',
       'clock ok',
     ])
   })

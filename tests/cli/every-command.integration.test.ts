@@ -39,13 +39,13 @@ clouds: [{ agent: CLOUD }]
 
 /**
  * Commands that cannot succeed here: there is no release, no member, no singleton service, no second cloud, no real
- * instance or volume, no identity provider, and no second computer.
+ * instance or volume, no identity provider, no webhook receiver, and no second computer.
  */
 const FAILING = new Set([
   ...['vm run', 'vm start', 'vm stop', 'vm delete'],
   ...['context user-data', 'cluster revoke', 'cluster replace', 'cluster stop', 'cluster move'],
   ...['cloud stop', 'cloud start', 'cloud terminate', 'volume delete', 'volume restore'],
-  ...['account link', 'account unlink', 'client import'],
+  ...['account link', 'account unlink', 'client import', 'notify test'],
   ...['up', 'down', 'run', 'jobs', 'logs', 'cancel', 'notebook'],
 ])
 
@@ -126,6 +126,7 @@ async function call(commandName: string, options: Partial<HereOptions>, ...more:
   const password = `${person.password}\n${person.password}\n`
   const run = (stdin: string) =>
     cli.run(args, { ...options, env, stdin: args.includes('--password-stdin') ? password : stdin })
+  if (commandName === 'notify add') return await run('https://example.org/hook\n')
   if (commandName === 'pair') {
     const machine = await issueMachine(coordinator.url)
     const [ended, served] = await Promise.all([run(`${machine.pin}\n`), machine.serve(OBEDIENT)])

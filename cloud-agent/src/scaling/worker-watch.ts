@@ -73,6 +73,7 @@ const OF_FIXED_MACHINES: readonly Condition['type'][] = [
   'backup-scheduled',
   'storage-unavailable',
   'storage-full',
+  'storage-low',
 ]
 const KEY_PREFIX = 'launch block '
 /** How long a problem must last before it counts. It covers the time that the mesh needs to notice a dead head. */

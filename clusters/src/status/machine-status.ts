@@ -254,7 +254,7 @@ function assessContext(machine: MachineReport, { service, cloud, steps }: Machin
 }
 
 /** The conditions that a ready machine can have. */
-const NOTICES: readonly Condition['type'][] = ['limits-unenforced', 'backup-scheduled']
+const NOTICES: readonly Condition['type'][] = ['limits-unenforced', 'backup-scheduled', 'storage-low']
 
 function assessSpec(machine: MachineReport, { deployment, steps }: MachineInputs): Assessment | undefined {
   // Its health matters more.

@@ -8,6 +8,7 @@ import type { CoordinatorConfig } from '../config.ts'
 import { examineProviders } from '../providers/examine.ts'
 import { examineReleases } from '../releases/examine.ts'
 import { SQLITE_FILE, type Store } from '../store/store.ts'
+import { examineMail } from './examine-mail.ts'
 import { createHealthCheck } from './health.ts'
 
 /** The result of one `doctor` check. */
@@ -37,6 +38,7 @@ export async function examine(config: CoordinatorConfig, store: Store, clock: Cl
     await checkMesh(config, store),
     ...(await examineReleases(config.releases)),
     ...(await examineProviders(config, store, clock)),
+    await examineMail(config.notifications, clock),
     checkClock(clock),
   ]
 }

@@ -4,11 +4,11 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { JWTVerifyGetKey } from 'jose'
 import type { Configuration } from 'openid-client'
 import { ApiError } from '../http/errors/api-error.ts'
+import { readSecret } from '../read-secret.ts'
 import type { BrowserProof } from './browser-proof.ts'
 import { isLoopback, type ProviderConfig } from './config.ts'
 import { keysOfProvider, readLogoutToken } from './logout-token.ts'
 import { describePerson, type Person } from './person.ts'
-import { readSecret } from './secret.ts'
 
 /** Timeout for one request to the provider. */
 const TIMEOUT_SECONDS = 10

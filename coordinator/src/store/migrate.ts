@@ -46,6 +46,7 @@ import { signedClusters } from './migrations/0043-signed-clusters.ts'
 import { clusterAdministrators } from './migrations/0044-cluster-administrators.ts'
 import { nameBindings } from './migrations/0045-name-bindings.ts'
 import { suspendedAccounts } from './migrations/0046-suspended-accounts.ts'
+import { notificationChannels } from './migrations/0047-notification-channels.ts'
 import type { Tables } from './schema/tables.ts'
 import { StoreError } from './store-error.ts'
 
@@ -97,6 +98,7 @@ export const MIGRATIONS: Readonly<Record<string, Migration>> = {
   '0044-cluster-administrators': clusterAdministrators,
   '0045-name-bindings': nameBindings,
   '0046-suspended-accounts': suspendedAccounts,
+  '0047-notification-channels': notificationChannels,
 }
 
 /** The applied and pending migrations of a store. */

@@ -4,6 +4,7 @@ import { type ApiTokenStore, createApiTokenStore } from './accounts/api-tokens.t
 import { createDeviceStore, type DeviceStore } from './accounts/device-authorizations.ts'
 import { createIdentityStore, type IdentityStore } from './accounts/identities.ts'
 import { createKnownLocationStore, type KnownLocationStore } from './accounts/known-locations.ts'
+import { createNotificationChannelStore, type NotificationChannelStore } from './accounts/notification-channels.ts'
 import { createOperatorStore, type OperatorStore } from './accounts/operators.ts'
 import { createProviderGroupStore, type ProviderGroupStore } from './accounts/provider-groups.ts'
 import { createSessionStore, type SessionStore } from './accounts/sessions.ts'
@@ -54,6 +55,7 @@ export interface Repositories {
   readonly providerGroups: ProviderGroupStore
   readonly sessions: SessionStore
   readonly apiTokens: ApiTokenStore
+  readonly notificationChannels: NotificationChannelStore
   readonly devices: DeviceStore
   readonly contexts: ContextStore
   readonly versions: ContextVersionStore
@@ -109,6 +111,7 @@ export function createRepositories(db: Db, touched: Touched): Repositories {
     providerGroups: createProviderGroupStore(db),
     sessions: createSessionStore(db),
     apiTokens: createApiTokenStore(db),
+    notificationChannels: createNotificationChannelStore(db),
     devices: createDeviceStore(db),
     contexts: createContextStore(db),
     versions: createContextVersionStore(db),

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { readConfig } from '../../src/config.ts'
-import { readSecret } from '../../src/providers/secret.ts'
+import { readSecret } from '../../src/read-secret.ts'
 
 const FACTS = {
   databaseUrl: undefined,

@@ -10,6 +10,7 @@ import { OPEN_ONCE_PUBLISHED, RULES, SESSION_ONLY } from './rules.ts'
 const API = '/api/v2'
 const PEER = '12D3KooWGC6TvWhfapngX6wvJHMYvKpDMXPb3ZnCZ6dMoaMtimQ5'
 const CLUSTER = { services: [{ name: 'web', kind: 'singleton' }], clouds: [{ name: 'here' }] }
+const WEBHOOK = { kind: 'webhook', target: 'http://127.0.0.1:1/' }
 const PUBLICATION = { version: 1, summary: 'mine now', description: '', tags: [], license: 'MIT' }
 /** A valid body for each route. */
 const BODIES: Readonly<Record<string, object>> = {
@@ -27,6 +28,7 @@ const BODIES: Readonly<Record<string, object>> = {
   'PUT /clusters/{id}/shares': { with: 'spare', right: 'read' },
   'PUT /machines/{id}/shares': { with: 'spare', right: 'read' },
   'POST /groups/{id}/invitations': {},
+  'POST /notification-channels/{id}/confirmation': { code: '12345678' },
   'PUT /clusters/{id}/definition': CLUSTER,
   'POST /clusters/{id}/machines': { service: 'web', cloud: 'here' },
   'PUT /clusters/{id}/signed': { base: '', definition: 'bWluZQ', document: '' },
@@ -70,7 +72,10 @@ type Role = keyof typeof ROLES
 
 /** Alice has one resource of each kind. The others have an account and the rights of their role. */
 async function start() {
-  const testApp = await createTestApp({ createMeshes: silentMeshes })
+  const testApp = await createTestApp({
+    createMeshes: silentMeshes,
+    notifications: { smtp: undefined, allowedWebhookHosts: ['127.0.0.1'] },
+  })
   const alice = await testApp.signUp('alice')
   const people = new Map<Role, TestPerson>([['owner', alice]])
   for (const role of Object.keys(ROLES) as Role[]) {
@@ -98,6 +103,10 @@ async function start() {
   expect((await alice.call('PUT', `${API}/clusters/${cluster}/origin`, { body: copied })).status).toBe(204)
   const things: Readonly<Record<string, string>> = {
     identities: identity.id,
+    'notification-channels': textAt(
+      await alice.call('POST', `${API}/notification-channels`, { body: WEBHOOK }),
+      'channel.id',
+    ),
     contexts: context,
     groups: group,
     clusters: cluster,

@@ -102,6 +102,7 @@ const NAMES = [
   '0044-cluster-administrators',
   '0045-name-bindings',
   '0046-suspended-accounts',
+  '0047-notification-channels',
 ]
 
 describe('the store', () => {

@@ -8,6 +8,7 @@ import { type ContextsApi, createContextsApi } from './contexts-api.ts'
 import { createGroupsApi, type GroupsApi } from './groups-api.ts'
 import { createMachinesApi, type MachinesApi } from './machines-api.ts'
 import { createMarketApi, type MarketApi } from './market-api.ts'
+import { createNotificationsApi, type NotificationsApi } from './notifications-api.ts'
 import { createOrdersApi, type OrdersApi } from './orders-api.ts'
 import { createPairingsApi, type PairingsApi } from './pairings-api.ts'
 import { createProvidersApi, type ProvidersApi } from './providers-api.ts'
@@ -30,6 +31,7 @@ export interface ApiClient {
   readonly orders: OrdersApi
   readonly clusters: ClustersApi
   readonly clouds: CloudsApi
+  readonly notifications: NotificationsApi
   readonly releases: ReleasesApi
   readonly administration: AdministrationApi
   /** Low-level access, for streamed responses. */
@@ -55,6 +57,7 @@ export function createApiClient(options: RequesterOptions): ApiClient {
     orders: createOrdersApi(requester),
     clusters: createClustersApi(requester),
     clouds: createCloudsApi(requester),
+    notifications: createNotificationsApi(requester),
     releases: createReleasesApi(requester),
     administration: createAdministrationApi(requester),
     requester,

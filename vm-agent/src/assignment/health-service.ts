@@ -56,7 +56,7 @@ const CONDITION_TYPES = {
 type Finding = Omit<Condition, 'since'>
 
 function isFailing(type: Condition['type']): boolean {
-  return type !== 'queue-pending' && type !== 'backup-scheduled'
+  return type !== 'queue-pending' && type !== 'backup-scheduled' && type !== 'storage-low'
 }
 
 /** Missing limits are reported, but are no failure. */

@@ -15,7 +15,7 @@ import { type BackupStatus, readBackupStatus } from './backup-status.ts'
 
 /** A problem with the home or a volume, or the state of a volume's backups. */
 export interface StorageProblem {
-  readonly type: 'storage-unavailable' | 'storage-full' | BackupStatus['type']
+  readonly type: 'storage-unavailable' | 'storage-full' | 'storage-low' | BackupStatus['type']
   readonly message: string
   /** Whether the cause is on this machine, so that waiting for the home's server does not help. */
   readonly isLocal: boolean
@@ -56,6 +56,8 @@ export interface StorageCheck {
 const MIB = 2 ** 20
 /** A filesystem is full below this much space. Large writes fail before the last block is taken. */
 const MIN_FREE_BYTES = 16 * MIB
+/** A volume is nearly full below this percentage of free space or inodes. */
+const LOW_FREE_PERCENT = 10
 /** A filesystem has not grown with its volume if it is below this share of it. The rest is overhead. */
 const MIN_GROWN_SHARE = 0.88
 /** How long a volume may be missing before the agent mounts it. It leaves time for the boot to do so. */
@@ -141,7 +143,7 @@ export function createStorageCheck({ clock, system, run, reapply }: StorageCheck
           return {
             volume,
             isNowFormatted: volume.isNew && space !== undefined && (await isFormatted(volume, signal)),
-            problem: isRepeated ? undefined : problem,
+            problem: isRepeated ? undefined : (problem ?? checkLowSpace(volume, space)),
             isMissing,
             isRepairable: isMissing || isSmall,
           }
@@ -201,6 +203,16 @@ async function checkMount(system: StorageSystem, title: string, point: string): 
     space,
     problem: { type: 'storage-full', message: `${title} is full: ${point} has no ${lack} left`, isLocal: false },
   }
+}
+
+/** The message has no current figure, so that it does not cause a new report with every write. */
+function checkLowSpace({ name, mount }: AttachedVolume, space: Space | undefined): StorageProblem | undefined {
+  if (space === undefined) return undefined
+  const isLow = (free: number, total: number) => free * 100 < total * LOW_FREE_PERCENT
+  const isSpaceLow = isLow(space.freeBytes, space.bytes)
+  if (!isSpaceLow && !isLow(space.freeInodes, space.inodes)) return undefined
+  const message = `the volume ${name} is nearly full: ${mount} has less than ${LOW_FREE_PERCENT}% of its ${isSpaceLow ? 'space' : 'inodes'} left`
+  return { type: 'storage-low', message, isLocal: false }
 }
 
 function unavailable(message: string, isLocal = false): StorageProblem {

@@ -112,3 +112,14 @@ test('paths on a dead mount are refused after one request, and others are unaffe
     await expect(guard(path)).rejects.toMatchObject({ code: 'remote-mount' })
   expect([await guard('/homework'), probes]).toEqual([undefined, 1])
 })
+
+test.each([
+  [{ freeBytes: SPACE.bytes * 0.11 }, []],
+  [{ freeBytes: SPACE.bytes * 0.09 }, ['storage-low']],
+  [{ freeInodes: 9 }, ['storage-low']],
+  [{ freeBytes: 0 }, ['storage-full']],
+])('a volume with %j is reported as %j', async (space, types) => {
+  const { world, check } = start({ volumes: [VOLUME] })
+  world.probe = { ...SPACE, ...space }
+  expect((await check()).map(({ type }) => type)).toEqual(types)
+})

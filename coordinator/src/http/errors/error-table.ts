@@ -1,4 +1,5 @@
 import { CLUSTER_ERRORS } from './cluster-errors.ts'
+import { NOTIFICATION_ERRORS } from './notification-errors.ts'
 import { PROVIDER_ERRORS } from './provider-errors.ts'
 import { SHARING_ERRORS } from './sharing-errors.ts'
 
@@ -326,6 +327,7 @@ export const ERROR_TABLE = {
   },
   ...CLUSTER_ERRORS,
   ...SHARING_ERRORS,
+  ...NOTIFICATION_ERRORS,
   ...PROVIDER_ERRORS,
 } as const satisfies Readonly<Record<string, ErrorEntry>>
 

@@ -1,4 +1,5 @@
 import type { DeviceKind } from '@muster/protocol/wire/accounts/accounts.ts'
+import type { ChannelKind } from '@muster/protocol/wire/accounts/notifications.ts'
 import type { Right } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { ClusterTables } from './cluster-tables.ts'
 import type { MarketTables } from './market-tables.ts'
@@ -16,6 +17,7 @@ export interface Tables extends ClusterTables, MarketTables {
   provider_groups: ProviderGroupsTable
   sessions: SessionsTable
   api_tokens: ApiTokensTable
+  notification_channels: NotificationChannelsTable
   device_authorizations: DeviceAuthorizationsTable
   contexts: ContextsTable
   context_versions: ContextVersionsTable
@@ -347,4 +349,18 @@ export interface EventsTable {
   subject: string
   actor: string
   data: string
+}
+
+/** The email addresses and webhooks that receive an account's notifications. */
+export interface NotificationChannelsTable {
+  id: string
+  account_id: string
+  kind: ChannelKind
+  target: string
+  signing_secret: string | null
+  created_at: number
+  /** When the message in the outbox is due; null if there is none. */
+  due_at: number | null
+  /** JSON: the confirmation, the tracked alerts, the outbox and the last attempt. */
+  state: string
 }

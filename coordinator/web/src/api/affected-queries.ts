@@ -11,6 +11,7 @@ export type QuerySubject =
   | 'groups'
   | 'market'
   | 'tokens'
+  | 'notification-channels'
   | 'identities'
   | 'keyring'
 
@@ -28,6 +29,7 @@ export const AFFECTED_BY_EVENT: Readonly<Record<EventType, readonly QuerySubject
   'session-ended': ['session', 'sessions'],
   'token-created': ['tokens'],
   'token-revoked': ['tokens'],
+  'notification-channel-changed': ['notification-channels'],
   'context-created': ['contexts'],
   'context-changed': ['contexts'],
   'context-version-published': ['contexts'],

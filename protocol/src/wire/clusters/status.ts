@@ -40,6 +40,7 @@ function conditionOf<const Types extends string[]>(types: readonly [...Types]) {
  * - `not-forwarded`: it has public access through a gateway, which does not forward ports to it
  * - `storage-unavailable`: the shared home or a volume is not mounted, or does not respond
  * - `storage-full`: the shared home or a volume has no space left
+ * - `storage-low`: one of its volumes is nearly full; it is ready nevertheless
  * - `powered-off`: the cloud reports it as stopped, although it should be running
  * - `delete-failing`: the cloud refuses to delete it, or has not done so
  */
@@ -63,6 +64,7 @@ export const Condition = conditionOf([
   'not-forwarded',
   'storage-unavailable',
   'storage-full',
+  'storage-low',
   'powered-off',
   'delete-failing',
 ])

@@ -22,6 +22,8 @@ export const EventType = Type.Union([
   Type.Literal('session-ended'),
   Type.Literal('token-created'),
   Type.Literal('token-revoked'),
+  /** A notification channel was added, confirmed or removed. `data` has `kind` and `change`. */
+  Type.Literal('notification-channel-changed'),
   Type.Literal('context-created'),
   Type.Literal('context-changed'),
   Type.Literal('context-version-published'),

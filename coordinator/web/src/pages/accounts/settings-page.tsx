@@ -3,6 +3,7 @@ import { IconLogout } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { identitiesQuery, sessionQuery } from '../../api/queries.ts'
 import { useSignOut } from '../../api/use-sign-out.ts'
+import { NotificationSection } from '../../notifications/notification-section.tsx'
 import { ClientSection } from '../../settings/client-section.tsx'
 import { DeleteAccount } from '../../settings/delete-account.tsx'
 import { IdentitySection } from '../../settings/identity-section.tsx'
@@ -45,6 +46,7 @@ export function SettingsPage() {
           </Button>
         </Group>
       </Paper>
+      <NotificationSection />
       {identities?.hasPassword !== false && <PasswordSection />}
       {identities && <IdentitySection identities={identities} />}
       <ClientSection />

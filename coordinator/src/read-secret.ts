@@ -5,12 +5,12 @@ import { systemCode } from '@muster/runtime/files/system-error.ts'
 const MAX_BYTES = 4096
 
 /**
- * Reads the client secret, and restricts the file to its owner. It is reread for each discovery, so rotating it needs
+ * Reads a secret, and restricts the file to its owner. It is reread for each use, so rotating it needs
  * no restart.
  *
  * @throws {ConfigError} unreadable, missing
  */
-export async function readSecret(path: string): Promise<string> {
+export async function readSecret(path: string, what = 'client secret'): Promise<string> {
   try {
     const secret = (await readPrivateFile(path, MAX_BYTES))?.toString('utf8').trim()
     if (secret) return secret
@@ -21,7 +21,7 @@ export async function readSecret(path: string): Promise<string> {
       hint: 'The file must be owned by the user that runs the coordinator.',
     })
   }
-  throw new ConfigError('missing', `${path} contains no client secret`, {
-    hint: 'Write the provider’s client secret to this file.',
+  throw new ConfigError('missing', `${path} contains no ${what}`, {
+    hint: `Write the ${what} to this file.`,
   })
 }

@@ -1,0 +1,214 @@
+import { budgetLevel, budgetUsed, firstDayOf, formatBudgetStatus } from '@muster/clusters/costs/budget.ts'
+import { PATIENCE_MS } from '@muster/clusters/status/machine-status.ts'
+import { formatTime } from '@muster/protocol/format/time.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
+import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
+import type { Budget } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DayCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Condition, NextStep } from '@muster/protocol/wire/clusters/status.ts'
+
+/** What an alert is about. Webhooks receive these names. */
+export type AlertType =
+  | 'cluster-degraded'
+  | 'agent-silent'
+  | 'deletion-failing'
+  | 'budget'
+  | 'end-near'
+  | 'volume-full'
+  | 'backup-failed'
+
+/** A problem that is true now and that a user should be notified of. */
+export interface Alert {
+  /** Identifies the problem for as long as it lasts, whatever its wording. */
+  readonly key: string
+  readonly type: AlertType
+  readonly subject: { readonly kind: 'cluster' | 'cloud'; readonly id: string; readonly name: string }
+  /** A warning is announced a second time if it becomes critical. */
+  readonly severity: 'warning' | 'critical'
+  readonly title: string
+  /** May quote agents and clouds, so it is untrusted. */
+  readonly details: readonly string[]
+  readonly nextStep: NextStep
+  /** How long it must be observed before it is announced. */
+  readonly pendingMs: number
+}
+
+/** The result of one evaluation. */
+export interface Observation {
+  readonly alerts: readonly Alert[]
+  /** Keys of problems that are not visible now, but cannot be called resolved either. */
+  readonly undecided: readonly string[]
+}
+
+/** What the alerts of a cluster are derived from. */
+export interface ClusterFacts {
+  readonly id: string
+  /** The name as the recipient's commands accept it. */
+  readonly name: string
+  readonly status: ClusterStatus
+  readonly deployment: Deployment | undefined
+  readonly budget: Budget | undefined
+  /** The costs of the budget's current period. */
+  readonly costs: readonly DayCosts[]
+  /** Epoch milliseconds. */
+  readonly now: number
+}
+
+const PENDING_MS = MINUTE_MS
+/** Longer, because every agent appears silent until it has reconnected to a restarted coordinator. */
+const SILENT_PENDING_MS = 3 * MINUTE_MS
+const END_WARNING_MS = 3 * DAY_MS
+const END_CRITICAL_MS = 3 * HOUR_MS
+const MAX_DETAILS = 3
+
+/** Derives a cluster's alerts. The rules are documented in docs/guides/notifications.md. */
+export function observeCluster(facts: ClusterFacts): Observation {
+  const { status, deployment, name } = facts
+  const specific = [...conditionAlerts(facts), ...budgetAlerts(facts), ...endAlerts(facts)]
+  const explained = specific.flatMap(({ details }) => details)
+  const problems = (isBroken(facts) ? [status, ...status.otherProblems] : []).filter(
+    ({ reason }) => !explained.some((detail) => reason.endsWith(detail)),
+  )
+  const identity = identify(facts, 'cluster-degraded')
+  const [worst] = problems
+  if (worst === undefined) {
+    // A machine that fails again and again is `starting` in between.
+    const isOver = status.state !== 'starting' && !isBroken(facts)
+    return { alerts: specific, undecided: isOver ? [] : [identity.key] }
+  }
+  const degraded: Alert = {
+    ...identity,
+    severity: status.state === 'degraded' ? 'warning' : 'critical',
+    title: `Cluster ${name} ${status.state === 'failed' ? 'has failed' : `is ${status.state}`}`,
+    details: problems.slice(0, MAX_DETAILS).map(({ reason }) => reason),
+    nextStep: worst.nextSteps[0] ?? { text: 'Check its machines.', command: `muster cluster show ${name}` },
+    pendingMs: deployment?.clouds.some(({ isOnline }) => !isOnline) ? SILENT_PENDING_MS : PENDING_MS,
+  }
+  return { alerts: [degraded, ...specific], undecided: [] }
+}
+
+function isBroken({ status, deployment }: ClusterFacts): boolean {
+  if (status.state !== 'stopped') return ['degraded', 'failed', 'unreachable'].includes(status.state)
+  if (deployment?.state !== 'running') return false
+  const { isPaused = false, stopped = [], drained = [] } = deployment
+  const isIntended = isPaused || stopped.length > 0 || drained.length > 0
+  return !isIntended
+}
+
+function identify({ id, name }: ClusterFacts, type: AlertType, occasion = ''): Pick<Alert, 'key' | 'type' | 'subject'> {
+  return { key: `${id}/${type}/${occasion}`, type, subject: { kind: 'cluster', id, name } }
+}
+
+/** Reads the machines' conditions, because a status shows only the worst problem of each machine. */
+function conditionAlerts(facts: ClusterFacts): readonly Alert[] {
+  const { name, deployment } = facts
+  const conditions = (deployment?.state === 'ended' ? [] : (deployment?.clouds ?? []))
+    .filter(({ ending }) => ending === undefined || ending === 'waiting')
+    .flatMap(({ machines }) => machines.flatMap((machine) => machine.conditions ?? []))
+  const messagesOf = (...types: readonly Condition['type'][]) => {
+    const matching = types.flatMap((type) => conditions.filter((condition) => condition.type === type))
+    return [...new Set(matching.map(({ message }) => message))].slice(0, MAX_DETAILS)
+  }
+  const isFull = messagesOf('storage-full').length > 0
+  const command = `muster cluster show ${name}`
+  const candidates: readonly Alert[] = [
+    {
+      ...identify(facts, 'deletion-failing'),
+      severity: 'critical',
+      title: `A machine of cluster ${name} cannot be deleted`,
+      details: messagesOf('delete-failing'),
+      nextStep: { text: 'It may still cost money. Remove the cause at the provider, or delete it there.', command },
+      pendingMs: PATIENCE_MS,
+    },
+    {
+      ...identify(facts, 'volume-full'),
+      severity: isFull ? 'critical' : 'warning',
+      title: `A volume of cluster ${name} is ${isFull ? 'full' : 'nearly full'}`,
+      details: messagesOf('storage-full', 'storage-low'),
+      nextStep: { text: 'Delete files, or raise "sizeGiB" of the volume and deploy again.' },
+      pendingMs: PENDING_MS,
+    },
+    {
+      ...identify(facts, 'backup-failed'),
+      severity: 'warning',
+      title: `A backup of cluster ${name} has failed`,
+      details: messagesOf('backup-failing'),
+      nextStep: { text: 'Fix the cause. Until then, all changes since the last backup could be lost.', command },
+      pendingMs: PENDING_MS,
+    },
+  ]
+  return candidates.filter(({ details }) => details.length > 0)
+}
+
+function budgetAlerts(facts: ClusterFacts): readonly Alert[] {
+  const { name, deployment, budget, costs, now } = facts
+  if (budget === undefined || deployment?.state !== 'running') return []
+  const used = budgetUsed(budget, costs, now)
+  const level = budgetLevel(budget, used)
+  if (level === 'open') return []
+  return [
+    {
+      ...identify(facts, 'budget', firstDayOf(budget, now)),
+      severity: level === 'spent' ? 'critical' : 'warning',
+      title: `Cluster ${name} has used ${level === 'spent' ? 'all' : '80%'} of its budget`,
+      details: [formatBudgetStatus(budget, used, now)],
+      nextStep: {
+        text: 'Review the costs. If the cluster needs more, raise "budget" and deploy again.',
+        command: `muster cluster cost ${name}`,
+      },
+      pendingMs: PENDING_MS,
+    },
+  ]
+}
+
+function endAlerts(facts: ClusterFacts): readonly Alert[] {
+  const { end } = facts.status
+  if (end === undefined) return []
+  const leftMs = Date.parse(end.at) - facts.now
+  if (leftMs > END_WARNING_MS) return []
+  return [
+    {
+      ...identify(facts, 'end-near', end.at),
+      severity: leftMs > END_CRITICAL_MS ? 'warning' : 'critical',
+      title: `Cluster ${facts.name} ends on ${formatTime(end.at)}`,
+      details: [end.outcome],
+      nextStep: { text: 'Copy the results that you need, or deploy the cluster with a later "endsAt".' },
+      pendingMs: PENDING_MS,
+    },
+  ]
+}
+
+/** Derives the alerts for a cloud's owner, who also pays for the machines of her guests. */
+export function observeCloud({ id, name, isEnabled, isOnline, seenAt, report }: Cloud): Observation {
+  const subject = { kind: 'cloud', id, name } as const
+  const alerts: Alert[] = []
+  const isRetired = !isEnabled && (report?.machines ?? 0) === 0
+  if (!isOnline && seenAt !== undefined && !isRetired) {
+    alerts.push({
+      key: `${id}/agent-silent`,
+      type: 'agent-silent',
+      subject,
+      severity: 'critical',
+      title: `The agent of cloud ${name} is silent`,
+      details: [`It last reported on ${formatTime(seenAt)}. If it is down, no machines are launched or deleted there.`],
+      nextStep: { text: 'Check the agent on its host.', command: 'muster-cloud-agent doctor' },
+      pendingMs: SILENT_PENDING_MS,
+    })
+  }
+  const failing = report?.problems.find(({ code }) => code === 'delete-failing')
+  if (failing !== undefined) {
+    alerts.push({
+      key: `${id}/deletion-failing`,
+      type: 'deletion-failing',
+      subject,
+      severity: 'critical',
+      title: `Deletions are failing in cloud ${name}`,
+      details: [failing.message],
+      nextStep: { text: failing.hint ?? 'Remove the cause at the provider.', command: `muster cloud machines ${name}` },
+      pendingMs: PATIENCE_MS,
+    })
+  }
+  return { alerts, undecided: [] }
+}
