@@ -64,3 +64,8 @@ export const needsCloudAgent = { security: [{ cloudAgent: [] }] }
 export const needsEnrollment = { security: [{ enrollment: [] }] }
 /** Documents that a machine token is required. */
 export const needsMachine = { security: [{ machine: [] }] }
+
+/** Returns a collection's noun for operation ids: `Context` for `/contexts`. */
+export function nounOf(path: string): string {
+  return path.charAt(1).toUpperCase() + path.slice(2, -1)
+}

@@ -61,6 +61,7 @@ export function registerContextRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('contexts:read'),
     schema: {
       tags,
+      operationId: 'listContexts',
       summary: 'List contexts',
       ...needsAccount('contexts:read'),
       querystring: ListQuery,
@@ -89,6 +90,7 @@ export function registerContextRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('contexts:read'),
     schema: {
       tags,
+      operationId: 'getContext',
       summary: 'Get a context',
       ...needsAccount('contexts:read'),
       params: ById,
@@ -105,6 +107,7 @@ export function registerContextRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('contexts:read'),
     schema: {
       tags,
+      operationId: 'listContextVersions',
       summary: 'List the versions of a context',
       ...needsAccount('contexts:read'),
       params: ById,
@@ -134,6 +137,7 @@ export function registerContextRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('contexts:read'),
     schema: {
       tags,
+      operationId: 'getContextVersion',
       summary: 'Get a version with its body',
       ...needsAccount('contexts:read'),
       params: ByVersion,
@@ -158,6 +162,7 @@ export function registerContextRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('contexts:write'),
     schema: {
       tags,
+      operationId: 'createContext',
       summary: 'Create a context with its first version',
       ...needsAccount('contexts:write'),
       headers: IdempotencyKey,
@@ -185,6 +190,7 @@ export function registerContextRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('contexts:write'),
     schema: {
       tags,
+      operationId: 'createContextVersion',
       summary: 'Save a new version',
       ...needsAccount('contexts:write'),
       params: ById,
@@ -216,6 +222,7 @@ export function registerContextRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('contexts:write'),
     schema: {
       tags,
+      operationId: 'updateContext',
       summary: 'Update the name or description',
       ...needsAccount('contexts:write'),
       params: ById,
@@ -242,6 +249,7 @@ export function registerContextRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('contexts:write'),
     schema: {
       tags,
+      operationId: 'deleteContext',
       summary: 'Delete a context that no machine uses',
       ...needsAccount('contexts:write'),
       params: ById,

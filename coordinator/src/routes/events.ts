@@ -19,6 +19,7 @@ export function registerEventRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('events:read'),
     schema: {
       tags: ['events'],
+      operationId: 'streamEvents',
       summary: 'Stream the account’s events as server-sent events',
       ...needsAccount('events:read'),
       querystring: Type.Object({ after: Type.Optional(Sequence) }),

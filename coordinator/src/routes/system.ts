@@ -24,13 +24,19 @@ const Readiness = Type.Object({
 /** Registers the routes for health checks, metrics, metadata and the OpenAPI document. */
 export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckHealth): void {
   app.get('/livez', {
-    schema: { tags, summary: 'Liveness check', response: { 200: success(Liveness, 'The process is alive.') } },
+    schema: {
+      tags,
+      operationId: 'getLiveness',
+      summary: 'Liveness check',
+      response: { 200: success(Liveness, 'The process is alive.') },
+    },
     handler: async () => ({ status: 'ok' as const }),
   })
 
   app.get('/readyz', {
     schema: {
       tags,
+      operationId: 'getReadiness',
       summary: 'Readiness check',
       response: { 200: success(Readiness, 'Ready.'), 503: success(Readiness, 'Not ready; see the checks.') },
     },
@@ -46,6 +52,7 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
     ...(parts.areMetricsOpen ? {} : { onRequest: parts.guards.operator('administration:read') }),
     schema: {
       tags,
+      operationId: 'getMetrics',
       summary: 'Prometheus metrics',
       response: {
         200: { description: 'Exposition format.', content: { 'text/plain': { schema: Type.String() } } },
@@ -65,6 +72,7 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
   app.get('/.well-known/muster.json', {
     schema: {
       tags,
+      operationId: 'getMetadata',
       summary: 'Get the coordinator’s metadata',
       response: { 200: success(Meta, 'For discovery by clients and agents.') },
     },
@@ -87,6 +95,7 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
   app.get('/openapi.json', {
     schema: {
       tags,
+      operationId: 'getOpenApiDocument',
       summary: 'Get this OpenAPI document',
       response: { 200: Type.Record(Type.String(), Type.Unknown(), { description: 'OpenAPI 3.1.' }) },
     },

@@ -37,6 +37,7 @@ export function registerAccountRoutes(app: App, parts: Parts): void {
     onRequest: fromOwnPages,
     schema: {
       tags,
+      operationId: 'createAccount',
       summary: 'Create an account and sign in',
       body: NewAccount,
       response: {
@@ -55,6 +56,7 @@ export function registerAccountRoutes(app: App, parts: Parts): void {
     onRequest: fromOwnPages,
     schema: {
       tags,
+      operationId: 'signIn',
       summary: 'Sign in',
       body: Type.Object({ login: Type.String({ maxLength: 200 }), password: Type.String({ maxLength: 200 }) }),
       response: {
@@ -72,6 +74,7 @@ export function registerAccountRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.anyAccount,
     schema: {
       tags,
+      operationId: 'getCurrentSession',
       summary: 'Get the current session',
       ...needsAccount(),
       response: { 200: success(Session, 'The current session or token.'), ...problems('not-signed-in') },
@@ -91,6 +94,7 @@ export function registerAccountRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.anyAccount,
     schema: {
       tags,
+      operationId: 'signOut',
       summary: 'Sign out, or revoke the current token',
       ...needsAccount(),
       response: { 204: noContent, ...problems('not-signed-in', 'cross-site') },
@@ -107,6 +111,7 @@ export function registerAccountRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.session,
     schema: {
       tags,
+      operationId: 'changePassword',
       summary: 'Change the password and end all other sessions',
       ...needsSession,
       body: PasswordChange,
@@ -123,6 +128,7 @@ export function registerAccountRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.session,
     schema: {
       tags,
+      operationId: 'deleteOwnAccount',
       summary: 'Delete the account with its sessions, tokens, contexts and machines',
       ...needsSession,
       body: AccountDeletion,
@@ -143,6 +149,7 @@ export function registerAccountRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.session,
     schema: {
       tags,
+      operationId: 'confirmSession',
       summary: 'Reauthenticate the current session',
       ...needsSession,
       body: Confirmation,

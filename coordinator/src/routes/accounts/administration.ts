@@ -51,6 +51,7 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.operator('administration:read'),
     schema: {
       tags,
+      operationId: 'listAllAccounts',
       summary: 'List all accounts',
       ...needsAccount('administration:read'),
       querystring: AccountQuery,
@@ -75,6 +76,7 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.operator('administration:read'),
     schema: {
       tags,
+      operationId: 'listAllMachines',
       summary: 'List the status of all machines',
       ...needsAccount('administration:read'),
       querystring: MachineQuery,
@@ -99,6 +101,7 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.operator('administration:read'),
     schema: {
       tags,
+      operationId: 'listAllGroups',
       summary: 'List all groups',
       ...needsAccount('administration:read'),
       querystring: PageQuery,
@@ -119,6 +122,7 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.operator('administration:read'),
     schema: {
       tags,
+      operationId: 'listIdentityProviders',
       summary: 'List identity providers and their problems',
       ...needsAccount('administration:read'),
       response: {
@@ -134,6 +138,7 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.operatorSession,
     schema: {
       tags,
+      operationId: 'grantOperatorRole',
       summary: 'Grant the operator role',
       ...needsSession,
       params: ByLogin,
@@ -151,6 +156,7 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.operatorSession,
     schema: {
       tags,
+      operationId: 'revokeOperatorRole',
       summary: 'Revoke the operator role',
       ...needsSession,
       params: ByLogin,
@@ -164,9 +170,9 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
     },
   })
 
-  for (const [method, summary, apply] of [
-    ['PUT', 'Suspend an account', suspendAccount],
-    ['DELETE', 'Resume a suspended account', resumeAccount],
+  for (const [method, operationId, summary, apply] of [
+    ['PUT', 'suspendAccount', 'Suspend an account', suspendAccount],
+    ['DELETE', 'resumeAccount', 'Resume a suspended account', resumeAccount],
   ] as const) {
     app.route({
       method,
@@ -174,6 +180,7 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
       onRequest: parts.guards.operatorSession,
       schema: {
         tags,
+        operationId,
         summary,
         ...needsSession,
         params: ByLogin,
@@ -190,6 +197,7 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.operatorSession,
     schema: {
       tags,
+      operationId: 'deleteAccount',
       summary: 'Delete an account and everything it owns',
       ...needsSession,
       params: ByLogin,

@@ -30,6 +30,7 @@ export function registerDeviceRoutes(app: App, parts: Parts): void {
     },
     schema: {
       tags,
+      operationId: 'startDeviceAuthorization',
       summary: 'Start a device sign-in for a program, a browser or a single command',
       body: NewDeviceAuthorization,
       response: { 201: success(DeviceAuthorization, 'Show the user code; poll with the device code.'), ...problems() },
@@ -45,6 +46,7 @@ export function registerDeviceRoutes(app: App, parts: Parts): void {
     bodyLimit: BODY_LIMIT,
     schema: {
       tags,
+      operationId: 'redeemDeviceToken',
       summary: 'Fetch the token once approved',
       body: DeviceTokenRequest,
       response: {
@@ -60,6 +62,7 @@ export function registerDeviceRoutes(app: App, parts: Parts): void {
     onRequest: async (request) => refuseCrossSite(request),
     schema: {
       tags,
+      operationId: 'redeemDeviceSession',
       summary: 'Create the session of an approved browser or command',
       body: DeviceTokenRequest,
       response: {
@@ -77,6 +80,7 @@ export function registerDeviceRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.session,
     schema: {
       tags,
+      operationId: 'getDeviceAuthorization',
       summary: 'Get the pending sign-in for a user code',
       ...needsSession,
       params: Type.Object({ userCode: Type.String({ maxLength: 40 }) }),
@@ -99,6 +103,7 @@ export function registerDeviceRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.session,
     schema: {
       tags,
+      operationId: 'approveDeviceAuthorization',
       summary: 'Approve a device sign-in',
       ...needsSession,
       body: DeviceApproval,

@@ -32,6 +32,7 @@ export function registerProviderRoutes(app: App, parts: Parts): void {
     onRequest: async (request) => refuseCrossSite(request),
     schema: {
       tags,
+      operationId: 'startProviderSignIn',
       summary: 'Start a sign-in with an identity provider',
       params,
       body: NewProviderRequest,
@@ -60,6 +61,7 @@ export function registerProviderRoutes(app: App, parts: Parts): void {
     onRequest: async (request) => refuseCrossSite(request),
     schema: {
       tags,
+      operationId: 'completeProviderSignIn',
       summary: 'Complete a sign-in with the identity provider’s response',
       params,
       body: NewProviderReply,
@@ -103,6 +105,7 @@ export function registerProviderRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('account:read'),
     schema: {
       tags,
+      operationId: 'listIdentities',
       summary: 'List the account’s sign-in methods',
       ...needsAccount('account:read'),
       response: { 200: success(IdentityList, 'Oldest first.'), ...problems('not-signed-in', 'scope-missing') },
@@ -114,6 +117,7 @@ export function registerProviderRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.session,
     schema: {
       tags,
+      operationId: 'unlinkIdentity',
       summary: 'Unlink an identity from the account',
       ...needsSession,
       params: Type.Object({ id: IdentityId }),
@@ -146,6 +150,7 @@ function registerLogouts(app: App, parts: Parts): void {
     bodyLimit: 16_384,
     schema: {
       tags,
+      operationId: 'receiveProviderLogout',
       summary: 'Receive a logout notification from an identity provider',
       description: 'OpenID Connect back-channel logout, called by providers. Ends all of the user’s sessions.',
       consumes: ['application/x-www-form-urlencoded'],

@@ -18,6 +18,7 @@ export function registerSessionRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('account:read'),
     schema: {
       tags,
+      operationId: 'listSessions',
       summary: 'List browser sessions',
       ...needsAccount('account:read'),
       querystring: PageQuery,
@@ -42,6 +43,7 @@ export function registerSessionRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.session,
     schema: {
       tags,
+      operationId: 'endSession',
       summary: 'End a browser session',
       ...needsSession,
       params: Type.Object({ id: SessionId }),

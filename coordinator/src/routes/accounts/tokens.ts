@@ -21,6 +21,7 @@ export function registerTokenRoutes(app: App, parts: Parts): void {
     onRequest,
     schema: {
       tags,
+      operationId: 'createToken',
       summary: 'Create an API token',
       ...needsSession,
       body: NewToken,
@@ -40,6 +41,7 @@ export function registerTokenRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('account:read'),
     schema: {
       tags,
+      operationId: 'listTokens',
       summary: 'List API tokens',
       ...needsAccount('account:read'),
       querystring: PageQuery,
@@ -65,6 +67,7 @@ export function registerTokenRoutes(app: App, parts: Parts): void {
     onRequest,
     schema: {
       tags,
+      operationId: 'revokeToken',
       summary: 'Revoke an API token',
       ...needsSession,
       params: Type.Object({ id: TokenId }),

@@ -25,6 +25,7 @@ export function registerCloudAccessRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
       tags,
+      operationId: 'getCloudAccess',
       summary: 'Get a cloud’s access list, or look up a user by name',
       ...needsAccount('clusters:read'),
       params: ById,
@@ -47,6 +48,7 @@ export function registerCloudAccessRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'setCloudAccess',
       summary: 'Replace a cloud’s access list',
       ...needsAccount('clusters:write'),
       params: ById,
@@ -69,6 +71,7 @@ export function registerCloudAccessRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'acceptCloudTransfer',
       summary: 'Accept a signed ownership transfer of a cloud',
       ...needsAccount('clusters:write'),
       params: ById,
@@ -97,6 +100,7 @@ export function registerCloudAccessRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'declineCloudTransfer',
       summary: 'Decline an ownership transfer; existing access is not affected',
       ...needsAccount('clusters:write'),
       params: ById,
@@ -116,6 +120,7 @@ export function registerCloudAccessRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'leaveCloud',
       summary: 'Leave a cloud that is shared with you',
       ...needsAccount('clusters:write'),
       params: ById,

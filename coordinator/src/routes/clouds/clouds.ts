@@ -78,6 +78,7 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
       tags,
+      operationId: 'listClouds',
       summary: 'List your clouds and those shared with you',
       ...needsAccount('clusters:read'),
       querystring: ListQuery,
@@ -101,6 +102,7 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
       tags,
+      operationId: 'getCloud',
       summary: 'Get a cloud and the status of its agent',
       ...needsAccount('clusters:read'),
       params: ById,
@@ -120,6 +122,7 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
       tags,
+      operationId: 'getCloudCatalog',
       summary: 'Get a cloud’s catalog',
       ...needsAccount('clusters:read'),
       params: ById,
@@ -150,6 +153,7 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'createCloud',
       summary: 'Create a cloud and an enrollment token for its agent',
       ...needsAccount('clusters:write'),
       headers: IdempotencyKey,
@@ -178,6 +182,7 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.session,
     schema: {
       tags,
+      operationId: 'createEnrollmentToken',
       summary: 'Create a new enrollment token and revoke the current agent',
       ...needsSession,
       params: ById,
@@ -194,6 +199,7 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'updateCloud',
       summary: 'Enable or disable a cloud',
       ...needsAccount('clusters:write'),
       params: ById,
@@ -214,6 +220,7 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.session,
     schema: {
       tags,
+      operationId: 'deleteCloud',
       summary: 'Delete a cloud and revoke its agent',
       ...needsSession,
       params: ById,
@@ -230,6 +237,7 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'sendCloudOrder',
       summary: 'List, stop or delete the machines in your cloud; the coordinator only relays the signed order',
       ...needsAccount('clusters:write'),
       params: ById,
@@ -254,6 +262,7 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'sendVolumeOrder',
       summary: 'Delete a volume in a cloud that you may use; the coordinator only relays the signed order',
       ...needsAccount('clusters:write'),
       params: ById,
@@ -275,6 +284,7 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.enrollment,
     schema: {
       tags,
+      operationId: 'enrollCloudAgent',
       summary: 'Exchange an enrollment token for an agent token',
       ...needsEnrollment,
       body: Enrollment,
@@ -296,6 +306,7 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.cloudAgent,
     schema: {
       tags,
+      operationId: 'exchangeCloudStatus',
       summary: 'Report cloud and machine status, and long-poll for deployments',
       ...needsCloudAgent,
       body: AgentExchange,
@@ -318,6 +329,7 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.cloudAgent,
     schema: {
       tags,
+      operationId: 'respondToConsoleRequest',
       summary: 'Respond to a console request',
       ...needsCloudAgent,
       params: Type.Pick(PendingConsoleRequest, ['id']),

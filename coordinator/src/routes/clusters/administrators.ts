@@ -23,6 +23,7 @@ export function registerAdministratorRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
       tags,
+      operationId: 'getClusterUserKeys',
       summary: 'Look up the keys of a user who is to become a co-administrator',
       ...needsAccount('clusters:read'),
       params: ById,
@@ -42,6 +43,7 @@ export function registerAdministratorRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
       tags,
+      operationId: 'listClusterClouds',
       summary: 'List the clouds of a cluster’s signed definition',
       ...needsAccount('clusters:read'),
       params: ById,

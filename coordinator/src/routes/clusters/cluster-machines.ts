@@ -19,6 +19,7 @@ export function registerClusterMachineRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
       tags: ['clusters'],
+      operationId: 'getClusterStatus',
       summary: 'Get the status of a cluster and of each of its machines',
       ...needsAccount('clusters:read'),
       params: Type.Object({ id: ClusterId }),
@@ -39,6 +40,7 @@ export function registerClusterMachineRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
       tags: ['clusters'],
+      operationId: 'listClusterMachines',
       summary: 'List the machines of all clusters, whether launched in a cloud or joined manually',
       ...needsAccount('clusters:read'),
       querystring: PageQuery,

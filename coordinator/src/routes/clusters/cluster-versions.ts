@@ -23,6 +23,7 @@ export function registerClusterVersionRoutes(app: App, { guards, store, paginate
     onRequest,
     schema: {
       tags,
+      operationId: 'listClusterVersions',
       summary: 'List the versions of a definition',
       ...needsAccount('clusters:read'),
       params: ById,
@@ -52,6 +53,7 @@ export function registerClusterVersionRoutes(app: App, { guards, store, paginate
     onRequest,
     schema: {
       tags,
+      operationId: 'getClusterVersion',
       summary: 'Get a version of a definition',
       ...needsAccount('clusters:read'),
       params: ByVersion,

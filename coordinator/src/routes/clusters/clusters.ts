@@ -68,6 +68,7 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
       tags,
+      operationId: 'listClusters',
       summary: 'List clusters',
       ...needsAccount('clusters:read'),
       querystring: ListQuery,
@@ -96,6 +97,7 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
       tags,
+      operationId: 'getCluster',
       summary: 'Get a cluster and its definition',
       ...needsAccount('clusters:read'),
       params: ById,
@@ -117,6 +119,7 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
       tags,
+      operationId: 'getClusterMesh',
       summary: 'Get the coordinator’s view of a cluster’s members, services and connections',
       ...needsAccount('clusters:read'),
       params: ById,
@@ -146,6 +149,7 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
       tags,
+      operationId: 'getClusterNetwork',
       summary: 'Query the network paths of the machines that were joined by hand',
       ...needsAccount('clusters:read'),
       params: ById,
@@ -163,6 +167,7 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'createCluster',
       summary: 'Create a cluster with version 1 of its definition',
       ...needsAccount('clusters:write'),
       headers: IdempotencyKey,
@@ -186,6 +191,7 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'updateClusterDefinition',
       summary: 'Save a new version of the definition; it takes effect once a client signs it',
       ...needsAccount('clusters:write'),
       params: ById,
@@ -214,6 +220,7 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'deleteCluster',
       summary: 'Delete a cluster; manually joined members keep running',
       ...needsAccount('clusters:write'),
       params: ById,
@@ -232,6 +239,7 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'createJoinToken',
       summary: 'Create a join token for one machine',
       ...needsAccount('clusters:write'),
       params: ById,
@@ -252,6 +260,7 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'revokeClusterMember',
       summary: 'Revoke a member permanently',
       ...needsAccount('clusters:write'),
       params: ByMember,

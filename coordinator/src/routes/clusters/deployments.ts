@@ -55,6 +55,7 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
       tags,
+      operationId: 'getDeployment',
       summary: 'Get a cluster’s deployment, as last reported by its agents',
       ...needsAccount('clusters:read'),
       params: ById,
@@ -73,6 +74,7 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
       tags,
+      operationId: 'getClusterLog',
       summary: 'Get the events that agents reported for a cluster',
       ...needsAccount('clusters:read'),
       params: ById,
@@ -94,6 +96,7 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'requestConsoleOutput',
       summary: 'Request a machine’s console output from its cloud agent; the coordinator only relays the messages',
       ...needsAccount('clusters:write'),
       params: ById,
@@ -114,6 +117,7 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:read'),
     schema: {
       tags,
+      operationId: 'getSignedCluster',
       summary: 'Get the signed definition and deployment that a cluster runs on',
       ...needsAccount('clusters:read'),
       params: ById,
@@ -128,6 +132,7 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'submitSignedCluster',
       summary: 'Submit a definition and a deployment that a client has signed',
       ...needsAccount('clusters:write'),
       params: ById,
@@ -162,6 +167,7 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('clusters:write'),
     schema: {
       tags,
+      operationId: 'writeOffDeployment',
       summary: 'Stop waiting for cloud agents that are permanently gone; this deletes no machines',
       ...needsAccount('clusters:write'),
       params: ById,

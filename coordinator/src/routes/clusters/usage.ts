@@ -26,6 +26,7 @@ export function registerUsageRoutes(app: App, { guards, store, clock }: Parts): 
     onRequest: guards.account('clusters:read'),
     schema: {
       tags,
+      operationId: 'getClusterHistory',
       summary: 'Get a cluster’s running machines, desired count and demand over time',
       ...needsAccount('clusters:read'),
       params: ById,
@@ -42,6 +43,7 @@ export function registerUsageRoutes(app: App, { guards, store, clock }: Parts): 
     onRequest: guards.account('clusters:read'),
     schema: {
       tags,
+      operationId: 'getClusterCosts',
       summary: 'Get a cluster’s machine time and cost by cloud and day',
       ...needsAccount('clusters:read'),
       params: ById,

@@ -28,6 +28,7 @@ export function registerMachineAccessRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('machines:write'),
     schema: {
       tags,
+      operationId: 'setMachineKeys',
       summary: "Store a machine's keys for the owner's other clients",
       ...needsAccount('machines:write'),
       params: ById,
@@ -47,6 +48,7 @@ export function registerMachineAccessRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('machines:read'),
     schema: {
       tags,
+      operationId: 'getMachineAccess',
       summary: 'List the guests who can apply contexts to a machine',
       ...needsAccount('machines:read'),
       params: ById,
@@ -66,6 +68,7 @@ export function registerMachineAccessRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('machines:write'),
     schema: {
       tags,
+      operationId: 'setMachineAccess',
       summary: 'Replace a machine’s signed list of guest keys',
       ...needsAccount('machines:write'),
       params: ById,
@@ -89,6 +92,7 @@ export function registerMachineAccessRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('machines:write'),
     schema: {
       tags,
+      operationId: 'requestMachineAccess',
       summary: 'Request access to apply contexts to a machine',
       ...needsAccount('machines:write'),
       params: ById,
@@ -107,6 +111,7 @@ export function registerMachineAccessRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('machines:write'),
     schema: {
       tags,
+      operationId: 'declineMachineAccess',
       summary: 'Decline an access request',
       ...needsAccount('machines:write'),
       params: Type.Object({ id: MachineId, accountId: AccountId }),
@@ -126,6 +131,7 @@ export function registerMachineAccessRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('machines:write'),
     schema: {
       tags,
+      operationId: 'requestMachinePin',
       summary: 'Request that a machine show a PIN on its console',
       ...needsAccount('machines:write'),
       params: ById,
@@ -145,6 +151,7 @@ export function registerMachineAccessRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('machines:write'),
     schema: {
       tags,
+      operationId: 'acceptMachineTransfer',
       summary: 'Accept a signed ownership transfer of a machine',
       ...needsAccount('machines:write'),
       params: ById,

@@ -42,6 +42,7 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('machines:read'),
     schema: {
       tags,
+      operationId: 'listMachines',
       summary: 'List machines',
       ...needsAccount('machines:read'),
       querystring: ListQuery,
@@ -67,6 +68,7 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('machines:read'),
     schema: {
       tags,
+      operationId: 'getMachine',
       summary: 'Get a machine',
       ...needsAccount('machines:read'),
       params: ById,
@@ -86,6 +88,7 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('machines:write'),
     schema: {
       tags,
+      operationId: 'renameMachine',
       summary: 'Rename a machine',
       ...needsAccount('machines:write'),
       params: ById,
@@ -116,6 +119,7 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('machines:write'),
     schema: {
       tags,
+      operationId: 'forgetMachine',
       summary: 'Forget a machine and revoke its token',
       ...needsAccount('machines:write'),
       params: ById,
@@ -146,6 +150,7 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.machine,
     schema: {
       tags,
+      operationId: 'exchangeMachineStatus',
       summary: 'Report machine status and order responses, and long-poll for orders',
       ...needsMachine,
       body: MachineExchange,

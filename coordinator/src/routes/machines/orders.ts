@@ -39,6 +39,7 @@ export function registerOrderRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('machines:write'),
     schema: {
       tags,
+      operationId: 'createOrder',
       summary: 'Send a sealed order to machines',
       ...needsAccount('machines:write'),
       headers: IdempotencyKey,
@@ -59,6 +60,7 @@ export function registerOrderRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('machines:write'),
     schema: {
       tags,
+      operationId: 'cancelOrder',
       summary: 'Cancel an order for machines that have not fetched it',
       ...needsAccount('machines:write'),
       params: ById,
@@ -74,6 +76,7 @@ export function registerOrderRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('machines:read'),
     schema: {
       tags,
+      operationId: 'pollOrder',
       summary: 'Long-poll for a machine’s sealed responses',
       ...needsAccount('machines:read'),
       params: ById,
@@ -99,6 +102,7 @@ export function registerOrderRoutes(app: App, parts: Parts): void {
     onRequest: guards.account('machines:read', 'clusters:read'),
     schema: {
       tags,
+      operationId: 'getKeyring',
       summary: 'Get the keyring: the clients that can sign orders',
       ...needsAccount('machines:read', 'clusters:read'),
       querystring: KeyringQuery,
@@ -115,6 +119,7 @@ export function registerOrderRoutes(app: App, parts: Parts): void {
     onRequest: guards.account('machines:write', 'clusters:write'),
     schema: {
       tags,
+      operationId: 'setKeyring',
       summary: 'Save the next version of the keyring',
       ...needsAccount('machines:write', 'clusters:write'),
       body: KeyringChange,

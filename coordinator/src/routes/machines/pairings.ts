@@ -44,6 +44,7 @@ export function registerPairingRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.machineIfAny,
     schema: {
       tags,
+      operationId: 'createPairing',
       summary: 'Request a PIN; for a paired machine, only its owner can claim it',
       security: [{}, ...needsMachine.security],
       body: NewPairing,
@@ -62,6 +63,7 @@ export function registerPairingRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.agent,
     schema: {
       tags,
+      operationId: 'cancelPairing',
       summary: 'Invalidate the PIN',
       ...needsAgent,
       params: ById,
@@ -78,6 +80,7 @@ export function registerPairingRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.agent,
     schema: {
       tags,
+      operationId: 'rejectClaim',
       summary: 'Reject a claim',
       ...needsAgent,
       params: ById,
@@ -95,6 +98,7 @@ export function registerPairingRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.agent,
     schema: {
       tags,
+      operationId: 'completePairing',
       summary: 'Accept a claim after key confirmation',
       ...needsAgent,
       params: ById,
@@ -114,6 +118,7 @@ export function registerPairingRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('pairings:claim'),
     schema: {
       tags,
+      operationId: 'claimPairing',
       summary: 'Claim a machine by the first half of its PIN',
       ...needsAccount('pairings:claim'),
       body: NewClaim,
@@ -132,6 +137,7 @@ export function registerPairingRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('pairings:claim'),
     schema: {
       tags,
+      operationId: 'cancelClaim',
       summary: 'Cancel a claim',
       ...needsAccount('pairings:claim'),
       params: ById,
@@ -149,6 +155,7 @@ export function registerPairingRoutes(app: App, parts: Parts): void {
     onRequest: [parts.guards.mailboxParty, (request) => mailboxes.expect(partyOf(request))],
     schema: {
       tags,
+      operationId: 'sendPairingMessage',
       summary: 'Post a message to the mailbox',
       security,
       params: ById,
@@ -168,6 +175,7 @@ export function registerPairingRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.mailboxParty,
     schema: {
       tags,
+      operationId: 'pollPairingMessages',
       summary: 'Long-poll the mailbox',
       security,
       params: ById,

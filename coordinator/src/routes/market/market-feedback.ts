@@ -40,6 +40,7 @@ export function registerMarketFeedbackRoutes(app: App, parts: Parts): void {
       onRequest: parts.guards.account('contexts:write'),
       schema: {
         tags,
+        operationId: isStarred ? 'starMarketEntry' : 'unstarMarketEntry',
         summary: isStarred ? 'Star an entry' : 'Unstar an entry',
         ...needsAccount('contexts:write'),
         params: ById,
@@ -59,6 +60,7 @@ export function registerMarketFeedbackRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('contexts:write'),
     schema: {
       tags,
+      operationId: 'reportMarketEntry',
       summary: 'Report an entry to the operators',
       ...needsAccount('contexts:write'),
       params: ById,
@@ -78,6 +80,7 @@ export function registerMarketFeedbackRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('contexts:read'),
     schema: {
       tags,
+      operationId: 'getUsageCounting',
       summary: 'Get whether your machines count toward market usage statistics',
       ...needsAccount('contexts:read'),
       response: { 200: success(Counting, 'Off by default.'), ...problems(...refused) },
@@ -90,6 +93,7 @@ export function registerMarketFeedbackRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('contexts:write'),
     schema: {
       tags,
+      operationId: 'setUsageCounting',
       summary: 'Opt in to or out of market usage statistics',
       ...needsAccount('contexts:write'),
       body: Counting,
@@ -106,6 +110,7 @@ export function registerMarketFeedbackRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.operator('administration:read'),
     schema: {
       tags: ['administration'],
+      operationId: 'listModeratedEntries',
       summary: 'List reported or hidden market entries',
       ...needsAccount('administration:read'),
       querystring: PageQuery,
@@ -129,6 +134,7 @@ export function registerMarketFeedbackRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.operator('administration:write'),
     schema: {
       tags: ['administration'],
+      operationId: 'moderateMarketEntry',
       summary: 'Mark an entry as official, or hide or unhide it, which closes its reports',
       ...needsAccount('administration:write'),
       params: ById,

@@ -43,6 +43,7 @@ export function registerMarketRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('contexts:read'),
     schema: {
       tags,
+      operationId: 'searchMarket',
       summary: 'Search the market',
       ...needsAccount('contexts:read'),
       querystring: ListQuery,
@@ -80,6 +81,7 @@ export function registerMarketRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('contexts:read'),
     schema: {
       tags,
+      operationId: 'getMarketEntry',
       summary: 'Get a market entry',
       ...needsAccount('contexts:read'),
       params: ById,
@@ -96,6 +98,7 @@ export function registerMarketRoutes(app: App, parts: Parts): void {
     onRequest: guards.account('contexts:read'),
     schema: {
       tags,
+      operationId: 'getMarketNotices',
       summary: 'Get deprecation and withdrawal notices for a definition’s contexts',
       ...needsAccount('contexts:read'),
       body: NoticeRequest,

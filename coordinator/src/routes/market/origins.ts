@@ -2,7 +2,7 @@ import { OriginResponse, SeenOrigin } from '@muster/protocol/wire/contexts/conte
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { accountOf } from '../../http/auth/guard.ts'
-import { needsAccount, noContent, problems, success } from '../../http/route-schemas.ts'
+import { needsAccount, noContent, nounOf, problems, success } from '../../http/route-schemas.ts'
 import { COPIED_CLUSTERS, COPIED_CONTEXTS, type CopiedKind } from '../../market/copied-kinds.ts'
 import { type Copy, noteOrigin, readOrigin } from '../../market/origins.ts'
 import type { App, Parts } from '../../parts.ts'
@@ -18,6 +18,7 @@ export function registerOriginRoutes(app: App, parts: Parts): void {
 
 function registerKind(app: App, { store, guards }: Parts, kind: CopiedKind): void {
   const { path, scopes } = kind
+  const noun = nounOf(path)
   const tags = [path.slice(1)]
   const ById = Type.Object({ id: kind.idSchema })
 
@@ -25,6 +26,7 @@ function registerKind(app: App, { store, guards }: Parts, kind: CopiedKind): voi
     onRequest: guards.account(scopes.read),
     schema: {
       tags,
+      operationId: `get${noun}Origin`,
       summary: 'Get the origin of a copy, and the origin’s latest version',
       ...needsAccount(scopes.read),
       params: ById,
@@ -42,6 +44,7 @@ function registerKind(app: App, { store, guards }: Parts, kind: CopiedKind): voi
     onRequest: guards.account(scopes.write),
     schema: {
       tags,
+      operationId: `set${noun}Origin`,
       summary: 'Record the origin of a copy, or which version of the origin was last reviewed',
       ...needsAccount(scopes.write),
       params: ById,

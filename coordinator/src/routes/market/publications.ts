@@ -4,7 +4,7 @@ import { MarketEntryDetails, Publication } from '@muster/protocol/wire/contexts/
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { accountOf } from '../../http/auth/guard.ts'
-import { needsAccount, noContent, problems, success } from '../../http/route-schemas.ts'
+import { needsAccount, noContent, nounOf, problems, success } from '../../http/route-schemas.ts'
 import { deprecate } from '../../market/deprecate.ts'
 import { publishToMarket, requireNothingPrivate, withdrawFromMarket } from '../../market/publish.ts'
 import { PUBLISHED_CLUSTERS, PUBLISHED_CONTEXTS, type PublishedKind } from '../../market/published-kinds.ts'
@@ -27,6 +27,7 @@ export function registerPublicationRoutes(app: App, parts: Parts): void {
 function registerKind(app: App, parts: Parts, kind: PublishedKind): void {
   const { store } = parts
   const { path, scopes } = kind
+  const noun = nounOf(path)
   const ById = Type.Object({ id: kind.idSchema })
   const change = (request: FastifyRequest, id: string, input: DeprecationRequest | undefined) =>
     parts.store.write(async (tx) => deprecate(tx, await findOwn(tx, request, kind, id), input))
@@ -36,6 +37,7 @@ function registerKind(app: App, parts: Parts, kind: PublishedKind): void {
     onRequest: parts.guards.account(scopes.write),
     schema: {
       tags,
+      operationId: `publish${noun}`,
       summary: 'Publish a version in the market, or update the listing',
       ...needsAccount(scopes.write),
       params: ById,
@@ -74,6 +76,7 @@ function registerKind(app: App, parts: Parts, kind: PublishedKind): void {
     onRequest: parts.guards.account(scopes.write),
     schema: {
       tags,
+      operationId: `withdraw${noun}`,
       summary: 'Withdraw a version from the market; existing users keep it',
       ...needsAccount(scopes.write),
       params: ById,
@@ -94,6 +97,7 @@ function registerKind(app: App, parts: Parts, kind: PublishedKind): void {
     onRequest: parts.guards.account(scopes.write),
     schema: {
       tags,
+      operationId: `deprecate${noun}`,
       summary: 'Deprecate a market entry',
       ...needsAccount(scopes.write),
       params: ById,
@@ -110,6 +114,7 @@ function registerKind(app: App, parts: Parts, kind: PublishedKind): void {
     onRequest: parts.guards.account(scopes.write),
     schema: {
       tags,
+      operationId: `undeprecate${noun}`,
       summary: 'Remove the deprecation',
       ...needsAccount(scopes.write),
       params: ById,

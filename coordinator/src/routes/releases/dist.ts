@@ -31,6 +31,7 @@ export function registerDistRoutes(app: App, parts: Parts): void {
   app.get('/dist/channels/:file', {
     schema: {
       tags,
+      operationId: 'getChannelManifest',
       summary: 'Get a release channel’s signed manifest (compact JWS)',
       params: Type.Object({ file: Type.String({ pattern: `${CHANNEL_PATTERN.slice(0, -1)}\\.jws$` }) }),
       response: {
@@ -57,6 +58,7 @@ export function registerDistRoutes(app: App, parts: Parts): void {
       exposeHeadRoute: false,
       schema: {
         tags,
+        operationId: 'downloadReleaseFile',
         summary: 'Download a release file by its SHA-256; supports Range',
         params: BySum,
         response: {

@@ -35,6 +35,7 @@ export function registerReleaseRoutes(app: App, parts: Parts): void {
   app.get('/releases', {
     schema: {
       tags,
+      operationId: 'listReleases',
       summary: 'List the installable releases, one per channel',
       response: { 200: success(ReleaseList, 'Empty if this coordinator serves no releases.'), ...problems() },
     },
@@ -54,6 +55,7 @@ export function registerReleaseRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('contexts:read'),
     schema: {
       tags,
+      operationId: 'generateUserData',
       summary: 'Generate user-data that installs the agent on a stock image; nothing is stored',
       ...needsAccount('contexts:read'),
       body: NewUserData,

@@ -49,6 +49,7 @@ export function registerGroupRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('groups:read'),
     schema: {
       tags,
+      operationId: 'listGroups',
       summary: 'List the account’s groups',
       ...needsAccount('groups:read'),
       response: { 200: success(GroupList, 'Newest first.'), ...problems(...account) },
@@ -65,6 +66,7 @@ export function registerGroupRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('groups:read'),
     schema: {
       tags,
+      operationId: 'listGroupMembers',
       summary: 'List the members of a group',
       ...needsAccount('groups:read'),
       params: ById,
@@ -82,6 +84,7 @@ export function registerGroupRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('groups:write'),
     schema: {
       tags,
+      operationId: 'createGroup',
       summary: 'Create a group',
       ...needsAccount('groups:write'),
       headers: IdempotencyKey,
@@ -108,6 +111,7 @@ export function registerGroupRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('groups:write'),
     schema: {
       tags,
+      operationId: 'deleteGroup',
       summary: 'Delete a group and all shares with it',
       ...needsAccount('groups:write'),
       params: ById,
@@ -126,6 +130,7 @@ export function registerGroupRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('groups:write'),
     schema: {
       tags,
+      operationId: 'removeGroupMember',
       summary: 'Remove a member from a group, or leave it',
       ...needsAccount('groups:write'),
       params: Type.Object({ id: GroupId, login: Login }),
@@ -146,6 +151,7 @@ export function registerGroupRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('groups:read'),
     schema: {
       tags,
+      operationId: 'listGroupInvitations',
       summary: 'List a group’s invitation links',
       ...needsAccount('groups:read'),
       params: ById,
@@ -162,6 +168,7 @@ export function registerGroupRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('groups:write'),
     schema: {
       tags,
+      operationId: 'createGroupInvitation',
       summary: 'Create an invitation link',
       ...needsAccount('groups:write'),
       params: ById,
@@ -183,6 +190,7 @@ export function registerGroupRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('groups:write'),
     schema: {
       tags,
+      operationId: 'revokeGroupInvitation',
       summary: 'Revoke an invitation link; existing members stay',
       ...needsAccount('groups:write'),
       params: Type.Object({ id: GroupId, invitation: InvitationId }),
@@ -202,6 +210,7 @@ export function registerGroupRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('groups:write'),
     schema: {
       tags,
+      operationId: 'previewGroupInvitation',
       summary: 'Preview the group of an invitation',
       ...needsAccount('groups:write'),
       body: PresentedInvitation,
@@ -223,6 +232,7 @@ export function registerGroupRoutes(app: App, parts: Parts): void {
     onRequest: parts.guards.account('groups:write'),
     schema: {
       tags,
+      operationId: 'acceptGroupInvitation',
       summary: 'Join a group',
       ...needsAccount('groups:write'),
       body: PresentedInvitation,

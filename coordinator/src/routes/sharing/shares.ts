@@ -3,7 +3,7 @@ import { Type } from 'typebox'
 import { SHARED_CLUSTERS } from '../../clusters/shared-clusters.ts'
 import { SHARED_CONTEXTS } from '../../contexts/shared-contexts.ts'
 import { accountOf } from '../../http/auth/guard.ts'
-import { needsAccount, noContent, problems, success } from '../../http/route-schemas.ts'
+import { needsAccount, noContent, nounOf, problems, success } from '../../http/route-schemas.ts'
 import { SHARED_MACHINES } from '../../machines/shared-machines.ts'
 import type { App, Parts } from '../../parts.ts'
 import type { Resource, SharedKind } from '../../sharing/kind.ts'
@@ -32,12 +32,14 @@ export function registerShareRoutes(app: App, parts: Parts): void {
 function registerKind<T extends Resource>(app: App, parts: Parts, kind: SharedKind<T>): void {
   const shares = createShares(parts, kind)
   const { path, idSchema, scopes } = kind
+  const noun = nounOf(path)
   const params = Type.Object({ id: idSchema })
 
   app.get(`${path}/:id/shares`, {
     onRequest: parts.guards.account(scopes.read),
     schema: {
       tags,
+      operationId: `list${noun}Shares`,
       summary: 'List shares',
       ...needsAccount(scopes.read),
       params: Type.Object({ id: idSchema }),
@@ -51,6 +53,7 @@ function registerKind<T extends Resource>(app: App, parts: Parts, kind: SharedKi
     onRequest: parts.guards.account(scopes.write),
     schema: {
       tags,
+      operationId: `share${noun}`,
       summary: 'Share with a user or group, or change their right',
       ...needsAccount(scopes.write),
       params,
@@ -67,6 +70,7 @@ function registerKind<T extends Resource>(app: App, parts: Parts, kind: SharedKi
     onRequest: parts.guards.account(scopes.write),
     schema: {
       tags,
+      operationId: `unshare${noun}`,
       summary: 'Remove a share, or leave something that is shared with you',
       ...needsAccount(scopes.write),
       params,
@@ -85,6 +89,7 @@ function registerKind<T extends Resource>(app: App, parts: Parts, kind: SharedKi
     onRequest: parts.guards.account(scopes.write),
     schema: {
       tags,
+      operationId: `accept${noun}Transfer`,
       summary: 'Accept an ownership transfer',
       ...needsAccount(scopes.write),
       params: Type.Object({ id: idSchema }),
