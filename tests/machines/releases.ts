@@ -34,7 +34,7 @@ export async function createReleases(folder: string): Promise<SiteReleases> {
     const output = ['--release-version', version, '--commit', '000000000000', '--channel', channel]
     await runRelease(['publish', '--key', key, '--dist', join(folder, 'dist'), ...output, file])
   }
-  await publish({ version: '0.1.0', file: (await cachedBuild()).file })
+  await publish({ version: '0.2.0', file: (await cachedBuild()).file })
   return {
     publicKey,
     publish,
