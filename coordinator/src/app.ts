@@ -94,6 +94,8 @@ export interface AppOptions {
   readonly webRoot?: string
   /** Whether anyone can create an account. @default true */
   readonly isRegistrationOpen?: boolean
+  /** Whether the market can be read without signing in. @default false */
+  readonly isMarketPublic?: boolean
   /** Whether the first account may register although registration is closed. @default false */
   readonly isFirstAccountOpen?: boolean
   /** Whether `/metrics` needs no token. @default true */
@@ -243,6 +245,7 @@ async function createParts(
     meshes: deps.meshes,
     releases: deps.releases,
     isRegistrationOpen: options.isRegistrationOpen ?? true,
+    isMarketPublic: options.isMarketPublic ?? false,
     isFirstAccountOpen: options.isFirstAccountOpen ?? false,
     areMetricsOpen: options.areMetricsOpen ?? true,
     providers: (options.providers ?? []).map((config) => createProviderClient(config, deps)),

@@ -37,6 +37,7 @@ const FIELDS = {
   registration: { decode: oneOf('open', 'closed'), default: 'closed' },
   metrics: { decode: oneOf('open', 'operators'), default: 'operators' },
   'provider-token-days': { decode: integer(1, 3650), default: 30 },
+  market: { decode: oneOf('public', 'accounts'), default: 'accounts' },
   'account-quota-mb': { decode: integer(1, 1_000_000), default: 100 },
   'trusted-proxies': { decode: text, default: '' },
   'log-level': { decode: oneOf('debug', 'info', 'warn', 'error', 'silent'), default: 'info' },
@@ -65,6 +66,8 @@ export interface CoordinatorConfig {
   /** Undefined when no agents are served. */
   readonly releases: ReleaseConfig | undefined
   readonly isRegistrationOpen: boolean
+  /** Whether the market can be read without signing in. */
+  readonly isMarketPublic: boolean
   /** Whether the first account may register although registration is closed. */
   readonly isFirstAccountOpen: boolean
   /** Whether `/metrics` needs no token. */
@@ -146,6 +149,7 @@ export async function readConfig(options: CommandOptions, facts: ProcessFacts): 
     readyTexts: facts.readyTexts,
     releases: releasesOf(options.distDir ?? file['dist-dir'], file['release-keys']),
     isRegistrationOpen: (options.registration ?? file.registration) === 'open',
+    isMarketPublic: file.market === 'public',
     // With a public URL, a stranger could get there first.
     isFirstAccountOpen: publicUrl === '',
     areMetricsOpen: (options.metrics ?? file.metrics) === 'open',

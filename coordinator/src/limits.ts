@@ -27,6 +27,8 @@ export interface Limits {
   readonly signInPerNetwork: SharedLimit
   readonly newAccountsPerNetwork: SharedLimit
   readonly newDevicesPerNetwork: SharedLimit
+  /** Requests to a public market without signing in. */
+  readonly marketReadsPerHost: Limit
   /** Identity provider callbacks. Each causes a request to the provider, which has its own limits. */
   readonly providerRepliesPerNetwork: SharedLimit
   /** Pending device sign-ins. At the limit, the oldest is evicted. */
@@ -126,6 +128,7 @@ export const DEFAULT_LIMITS: Limits = {
   signInPerNetwork: { count: 50, windowMs: 15 * MINUTE_MS, turnMs: 1000 },
   newAccountsPerNetwork: { count: 30, windowMs: 60 * MINUTE_MS, turnMs: 10_000 },
   newDevicesPerNetwork: { count: 60, windowMs: 10 * MINUTE_MS, turnMs: 5000 },
+  marketReadsPerHost: { count: 120, windowMs: MINUTE_MS },
   providerRepliesPerNetwork: { count: 600, windowMs: 10 * MINUTE_MS, turnMs: 200 },
   waitingDevices: 10_000,
   wrongUserCodesPerAccount: { count: 5, windowMs: 10 * MINUTE_MS },

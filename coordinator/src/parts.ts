@@ -40,6 +40,8 @@ export interface Parts {
   readonly wakeups: Wakeups
   readonly metrics: Metrics
   readonly isRegistrationOpen: boolean
+  /** Whether the market can be read without signing in. */
+  readonly isMarketPublic: boolean
   readonly isFirstAccountOpen: boolean
   readonly areMetricsOpen: boolean
   /** In the order of the configuration file. */

@@ -52,6 +52,7 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
       webRoot: config.webRoot,
       tlsPin: tls?.identity.pin,
       isRegistrationOpen: config.isRegistrationOpen,
+      isMarketPublic: config.isMarketPublic,
       isFirstAccountOpen: config.isFirstAccountOpen,
       areMetricsOpen: config.areMetricsOpen,
       providers: config.providers,

@@ -32,7 +32,14 @@ function compress(): Plugin {
 export default defineConfig({
   plugins: [react(), help(), compress()],
   // The coordinator's Content Security Policy forbids `data:` scripts and styles, so nothing is inlined.
-  build: { assetsInlineLimit: 0, sourcemap: false, target: 'es2023', chunkSizeWarningLimit: 700 },
+  build: {
+    assetsInlineLimit: 0,
+    sourcemap: false,
+    target: 'es2023',
+    chunkSizeWarningLimit: 900,
+    // What every page needs goes into one file, which compresses better than dozens of small ones.
+    rolldownOptions: { output: { codeSplitting: { groups: [{ name: 'shell', tags: ['$initial'] }] } } },
+  },
   worker: { format: 'es' },
   server: { proxy: { '/api': COORDINATOR, '/.well-known': COORDINATOR } },
 })

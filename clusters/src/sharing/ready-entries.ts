@@ -1,6 +1,6 @@
 import { type ReadyContext, readReadyContext } from '@muster/contexts/context/ready-context.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
-import { MAX_TAGS } from '@muster/protocol/wire/contexts/market.ts'
+import { type Appearance, MAX_TAGS } from '@muster/protocol/wire/contexts/market.ts'
 import { decodeClusterFile } from '../definition/parse-definition.ts'
 
 /** A built-in file: a context or a cluster definition. */
@@ -17,7 +17,7 @@ export interface ReadyTexts {
 }
 
 /** A built-in context or cluster as a market entry. */
-export interface ReadyEntry {
+export interface ReadyEntry extends Appearance {
   readonly name: string
   readonly summary: string
   /** Markdown. */
@@ -26,6 +26,40 @@ export interface ReadyEntry {
   readonly content:
     | { readonly kind: 'context'; readonly text: string }
     | { readonly kind: 'cluster'; readonly definition: ClusterDefinition }
+}
+
+/** The category and icon of each built-in context. Its title is in its heading. */
+const CONTEXT_CARDS: Readonly<Record<string, Omit<Appearance, 'title'>>> = {
+  'alice-desktop': { category: 'desktops', icon: 'atom' },
+  apptainer: { category: 'software', icon: 'container' },
+  'atlas-desktop': { category: 'desktops', icon: 'atom' },
+  'base-user': { category: 'servers', icon: 'server' },
+  'batch-worker': { category: 'batch', icon: 'cpu' },
+  'cms-desktop': { category: 'desktops', icon: 'atom' },
+  'condor-head': { category: 'batch', icon: 'queue' },
+  'condor-lhc-worker': { category: 'batch', icon: 'cpu' },
+  'condor-worker': { category: 'batch', icon: 'cpu' },
+  desktop: { category: 'desktops', icon: 'desktop' },
+  eessi: { category: 'software', icon: 'flask' },
+  jupyter: { category: 'notebooks', icon: 'notebook' },
+  jupyterlab: { category: 'notebooks', icon: 'chart' },
+  'lhcb-desktop': { category: 'desktops', icon: 'atom' },
+  podman: { category: 'software', icon: 'container' },
+  script: { category: 'servers', icon: 'terminal' },
+  'slurm-head': { category: 'batch', icon: 'queue' },
+  'slurm-lhc-worker': { category: 'batch', icon: 'cpu' },
+  'slurm-worker': { category: 'batch', icon: 'cpu' },
+  'squid-cache': { category: 'software', icon: 'database' },
+  'ssh-keys-only': { category: 'servers', icon: 'key' },
+  'team-server': { category: 'servers', icon: 'users' },
+  tutorial: { category: 'teaching', icon: 'school' },
+}
+
+const CLUSTER_TITLES: Readonly<Record<string, string>> = {
+  htcondor: 'HTCondor pool',
+  'htcondor-lhc': 'HTCondor pool for LHC jobs',
+  slurm: 'Slurm cluster',
+  'slurm-lhc': 'Slurm cluster for LHC jobs',
 }
 
 /**
@@ -37,8 +71,9 @@ export function readReadyEntries({ contexts, clusters }: ReadyTexts): readonly R
   return [...ready.map(contextEntry), ...clusters.flatMap(({ text }) => clusterEntry(text, ready))]
 }
 
-function contextEntry({ name, summary, details, tags, text }: ReadyContext): ReadyEntry {
-  return { name, summary, description: details.join('\n\n'), tags, content: { kind: 'context', text } }
+function contextEntry({ name, title, summary, details, tags, text }: ReadyContext): ReadyEntry {
+  const card = CONTEXT_CARDS[name] ?? { category: 'other', icon: 'package' }
+  return { name, title, ...card, summary, description: details.join('\n\n'), tags, content: { kind: 'context', text } }
 }
 
 function clusterEntry(text: string, ready: readonly ReadyContext[]): readonly ReadyEntry[] {
@@ -54,6 +89,9 @@ function clusterEntry(text: string, ready: readonly ReadyContext[]): readonly Re
   return [
     {
       name,
+      title: CLUSTER_TITLES[name] ?? name,
+      category: 'batch',
+      icon: 'cluster',
       summary: definition.description ?? '',
       description: [
         'Its machines:',

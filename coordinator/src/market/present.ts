@@ -8,14 +8,25 @@ import { readDeprecations } from './deprecate.ts'
 export async function presentEntries(read: Repositories, entries: readonly StoredEntry[]): Promise<MarketEntry[]> {
   const deprecations = await readDeprecations(read, entries)
   const stars = await read.marketFeedback.stars(entries.map(({ id }) => id))
-  return entries.map(({ id, owner, name, summary, tags, license, version, publishedAt, isOfficial }) => {
-    const deprecation = deprecations.get(id)
-    return {
-      ...{ id, owner, name, summary, tags: [...tags], license, version },
-      publishedAt: wireTime(publishedAt),
-      isOfficial,
-      stars: stars.get(id) ?? 0,
-      ...(deprecation === undefined ? {} : { deprecation }),
-    }
-  })
+  return entries.map(
+    ({ id, owner, name, title, category, icon, summary, tags, license, version, publishedAt, isOfficial }) => {
+      const deprecation = deprecations.get(id)
+      return {
+        id,
+        owner,
+        name,
+        title,
+        category,
+        icon,
+        summary,
+        tags: [...tags],
+        license,
+        version,
+        publishedAt: wireTime(publishedAt),
+        isOfficial,
+        stars: stars.get(id) ?? 0,
+        ...(deprecation === undefined ? {} : { deprecation }),
+      }
+    },
+  )
 }

@@ -63,14 +63,13 @@ function isDue(last: string | undefined, release: string, digest: string): boole
 }
 
 async function publishEntry(deps: Deps, tx: Transaction, { content, ...entry }: ReadyEntry): Promise<void> {
-  const { name, summary, description, tags } = entry
   const { id, version } =
     content.kind === 'context'
       ? await storeContext(deps, tx, entry, content.text)
-      : await storeCluster(deps, tx, name, content.definition)
+      : await storeCluster(deps, tx, entry.name, content.definition)
   const isNew = (await tx.market.find(id)) === undefined
   const now = deps.clock.now()
-  const texts = { name, summary, description, tags, license: LICENSE }
+  const texts = { ...entry, license: LICENSE }
   await tx.market.publish({ id, ownerId: PUBLISHER_ID, ...texts, sizeBytes: 0 }, version, now)
   if (isNew) await tx.marketFeedback.setOfficial(id, now)
   await indexEntry(tx, id)

@@ -1,4 +1,4 @@
-import { isCluster, type Publication } from '@muster/protocol/wire/contexts/market.ts'
+import { defaultAppearance, isCluster, type Publication } from '@muster/protocol/wire/contexts/market.ts'
 import type { AccountPrincipal } from '../http/auth/principal.ts'
 import { ApiError, notFound } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
@@ -47,11 +47,21 @@ export async function publishToMarket(
   tx: Transaction,
   by: AccountPrincipal,
   { kind, resource }: ToPublish,
-  { version, summary, description, tags, license }: Publication,
+  { version, title, category, icon, summary, description, tags, license }: Publication,
 ): Promise<void> {
-  if ((await tx.market.find(resource.id))?.isHidden === true) throw new ApiError('entry-hidden')
+  const listed = await tx.market.find(resource.id)
+  if (listed?.isHidden === true) throw new ApiError('entry-hidden')
   await kind.requirePublishable(tx, by, resource, version)
-  const texts = { summary: summary.trim(), description, license: license.trim(), tags: [...new Set(tags)] }
+  const before = listed ?? defaultAppearance(resource)
+  const texts = {
+    title: title?.trim() || before.title,
+    category: category ?? before.category,
+    icon: icon ?? before.icon,
+    summary: summary.trim(),
+    description,
+    license: license.trim(),
+    tags: [...new Set(tags)],
+  }
   const sizeBytes = Buffer.byteLength(JSON.stringify(texts))
   await requireStorage(parts, tx, resource.ownerId, sizeBytes, by.accountId)
   const { id, ownerId, name } = resource

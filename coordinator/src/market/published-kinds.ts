@@ -82,7 +82,7 @@ async function isContextPublished(read: Repositories, by: AccountPrincipal, refe
   const requested = readContextName(reference)
   if (requested === undefined) return false
   const { owner = by.login, name, version } = requested
-  const entries = await read.market.list({ owner, name }, { limit: 2 })
+  const entries = await read.market.named([{ owner, name }])
   const entry = entries.find((one) => !isCluster(one) && isListed(one))
   if (entry === undefined || version === undefined) return entry !== undefined
   return (await read.market.versions(entry.id)).some((one) => one.version === version && !one.isWithdrawn)

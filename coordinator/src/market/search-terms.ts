@@ -10,7 +10,19 @@ const MAX_QUERY_TERMS = 8
  */
 const SHORT_PREFIXES = [2, 3]
 /** Relevance weights by field. The owner is indexed because entries are shown as `OWNER/NAME`. */
-const WEIGHTS = { name: 4, tag: 2, summary: 1, owner: 1 } as const
+const WEIGHTS = { name: 4, title: 4, tag: 2, summary: 1, owner: 1 } as const
+/** Names for the same thing. An entry that mentions one is found by all. */
+const SYNONYMS = [
+  ['cvmfs', 'cernvm-fs'],
+  ['condor', 'htcondor'],
+  ['apptainer', 'singularity'],
+]
+
+/** Appends the synonyms of the names in a text. */
+function withSynonyms(text: string): string {
+  const mentioned = SYNONYMS.filter((names) => names.some((name) => text.toLowerCase().includes(name)))
+  return [text, ...mentioned.flat()].join(' ')
+}
 
 /** Splits text into lowercase terms without accents. Anything but letters and digits is a separator. */
 function tokenize(text: string): readonly string[] {
@@ -25,6 +37,7 @@ function tokenize(text: string): readonly string[] {
 export function termsOf(entry: {
   readonly owner: string
   readonly name: string
+  readonly title: string
   readonly summary: string
   readonly tags: readonly string[]
 }): readonly MarketTerm[] {
@@ -32,12 +45,13 @@ export function termsOf(entry: {
   const add = (term: string, weight: number) => weights.set(term, Math.max(weight, weights.get(term) ?? 0))
   const texts = [
     [entry.name, WEIGHTS.name],
+    [entry.title, WEIGHTS.title],
     [entry.tags.join(' '), WEIGHTS.tag],
     [entry.summary, WEIGHTS.summary],
     [entry.owner, WEIGHTS.owner],
   ] as const
   for (const [text, weight] of texts) {
-    for (const term of tokenize(text)) {
+    for (const term of tokenize(withSynonyms(text))) {
       add(term, weight)
       const characters = [...term]
       for (const length of SHORT_PREFIXES) {

@@ -83,6 +83,7 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
       apiBase: API_BASE,
       url: parts.tlsPin === undefined ? parts.publicUrl() : pinnedUrl(parts.publicUrl(), parts.tlsPin),
       isRegistrationOpen: await isRegistrationOpen(parts, parts.store.read),
+      ...(parts.isMarketPublic ? { isMarketPublic: true as const } : {}),
       ...(parts.providers.length === 0
         ? {}
         : { providers: parts.providers.map(({ config: { name, title } }) => ({ name, title })) }),

@@ -47,6 +47,7 @@ import { clusterAdministrators } from './migrations/0044-cluster-administrators.
 import { nameBindings } from './migrations/0045-name-bindings.ts'
 import { suspendedAccounts } from './migrations/0046-suspended-accounts.ts'
 import { notificationChannels } from './migrations/0047-notification-channels.ts'
+import { marketCards } from './migrations/0048-market-cards.ts'
 import type { Tables } from './schema/tables.ts'
 import { StoreError } from './store-error.ts'
 
@@ -99,6 +100,7 @@ export const MIGRATIONS: Readonly<Record<string, Migration>> = {
   '0045-name-bindings': nameBindings,
   '0046-suspended-accounts': suspendedAccounts,
   '0047-notification-channels': notificationChannels,
+  '0048-market-cards': marketCards,
 }
 
 /** The applied and pending migrations of a store. */

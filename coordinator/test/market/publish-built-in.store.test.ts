@@ -43,7 +43,7 @@ function changed(name: string, text: string): ReadyTexts {
 test("built-in entries are in the market of a new coordinator and work like users' entries", async () => {
   const { testApp, bob } = await start()
   const all = await entries(bob)
-  expect(all.map(({ name }) => name)).toEqual([...TEXTS.contexts, ...TEXTS.clusters].map(({ name }) => name))
+  expect(all.map(({ name }) => name)).toEqual([...TEXTS.clusters, ...TEXTS.contexts].map(({ name }) => name))
   for (const one of all)
     expect(one, String(one['name'])).toMatchObject({ owner: 'muster', version: 1, isOfficial: true })
 
@@ -137,4 +137,14 @@ test("an existing user with the publisher's name keeps it", async () => {
   const all = await entries(await testApp.signUp('bob'))
   expect(new Set(all.map(({ owner }) => owner))).toEqual(new Set(['muster-2']))
   expect((await testApp.store.read.accounts.byLogin('muster'))?.id).toBe(id)
+})
+
+test('every built-in entry has a title and a category, and "cvmfs" finds those that use CernVM-FS', async () => {
+  const { bob } = await start()
+  expect((await entries(bob)).filter(({ name, title, category }) => title === name || category === 'other')).toEqual([])
+  const found = (await entries(bob, '&query=cvmfs')).map(({ name }) => name)
+  expect(found).toEqual(expect.arrayContaining(['squid-cache', 'atlas-desktop', 'eessi', 'slurm-lhc']))
+  expect(found).not.toContain('podman')
+  expect(await entries(bob, '&kind=cluster')).toHaveLength(TEXTS.clusters.length)
+  expect(await entries(bob, '&kind=context')).toHaveLength(TEXTS.contexts.length)
 })

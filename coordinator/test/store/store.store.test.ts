@@ -103,6 +103,7 @@ const NAMES = [
   '0045-name-bindings',
   '0046-suspended-accounts',
   '0047-notification-channels',
+  '0048-market-cards',
 ]
 
 describe('the store', () => {

@@ -1,9 +1,9 @@
 import type { QueryClient } from '@tanstack/react-query'
 import { createRootRouteWithContext, createRoute, createRouter, Outlet, redirect } from '@tanstack/react-router'
-import { sessionQuery } from './api/queries.ts'
+import { metaQuery, sessionQuery } from './api/queries.ts'
 import { decodeClusterSearch } from './clusters/cluster-search.ts'
 import { decodeContextSearch, decodeVersion } from './contexts/context-search.ts'
-import type { MarketSearch } from './market/market-queries.ts'
+import { decodeMarketSearch } from './market/market-search.ts'
 import { AppFrame } from './shell/frame/app-frame.tsx'
 import { CrashPage } from './shell/frame/crash-page.tsx'
 import { lazyPage } from './shell/frame/lazy-page.tsx'
@@ -92,14 +92,19 @@ const signUp = createRoute({
   component: pages.signUp,
 })
 
-/** Parent of all routes that require a session. Without one, it redirects to the sign-in page and back. */
+/**
+ * Parent of all routes that require a session. Without one, it redirects to the sign-in page and back, except in a
+ * public market.
+ */
 const signedIn = createRoute({
   getParentRoute: () => root,
   id: 'signed-in',
   component: AppFrame,
   beforeLoad: async ({ context, location }) => {
     const session = await context.client.ensureQueryData(sessionQuery)
-    if (session !== null) return
+    if (session !== null) return { isVisitor: false }
+    const isMarket = /^\/market(\/|$)/.test(location.pathname)
+    if (isMarket && (await context.client.ensureQueryData(metaQuery)).isMarketPublic) return { isVisitor: true }
     throw redirect({ to: '/signin', search: location.pathname === '/' ? {} : { next: location.href } })
   },
 })
@@ -207,11 +212,7 @@ const cloud = createRoute({
 const market = createRoute({
   getParentRoute: () => signedIn,
   path: '/market',
-  validateSearch: (search: Search): MarketSearch => ({
-    // The router parses numeric parameters as numbers.
-    ...(search['query'] === undefined ? {} : { query: String(search['query']) }),
-    ...(typeof search['tag'] === 'string' ? { tag: search['tag'] } : {}),
-  }),
+  validateSearch: decodeMarketSearch,
   component: pages.market,
 })
 

@@ -1,19 +1,26 @@
 import { API_BASE, type Page, pageOf } from '../wire/common.ts'
 import type { DeprecationRequest } from '../wire/contexts/entry-notices.ts'
 import {
+  type Category,
   ContextNotice,
   Counting,
+  type EntryKind,
   isCluster,
   MarketEntry,
   MarketEntryDetails,
+  type MarketSort,
   type Publication,
 } from '../wire/contexts/market.ts'
 import type { PageOptions } from './paging.ts'
 import type { CallOptions, Requester } from './requester.ts'
 
-/** Filters for listing entries. Each term in `query` must be a prefix of a word in the name, summary, tags or owner. */
+/** Filters for listing entries. Each term in `query` must be a prefix of a word in the listing. */
 export interface MarketListOptions extends PageOptions {
   readonly query?: string
+  readonly kind?: EntryKind
+  readonly category?: Category
+  /** @default 'relevance' */
+  readonly sort?: MarketSort
   readonly tag?: string
   readonly owner?: string
   /** Exactly this name. */
@@ -22,7 +29,7 @@ export interface MarketListOptions extends PageOptions {
 
 /** The market: contexts and cluster definitions published for everyone. */
 export interface MarketApi {
-  /** Lists entries, best match first. Without a query, the most recently published come first. */
+  /** Lists entries. If the market is public, this and `get` work without signing in. */
   list(options?: MarketListOptions): Promise<Page<MarketEntry>>
   get(id: string, options?: CallOptions): Promise<MarketEntryDetails>
   /** Publishes a version of one of the account's contexts or clusters. @throws {ApiError} sealed-context */

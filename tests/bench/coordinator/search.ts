@@ -129,9 +129,18 @@ async function fill(store: Store): Promise<void> {
         const latest = { version: 1, format: 'plain', note: '', digest: '', sizeBytes: 0, createdAt: 0 } as const
         const times = { createdAt: 0, updatedAt: 0 }
         await tx.contexts.insert({ id, ownerId: accountId, name, description: '', latest, revision: 1, ...times })
-        const texts = { name, summary: text(20).join(' '), tags: [...new Set(text(4))] }
+        const texts = { name, title: name, summary: text(20).join(' '), tags: [...new Set(text(4))] }
         await tx.market.publish(
-          { id, ownerId: accountId, ...texts, license: 'MIT', description: '', sizeBytes: 0 },
+          {
+            id,
+            ownerId: accountId,
+            ...texts,
+            category: 'other',
+            icon: 'package',
+            license: 'MIT',
+            description: '',
+            sizeBytes: 0,
+          },
           1,
           index,
         )

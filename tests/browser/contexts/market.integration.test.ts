@@ -1,12 +1,16 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { hasChromium } from '../../capabilities.ts'
 import { type Person, signUp } from '../../running/account.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
-import { findViolations } from '../accessibility.ts'
-import { launchChromium, type MonitoredPage, openPageOf } from '../chromium.ts'
+import { findViolations, findViolationsInEachLayout } from '../accessibility.ts'
+import { launchChromium, type MonitoredPage, openPage, openPageOf } from '../chromium.ts'
 import { pressOn, typeInto } from '../page-actions.ts'
+import { saveScreenshot } from '../screenshots.ts'
 
 const TEXT = '[cernvm]\norganisations=ALICE\nusers=eve:eve:sesame\n'
 const HOSTILE =
@@ -18,8 +22,12 @@ describe.runIf(hasChromium())('the market', () => {
   let alice: Person
   let bob: Person
   let contextId: string
+  let folder: string
   beforeAll(async () => {
-    coordinator = await startCoordinator()
+    folder = mkdtempSync(join(tmpdir(), 'muster-market-'))
+    const configFile = join(folder, 'coordinator.ini')
+    writeFileSync(configFile, 'market = public\n')
+    coordinator = await startCoordinator({ configFile })
     alice = await signUp(coordinator.url, 'alice')
     bob = await signUp(coordinator.url, 'bob')
     const version = { format: 'plain', body: TEXT, note: '' } as const
@@ -29,6 +37,7 @@ describe.runIf(hasChromium())('the market', () => {
   afterAll(async () => {
     await browser?.close()
     await coordinator?.stop()
+    rmSync(folder, { recursive: true })
   })
 
   async function open(person: Person, path: string): Promise<MonitoredPage> {
@@ -37,10 +46,41 @@ describe.runIf(hasChromium())('the market', () => {
     return watched
   }
 
+  test('a visitor searches, filters and sorts, and returns to the entry after signing in', async () => {
+    const { page, consoleErrors } = await openPage(browser, coordinator.url)
+    await page.goto('/market')
+    const cards = page.getByRole('list', { name: 'Listings' }).getByRole('link')
+    await cards.getByText('muster/jupyterlab').waitFor()
+    await saveScreenshot(page, 'market', 900)
+    expect(await findViolationsInEachLayout(page, [1280, 390])).toEqual({})
+    await page.getByRole('searchbox').pressSequentially('cvmfs')
+    await page.getByLabel('Kind').selectOption('Clusters')
+    await page.getByText('2 listings', { exact: true }).waitFor()
+    await page.getByRole('button', { name: 'Notebooks' }).click()
+    await page.getByRole('link', { name: 'Show all listings' }).click()
+    await page.getByLabel('Sort by').selectOption('title')
+    await cards.first().getByText('muster/alice-desktop').waitFor()
+
+    await page.getByRole('link', { name: 'muster/jupyterlab' }).click()
+    await page.getByText(/^It is only reachable through SSH/).waitFor()
+    expect(await findViolationsInEachLayout(page, [390])).toEqual({})
+    const entryUrl = page.url()
+    await page.getByRole('link', { name: 'Sign in to use it' }).click()
+    await page.getByLabel('Username').fill(bob.login)
+    await page.locator('input[type=password]').fill(bob.password)
+    await page.keyboard.press('Enter')
+    await page.getByRole('link', { name: 'Use on a new machine' }).waitFor()
+    expect(page.url()).toBe(entryUrl)
+    expect(consoleErrors).toEqual([])
+  }, 120_000)
+
   test('using only the keyboard, a password becomes a parameter before publishing, and another user finds and copies the context', async () => {
     const { page: here } = await open(alice, `/contexts/${contextId}?tab=market`)
     await here.getByText('Line 3: a secret (eve-password)').waitFor()
     await pressOn(here, here.getByRole('button', { name: 'Replace with parameters' }))
+    await here.getByLabel('Title').fill('Analysis desk')
+    await here.getByLabel('Category').selectOption('Desktops')
+    await here.getByLabel('Icon').selectOption('atom')
     await typeInto(here, here.getByLabel('License'), 'MIT')
     await typeInto(here, here.getByRole('combobox', { name: 'Tags' }), 'alice')
     await here.keyboard.press('Enter')
@@ -48,10 +88,15 @@ describe.runIf(hasChromium())('the market', () => {
     expect(await findViolations(here)).toEqual([])
     await pressOn(here, here.getByRole('button', { name: 'Publish version 2' }))
     await here.getByText('Version 2 is in the market').waitFor()
+    expect(await bob.api.market.get(contextId)).toMatchObject({
+      title: 'Analysis desk',
+      category: 'desktops',
+      icon: 'atom',
+    })
 
     const { page: there, consoleErrors } = await open(bob, '/market')
     await typeInto(there, there.getByRole('searchbox', { name: 'Search the market' }), 'desk ali')
-    await there.getByRole('link', { name: 'alice/atlas' }).waitFor()
+    await there.getByText('2 listings', { exact: true }).waitFor()
     expect(await findViolations(there)).toEqual([])
     await pressOn(there, there.getByRole('link', { name: 'alice/atlas' }))
     await there.getByRole('heading', { name: 'Use it' }).waitFor()
@@ -73,9 +118,9 @@ describe.runIf(hasChromium())('the market', () => {
     expect((await bob.api.contexts.list({ name: 'atlas' })).items).toHaveLength(1)
     // Built-in contexts are listed without anyone publishing them.
     await there.goto('/market?query=slurm%20lhc')
-    await there.getByRole('link', { name: 'muster/slurm-lhc', exact: true }).click()
+    await there.getByRole('link', { name: /muster\/slurm-lhc$/ }).click()
     // The list's headings remain visible until the detail page has loaded.
-    await there.getByRole('heading', { level: 1, name: 'muster/slurm-lhc' }).waitFor()
+    await there.getByRole('heading', { level: 1, name: 'Slurm cluster for LHC jobs' }).waitFor()
     await there.getByText('official', { exact: true }).waitFor()
     await there.getByText(/^On Debian, Apptainer must/).waitFor()
     await there.getByText(/^Not tested: .*the real CernVM-FS client/).waitFor()

@@ -4,9 +4,10 @@ import { formatPrivateValue } from '@muster/contexts/market/private-values.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
-import type { Publication } from '@muster/protocol/wire/contexts/market.ts'
+import { type Appearance, Category, EntryIcon, type Publication } from '@muster/protocol/wire/contexts/market.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { openServer } from '../../auth/server.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CommandHost } from '../../command-host.ts'
@@ -16,7 +17,7 @@ import { readBytes } from '../../files/text-file.ts'
 import { collect } from '../../option-parsers.ts'
 import { findPublishable, type Publishable } from './find-entry.ts'
 
-interface PublishOptions {
+interface PublishOptions extends Partial<Appearance> {
   readonly summary?: string
   readonly license?: string
   readonly tag: readonly string[]
@@ -30,6 +31,7 @@ const MAX_DESCRIPTION_BYTES = 100_000
 const EXAMPLES = `
 Examples:
   muster market publish atlas --summary "Desktop with ATLAS software" --license MIT --tag atlas
+  muster market publish atlas --title "ATLAS desktop" --category desktops --icon atom
   muster market publish atlas@4 --description README.md
   muster market publish atlas --open-values
   muster market publish analysis --cluster --license MIT
@@ -43,6 +45,9 @@ export function addMarketPublish(parent: Command, host: CommandHost): void {
     .command('publish')
     .description('Publish a version of a context to the market')
     .argument('<context>', 'NAME or NAME@VERSION')
+    .option('--title <text>', 'Title on the card (default: unchanged, or the name)')
+    .addOption(new Option('--category <name>', 'Category').choices(Category.enum))
+    .addOption(new Option('--icon <name>', 'Icon on the card').choices(EntryIcon.enum))
     .option('--summary <text>', "One-sentence summary (default: unchanged, or the context's description)")
     .option('--license <name>', 'License, such as Apache-2.0; required the first time')
     .option('--tag <tag>', 'Search tag (repeatable; default: unchanged)', collect, [])
@@ -96,7 +101,14 @@ async function readListing(
   const file = options.description
   const bytes = file === undefined ? undefined : await readBytes(deps.terminal, file, MAX_DESCRIPTION_BYTES)
   const description = bytes === undefined ? (before?.description ?? '') : new TextDecoder().decode(bytes)
-  return { summary, license, description, tags: options.tag.length > 0 ? [...options.tag] : (before?.tags ?? []) }
+  const { title, category, icon } = options
+  return {
+    ...withoutUndefined({ title, category, icon }),
+    summary,
+    license,
+    description,
+    tags: options.tag.length > 0 ? [...options.tag] : (before?.tags ?? []),
+  }
 }
 
 /**

@@ -1,8 +1,9 @@
+import type { MarketListOptions } from '@muster/protocol/api/market-api.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
-import { isCluster } from '@muster/protocol/wire/contexts/market.ts'
+import { Category, ENTRY_KINDS, isCluster, MARKET_SORTS } from '@muster/protocol/wire/contexts/market.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { openServer } from '../../auth/server.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
@@ -11,30 +12,34 @@ import { formatTable } from '../../terminal/table.ts'
 /** Maximum number of search results to print. */
 const MAX_RESULTS = 50
 
-interface SearchOptions {
-  readonly tag?: string
-  readonly owner?: string
-}
+type SearchOptions = Pick<MarketListOptions, 'tag' | 'owner' | 'kind' | 'category' | 'sort'>
 
 /** `muster market search` */
 export function addMarketSearch(parent: Command, host: CommandHost): void {
   const search = parent
     .command('search')
-    .description('Search the market, or list the most recently published entries')
-    .argument('[terms...]', 'Words or prefixes to match in the name, summary, tags or owner')
+    .description('Search the market, or list its entries')
+    .argument('[terms...]', 'Words or prefixes to match in the name, title, summary, tags or owner')
     .option('--tag <tag>', 'Filter by tag')
     .option('--owner <login>', 'Filter by owner')
+    .addOption(new Option('--kind <kind>', 'Filter by kind').choices(ENTRY_KINDS))
+    .addOption(new Option('--category <name>', 'Filter by category').choices(Category.enum))
+    .addOption(new Option('--sort <order>', 'Sort order; deprecated entries are always last').choices(MARKET_SORTS))
   search.action((terms: readonly string[], options: SearchOptions) =>
     host.run(search, (deps) => searchMarket(deps, terms, options)),
   )
 }
 
-async function searchMarket(deps: CliDeps, terms: readonly string[], { tag, owner }: SearchOptions): Promise<ExitCode> {
+async function searchMarket(
+  deps: CliDeps,
+  terms: readonly string[],
+  { tag, owner, kind, category, sort }: SearchOptions,
+): Promise<ExitCode> {
   const api = await openServer(deps)
   const { items: entries, nextCursor } = await api.market.list({
     limit: MAX_RESULTS,
     ...(terms.length === 0 ? {} : { query: terms.join(' ') }),
-    ...withoutUndefined({ tag, owner }),
+    ...withoutUndefined({ tag, owner, kind, category, sort }),
     signal: deps.signal,
   })
   const rows = entries.map((entry) => [
@@ -46,7 +51,7 @@ async function searchMarket(deps: CliDeps, terms: readonly string[], { tag, owne
   const table = formatTable(deps.terminal, ['NAME', 'TYPE', 'VERSION', 'SUMMARY'], rows)
   deps.terminal.print(rows.length === 0 ? 'Nothing found.' : table)
   if (rows.length === 0)
-    deps.terminal.note('Try fewer search terms. "muster market search" without terms lists the newest entries.')
+    deps.terminal.note('Try fewer search terms. "muster market search" without terms lists all entries.')
   if (nextCursor !== undefined)
     deps.terminal.note(`Showing the first ${MAX_RESULTS} results. Add a search term to narrow them down.`)
   deps.terminal.printJson({ entries })

@@ -2,7 +2,10 @@ import { Login } from '@muster/protocol/wire/accounts/accounts.ts'
 import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
 import { EntryId } from '@muster/protocol/wire/contexts/entry-notices.ts'
 import {
+  Category,
   ContextNotice,
+  ENTRY_KINDS,
+  MARKET_SORTS,
   MarketEntry,
   MarketEntryDetails,
   MIN_COUNTED_USERS,
@@ -18,9 +21,10 @@ import { needsAccount, problems, success } from '../../http/route-schemas.ts'
 import { NO_NUL } from '../../http/validation/json-body.ts'
 import { readContextNotices } from '../../market/context-notices.ts'
 import { presentEntries } from '../../market/present.ts'
+import { createReaderGuard } from '../../market/reader-guard.ts'
 import { searchTerms } from '../../market/search-terms.ts'
 import type { App, Parts } from '../../parts.ts'
-import { cursorOf, isListed } from '../../store/market/market.ts'
+import { isListed } from '../../store/market/market.ts'
 import type { Repositories } from '../../store/repositories.ts'
 
 const tags = ['market']
@@ -28,7 +32,12 @@ const ById = Type.Object({ id: EntryId })
 const account = ['not-signed-in', 'scope-missing', 'cross-site'] as const
 const ListQuery = Type.Object({
   ...PageQuery.properties,
-  query: Type.Optional(Type.String({ description: 'Words or prefixes to match in the name, summary, tags or owner' })),
+  query: Type.Optional(
+    Type.String({ description: 'Words or prefixes to match in the name, title, summary, tags or owner' }),
+  ),
+  kind: Type.Optional(Type.Enum(ENTRY_KINDS)),
+  category: Type.Optional(Category),
+  sort: Type.Optional(Type.Enum(MARKET_SORTS)),
   tag: Type.Optional(Tag),
   owner: Type.Optional(Login),
   name: Type.Optional(Type.String({ maxLength: 100, pattern: NO_NUL, description: 'Exact name' })),
@@ -38,59 +47,52 @@ const ListQuery = Type.Object({
 export function registerMarketRoutes(app: App, parts: Parts): void {
   const { guards, store } = parts
   const { read } = parts.store
+  const reader = createReaderGuard(parts)
+  // In OpenAPI, an empty requirement makes authentication optional.
+  const security = [...needsAccount('contexts:read').security, ...(parts.isMarketPublic ? [{}] : [])]
 
   app.get('/market', {
-    onRequest: parts.guards.account('contexts:read'),
+    onRequest: reader,
     schema: {
       tags,
       operationId: 'searchMarket',
       summary: 'Search the market',
-      ...needsAccount('contexts:read'),
+      security,
       querystring: ListQuery,
       response: {
-        200: success(pageOf(MarketEntry), 'Best matches first; without a query, most recently published first.'),
+        200: success(pageOf(MarketEntry), 'In the requested order, with deprecated entries last.'),
         ...problems(...account, 'invalid-cursor'),
       },
     },
     handler: async (request, reply) => {
-      const { query = '', tag, owner, name } = request.query
+      const { query = '', tag, owner, name, kind, category, sort } = request.query
       const requested = searchTerms(query, tag)
-      const scope = ['market', query, tag ?? '', owner ?? '', name ?? '']
-      const filter = { ...withoutUndefined({ owner, name }) }
-      if (requested.length === 0 && query.trim() === '') {
-        return parts.paginate(request, reply, {
-          scope,
-          query: request.query,
-          read: (page) => read.market.list(filter, page),
-          keyOf: cursorOf,
-          present: (entries) => presentEntries(read, entries),
-        })
-      }
+      const options = withoutUndefined({ owner, name, kind, category, sort })
+      const isOnlyPunctuation = requested.length === 0 && query.trim() !== ''
       return parts.paginate(request, reply, {
-        scope,
+        scope: ['market', query, tag ?? '', JSON.stringify(options)],
         query: request.query,
-        // A query with only punctuation matches nothing.
-        read: async (page) => (requested.length === 0 ? [] : read.marketTerms.search(requested, page, filter)),
-        keyOf: ({ score, id }) => `${score}/${id}`,
+        read: async (page) => (isOnlyPunctuation ? [] : read.marketTerms.search(requested, page, options)),
+        keyOf: ({ cursor }) => cursor,
         present: async (matches) => presentEntries(read, await read.market.byIds(matches.map(({ id }) => id))),
       })
     },
   })
 
   app.get('/market/:id', {
-    onRequest: parts.guards.account('contexts:read'),
+    onRequest: reader,
     schema: {
       tags,
       operationId: 'getMarketEntry',
       summary: 'Get a market entry',
-      ...needsAccount('contexts:read'),
+      security,
       params: ById,
       response: {
         200: success(MarketEntryDetails, 'Its versions are at /contexts/{id}/versions, or at /clusters/{id}/versions.'),
         ...problems(...account, 'not-found'),
       },
     },
-    handler: (request) => entryDetails(read, accountOf(request), request.params.id),
+    handler: (request) => entryDetails(read, request.principal ? accountOf(request) : undefined, request.params.id),
   })
 
   app.post('/market/notices', {
@@ -114,11 +116,15 @@ export function registerMarketRoutes(app: App, parts: Parts): void {
 }
 
 /** Returns the details of a market entry. @throws {ApiError} not-found, also if all versions were withdrawn */
-export async function entryDetails(read: Repositories, { accountId }: Caller, id: string): Promise<MarketEntryDetails> {
+export async function entryDetails(
+  read: Repositories,
+  caller: Caller | undefined,
+  id: string,
+): Promise<MarketEntryDetails> {
   const entry = await read.market.find(id)
   const [presented] = entry === undefined || !isListed(entry) ? [] : await presentEntries(read, [entry])
   if (presented === undefined) throw notFound()
-  const isStarred = await read.marketFeedback.hasStarred(id, accountId)
+  const isStarred = caller !== undefined && (await read.marketFeedback.hasStarred(id, caller.accountId))
   const usage = await read.marketUsage.of(id)
   const description = await read.market.description(id)
   const published = (await read.market.versions(id)).filter(({ isWithdrawn }) => !isWithdrawn)

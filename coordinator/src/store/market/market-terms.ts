@@ -1,6 +1,6 @@
-import { sql } from 'kysely'
+import type { Category, EntryKind, MarketSort } from '@muster/protocol/wire/contexts/market.ts'
+import { type RawBuilder, sql } from 'kysely'
 import type { Db, PageRequest } from '../query.ts'
-import type { EntryFilter } from './market.ts'
 
 /** A search term of an entry, with its relevance weight. */
 export interface MarketTerm {
@@ -14,31 +14,70 @@ export interface SearchTerm {
   readonly isPrefix: boolean
 }
 
-/** A matching entry. Its score is the sum of the matched terms' weights. */
+/** Filters and the sort order of a search. */
+export interface SearchOptions {
+  readonly owner?: string
+  /** Exactly this name. */
+  readonly name?: string
+  readonly kind?: EntryKind
+  readonly category?: Category
+  /** @default 'relevance' */
+  readonly sort?: MarketSort
+}
+
+/** A matching entry. */
 export interface Match {
   readonly id: string
-  readonly score: number
+  /** Its pagination key. */
+  readonly cursor: string
 }
 
 /** The market's search index. It uses plain string comparisons, so it works the same way in both databases. */
 export interface MarketTermStore {
   /** Replaces an entry's terms. */
   set(entryId: string, terms: readonly MarketTerm[]): Promise<void>
-  /** Returns the entries that match all terms, best first. `after` is `SCORE/ID`. At least one term is required. */
-  search(requested: readonly SearchTerm[], page: PageRequest, among?: EntryFilter): Promise<readonly Match[]>
+  /** Returns the listed entries that match all terms, deprecated ones last. `after` is the `cursor` of a match. */
+  search(requested: readonly SearchTerm[], page: PageRequest, options?: SearchOptions): Promise<readonly Match[]>
 }
 
 /** Sorts after every character, as the upper bound of a prefix range. */
 const LAST = '\u{10ffff}'
 
-/** Entries of one owner, or with one name. */
-function idsOf(db: Db, { owner, name }: EntryFilter) {
-  const all = db
-    .selectFrom('market_entries')
-    .innerJoin('accounts', 'accounts.id', 'market_entries.owner_id')
-    .select('market_entries.id')
-  const owned = owner === undefined ? all : all.where('login', '=', owner)
-  return name === undefined ? owned : owned.where('name', '=', name)
+const KIND = sql`case when substr(id, 1, 4) = 'clu_' then 'cluster' else 'context' end`
+
+/** The ids of the entries that match all terms, each with the sum of the terms' weights as its `score`. */
+function scoresOf(requested: readonly SearchTerm[]): RawBuilder<unknown> {
+  const matches = requested.map(({ term, isPrefix }) =>
+    isPrefix
+      ? sql`select entry_id, max(weight) as weight from market_terms
+          where term >= ${term} and term < ${term + LAST} group by entry_id`
+      : sql`select entry_id, weight from market_terms where term = ${term}`,
+  )
+  return sql`select entry_id, sum(weight) as score from (${sql.join(matches, sql` union all `)}) as matches
+    group by entry_id having count(*) = ${requested.length}`
+}
+
+/** The expressions to sort by, all ascending so that a page can continue with one row comparison. */
+function sortKeys(sort: MarketSort, hasTerms: boolean): readonly RawBuilder<unknown>[] {
+  const newest = sql`-published_at`
+  const featured = sql`case when official_at is null then 2 when ${KIND} = 'cluster' then 0 else 1 end`
+  const keys = {
+    relevance: hasTerms ? [sql`-score`, featured] : [featured, newest],
+    stars: [sql`-(select count(*) from market_stars where market_stars.entry_id = market_entries.id)`, newest],
+    newest: [newest],
+    // Shortened, because the key must fit into a cursor.
+    title: [sql`lower(substr(title, 1, 24))`],
+  }
+  return [sql`case when deprecation is null then 0 else 1 end`, ...keys[sort]]
+}
+
+function filtersOf({ owner, name, kind, category }: SearchOptions): RawBuilder<unknown>[] {
+  const filters = [sql`version > 0 and hidden_at is null`]
+  if (owner !== undefined) filters.push(sql`owner_id in (select id from accounts where login = ${owner})`)
+  if (name !== undefined) filters.push(sql`name = ${name}`)
+  if (kind !== undefined) filters.push(sql`${KIND} = ${kind}`)
+  if (category !== undefined) filters.push(sql`category = ${category}`)
+  return filters
 }
 
 /** Creates the queries for the search index. */
@@ -50,28 +89,23 @@ export function createMarketTermStore(db: Db): MarketTermStore {
       const rows = terms.map((term) => ({ ...term, entry_id: entryId }))
       await db.insertInto('market_terms').values(rows).execute()
     },
-    async search(requested, { limit, after }, among = {}) {
-      const matches = requested.map(({ term, isPrefix }) =>
-        isPrefix
-          ? sql`select entry_id, max(weight) as weight from market_terms
-              where term >= ${term} and term < ${term + LAST} group by entry_id`
-          : sql`select entry_id, weight from market_terms where term = ${term}`,
-      )
-      const [score = '', id = ''] = after?.split('/') ?? []
-      const sum = sql`sum(weight)`
-      const index =
-        after === undefined
-          ? sql``
-          : sql`and (${sum} < ${Number(score)} or (${sum} = ${Number(score)} and entry_id < ${id}))`
-      const { rows } = await sql<{ id: string; score: number | string }>`
-        select entry_id as id, ${sum} as score
-        from (${sql.join(matches, sql` union all `)}) as matches
-        ${Object.keys(among).length === 0 ? sql`` : sql`where entry_id in (${idsOf(db, among)})`}
-        group by entry_id
-        having count(*) = ${requested.length} ${index}
-        order by score desc, entry_id desc
+    async search(requested, { limit, after }, options = {}) {
+      const hasTerms = requested.length > 0
+      const keys = sortKeys(options.sort ?? 'relevance', hasTerms)
+      const filters = filtersOf(options)
+      if (after !== undefined) {
+        const [id, ...values]: unknown[] = JSON.parse(after)
+        // The ids swap sides because ties are in descending order.
+        filters.push(sql`(${sql.join(keys)}, ${id}) > (${sql.join(values)}, id)`)
+      }
+      const columns = keys.map((key, index) => sql`${key} as ${sql.id(`key${index}`)}`)
+      const { rows } = await sql<{ id: string }>`
+        select id, ${sql.join(columns)} from market_entries
+        ${hasTerms ? sql`join (${scoresOf(requested)}) as scores on scores.entry_id = id` : sql``}
+        where ${sql.join(filters, sql` and `)}
+        order by ${sql.join(keys)}, id desc
         limit ${limit}`.execute(db)
-      return rows.map((row) => ({ id: row.id, score: Number(row.score) }))
+      return rows.map((row) => ({ id: row.id, cursor: JSON.stringify(Object.values(row)) }))
     },
   }
 }

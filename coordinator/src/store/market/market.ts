@@ -1,9 +1,10 @@
 import type { DeprecationRequest } from '@muster/protocol/wire/contexts/entry-notices.ts'
+import type { Appearance } from '@muster/protocol/wire/contexts/market.ts'
 import { prepareQuery } from '../database/prepared-query.ts'
-import type { Db, PageRequest } from '../query.ts'
+import type { Db } from '../query.ts'
 
 /** A context or cluster definition in the market, without its description. */
-export interface StoredEntry {
+export interface StoredEntry extends Appearance {
   /** The id of the context or cluster. */
   readonly id: string
   readonly ownerId: string
@@ -28,7 +29,9 @@ export interface StoredEntry {
 }
 
 /** The listing that the owner wrote. */
-export interface EntryTexts extends Pick<StoredEntry, 'id' | 'ownerId' | 'name' | 'summary' | 'tags' | 'license'> {
+export interface EntryTexts
+  extends Appearance,
+    Pick<StoredEntry, 'id' | 'ownerId' | 'name' | 'summary' | 'tags' | 'license'> {
   readonly description: string
   readonly sizeBytes: number
 }
@@ -40,12 +43,6 @@ export interface PublishedVersion {
   readonly isWithdrawn: boolean
 }
 
-/** Filters entries by owner and exact name. */
-export interface EntryFilter {
-  readonly owner?: string
-  readonly name?: string
-}
-
 /** Queries for market entries. */
 export interface MarketStore {
   /** Finds an entry even if all its versions were withdrawn, because existing users keep them. */
@@ -54,9 +51,7 @@ export interface MarketStore {
   /** Returns entries in the order of `ids`. Missing ones are omitted. */
   byIds(ids: readonly string[]): Promise<readonly StoredEntry[]>
   /** Entries with these names, also withdrawn and hidden ones. */
-  named(names: readonly Required<EntryFilter>[]): Promise<readonly StoredEntry[]>
-  /** Lists entries, most recently published first. `after` is a value from `cursorOf`. */
-  list(filter: EntryFilter, page: PageRequest): Promise<readonly StoredEntry[]>
+  named(names: readonly Pick<StoredEntry, 'owner' | 'name'>[]): Promise<readonly StoredEntry[]>
   /** Publishes a version and replaces the listing. */
   publish(texts: EntryTexts, version: number, publishedAt: number): Promise<void>
   /** @returns false if the version was not published */
@@ -80,11 +75,6 @@ export function isListed({ version, isHidden }: Pick<StoredEntry, 'version' | 'i
   return version > 0 && !isHidden
 }
 
-/** Returns an entry's pagination key. */
-export function cursorOf({ publishedAt, id }: StoredEntry): string {
-  return `${publishedAt}/${id}`
-}
-
 /** Creates the queries for market. */
 export function createMarketStore(db: Db): MarketStore {
   const from = () =>
@@ -93,7 +83,7 @@ export function createMarketStore(db: Db): MarketStore {
       .innerJoin('accounts', 'accounts.id', 'market_entries.owner_id')
       .select(['market_entries.id', 'owner_id as ownerId', 'login as owner', 'name', 'summary', 'tags', 'license'])
       .select(['version', 'published_at as publishedAt', 'deprecation', 'successor_id as successorId'])
-      .select(['official_at as officialAt', 'hidden_at as hiddenAt'])
+      .select(['title', 'category', 'icon', 'official_at as officialAt', 'hidden_at as hiddenAt'])
 
   const byIds = prepareQuery(db, (ids: readonly string[]) => from().where('market_entries.id', 'in', ids))
   const withdrawn = prepareQuery(db, (ids: readonly string[]) =>
@@ -144,22 +134,6 @@ export function createMarketStore(db: Db): MarketStore {
         eb.or(names.map(({ owner, name }) => eb.and([eb('login', '=', owner), eb('name', '=', name)]))),
       )
       return (await query.execute()).map(fromRow)
-    },
-    async list({ owner, name }, { limit, after }) {
-      let query = from().where('version', '>', 0).where('hidden_at', 'is', null)
-      if (owner !== undefined) query = query.where('login', '=', owner)
-      if (name !== undefined) query = query.where('name', '=', name)
-      if (after !== undefined) {
-        const [at = '', id = ''] = after.split('/')
-        query = query.where((eb) =>
-          eb.or([
-            eb('published_at', '<', Number(at)),
-            eb.and([eb('published_at', '=', Number(at)), eb('market_entries.id', '<', id)]),
-          ]),
-        )
-      }
-      const sorted = query.orderBy('published_at', 'desc').orderBy('market_entries.id', 'desc')
-      return (await sorted.limit(limit).execute()).map(fromRow)
     },
     async publish({ id, ownerId, tags, sizeBytes, ...texts }, version, publishedAt) {
       const changed = { ...texts, owner_id: ownerId, tags: JSON.stringify(tags), size_bytes: sizeBytes }

@@ -1,3 +1,5 @@
+import type { Category, EntryIcon } from '@muster/protocol/wire/contexts/market.ts'
+
 /** The tables of the market and of copies' origins. */
 export interface MarketTables {
   context_origins: { context_id: string } & OriginColumns
@@ -21,6 +23,9 @@ interface MarketEntriesTable {
   id: string
   owner_id: string
   name: string
+  title: string
+  category: Category
+  icon: EntryIcon
   summary: string
   description: string
   /** A list, in JSON. */

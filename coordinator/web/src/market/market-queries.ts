@@ -3,20 +3,15 @@ import type { Publication } from '@muster/protocol/wire/contexts/market.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { infiniteQueryOptions, queryOptions, useMutation, useQueryClient } from '@tanstack/react-query'
 import { api } from '../api/api.ts'
+import type { MarketSearch } from './market-search.ts'
 
-/** Query parameters of the market page. */
-export interface MarketSearch {
-  readonly query?: string | undefined
-  readonly tag?: string | undefined
-}
-
-/** Paginated query for listings, best matches first. */
-export function marketQuery({ query, tag }: MarketSearch) {
+/** Paginated query for listings. */
+export function marketQuery(search: MarketSearch) {
   return infiniteQueryOptions({
-    queryKey: ['market', 'list', query ?? '', tag ?? ''],
+    queryKey: ['market', 'list', search],
     queryFn: ({ signal, pageParam }) =>
       api.market.list({
-        ...withoutUndefined({ query, tag }),
+        ...withoutUndefined(search),
         ...(pageParam === '' ? {} : { cursor: pageParam }),
         signal,
       }),

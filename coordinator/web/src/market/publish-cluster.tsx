@@ -30,7 +30,7 @@ export function PublishCluster({ cluster: { id, name, version, definition } }: {
           <>
             {published !== null && <ListingStatus entry={published} />}
             {found.length === 0 || isAccepted || published?.version === version ? (
-              <PublishForm thing={{ id, version, description: definition.description ?? '' }} entry={published} />
+              <PublishForm thing={{ id, name, version, description: definition.description ?? '' }} entry={published} />
             ) : (
               <PrivateValueAlert
                 locations={found}

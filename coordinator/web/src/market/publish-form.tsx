@@ -1,12 +1,20 @@
-import { Button, Group, Stack, TagsInput, Textarea, TextInput } from '@mantine/core'
-import { MAX_TAGS, type MarketEntryDetails } from '@muster/protocol/wire/contexts/market.ts'
+import { Button, Group, NativeSelect, Stack, TagsInput, Textarea, TextInput } from '@mantine/core'
+import {
+  Category,
+  defaultAppearance,
+  EntryIcon,
+  MAX_TAGS,
+  type MarketEntryDetails,
+} from '@muster/protocol/wire/contexts/market.ts'
 import { type FormEvent, useState } from 'react'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
+import { CATEGORIES, ListingIcon } from './appearance.tsx'
 import { usePublish } from './market-queries.ts'
 
 /** The context or cluster to publish, at its latest version. */
 export interface Publishable {
   readonly id: string
+  readonly name: string
   readonly version: number
   /** The owner's description, used as the initial summary. */
   readonly description: string
@@ -19,17 +27,29 @@ interface PublishFormProps {
 
 /** Form for a listing's details, with the publish button. It is shown only after the private value check. */
 export function PublishForm({ thing, entry }: PublishFormProps) {
+  const initial = entry ?? defaultAppearance(thing)
+  const [title, setTitle] = useState(initial.title)
+  const [category, setCategory] = useState(initial.category)
+  const [icon, setIcon] = useState(initial.icon)
   const [summary, setSummary] = useState(entry?.summary ?? thing.description.split('\n')[0]?.slice(0, 200) ?? '')
   const [license, setLicense] = useState(entry?.license ?? '')
   const [tags, setTags] = useState<readonly string[]>(entry?.tags ?? [])
   const [description, setDescription] = useState(entry?.description ?? '')
   const publish = usePublish(thing.id)
   const { version } = thing
-  const isComplete = summary.trim() !== '' && license.trim() !== ''
+  const isComplete = title.trim() !== '' && summary.trim() !== '' && license.trim() !== ''
   const submit = (event: FormEvent) => {
     event.preventDefault()
     if (!isComplete) return
-    const listing = { summary: summary.trim(), license: license.trim(), tags: [...tags], description }
+    const listing = {
+      title: title.trim(),
+      category,
+      icon,
+      summary: summary.trim(),
+      license: license.trim(),
+      tags: [...tags],
+      description,
+    }
     // This page has already checked for private values.
     publish.mutate({ version, ...listing, isAllPublic: true })
   }
@@ -37,6 +57,29 @@ export function PublishForm({ thing, entry }: PublishFormProps) {
     <form onSubmit={submit}>
       <Stack>
         {publish.error !== null && <ProblemAlert error={publish.error} />}
+        <Group align="flex-end">
+          <TextInput
+            label="Title"
+            flex="1 1 240px"
+            value={title}
+            maxLength={100}
+            onChange={(event) => setTitle(event.currentTarget.value)}
+            required
+          />
+          <NativeSelect
+            label="Category"
+            data={Category.enum.map((value) => ({ value, label: CATEGORIES[value].label }))}
+            value={category}
+            onChange={(event) => setCategory(event.currentTarget.value as Category)}
+          />
+          <NativeSelect
+            label="Icon"
+            data={EntryIcon.enum}
+            value={icon}
+            onChange={(event) => setIcon(event.currentTarget.value as EntryIcon)}
+          />
+          <ListingIcon icon={icon} category={category} size={36} />
+        </Group>
         <TextInput
           label="Summary"
           description="One sentence"

@@ -18,7 +18,7 @@ interface PublishSectionProps {
 export function PublishSection({ context, etag }: PublishSectionProps) {
   const entry = useQuery(ownEntryQuery(context))
   const { version, format } = context.latest
-  const thing = { id: context.id, version, description: context.description }
+  const thing = { id: context.id, name: context.name, version, description: context.description }
   return (
     <Stack maw={720}>
       <Title order={2}>Publish to the market</Title>

@@ -20,7 +20,20 @@ function context(id: string, name: string): Context {
 
 function entry(id: string, name: string, more: Partial<MarketEntry> = {}): MarketEntry {
   const texts = { summary: 'Something useful', tags: [], license: 'MIT' }
-  return { id, owner: 'muster', name, ...texts, version: 1, publishedAt: AT, isOfficial: true, stars: 0, ...more }
+  return {
+    id,
+    owner: 'muster',
+    name,
+    ...texts,
+    version: 1,
+    publishedAt: AT,
+    isOfficial: true,
+    title: 'Title',
+    category: 'other',
+    icon: 'package',
+    stars: 0,
+    ...more,
+  }
 }
 
 const NOTHING = { contexts: [], machines: [], entries: [], chosen: undefined, present: undefined }

@@ -13,6 +13,64 @@ export const Tag = Type.String({
 /** Maximum number of tags per entry. */
 export const MAX_TAGS = 10
 
+/** What an entry is for. Each entry has one category. */
+export const Category = Type.Enum(['batch', 'notebooks', 'desktops', 'software', 'servers', 'teaching', 'other'])
+export type Category = Static<typeof Category>
+
+/** An icon that ships with the pages. Images are not accepted, because a publisher could track readers with them. */
+export const EntryIcon = Type.Enum([
+  'atom',
+  'school',
+  'chart',
+  'cluster',
+  'container',
+  'cpu',
+  'database',
+  'desktop',
+  'dna',
+  'flask',
+  'key',
+  'notebook',
+  'package',
+  'queue',
+  'server',
+  'telescope',
+  'terminal',
+  'users',
+])
+export type EntryIcon = Static<typeof EntryIcon>
+
+/** The kinds of entries. */
+export const ENTRY_KINDS = ['cluster', 'context'] as const
+export type EntryKind = (typeof ENTRY_KINDS)[number]
+
+/**
+ * Sort orders. Deprecated entries are last in each. Without a query, `relevance` lists official clusters, then official
+ * contexts, then the rest, newest first.
+ */
+export const MARKET_SORTS = ['relevance', 'stars', 'newest', 'title'] as const
+export type MarketSort = (typeof MARKET_SORTS)[number]
+
+const Title = Type.String({
+  minLength: 1,
+  maxLength: 100,
+  pattern: '^[^\\u0000-\\u001f\\u007f]+$',
+  description: 'a single line of 1 to 100 characters',
+})
+
+/** How an entry appears on its card. */
+const Appearance = Type.Object({
+  title: Title,
+  category: Category,
+  icon: EntryIcon,
+})
+export type Appearance = Static<typeof Appearance>
+
+/** The appearance of an entry whose publisher has chosen none. */
+export function defaultAppearance(entry: Pick<MarketEntry, 'id' | 'name'>): Appearance {
+  return { title: entry.name, category: 'other', icon: isCluster(entry) ? 'cluster' : 'package' }
+}
+
 const ENTRY_TEXTS = {
   /** A one-sentence summary. */
   summary: Type.String({
@@ -36,10 +94,13 @@ const Description = Type.String({ maxLength: 30_000 })
 
 /**
  * `PUT /contexts/{id}/publication`, `PUT /clusters/{id}/publication`: publishes a version in the market with this
- * listing.
+ * listing. An absent title, category or icon is unchanged.
  */
 export const Publication = Type.Object({
   version: VersionNumber,
+  title: Type.Optional(Title),
+  category: Type.Optional(Category),
+  icon: Type.Optional(EntryIcon),
   ...ENTRY_TEXTS,
   description: Description,
   /**
@@ -59,6 +120,7 @@ export const MarketEntry = Type.Object({
   id: EntryId,
   owner: Login,
   name: DisplayName,
+  ...Appearance.properties,
   ...ENTRY_TEXTS,
   version: VersionNumber,
   /** When this version was published. */

@@ -15,6 +15,8 @@ export const Meta = Type.Object({
   url: Type.String(),
   /** Whether people may create accounts with a password. */
   isRegistrationOpen: Type.Boolean(),
+  /** Present if the market can be read without signing in. */
+  isMarketPublic: Type.Optional(Type.Literal(true)),
   /** The identity providers for sign-in; absent if there are none. */
   providers: Type.Optional(Type.Array(Provider)),
   /** Peer id and addresses of the coordinator's own member; absent when the mesh is off. */

@@ -17,7 +17,8 @@ export function SignInPage() {
   const { next } = useSearch({ from: '/signin' })
   const navigate = useNavigate()
   const signIn = useSignIn()
-  const isOnGateway = splitPinnedUrl(useQuery(metaQuery).data?.url ?? '') !== undefined
+  const { data: meta } = useQuery(metaQuery)
+  const isOnGateway = splitPinnedUrl(meta?.url ?? '') !== undefined
   return (
     <PlainFrame
       title="Sign in"
@@ -51,6 +52,11 @@ export function SignInPage() {
           Create an account
         </Anchor>
       </Text>
+      {meta?.isMarketPublic && (
+        <Text size="sm" mt="xs" ta="center">
+          <Anchor renderRoot={(props) => <Link to="/market" {...props} />}>Browse the market</Anchor>
+        </Text>
+      )}
     </PlainFrame>
   )
 }

@@ -1,17 +1,19 @@
 import { Group, Stack, Text, Typography } from '@mantine/core'
 import { formatEntryUsage } from '@muster/contexts/market/format-usage.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
-import { isCluster } from '@muster/protocol/wire/contexts/market.ts'
+import { isCluster, type MarketEntry } from '@muster/protocol/wire/contexts/market.ts'
 import { useQuery } from '@tanstack/react-query'
-import { useParams } from '@tanstack/react-router'
+import { useParams, useRouteContext } from '@tanstack/react-router'
 import { useMemo } from 'react'
+import { ListingIcon } from '../../market/appearance.tsx'
 import { ClusterActions, ClusterContents } from '../../market/cluster-entry.tsx'
 import { ContextActions, ContextContents } from '../../market/context-entry.tsx'
 import { DeprecationNote } from '../../market/deprecation-note.tsx'
-import { OfficialBadge, TagList } from '../../market/entry-card.tsx'
+import { EntryBadges, TagList } from '../../market/entry-card.tsx'
 import { ListingActions } from '../../market/listing-actions.tsx'
 import { renderDescription } from '../../market/markdown.ts'
 import { entryQuery } from '../../market/market-queries.ts'
+import { SignInButton } from '../../shell/frame/visitor-frame.tsx'
 import { Page } from '../../shell/page.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
 import { AgeText } from '../../shell/time/age-text.tsx'
@@ -19,41 +21,60 @@ import { AgeText } from '../../shell/time/age-text.tsx'
 /** `/market/$id` */
 export function EntryPage() {
   const { id } = useParams({ from: '/signed-in/market/$id' })
+  const { isVisitor } = useRouteContext({ from: '/signed-in' })
   const entry = useQuery(entryQuery(id))
   return (
     <Page
-      title={entry.data === undefined ? 'Market' : referenceOf(entry.data)}
+      title={entry.data?.title ?? 'Market'}
       lead={entry.data?.summary}
       actions={
         entry.data !== undefined &&
-        (isCluster(entry.data) ? <ClusterActions id={id} /> : <ContextActions entry={entry.data} />)
+        (isVisitor ? <SignInButton label="Sign in to use it" /> : <Actions entry={entry.data} />)
       }
     >
       <QueryView query={entry} what="listing">
         {(loaded) => {
-          const { tags, license, version, publishedAt, description, deprecation, isOfficial, usage } = loaded
+          const { tags, license, version, publishedAt, description, deprecation, usage } = loaded
           return (
             <Stack gap="xl">
               <DeprecationNote deprecation={deprecation} />
-              <Group justify="space-between">
-                <Group gap={6}>
-                  {isOfficial && <OfficialBadge />}
-                  <TagList tags={tags} />
-                </Group>
-                <Text size="sm" c="dimmed" component="div">
-                  Version {version}, published <AgeText at={publishedAt} /> · License: {license}
-                </Text>
+              <Group wrap="nowrap" align="flex-start">
+                <ListingIcon icon={loaded.icon} category={loaded.category} size={56} />
+                <Stack gap={8} miw={0}>
+                  <Text size="sm" c="dimmed" component="div" className="breakable">
+                    <b>{referenceOf(loaded)}</b> · Version {version}, published <AgeText at={publishedAt} /> · License:{' '}
+                    {license}
+                  </Text>
+                  <Group gap={6}>
+                    <EntryBadges entry={loaded} />
+                    <TagList tags={tags} />
+                  </Group>
+                </Stack>
               </Group>
-              <ListingActions entry={loaded} />
+              {!isVisitor && <ListingActions entry={loaded} />}
               {usage !== undefined && <Text size="sm">Used by {formatEntryUsage(usage)}.</Text>}
               {description !== '' && <Description text={description} />}
-              {isCluster(loaded) ? <ClusterContents entry={loaded} /> : <ContextContents entry={loaded} />}
+              {isVisitor ? (
+                <Text size="sm" c="dimmed">
+                  Sign in to see its settings and a preview of what it does.
+                </Text>
+              ) : (
+                <Contents entry={loaded} />
+              )}
             </Stack>
           )
         }}
       </QueryView>
     </Page>
   )
+}
+
+function Actions({ entry }: { readonly entry: MarketEntry }) {
+  return isCluster(entry) ? <ClusterActions id={entry.id} /> : <ContextActions entry={entry} />
+}
+
+function Contents({ entry }: { readonly entry: MarketEntry }) {
+  return isCluster(entry) ? <ClusterContents entry={entry} /> : <ContextContents entry={entry} />
 }
 
 function Description({ text }: { readonly text: string }) {

@@ -1,68 +1,58 @@
-import { Button, Group, Pill, Stack, Text, TextInput } from '@mantine/core'
-import { IconSearch } from '@tabler/icons-react'
+import { Button, EmptyState, Group, SimpleGrid, Stack, Text } from '@mantine/core'
+import { useDebouncedValue } from '@mantine/hooks'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import { IconSearchOff } from '@tabler/icons-react'
 import { useInfiniteQuery } from '@tanstack/react-query'
-import { useNavigate, useSearch } from '@tanstack/react-router'
+import { Link, useSearch } from '@tanstack/react-router'
 import { EntryCard } from '../../market/entry-card.tsx'
+import { MarketFilters } from '../../market/market-filters.tsx'
 import { marketQuery } from '../../market/market-queries.ts'
+import { decodeMarketSearch } from '../../market/market-search.ts'
 import { HelpLink } from '../../shell/help-link.tsx'
-import { NoMatch } from '../../shell/no-match.tsx'
 import { Page } from '../../shell/page.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
+
+const TYPING_PAUSE_MS = 150
 
 /** `/market` */
 export function MarketPage() {
   const search = useSearch({ from: '/signed-in/market' })
-  const navigate = useNavigate({ from: '/market' })
-  const entries = useInfiniteQuery(marketQuery(search))
-  const { query = '', tag } = search
+  // Anonymous visitors are rate limited, so not every keystroke is a request.
+  const [query] = useDebouncedValue(search.query, TYPING_PAUSE_MS)
+  const entries = useInfiniteQuery(marketQuery(decodeMarketSearch({ ...search, query })))
   return (
     <Page
       title="Market"
       lead={
         <>
-          Public contexts and clusters. Listings by <b>muster</b> are built in, and the rest are published by users.{' '}
-          <HelpLink document="guides/market" about="the market" />
+          Ready-made clusters, and contexts that set up a single machine. Listings by <b>muster</b> are built in, and
+          the rest are published by users. <HelpLink document="guides/market" about="the market" />
         </>
       }
     >
-      <Group>
-        <TextInput
-          type="search"
-          aria-label="Search the market"
-          placeholder="Search by name, purpose or tag"
-          leftSection={<IconSearch size={16} />}
-          flex="1 1 260px"
-          maw={420}
-          value={query}
-          onChange={(event) => {
-            const { value } = event.currentTarget
-            void navigate({ search: (old) => ({ ...old, query: value === '' ? undefined : value }), replace: true })
-          }}
-        />
-        {tag !== undefined && (
-          <Pill
-            size="lg"
-            withRemoveButton
-            removeButtonProps={{ 'aria-label': `Remove tag filter ${tag}` }}
-            onRemove={() => void navigate({ search: (old) => ({ ...old, tag: undefined }) })}
-          >
-            {tag}
-          </Pill>
-        )}
-      </Group>
+      <MarketFilters search={search} />
       <QueryView query={entries} what="market">
         {({ pages }) => {
           const items = pages.flatMap((page) => page.items)
-          const filter = query === '' ? (tag ?? '') : query
-          if (items.length === 0)
-            return filter === '' ? <Text size="sm">No listings yet.</Text> : <NoMatch search={filter} />
+          if (items.length === 0) return <NoListings />
           return (
             <Stack>
-              <Stack component="ul" gap="sm" m={0} p={0} style={{ listStyle: 'none' }}>
+              <Text size="sm" c="dimmed" role="status">
+                {entries.hasNextPage && 'First '}
+                {formatCount(items.length, 'listing')}
+              </Text>
+              <SimpleGrid
+                component="ul"
+                aria-label="Listings"
+                cols={{ base: 1, xs: 2, lg: 3 }}
+                m={0}
+                p={0}
+                style={{ listStyle: 'none' }}
+              >
                 {items.map((entry) => (
                   <EntryCard key={entry.id} entry={entry} />
                 ))}
-              </Stack>
+              </SimpleGrid>
               {entries.hasNextPage && (
                 <Group justify="center">
                   <Button
@@ -79,5 +69,16 @@ export function MarketPage() {
         }}
       </QueryView>
     </Page>
+  )
+}
+
+function NoListings() {
+  return (
+    <Stack align="center" py="xl">
+      <EmptyState icon={<IconSearchOff />} title="No results" description="Try fewer search terms or filters." />
+      <Button variant="default" renderRoot={(props) => <Link to="/market" search={{}} {...props} />}>
+        Show all listings
+      </Button>
+    </Stack>
   )
 }

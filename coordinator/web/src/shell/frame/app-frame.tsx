@@ -2,7 +2,7 @@ import { Alert, Anchor, AppShell, Burger, Group, NavLink, Text } from '@mantine/
 import { useDisclosure } from '@mantine/hooks'
 import { IconPlugConnectedX } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
-import { Link, Outlet, useLocation } from '@tanstack/react-router'
+import { Link, Outlet, useLocation, useRouteContext } from '@tanstack/react-router'
 import { useEffect } from 'react'
 import { type ConnectionState, useLiveUpdates } from '../../api/live-updates.ts'
 import { sessionQuery } from '../../api/queries.ts'
@@ -10,9 +10,16 @@ import { AccountMenu } from './account-menu.tsx'
 import { ColorSchemeButton } from './color-scheme-button.tsx'
 import { Logo } from './logo.tsx'
 import { NAVIGATION } from './navigation.ts'
+import { VisitorFrame } from './visitor-frame.tsx'
+
+/** Layout for the application's pages. */
+export function AppFrame() {
+  const { isVisitor } = useRouteContext({ from: '/signed-in' })
+  return isVisitor ? <VisitorFrame /> : <SignedInFrame />
+}
 
 /** Layout for all signed-in pages: header, navigation and live updates. */
-export function AppFrame() {
+function SignedInFrame() {
   const [isOpen, menu] = useDisclosure(false)
   const path = useLocation({ select: (location) => location.pathname })
   const connection = useLiveUpdates()
