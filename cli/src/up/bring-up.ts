@@ -174,6 +174,7 @@ async function carryOut(outer: CliDeps, proposal: Proposal, flags: UpFlags): Pro
     ...(isSlurm ? [['muster run -- COMMAND', 'Run a job in a copy of this folder, and get its results']] : []),
     [`ssh ${name}`, `Log in as ${user}`],
     ['muster open', 'See the cluster in your browser'],
+    ['muster notify --help', 'Get a message when the cluster needs you'],
     ['muster down', 'Remove everything except your volumes'],
   ]
   const width = Math.max(...commands.map(([command = '']) => command.length))

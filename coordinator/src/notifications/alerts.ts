@@ -38,7 +38,7 @@ export interface Alert {
 /** The result of one evaluation. */
 export interface Observation {
   readonly alerts: readonly Alert[]
-  /** Keys of problems that are not visible now, but cannot be called resolved either. */
+  /** Keys of problems that must not be called resolved, even if they are not among the alerts. */
   readonly undecided: readonly string[]
 }
 
@@ -71,22 +71,26 @@ export function observeCluster(facts: ClusterFacts): Observation {
   const problems = (isBroken(facts) ? [status, ...status.otherProblems] : []).filter(
     ({ reason }) => !explained.some((detail) => reason.endsWith(detail)),
   )
-  const identity = identify(facts, 'cluster-degraded')
+  const undecided = undecidedTypes(facts).map((type) => identify(facts, type).key)
   const [worst] = problems
-  if (worst === undefined) {
-    // A machine that fails again and again is `starting` in between.
-    const isOver = status.state !== 'starting' && !isBroken(facts)
-    return { alerts: specific, undecided: isOver ? [] : [identity.key] }
-  }
+  if (worst === undefined) return { alerts: specific, undecided }
   const degraded: Alert = {
-    ...identity,
+    ...identify(facts, 'cluster-degraded'),
     severity: status.state === 'degraded' ? 'warning' : 'critical',
     title: `Cluster ${name} ${status.state === 'failed' ? 'has failed' : `is ${status.state}`}`,
     details: problems.slice(0, MAX_DETAILS).map(({ reason }) => reason),
     nextStep: worst.nextSteps[0] ?? { text: 'Check its machines.', command: `muster cluster show ${name}` },
     pendingMs: deployment?.clouds.some(({ isOnline }) => !isOnline) ? SILENT_PENDING_MS : PENDING_MS,
   }
-  return { alerts: [degraded, ...specific], undecided: [] }
+  return { alerts: [degraded, ...specific], undecided }
+}
+
+/** The alerts whose absence proves nothing now. */
+function undecidedTypes(facts: ClusterFacts): readonly AlertType[] {
+  const { state } = facts.status
+  if (state === 'degraded') return ['cluster-degraded']
+  // A machine that fails again and again is `starting` in between, and one that is down reports nothing on its volumes.
+  return state === 'starting' || isBroken(facts) ? ['cluster-degraded', 'volume-full', 'backup-failed'] : []
 }
 
 function isBroken({ status, deployment }: ClusterFacts): boolean {

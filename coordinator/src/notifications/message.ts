@@ -116,7 +116,7 @@ export function formatText({ alerts, note }: Message, { heading, quote, command 
         ...details.map((detail) => `- ${quote(detail)}`),
         ...(nextStep === undefined ? [] : ['', `Next step: ${quote(nextStep.text)}`]),
         ...(nextStep?.command === undefined ? [] : [command(nextStep.command)]),
-        ...(url === undefined ? [] : [url]),
+        ...(url === undefined ? [] : ['', url]),
       ].join('\n'),
     )
   const rest = alerts.slice(MAX_LISTED).map(({ title }) => `- ${title}`)

@@ -75,17 +75,27 @@ describe('alerts', () => {
     }
     expect(subjects()).toEqual(['Cluster lab is degraded'])
     expect(mail.mails[1]?.text).toContain(
-      `- worker-north-0: the port is closed\n\nNext step: Read its console.\n  muster cluster console lab worker-north-0\nhttp://localhost/clusters/${cluster}`,
+      `- worker-north-0: the port is closed\n\nNext step: Read its console.\n  muster cluster console lab worker-north-0\n\nhttp://localhost/clusters/${cluster}`,
     )
     await pass(3)
     expect(subjects()).toEqual(['Cluster lab is degraded', 'Resolved: Cluster lab is degraded'])
   })
 
-  test('a cluster that is merely starting again is not resolved', async () => {
-    const { pass, subjects } = await start()
-    await pass(2, BROKEN)
-    await pass(7, { phase: 'booting' })
-    expect(subjects()).toEqual(['Cluster lab is degraded'])
+  test.each(['probe-failing', 'backup-failing'])(
+    '%s is not resolved while its machine is merely starting',
+    async (type) => {
+      const { pass, subjects } = await start()
+      await pass(2, having(type))
+      await pass(7, { phase: 'booting' })
+      expect(subjects()).toHaveLength(1)
+    },
+  )
+
+  test('a cluster whose machines are powered off at the provider is announced', async () => {
+    const { pass, subjects, cluster } = await start()
+    const machines = machinesOf('worker', 2).map((one) => ({ ...one, phase: 'joined', ...having('powered-off') }))
+    await pass(2, {}, { clusters: [{ cluster, revision: 1, machines }] })
+    expect(subjects()).toEqual(['Cluster lab is stopped'])
   })
 
   test('a silent agent and its cluster share one mail, which has no link on a gateway', async () => {
