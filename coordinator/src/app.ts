@@ -96,8 +96,6 @@ export interface AppOptions {
   readonly isRegistrationOpen?: boolean
   /** Whether the market can be read without signing in. @default false */
   readonly isMarketPublic?: boolean
-  /** Whether the first account may register although registration is closed. @default false */
-  readonly isFirstAccountOpen?: boolean
   /** Whether `/metrics` needs no token. @default true */
   readonly areMetricsOpen?: boolean
   /** Identity providers for single sign-on. @default none */
@@ -246,7 +244,6 @@ async function createParts(
     releases: deps.releases,
     isRegistrationOpen: options.isRegistrationOpen ?? true,
     isMarketPublic: options.isMarketPublic ?? false,
-    isFirstAccountOpen: options.isFirstAccountOpen ?? false,
     areMetricsOpen: options.areMetricsOpen ?? true,
     providers: (options.providers ?? []).map((config) => createProviderClient(config, deps)),
     tlsPin: options.tlsPin,

@@ -85,7 +85,11 @@ async function runServe(world: CommandEnvironment, options: CommandOptions): Pro
       random: systemRandom,
       log,
       signal: world.signal,
-      onListening: (origin) => world.print(`listening on ${config.publicUrl ?? origin}`),
+      onListening: (origin, setupToken) => {
+        const url = config.publicUrl ?? origin
+        world.print(`listening on ${url}`)
+        if (setupToken !== undefined) world.print(`Create the operator's account: ${new URL(`/setup#${setupToken}`, url)}`)
+      },
     })
   } finally {
     unlock?.()
@@ -134,8 +138,8 @@ async function runDoctor(
   options: CommandOptions & { readonly json?: boolean },
 ): Promise<ExitCode> {
   const config = await readConfig(options, world.facts)
-  const { examine } = await import('./operator/doctor.ts')
-  const findings = await withStore(world, { ...options, mustExist: true }, (store) =>
+  const { examine, examineBeforeFirstStart, isStoreMissing } = await import('./operator/doctor.ts')
+  const findings = config.store.kind === 'sqlite' && isStoreMissing(config.store.folder) ? await examineBeforeFirstStart(config, config.store.folder, systemClock) : await withStore(world, { ...options, mustExist: true }, (store) =>
     examine(config, store, systemClock),
   )
   if (options.json === true) world.print(JSON.stringify({ findings }, null, 2))

@@ -35,6 +35,7 @@ const FIELDS = {
   'dist-dir': { decode: text, default: '' },
   'release-keys': { decode: text, default: '' },
   registration: { decode: oneOf('open', 'closed'), default: 'closed' },
+  'setup-link': { decode: flag, default: true },
   metrics: { decode: oneOf('open', 'operators'), default: 'operators' },
   'provider-token-days': { decode: integer(1, 3650), default: 30 },
   market: { decode: oneOf('public', 'accounts'), default: 'accounts' },
@@ -68,8 +69,8 @@ export interface CoordinatorConfig {
   readonly isRegistrationOpen: boolean
   /** Whether the market can be read without signing in. */
   readonly isMarketPublic: boolean
-  /** Whether the first account may register although registration is closed. */
-  readonly isFirstAccountOpen: boolean
+  /** Whether a start without an operator prints a link that creates one. */
+  readonly hasSetupLink: boolean
   /** Whether `/metrics` needs no token. */
   readonly areMetricsOpen: boolean
   /** Identity providers, in the order of the file. */
@@ -150,8 +151,7 @@ export async function readConfig(options: CommandOptions, facts: ProcessFacts): 
     releases: releasesOf(options.distDir ?? file['dist-dir'], file['release-keys']),
     isRegistrationOpen: (options.registration ?? file.registration) === 'open',
     isMarketPublic: file.market === 'public',
-    // With a public URL, a stranger could get there first.
-    isFirstAccountOpen: publicUrl === '',
+    hasSetupLink: file['setup-link'],
     areMetricsOpen: (options.metrics ?? file.metrics) === 'open',
     providers: providersIn(content, file),
     providerTokenMs: file['provider-token-days'] * DAY_MS,

@@ -1,3 +1,4 @@
+import { ensureSetupToken } from './accounts/setup-token.ts'
 import { runServices } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -22,8 +23,8 @@ export interface ServeDeps {
   readonly random: Random
   readonly log: Log
   readonly signal: AbortSignal
-  /** Called with the origin once the server is listening. */
-  readonly onListening: (origin: string) => void
+  /** Called with the origin once the server is listening, and with the setup token if there is no operator yet. */
+  readonly onListening: (origin: string, setupToken: string | undefined) => void
 }
 
 /** Runs the coordinator on an open store until the signal aborts; closes the store at the end. */
@@ -53,7 +54,6 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
       tlsPin: tls?.identity.pin,
       isRegistrationOpen: config.isRegistrationOpen,
       isMarketPublic: config.isMarketPublic,
-      isFirstAccountOpen: config.isFirstAccountOpen,
       areMetricsOpen: config.areMetricsOpen,
       providers: config.providers,
       notifications: config.notifications,
@@ -63,6 +63,7 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
       limits: { storedBytesPerAccount: config.accountQuotaBytes, tokenProofMs: config.providerTokenMs },
     },
   )
+  const setupToken = config.hasSetupLink ? await store.write((tx) => ensureSetupToken(tx, random)) : undefined
   const services = [
     createStoreService(store),
     ...(store.follow === undefined ? [] : [createFollower(store.follow, { clock, random, log })]),
@@ -75,7 +76,7 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
       config.listen,
       (origin) => {
         log.info({ origin, publicUrl: config.publicUrl ?? origin, pin: tls?.identity.pin }, 'listening')
-        deps.onListening(origin)
+        deps.onListening(origin, setupToken)
       },
       tls,
     ),

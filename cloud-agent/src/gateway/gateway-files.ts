@@ -85,6 +85,7 @@ function coordinatorConfig(setup: GatewaySetup): string {
       data: ON_VOLUME.coordinator,
       'dist-dir': GATEWAY_DIST_FOLDER,
       registration: 'closed',
+      'setup-link': 'off',
       'mesh-listen': `/ip4/0.0.0.0/tcp/${ports.mesh}`,
       'mesh-announce': announced(setup, ports.mesh),
     })

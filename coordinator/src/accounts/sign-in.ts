@@ -1,3 +1,5 @@
+import { appointOperator } from '../administration/operators.ts'
+import { isSetupToken } from './setup-token.ts'
 import type { Credentials, NewAccount } from '@muster/protocol/wire/accounts/accounts.ts'
 import { networkOf } from '../address.ts'
 import { groupsOf } from '../fairness/groups.ts'
@@ -28,21 +30,18 @@ export function createSignIn(parts: Parts, checkPassword: CheckPassword, joinGro
   const { store, limits, rateLimits, metrics } = parts
 
   return {
-    async register({ login, password, invitation }, from) {
-      await requireAdmission(parts, store.read, invitation)
+    async register({ login, password, ...tokens }, from) {
+      await requireAdmission(parts, store.read, tokens)
       const buckets = [{ name: `register:${networkOf(from.address)}`, limit: limits.newAccountsPerNetwork }]
       const groups = groupsOf(from.address, false)
       await rateLimits.pass(buckets, groups)
       const passwordHash = await parts.hasherFor(groups).hash(password)
       return store.write(async (tx) => {
-        // Check again: another request may have taken the first account, or the invitation's last use.
-        const used = await requireAdmission(parts, tx, invitation)
-        const started = await startSession(
-          parts,
-          tx,
-          await insertAccount(parts, tx, parts.ids('acc'), login, passwordHash),
-          from,
-        )
+        // Check again: another request may have used up the setup link or the invitation.
+        const used = await requireAdmission(parts, tx, tokens)
+        const account = await insertAccount(parts, tx, parts.ids('acc'), login, passwordHash)
+        if (tokens.setupToken !== undefined) await appointOperator(tx, account.id, { actor: 'operator', at: account.createdAt })
+        const started = await startSession(parts, tx, account, from)
         if (used !== undefined) await joinGroup(parts, tx, used, started.principal)
         return started
       })
@@ -61,14 +60,9 @@ export function createSignIn(parts: Parts, checkPassword: CheckPassword, joinGro
   }
 }
 
-/** Whether anyone can create an account right now. */
-export async function isRegistrationOpen(parts: Parts, read: Repositories): Promise<boolean> {
-  return parts.isRegistrationOpen || (parts.isFirstAccountOpen && (await read.accounts.count()) === 0)
-}
-
 /**
- * Requires open registration, or an invitation from an operator. Other users' invitations do not count, or any user
- * could admit anyone.
+ * Requires the setup token, open registration, or an invitation from an operator. Other users' invitations do not
+ * count, or any user could admit anyone.
  *
  * @returns the invitation, if it was needed
  * @throws {ApiError} registration-closed
@@ -76,9 +70,13 @@ export async function isRegistrationOpen(parts: Parts, read: Repositories): Prom
 async function requireAdmission(
   parts: Parts,
   read: Repositories,
-  token: string | undefined,
+  { invitation: token, setupToken }: Pick<NewAccount, 'invitation' | 'setupToken'>,
 ): Promise<string | undefined> {
-  if (await isRegistrationOpen(parts, read)) return undefined
+  if (setupToken !== undefined) {
+    if (await isSetupToken(read, setupToken)) return undefined
+    throw new ApiError('registration-closed', 'This setup link is incomplete, or the coordinator already has an operator.')
+  }
+  if (parts.isRegistrationOpen) return undefined
   const invitation =
     token === undefined ? undefined : await read.invitations.byToken(hashToken(token), parts.clock.now())
   const group = invitation === undefined ? undefined : await read.groups.byId(invitation.groupId)

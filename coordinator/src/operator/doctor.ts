@@ -1,5 +1,6 @@
-import { stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { constants, existsSync } from 'node:fs'
+import { access, stat } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
 import { createIdentity } from '@muster/mesh/trust/identity.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -27,13 +28,44 @@ const EARLIEST_PLAUSIBLE_MS = Date.UTC(2026, 0, 1)
 export async function examine(config: CoordinatorConfig, store: Store, clock: Clock): Promise<readonly Finding[]> {
   const dataFolder = config.store.kind === 'sqlite' ? config.store.folder : undefined
   const health = await createHealthCheck({ store, clock })()
+  // The health check reports a failure to read the migrations.
+  const isEmpty = await store.migrations().then(({ applied }) => applied.length === 0, () => false)
   return [
-    ...health.map(
-      ({ name, isOk, detail }): Finding =>
-        isOk ? { check: name, severity: 'ok', detail } : { check: name, severity: 'error', detail, fix: FIXES[name] },
-    ),
+    ...health.map(({ name, isOk, detail }): Finding => {
+      if (name === 'migrations' && isEmpty) return { check: name, severity: 'ok', detail: 'will be applied on first start' }
+      return isOk ? { check: name, severity: 'ok', detail } : { check: name, severity: 'error', detail, fix: FIXES[name] }
+    }),
     await checkIntegrity(store),
     ...(dataFolder === undefined ? [] : [await checkPrivacy(join(dataFolder, SQLITE_FILE))]),
+    ...(await examineSettings(config, store, clock)),
+  ]
+}
+
+/** Whether a data folder has no database yet. */
+export function isStoreMissing(dataFolder: string): boolean {
+  return !existsSync(join(dataFolder, SQLITE_FILE))
+}
+
+/** Runs the checks that need no database, and creates nothing. */
+export async function examineBeforeFirstStart(config: CoordinatorConfig, dataFolder: string, clock: Clock): Promise<readonly Finding[]> {
+  return [await checkWritable(dataFolder), ...(await examineSettings(config, undefined, clock))]
+}
+
+async function checkWritable(dataFolder: string): Promise<Finding> {
+  const check = 'store'
+  let existing = resolve(dataFolder)
+  while (!existsSync(existing)) existing = dirname(existing)
+  try {
+    await access(`${existing}/`, constants.W_OK)
+    const fix = 'The first start creates one. If this coordinator has run before, check "data".'
+    return { check, severity: 'warning', detail: `there is no store in ${dataFolder} yet`, fix }
+  } catch (error) {
+    return { check, severity: 'error', detail: messageOf(error), fix: FIXES.store }
+  }
+}
+
+async function examineSettings(config: CoordinatorConfig, store: Store | undefined, clock: Clock): Promise<readonly Finding[]> {
+  return [
     checkPublicUrl(config),
     await checkMesh(config, store),
     ...(await examineReleases(config.releases)),
@@ -76,7 +108,7 @@ function checkPublicUrl({ publicUrl, listen }: CoordinatorConfig): Finding {
 }
 
 /** Checks that the mesh key is the one that the clusters trust. */
-async function checkMesh({ mesh, store: location }: CoordinatorConfig, store: Store): Promise<Finding> {
+async function checkMesh({ mesh, store: location }: CoordinatorConfig, store: Store | undefined): Promise<Finding> {
   const check = 'mesh'
   if (mesh === undefined) {
     if (location.kind === 'sqlite') return { check, severity: 'ok', detail: 'off' }
@@ -87,8 +119,8 @@ async function checkMesh({ mesh, store: location }: CoordinatorConfig, store: St
   try {
     const seed = await readKeyFile(mesh.keyFile)
     const peer = seed === undefined ? undefined : createIdentity(seed).peer
-    const { pending } = await store.migrations()
-    const clusters = pending.length === 0 ? await store.read.clusters.allSigned() : []
+    const isMigrated = store !== undefined && (await store.migrations()).pending.length === 0
+    const clusters = isMigrated ? await store.read.clusters.allSigned() : []
     const foreign = clusters.filter(({ coordinator }) => coordinator !== peer).length
     if (foreign > 0) return { check, severity: 'error', detail: `${foreign} clusters trust a different key`, fix }
     return { check, severity: 'ok', detail: peer ?? 'the key will be generated on first start' }

@@ -2,7 +2,6 @@ import { pinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import { API_BASE } from '@muster/protocol/wire/common.ts'
 import { Meta } from '@muster/protocol/wire/coordinator/meta.ts'
 import { Type } from 'typebox'
-import { isRegistrationOpen } from '../accounts/sign-in.ts'
 import { renderMeshMetrics } from '../clusters/mesh/metrics.ts'
 import { notFound } from '../http/errors/api-error.ts'
 import { isApiErrorCode } from '../http/errors/error-table.ts'
@@ -82,8 +81,8 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
       apiVersions: ['v2'],
       apiBase: API_BASE,
       url: parts.tlsPin === undefined ? parts.publicUrl() : pinnedUrl(parts.publicUrl(), parts.tlsPin),
-      isRegistrationOpen: await isRegistrationOpen(parts, parts.store.read),
       ...(parts.isMarketPublic ? { isMarketPublic: true as const } : {}),
+      isRegistrationOpen: parts.isRegistrationOpen,
       ...(parts.providers.length === 0
         ? {}
         : { providers: parts.providers.map(({ config: { name, title } }) => ({ name, title })) }),

@@ -6,6 +6,7 @@ export interface SettingStore {
   /** Sets a value unless one exists. @returns the stored value */
   getOrCreate(name: string, value: string): Promise<string>
   set(name: string, value: string): Promise<void>
+  remove(name: string): Promise<void>
 }
 
 /** Creates the queries for settings. */
@@ -23,6 +24,9 @@ export function createSettingStore(db: Db): SettingStore {
         .onConflict((conflict) => conflict.doNothing())
         .execute()
       return (await get(name)) ?? value
+    },
+    async remove(name) {
+      await db.deleteFrom('settings').where('name', '=', name).execute()
     },
     async set(name, value) {
       await db

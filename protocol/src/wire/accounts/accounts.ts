@@ -24,6 +24,8 @@ export const NewAccount = Type.Object({
   ...Credentials.properties,
   /** Token of an invitation to an operator's group. If registration is closed, it admits the account, which joins the group. */
   invitation: Type.Optional(Type.String({ maxLength: 100 })),
+  /** Token of the link that a coordinator prints until it has an operator. The account becomes that operator. */
+  setupToken: Type.Optional(Type.String({ maxLength: 100 })),
 })
 export type NewAccount = Static<typeof NewAccount>
 
