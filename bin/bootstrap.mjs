@@ -37,6 +37,7 @@ const TASKS = {
     script: 'packaging/src/release/main.ts',
   },
   'build:image': { needsPages: true, script: 'tests/image/main.ts' },
+  'build:release': { needsPages: true, script: 'packaging/src/release/main.ts', args: ['build'] },
   'build:bin': { needsPages: true, script: 'packaging/src/main.ts' },
 }
 

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { runExecutable } from './architecture.ts'
 import { BuildError } from './build-error.ts'
-import { runTool } from './run-tool.ts'
 
 /** A package's files, laid out as they will be installed. */
 export interface PackageTree {
@@ -22,7 +22,9 @@ export function layAgentTree(agent: string, folder: string): PackageTree {
   mkdirSync(join(folder, 'etc'), { recursive: true, mode: 0o755 })
   const release = join(folder, 'etc/os-release')
   writeFileSync(release, 'ID=linux\n')
-  runTool(agent, ['install', '--root', folder, '--no-legacy-names'], { env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' } })
+  runExecutable(agent, ['install', '--root', folder, '--no-legacy-names'], {
+    env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' },
+  })
   rmSync(release)
   rmSync(join(folder, 'etc/systemd'), { recursive: true })
   return { folder, configFiles: configFilesOf(readFileSync(join(folder, MANIFEST), 'utf8')) }

@@ -4,10 +4,10 @@ import { parseArgs } from 'node:util'
 export const BUILD_HELP = `npm run build:bin [-- OPTIONS]
 
 Builds each program as a single executable, with an SBOM and checksums, and the npm packages.
+For system packages, container images and arm64, use "npm run build:release".
 
   --node FILE   Embed a Node binary that you have downloaded and verified (default: the one from npm);
                 see docs/guides/updates.md
-  --packages    Also build a tarball and Debian and RPM packages for each program; takes minutes
   --check       Smoke-test the programs, and rebuild to verify that the build is reproducible
   --out DIR     Output folder (default: dist)
   --help        Show this help`
@@ -15,7 +15,6 @@ Builds each program as a single executable, with an SBOM and checksums, and the 
 /** Options of `npm run build:bin`. */
 export interface BuildOptions {
   readonly node: string | undefined
-  readonly hasPackages: boolean
   readonly isChecked: boolean
   readonly out: string | undefined
   readonly isHelp: boolean
@@ -28,14 +27,13 @@ export function readBuildOptions(args: readonly string[]): BuildOptions | string
       args: [...args],
       options: {
         node: { type: 'string' },
-        packages: { type: 'boolean', default: false },
         check: { type: 'boolean', default: false },
         out: { type: 'string' },
         help: { type: 'boolean', short: 'h', default: false },
       },
     })
-    const { node, packages, check, out, help } = values
-    return { node, out, hasPackages: packages, isChecked: check, isHelp: help }
+    const { node, check, out, help } = values
+    return { node, out, isChecked: check, isHelp: help }
   } catch (error) {
     if (error instanceof TypeError) return error.message
     throw error

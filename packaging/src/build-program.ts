@@ -3,10 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { constants, gzipSync } from 'node:zlib'
 import { attachFiles } from '@muster/runtime/files/attached-files.ts'
+import { architectureOf } from './architecture.ts'
 import { type Bundle, bundleProgram } from './bundle.ts'
 import { makeExecutable, stripNode } from './executable.ts'
 import { type PackageLock, packagesOf, renderSbom } from './sbom.ts'
-import { type ShippedProgram, shippedProgram } from './shipped-program.ts'
+import { DATABASE_ADDON, type ShippedProgram, shippedProgram } from './shipped-program.ts'
 
 /** Settings that all programs of one build share. */
 export interface BuildInput {
@@ -14,7 +15,7 @@ export interface BuildInput {
   readonly root: string
   /** Folder for the results. */
   readonly out: string
-  /** Node binary to embed. It also generates the code cache, so it must run on this machine. */
+  /** Node binary to embed. It determines the architecture, and generates the code cache. */
   readonly node: string
   /** Its version, for the SBOM. @default the version of this process */
   readonly nodeVersion?: string
@@ -88,7 +89,9 @@ export async function finishProgram(
   { bundle, outfile, node, agent }: ProgramParts,
 ): Promise<BuiltProgram> {
   const { inputs, parts, version } = bundle
-  const { flags, assets, unpacksAssets } = program
+  const { flags, unpacksAssets } = program
+  const addon = `${DATABASE_ADDON}${architectureOf(node)}.node`
+  const assets = program.assets.map((path) => (path.startsWith(DATABASE_ADDON) ? addon : path))
   const file = join(out, program.name)
   await makeExecutable({ root, bundle: outfile, node, flags, assets, unpacksAssets, parts, outfile: file })
   if (agent !== undefined) {

@@ -1,5 +1,5 @@
+import { runExecutable } from './architecture.ts'
 import { BuildError } from './build-error.ts'
-import { runTool } from './run-tool.ts'
 
 /**
  * V8 seeds its string hashes randomly, so code caches are not reproducible. A fixed seed makes them reproducible, but
@@ -41,5 +41,5 @@ export function unseedCodeCache(blob: Uint8Array, node: string, flags: readonly 
 }
 
 function cacheHeader(node: string, flags: readonly string[]): Buffer {
-  return Buffer.from(runTool(node, [...flags, '--print', HEADER_SCRIPT]).trim(), 'hex')
+  return Buffer.from(runExecutable(node, [...flags, '--print', HEADER_SCRIPT]).trim(), 'hex')
 }

@@ -2,6 +2,7 @@ import { chmodSync, copyFileSync, mkdirSync, readdirSync, readFileSync, statSync
 import { basename, dirname, join } from 'node:path'
 import { attachFiles } from '@muster/runtime/files/attached-files.ts'
 import postject from 'postject'
+import { architectureOf, HOST, runExecutable, tripletOf } from './architecture.ts'
 import { FIXED_HASH_SEED, unseedCodeCache } from './code-cache.ts'
 import { runTool } from './run-tool.ts'
 import type { BundledPart } from './split-bundle.ts'
@@ -33,7 +34,8 @@ export function stripNode(from: string, to: string): void {
   mkdirSync(dirname(to), { recursive: true })
   copyFileSync(from, to)
   chmodSync(to, 0o755)
-  runTool('strip', ['--strip-all', to])
+  const architecture = architectureOf(to)
+  runTool(architecture === HOST ? 'strip' : `${tripletOf(architecture)}-strip`, ['--strip-all', to])
 }
 
 /** Injects a bundle, its code cache and its assets into a copy of Node. The output is reproducible. */
@@ -55,7 +57,7 @@ export async function makeExecutable(input: ExecutableInput): Promise<void> {
     ]),
   }
   writeFileSync(join(folder, `${name}.json`), JSON.stringify(config))
-  runTool(node, [...flags, FIXED_HASH_SEED, '--experimental-sea-config', `${name}.json`], { cwd: folder })
+  runExecutable(node, [...flags, FIXED_HASH_SEED, '--experimental-sea-config', `${name}.json`], { cwd: folder })
   const blob = unseedCodeCache(readFileSync(join(folder, `${name}.blob`)), node, flags)
   mkdirSync(dirname(outfile), { recursive: true })
   copyFileSync(node, outfile)

@@ -1,5 +1,7 @@
-import { accessSync, constants, statSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { hash } from 'node:crypto'
+import { accessSync, constants, readFileSync, statSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { type Architecture, HOST, runExecutable } from './architecture.ts'
 import { BuildError } from './build-error.ts'
 import { runTool } from './run-tool.ts'
 
@@ -14,14 +16,13 @@ export interface NodeBinary {
 const FACTS = 'JSON.stringify({ version: process.versions.node, arch: process.arch })'
 
 /**
- * Selects the Node binary to embed: the running one, or one that the release manager has downloaded and verified. It
- * also generates the code cache, so it must run on this machine.
+ * Selects the Node binary to embed: the running one, or one that the release manager has downloaded and verified.
  *
  * @param given - path of the alternative binary
  * @throws {BuildError} if it is missing, is not Node, or has a different architecture or major version
  */
-export function chooseNode(given: string | undefined): NodeBinary {
-  const { execPath, versions, arch } = process
+export function chooseNode(given: string | undefined, arch: Architecture = HOST): NodeBinary {
+  const { execPath, versions } = process
   if (given === undefined) return { file: execPath, version: versions.node }
   const file = resolve(given)
   requireProgram(file)
@@ -37,6 +38,25 @@ export function chooseNode(given: string | undefined): NodeBinary {
   )
 }
 
+/**
+ * Returns the lockfile's Node binary for an architecture. npm installs only this machine's, so another one is downloaded
+ * into `folder`.
+ *
+ * @throws {BuildError} if the download fails or does not match the lockfile
+ */
+export function nodeFromNpm(root: string, architecture: Architecture, folder: string): string {
+  if (architecture === HOST) return process.execPath
+  const name = `node-linux-${architecture}`
+  const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'))
+  const { version, integrity } = packages[`node_modules/${name}`]
+  runTool('npm', ['pack', '--prefer-offline', '--loglevel=error', `${name}@${version}`], { cwd: folder })
+  const tarball = join(folder, `${name}-${version}.tgz`)
+  if (`sha512-${hash('sha512', readFileSync(tarball), 'base64')}` !== integrity)
+    throw new BuildError(`${name} does not match package-lock.json`, 'Check your npm registry, or use --node.')
+  runTool('tar', ['-xzf', tarball, 'package/bin/node'], { cwd: folder })
+  return join(folder, 'package/bin/node')
+}
+
 function requireProgram(file: string): void {
   try {
     accessSync(file, constants.X_OK)
@@ -50,7 +70,7 @@ function requireProgram(file: string): void {
 function factsOf(file: string): { readonly version: string; readonly arch: string } {
   try {
     // Use an empty environment, since variables such as NODE_OPTIONS could load extra code.
-    const facts: unknown = JSON.parse(runTool(file, ['--print', FACTS], { env: {} }))
+    const facts: unknown = JSON.parse(runExecutable(file, ['--print', FACTS], { env: {} }))
     if (typeof facts === 'object' && facts !== null && 'version' in facts && 'arch' in facts) {
       return { version: String(facts.version), arch: String(facts.arch) }
     }

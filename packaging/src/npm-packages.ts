@@ -16,6 +16,7 @@ import {
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { systemClock } from '@muster/runtime/time/clock.ts'
+import { type Architecture, HOST } from './architecture.ts'
 import { type BundleInput, bundleModules } from './bundle.ts'
 import { cachedBuild } from './cached-build.ts'
 import { filesOf } from './executable.ts'
@@ -26,7 +27,6 @@ import { shippedProgram } from './shipped-program.ts'
 export const UPLOADED_PROGRAMS = ['muster-cloud-agent', 'muster-coordinator', 'muster-agent'] as const
 
 const CLI_PACKAGE = 'muster-cli'
-const COMPANION_PACKAGE = `muster-linux-${process.arch}`
 /** Three folders deep like the sources, so that the code finds the templates by the same relative path. */
 const CODE_FOLDER = 'lib/cli/code'
 const ROOT = join(import.meta.dirname, '../..')
@@ -75,7 +75,7 @@ function pack(folder: string, out: string): string {
 }
 
 /**
- * Builds the package that carries the Linux executables of this architecture. It has no `os` or `cpu` field, because
+ * Builds the package that carries the Linux executables of one architecture. It has no `os` or `cpu` field, because
  * the files are uploaded and never run where it is installed. `npm pack` would take minutes for them.
  *
  * @returns the tarball, in `out`
@@ -83,14 +83,16 @@ function pack(folder: string, out: string): string {
 export function makeCompanionPackage(
   files: readonly string[],
   { out, version, gzipLevel }: { readonly out: string; readonly version: string; readonly gzipLevel: number },
+  architecture: Architecture = HOST,
 ): string {
+  const name = `muster-linux-${architecture}`
   using work = temporaryFolder(tmpdir())
   const folder = join(work.path, 'package')
   mkdirSync(folder)
   for (const file of [...files, join(ROOT, 'LICENSE')]) symlinkSync(file, join(folder, basename(file)))
-  const description = `The Linux executables (${process.arch}) that ${CLI_PACKAGE} uploads to gateways`
-  writeManifest(folder, { name: COMPANION_PACKAGE, version, description })
-  const tarball = join(out, `${COMPANION_PACKAGE}-${version}.tgz`)
+  const description = `The Linux executables (${architecture}) that ${CLI_PACKAGE} uploads to gateways`
+  writeManifest(folder, { name, version, description })
+  const tarball = join(out, `${name}-${version}.tgz`)
   runTool('tar', [
     ...['--create', '--file', tarball, '--directory', work.path, '--dereference'],
     ...['--sort=name', '--mtime=@0', '--owner=0', '--group=0', '--numeric-owner', '--mode=u+w,go+rX,go-w'],

@@ -12,6 +12,7 @@ import { tmpdir } from 'node:os'
 import { basename, dirname, join, relative } from 'node:path'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import { layAgentTree, type PackageTree } from './agent-tree.ts'
+import { ARCHITECTURES, architectureOf } from './architecture.ts'
 import type { BuildInput, BuiltProgram } from './build-program.ts'
 import { DEBIAN_SCRIPTS } from './package-scripts.ts'
 import { runTool } from './run-tool.ts'
@@ -20,11 +21,12 @@ import { runTool } from './run-tool.ts'
 export interface PackageInput extends Pick<BuildInput, 'out' | 'epoch'> {
   /** `small` takes minutes per file; `fast` is for tests. @default 'small' */
   readonly compression?: 'small' | 'fast'
+  /** The release folder to include, from which the coordinator hands out the other programs. */
+  readonly downloads?: string
 }
 
 /** Extra files for each package (units and config files), by program name. */
 const FILES = join(import.meta.dirname, '../files')
-const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'amd64', arm64: 'arm64' }
 const DEBIAN_COMPRESSION = { small: ['-Zxz', '-z6', '--threads-max=1'], fast: ['-Znone'] } as const
 
 /** Maintainer field of the packages; the project has no address yet. */
@@ -33,7 +35,7 @@ const MAINTAINER = 'Muster <muster@localhost>'
 /** Builds a reproducible `NAME-VERSION-linux-ARCH.tar.xz` with the program and its SBOM. */
 export function makeTarball(input: PackageInput, { program, version, file, sbom }: BuiltProgram): string {
   const level = input.compression === 'fast' ? '-0' : '-6'
-  const name = `${program.name}-${version}-linux-${process.arch}.tar.xz`
+  const name = `${program.name}-${version}-linux-${architectureOf(file)}.tar.xz`
   const fixed = ['--sort=name', '--owner=0', '--group=0', '--numeric-owner', '--mode=u=rwX,go=rX']
   const target = join(input.out, name)
   const how = [...fixed, `--mtime=@${input.epoch}`, `--use-compress-program=xz ${level} -T1`, '-cf', target]
@@ -42,13 +44,16 @@ export function makeTarball(input: PackageInput, { program, version, file, sbom 
 }
 
 /** Builds `NAME_VERSION_ARCH.deb`. The agent's package includes everything that `muster-agent install` would. */
-export function makeDebianPackage({ out, epoch, compression = 'small' }: PackageInput, built: BuiltProgram): string {
+export function makeDebianPackage(
+  { out, epoch, downloads, compression = 'small' }: PackageInput,
+  built: BuiltProgram,
+): string {
   const { program, version } = built
-  const architecture = ARCHITECTURES[process.arch] ?? process.arch
+  const architecture = ARCHITECTURES[architectureOf(built.file)].debian
   const folder = mkdtempSync(join(tmpdir(), 'muster-deb-'))
   try {
     chmodSync(folder, 0o755)
-    const { configFiles } = layPackageTree(built, folder)
+    const { configFiles } = layPackageTree(built, folder, downloads)
     const control = join(folder, 'DEBIAN')
     mkdirSync(control, { mode: 0o755 })
     writeFileSync(join(control, 'control'), controlOf(built, architecture), { mode: 0o644 })
@@ -68,16 +73,25 @@ export function makeDebianPackage({ out, epoch, compression = 'small' }: Package
 }
 
 /** Lays out a package's files, with the SBOM and license under /usr/share/doc. */
-export function layPackageTree(built: BuiltProgram, folder: string): PackageTree {
+export function layPackageTree(built: BuiltProgram, folder: string, downloads?: string): PackageTree {
   const { program, file, sbom } = built
   const documents = join(folder, 'usr/share/doc', program.name)
   copy(sbom, documents, basename(sbom), 0o644)
   copy(join(import.meta.dirname, '../../LICENSE'), documents, 'copyright', 0o644)
   if (program.name === 'muster-agent') return layAgentTree(file, folder)
   copy(file, join(folder, 'usr/bin'), program.name, 0o755)
-  const files = listFiles(join(FILES, program.name))
-  for (const path of files) copy(join(FILES, program.name, path), dirname(join(folder, path)), basename(path), 0o644)
+  const files = copyFolder(join(FILES, program.name), folder)
+  const shared = join(folder, 'usr/share', program.name)
+  if (downloads !== undefined) copyFolder(downloads, join(shared, 'releases'))
+  if (program.name === 'muster-coordinator') copyFolder(join(FILES, '../monitoring'), join(shared, 'monitoring'))
   return { folder, configFiles: files.filter((path) => path.startsWith('etc/')).map((path) => `/${path}`) }
+}
+
+/** Copies a folder's files, and makes them readable for everyone. @returns their relative paths */
+function copyFolder(from: string, to: string): readonly string[] {
+  const files = listFiles(from)
+  for (const path of files) copy(join(from, path), dirname(join(to, path)), basename(path), 0o644)
+  return files
 }
 
 /** Lists a folder's files recursively, sorted. Returns nothing if it does not exist. */

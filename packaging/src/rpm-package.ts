@@ -3,25 +3,28 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { PackageTree } from './agent-tree.ts'
+import { ARCHITECTURES, architectureOf } from './architecture.ts'
 import { BuildError } from './build-error.ts'
 import type { BuiltProgram } from './build-program.ts'
 import { RPM_SCRIPTS } from './package-scripts.ts'
 import { layPackageTree, type PackageInput, toolEnvironment } from './packages.ts'
 import { runTool } from './run-tool.ts'
 
-const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'x86_64', arm64: 'aarch64' }
 /** Payload formats that the oldest supported rpm (EL 8) can read. */
 const PAYLOAD = { small: 'w6.xzdio', fast: 'w.ufdio' } as const
 /** Directories that the package owns. All others belong to the system. */
-const OWN_FOLDER = /^\/(etc|usr\/lib|usr\/share|var\/lib)\/muster(\/|$)|^\/usr\/share\/doc\/muster/
+const OWN_FOLDER = /^\/(etc|usr\/lib|usr\/share|var\/lib)\/muster(\/|$)|^\/usr\/share\/(doc\/muster|muster-coordinator)/
 
 /** Builds `NAME-VERSION-1.ARCH.rpm` from the same files as the Debian package. */
-export function makeRpmPackage({ out, epoch, compression = 'small' }: PackageInput, built: BuiltProgram): string {
-  const architecture = ARCHITECTURES[process.arch] ?? process.arch
+export function makeRpmPackage(
+  { out, epoch, downloads, compression = 'small' }: PackageInput,
+  built: BuiltProgram,
+): string {
+  const architecture = ARCHITECTURES[architectureOf(built.file)].gnu
   const folder = mkdtempSync(join(tmpdir(), 'muster-rpm-'))
   try {
     chmodSync(folder, 0o755)
-    const tree = layPackageTree(built, join(folder, 'tree'))
+    const tree = layPackageTree(built, join(folder, 'tree'), downloads)
     const spec = join(folder, `${built.program.name}.spec`)
     writeFileSync(spec, specOf(built, tree))
     const defined = [

@@ -35,7 +35,7 @@ test.each([
 
 test('build arguments are parsed, or rejected with the reason', () => {
   const options = readBuildOptions(['--node', 'x/bin/node', '--check'])
-  expect(options).toMatchObject({ node: 'x/bin/node', isChecked: true, hasPackages: false, isHelp: false })
+  expect(options).toMatchObject({ node: 'x/bin/node', isChecked: true, isHelp: false })
   expect(readBuildOptions(['--nonsense'])).toContain('--nonsense')
   expect(readBuildOptions(['--node'])).toContain('--node')
 })

@@ -1,5 +1,7 @@
-import { readFile } from 'node:fs/promises'
-import { resolve } from 'node:path'
+import { existsSync } from 'node:fs'
+import { mkdir, readFile } from 'node:fs/promises'
+import { homedir } from 'node:os'
+import { dirname, join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
@@ -7,13 +9,23 @@ import { decodeReleaseKeys } from '@muster/protocol/release/release-keys.ts'
 import { DEFAULT_CHANNEL, isChannelName } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
+import type { Architecture } from '../architecture.ts'
+import { BuildError } from '../build-error.ts'
+import { readCheckout } from '../checkout.ts'
+import { buildRelease } from './build-release.ts'
 import { readProgramFile } from './program-file.ts'
 import { publish } from './publish.ts'
 import { PublishError } from './publish-error.ts'
 import { makeSigningKey, readSigningKey } from './signing-key.ts'
 import { verifyDist } from './verify.ts'
 
-const HELP = `npm run release -- COMMAND
+const HELP = `npm run build:release -- [--key FILE] [--arch x64|arm64] [--node FILE]… [--fast] [--out FOLDER]
+
+  Build the tarballs, packages, container images, SBOMs and checksums of both architectures into dist/artifacts.
+  --key signs the programs that the coordinator hands out (default: ~/.config/muster/release.key, created if missing).
+  --node embeds a Node binary that you have verified. --fast skips most compression.
+
+npm run release -- COMMAND
 
   keygen --out FILE
       Generate a signing key. Writes the private key to FILE (0600) and prints the public key for release.keys.
@@ -26,7 +38,7 @@ const HELP = `npm run release -- COMMAND
       Verify a dist folder the way a machine that pins the keys in FILE would.
 
 DIR defaults to dist/release. NAME defaults to ${DEFAULT_CHANNEL} for publish, and to all channels for verify.
-Exit codes: 0 success, 1 verification failed, 64 usage error, 65 unusable file.`
+Exit codes: 0 success, 1 verification failed, 64 usage error, 65 unusable file, 70 build failed.`
 
 const DIST = 'dist/release'
 
@@ -37,6 +49,11 @@ async function runLine([command, ...args]: readonly string[]): Promise<void> {
   try {
     process.exitCode = await run(command, args)
   } catch (error) {
+    if (error instanceof BuildError) {
+      printError(`${error.message}\n${error.hint}`)
+      process.exitCode = BuildError.exitCode
+      return
+    }
     if (!(error instanceof CodedError)) throw error
     printError(`error[${error.code}]: ${error.message}${error.hint === undefined ? '' : `\n  next: ${error.hint}`}`)
     process.exitCode = error.code === 'usage' ? EXIT.usage : EXIT.badInput
@@ -50,6 +67,8 @@ async function run(command: string | undefined, args: readonly string[]): Promis
     return EXIT.done
   }
   switch (command) {
+    case 'build':
+      return build(values)
     case 'keygen':
       print(await makeSigningKey(resolve(needed(values.out, '--out'))))
       return EXIT.done
@@ -72,6 +91,8 @@ function readFlags(args: readonly string[]) {
       allowPositionals: true,
       options: {
         help: { type: 'boolean', default: false },
+        fast: { type: 'boolean', default: false },
+        node: { ...text, multiple: true },
         out: text,
         key: text,
         keys: text,
@@ -87,10 +108,42 @@ function readFlags(args: readonly string[]) {
   }
 }
 
+async function build(flags: Flags): Promise<number> {
+  const arch = architectureIn(flags)
+  const nodes = await Promise.all((flags.node ?? []).map((path) => readProgramFile(path, undefined)))
+  const checkout = readCheckout(process.env['SOURCE_DATE_EPOCH'])
+  const out = resolve(flags.out ?? join(checkout.root, 'dist/artifacts'))
+  await buildRelease({
+    ...checkout,
+    out,
+    architectures: arch === undefined ? ['x64', 'arm64'] : [arch],
+    nodes: nodes.map(({ path }) => path),
+    signer: await readSigningKey(flags.key ?? (await defaultKey())),
+    compression: flags.fast ? 'fast' : 'small',
+    report: print,
+  })
+  print(`the release is in ${out}`)
+  return EXIT.done
+}
+
+/** The key is kept outside the checkout, because machines accept updates only from the key of their first install. */
+async function defaultKey(): Promise<string> {
+  const path = join(homedir(), '.config/muster/release.key')
+  if (existsSync(path)) return path
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 })
+  await makeSigningKey(path)
+  print(`created the signing key ${path}. Back it up: installed agents accept only updates that it has signed.`)
+  return path
+}
+
+function architectureIn({ arch }: Flags): Architecture | undefined {
+  if (arch === undefined || arch === 'x64' || arch === 'arm64') return arch
+  throw usage('--arch must be x64 or arm64')
+}
+
 async function publishPrograms(flags: Flags, paths: readonly string[]): Promise<number> {
   const channel = channelOf(flags.channel) ?? DEFAULT_CHANNEL
-  const { arch } = flags
-  if (arch !== undefined && arch !== 'x64' && arch !== 'arm64') throw usage('--arch must be x64 or arm64')
+  const arch = architectureIn(flags)
   if (paths.length === 0) throw usage('no program specified')
   const signer = await readSigningKey(resolve(needed(flags.key, '--key')))
   const programs = await Promise.all(paths.map((path) => readProgramFile(resolve(path), arch)))

@@ -1,10 +1,11 @@
 import { spawnSync } from 'node:child_process'
-import { createHash } from 'node:crypto'
-import { constants, createReadStream } from 'node:fs'
-import { access, open, stat } from 'node:fs/promises'
+import { constants } from 'node:fs'
+import { access, stat } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import type { ReleaseFile } from '@muster/protocol/wire/releases/release-manifest.ts'
+import { architectureOf } from '../architecture.ts'
+import { hashFile } from '../checksums.ts'
 import { PublishError } from './publish-error.ts'
 
 type Arch = ReleaseFile['arch']
@@ -15,9 +16,6 @@ export interface ProgramFile {
   readonly file: ReleaseFile
 }
 
-/** Offset of the ELF `e_machine` field. */
-const ELF_MACHINE_OFFSET = 18
-const ARCH_OF_MACHINE: Readonly<Record<number, Arch>> = { 62: 'x64', 183: 'arm64' }
 const VERSION_TIMEOUT_MS = 60_000
 
 /**
@@ -29,7 +27,7 @@ const VERSION_TIMEOUT_MS = 60_000
 export async function readProgramFile(path: string, arch: Arch | undefined): Promise<ProgramFile> {
   try {
     await access(path, constants.X_OK)
-    const found = (await archOf(path)) ?? arch ?? hostArch()
+    const found = architectureOf(path, arch)
     const { size } = await stat(path)
     const file: ReleaseFile = {
       name: basename(path),
@@ -68,30 +66,4 @@ export function readVersion({ path, file }: ProgramFile): string {
   throw new PublishError('bad-file', `${path} --version exited with ${status}: ${stderr.trim()}`, {
     hint: 'Publish a working executable.',
   })
-}
-
-/** Streams a file and returns its SHA-256 in hex. */
-export async function hashFile(path: string): Promise<string> {
-  const hash = createHash('sha256')
-  for await (const piece of createReadStream(path)) hash.update(piece)
-  return hash.digest('hex')
-}
-
-/** Returns an ELF program's architecture, or undefined if the file is not ELF. */
-async function archOf(path: string): Promise<Arch | undefined> {
-  const file = await open(path, 'r')
-  try {
-    const head = Buffer.alloc(ELF_MACHINE_OFFSET + 2)
-    await file.read(head, 0, head.length, 0)
-    if (head.toString('latin1', 0, 4) !== '\x7fELF') return undefined
-    const arch = ARCH_OF_MACHINE[head.readUInt16LE(ELF_MACHINE_OFFSET)]
-    if (arch === undefined) throw new Error('its architecture is neither x64 nor arm64')
-    return arch
-  } finally {
-    await file.close()
-  }
-}
-
-function hostArch(): Arch {
-  return process.arch === 'arm64' ? 'arm64' : 'x64'
 }

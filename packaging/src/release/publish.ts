@@ -5,7 +5,8 @@ import { channelPath, filePath, Release, type ReleaseFile } from '@muster/protoc
 import { compareVersions, isVersion } from '@muster/protocol/wire/releases/version.ts'
 import { syncPath } from '@muster/runtime/files/durable-file.ts'
 import { Value } from 'typebox/value'
-import { hashFile, type ProgramFile, readVersion } from './program-file.ts'
+import { hashFile } from '../checksums.ts'
+import { type ProgramFile, readVersion } from './program-file.ts'
 import { PublishError } from './publish-error.ts'
 
 /** Programs to publish, and their destination. */

@@ -1,0 +1,143 @@
+import { copyFileSync, existsSync, mkdirSync, mkdtempDisposableSync, readdirSync, statSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { ReleaseSigner } from '@muster/protocol/release/channel.ts'
+import { PORTABLE_FILES } from '@muster/protocol/release/installers.ts'
+import { DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest.ts'
+import { ARCHITECTURES, type Architecture, architectureOf, HOST, runExecutable, tripletOf } from '../architecture.ts'
+import { BuildError } from '../build-error.ts'
+import { type BuildInput, type BuiltProgram, buildPrograms } from '../build-program.ts'
+import { hashFile, writeChecksums } from '../checksums.ts'
+import { makeContainerImage } from '../container-image.ts'
+import { chooseNode, nodeFromNpm } from '../node-binary.ts'
+import { makeCliPackage, makeCompanionPackage } from '../npm-packages.ts'
+import { makeDebianPackage, makeTarball, type PackageInput } from '../packages.ts'
+import { makeRpmPackage } from '../rpm-package.ts'
+import { SHIPPED_PROGRAMS } from '../shipped-program.ts'
+import { type ProgramFile, readProgramFile } from './program-file.ts'
+import { publish } from './publish.ts'
+
+/** What a release is built from. */
+export interface ReleaseInput extends Pick<BuildInput, 'root' | 'out' | 'commit' | 'epoch'> {
+  readonly architectures: readonly Architecture[]
+  /** Node binaries to embed instead of those from npm. */
+  readonly nodes: readonly string[]
+  readonly signer: ReleaseSigner
+  readonly compression: NonNullable<PackageInput['compression']>
+  readonly report: (line: string) => void
+}
+
+/**
+ * Builds every file of a release into an empty folder. `SHA256SUMS` is written last, so it marks a complete release.
+ *
+ * @throws {BuildError} if a tool is missing or fails, or the folder is not empty
+ */
+export async function buildRelease(input: ReleaseInput): Promise<void> {
+  const { root, out, report } = input
+  if (input.commit === undefined) throw new BuildError('a release needs a commit', 'Build it in a Git checkout.')
+  requireTools(input.architectures)
+  mkdirSync(out, { recursive: true })
+  if (readdirSync(out).length > 0) throw new BuildError(`${out} is not empty`, 'Remove it, or choose another --out.')
+  using work = mkdtempDisposableSync(join(tmpdir(), 'muster-release-'))
+
+  const programs: BuiltProgram[] = []
+  for (const architecture of input.architectures) {
+    report(`building the programs for ${architecture}`)
+    programs.push(...(await buildFor(input, architecture, join(work.path, architecture))))
+  }
+  const downloads = join(work.path, 'downloads')
+  await publishDownloads(input, downloads, programs, await makeCliPackage(input))
+
+  for (const built of programs) {
+    const { program, version, file, sbom } = built
+    report(`packaging ${program.name} for ${architectureOf(file)}`)
+    const isCoordinator = program.name === 'muster-coordinator'
+    const packaging = isCoordinator ? { ...input, downloads } : input
+    for (const make of [makeTarball, makeDebianPackage, makeRpmPackage]) make(packaging, built)
+    if (isCoordinator) makeContainerImage(packaging, built)
+    copyFileSync(sbom, join(out, `${program.name}-${version}-linux-${architectureOf(file)}.cdx.json`))
+  }
+  copyFileSync(join(root, 'packaging/container/compose.yaml'), join(out, 'compose.yaml'))
+  await writeChecksums(
+    out,
+    readdirSync(out)
+      .sort()
+      .map((name) => join(out, name)),
+  )
+}
+
+/** Fails at once, instead of many minutes into the build. */
+function requireTools(architectures: readonly Architecture[]): void {
+  const foreign = architectures.filter((architecture) => architecture !== HOST)
+  const tools = ['strip', 'xz', 'dpkg-deb', 'rpmbuild', 'buildah']
+  const packages = ['binutils', 'xz-utils', 'rpm', 'buildah']
+  for (const architecture of foreign) {
+    const { gnu, debian } = ARCHITECTURES[architecture]
+    tools.push(`qemu-${gnu}`, `${tripletOf(architecture)}-strip`)
+    packages.push('qemu-user', `binutils-${tripletOf(architecture).replace('_', '-')}`, `libstdc++6-${debian}-cross`)
+  }
+  const needed = [
+    ...tools.map((tool) => `/usr/bin/${tool}`),
+    ...foreign.map((one) => `/usr/${tripletOf(one)}/lib/libstdc++.so.6`),
+  ]
+  const missing = needed.filter((path) => !existsSync(path))
+  if (missing.length > 0)
+    throw new BuildError(`missing: ${missing.join(', ')}`, `Run "apt install ${packages.join(' ')}".`)
+}
+
+/** Builds the executables of one architecture into a folder, runs each once, and adds their npm package to the release. */
+async function buildFor(
+  input: ReleaseInput,
+  architecture: Architecture,
+  folder: string,
+): Promise<readonly BuiltProgram[]> {
+  mkdirSync(folder)
+  const given = input.nodes.find((file) => architectureOf(file) === architecture)
+  const node = chooseNode(given ?? nodeFromNpm(input.root, architecture, folder), architecture)
+  const programs = await buildPrograms(
+    { ...input, out: folder, node: node.file, nodeVersion: node.version },
+    SHIPPED_PROGRAMS,
+  )
+  for (const { program, file } of programs) {
+    // Migrating loads the database addon.
+    runExecutable(file, program.unpacksAssets ? ['migrate', '--data', join(folder, 'data')] : ['--version'], {
+      env: {},
+    })
+  }
+  const uploaded = programs.filter(({ program }) => program.name !== 'muster').map(({ file }) => file)
+  const gzipLevel = input.compression === 'fast' ? 1 : 6
+  makeCompanionPackage(uploaded, { out: input.out, version: programs[0]?.version ?? '', gzipLevel }, architecture)
+  return programs
+}
+
+/** Writes the signed release folder from which the coordinator hands out the other programs. */
+async function publishDownloads(
+  { root, signer, commit, epoch }: ReleaseInput,
+  dist: string,
+  built: readonly BuiltProgram[],
+  npmPackage: string,
+): Promise<void> {
+  const files = join(root, 'packaging/files/muster-cloud-agent')
+  const { cloudAgentUnit, cloudAgentConfig } = PORTABLE_FILES
+  const served = built.filter(({ program }) => program.name !== 'muster-coordinator')
+  const programs = await Promise.all([
+    ...served.map(({ file }) => readProgramFile(file, undefined)),
+    portableFile(PORTABLE_FILES.npmPackage, npmPackage),
+    portableFile(cloudAgentUnit, join(files, 'usr/lib/systemd/system', cloudAgentUnit)),
+    portableFile(cloudAgentConfig, join(files, 'etc/muster', cloudAgentConfig)),
+  ])
+  await publish({
+    dist,
+    channel: DEFAULT_CHANNEL,
+    signer,
+    programs,
+    version: built[0]?.version,
+    commit,
+    now: epoch * 1000,
+  })
+}
+
+/** The manifest requires a platform, which is ignored for these files. */
+async function portableFile(name: string, path: string): Promise<ProgramFile> {
+  return { path, file: { name, os: 'linux', arch: 'x64', bytes: statSync(path).size, sha256: await hashFile(path) } }
+}
