@@ -64,7 +64,7 @@ import { registerMarketFeedbackRoutes } from './routes/market/market-feedback.ts
 import { registerOriginRoutes } from './routes/market/origins.ts'
 import { registerPublicationRoutes } from './routes/market/publications.ts'
 import { registerDistRoutes } from './routes/releases/dist.ts'
-import { registerReleaseRoutes } from './routes/releases/releases.ts'
+import { registerInstallRoute, registerReleaseRoutes } from './routes/releases/releases.ts'
 import { registerGroupRoutes } from './routes/sharing/groups.ts'
 import { registerShareRoutes } from './routes/sharing/shares.ts'
 import { registerProblemPages, registerSystemRoutes } from './routes/system.ts'
@@ -157,6 +157,7 @@ export async function buildApp(deps: AppDeps, options: AppOptions = {}): Promise
   registerSystemRoutes(app, parts, createHealthCheck(deps))
   registerProblemPages(app)
   registerDistRoutes(app, parts)
+  registerInstallRoute(app, parts)
   await app.register(
     (api, _options, done) => {
       registerApi(api.withTypeProvider<TypeBoxTypeProvider>(), parts)

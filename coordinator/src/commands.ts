@@ -88,7 +88,8 @@ async function runServe(world: CommandEnvironment, options: CommandOptions): Pro
       onListening: (origin, setupToken) => {
         const url = config.publicUrl ?? origin
         world.print(`listening on ${url}`)
-        if (setupToken !== undefined) world.print(`Create the operator's account: ${new URL(`/setup#${setupToken}`, url)}`)
+        if (setupToken !== undefined)
+          world.print(`Create the operator's account: ${new URL(`/setup#${setupToken}`, url)}`)
       },
     })
   } finally {
@@ -139,9 +140,10 @@ async function runDoctor(
 ): Promise<ExitCode> {
   const config = await readConfig(options, world.facts)
   const { examine, examineBeforeFirstStart, isStoreMissing } = await import('./operator/doctor.ts')
-  const findings = config.store.kind === 'sqlite' && isStoreMissing(config.store.folder) ? await examineBeforeFirstStart(config, config.store.folder, systemClock) : await withStore(world, { ...options, mustExist: true }, (store) =>
-    examine(config, store, systemClock),
-  )
+  const findings =
+    config.store.kind === 'sqlite' && isStoreMissing(config.store.folder)
+      ? await examineBeforeFirstStart(config, config.store.folder, systemClock)
+      : await withStore(world, { ...options, mustExist: true }, (store) => examine(config, store, systemClock))
   if (options.json === true) world.print(JSON.stringify({ findings }, null, 2))
   else for (const finding of findings) world.print(lineOf(finding))
   return findings.some((finding) => finding.severity === 'error') ? EXIT.failed : EXIT.done

@@ -1,7 +1,6 @@
-import { appointOperator } from '../administration/operators.ts'
-import { isSetupToken } from './setup-token.ts'
 import type { Credentials, NewAccount } from '@muster/protocol/wire/accounts/accounts.ts'
 import { networkOf } from '../address.ts'
+import { appointOperator } from '../administration/operators.ts'
 import { groupsOf } from '../fairness/groups.ts'
 import type { AccountPrincipal } from '../http/auth/principal.ts'
 import { ApiError } from '../http/errors/api-error.ts'
@@ -13,6 +12,7 @@ import { hashToken } from '../token.ts'
 import type { Visitor } from './known-locations.ts'
 import type { CheckPassword } from './password-check.ts'
 import { type StartedSession, startSession } from './sessions.ts'
+import { isSetupToken } from './setup-token.ts'
 
 /** Registration and sign-in. */
 export interface SignIn {
@@ -40,7 +40,8 @@ export function createSignIn(parts: Parts, checkPassword: CheckPassword, joinGro
         // Check again: another request may have used up the setup link or the invitation.
         const used = await requireAdmission(parts, tx, tokens)
         const account = await insertAccount(parts, tx, parts.ids('acc'), login, passwordHash)
-        if (tokens.setupToken !== undefined) await appointOperator(tx, account.id, { actor: 'operator', at: account.createdAt })
+        if (tokens.setupToken !== undefined)
+          await appointOperator(tx, account.id, { actor: 'operator', at: account.createdAt })
         const started = await startSession(parts, tx, account, from)
         if (used !== undefined) await joinGroup(parts, tx, used, started.principal)
         return started
@@ -74,7 +75,10 @@ async function requireAdmission(
 ): Promise<string | undefined> {
   if (setupToken !== undefined) {
     if (await isSetupToken(read, setupToken)) return undefined
-    throw new ApiError('registration-closed', 'This setup link is incomplete, or the coordinator already has an operator.')
+    throw new ApiError(
+      'registration-closed',
+      'This setup link is incomplete, or the coordinator already has an operator.',
+    )
   }
   if (parts.isRegistrationOpen) return undefined
   const invitation =

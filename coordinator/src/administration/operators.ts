@@ -1,3 +1,4 @@
+import { revokeSetupToken } from '../accounts/setup-token.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import type { StoredOperator } from '../store/accounts/operators.ts'
 import { GROUP_PROOF_MS } from '../store/accounts/provider-groups.ts'
@@ -76,6 +77,7 @@ function endOrKeep(former: StoredOperator, count: number): Outcome {
 
 /** Stores the role, and records an event if it changed. */
 async function settle(tx: Repositories, next: Outcome, { actor, at }: Change, former?: StoredOperator): Promise<void> {
+  await revokeSetupToken(tx)
   const { accountId, basis } = next
   if (next.basis === 'none') await tx.operators.remove(accountId)
   else await tx.operators.set(next)

@@ -29,11 +29,17 @@ export async function examine(config: CoordinatorConfig, store: Store, clock: Cl
   const dataFolder = config.store.kind === 'sqlite' ? config.store.folder : undefined
   const health = await createHealthCheck({ store, clock })()
   // The health check reports a failure to read the migrations.
-  const isEmpty = await store.migrations().then(({ applied }) => applied.length === 0, () => false)
+  const isEmpty = await store.migrations().then(
+    ({ applied }) => applied.length === 0,
+    () => false,
+  )
   return [
     ...health.map(({ name, isOk, detail }): Finding => {
-      if (name === 'migrations' && isEmpty) return { check: name, severity: 'ok', detail: 'will be applied on first start' }
-      return isOk ? { check: name, severity: 'ok', detail } : { check: name, severity: 'error', detail, fix: FIXES[name] }
+      if (name === 'migrations' && isEmpty)
+        return { check: name, severity: 'ok', detail: 'will be applied on first start' }
+      return isOk
+        ? { check: name, severity: 'ok', detail }
+        : { check: name, severity: 'error', detail, fix: FIXES[name] }
     }),
     await checkIntegrity(store),
     ...(dataFolder === undefined ? [] : [await checkPrivacy(join(dataFolder, SQLITE_FILE))]),
@@ -47,7 +53,11 @@ export function isStoreMissing(dataFolder: string): boolean {
 }
 
 /** Runs the checks that need no database, and creates nothing. */
-export async function examineBeforeFirstStart(config: CoordinatorConfig, dataFolder: string, clock: Clock): Promise<readonly Finding[]> {
+export async function examineBeforeFirstStart(
+  config: CoordinatorConfig,
+  dataFolder: string,
+  clock: Clock,
+): Promise<readonly Finding[]> {
   return [await checkWritable(dataFolder), ...(await examineSettings(config, undefined, clock))]
 }
 
@@ -64,7 +74,11 @@ async function checkWritable(dataFolder: string): Promise<Finding> {
   }
 }
 
-async function examineSettings(config: CoordinatorConfig, store: Store | undefined, clock: Clock): Promise<readonly Finding[]> {
+async function examineSettings(
+  config: CoordinatorConfig,
+  store: Store | undefined,
+  clock: Clock,
+): Promise<readonly Finding[]> {
   return [
     checkPublicUrl(config),
     await checkMesh(config, store),

@@ -10,7 +10,7 @@ import type { ProviderConfig } from './config.ts'
 /** Checks that each identity provider is reachable, accepts this coordinator, and sends users' groups. */
 export async function examineProviders(
   { providers, publicUrl, listen }: CoordinatorConfig,
-  store: Store,
+  store: Store | undefined,
   clock: Clock,
 ): Promise<readonly Finding[]> {
   const origin = publicUrl ?? `http://${listen.host}:${listen.port}`
@@ -22,7 +22,7 @@ export async function examineProviders(
 export async function examineProvider(
   provider: ProviderConfig,
   origin: string,
-  store: Store,
+  store: Store | undefined,
   clock: Clock,
 ): Promise<readonly Finding[]> {
   const findings = await Promise.all([
@@ -58,9 +58,13 @@ async function examineConnection(provider: ProviderConfig, returnUrl: string): P
 }
 
 /** Warns about users whose groups will expire because the provider omitted them at their last sign-in. */
-async function examineGroups(provider: ProviderConfig, store: Store, clock: Clock): Promise<Finding | undefined> {
+async function examineGroups(
+  provider: ProviderConfig,
+  store: Store | undefined,
+  clock: Clock,
+): Promise<Finding | undefined> {
   const { groups } = provider.claims
-  if (groups === undefined || (await store.migrations()).pending.length > 0) return undefined
+  if (groups === undefined || store === undefined || (await store.migrations()).pending.length > 0) return undefined
   const count = await store.read.identities.countWithoutGroups(provider.issuer, clock.now() - GROUP_PROOF_MS)
   if (count === 0) return undefined
   return {

@@ -45,6 +45,8 @@ const pages = {
   joinGroup: lazyPage(async () => (await import('./pages/groups/join-group-page.tsx')).JoinGroupPage),
   administration: lazyPage(async () => (await import('./pages/accounts/administration-page.tsx')).AdministrationPage),
   device: lazyPage(async () => (await import('./pages/accounts/device-page.tsx')).DevicePage),
+  setup: lazyPage(async () => (await import('./pages/accounts/setup-page.tsx')).SetupPage),
+  install: lazyPage(async () => (await import('./pages/install-page.tsx')).InstallPage),
   settings: lazyPage(async () => (await import('./pages/accounts/settings-page.tsx')).SettingsPage),
 }
 
@@ -260,6 +262,18 @@ const device = createRoute({
   component: pages.device,
 })
 
+const setup = createRoute({
+  getParentRoute: () => root,
+  path: '/setup',
+  component: pages.setup,
+})
+
+const install = createRoute({
+  getParentRoute: () => signedIn,
+  path: '/install',
+  component: pages.install,
+})
+
 const settings = createRoute({
   getParentRoute: () => signedIn,
   path: '/settings',
@@ -272,6 +286,7 @@ const routeTree = root.addChildren([
   signInFromCli,
   providerReply,
   signUp,
+  setup,
   signedIn.addChildren([
     dashboard,
     contexts,
@@ -295,6 +310,7 @@ const routeTree = root.addChildren([
     group,
     administration,
     device,
+    install,
     settings,
   ]),
 ])

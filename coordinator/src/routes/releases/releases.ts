@@ -8,6 +8,7 @@ import {
 import { DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { IssuedUserData, NewUserData, ReleaseList } from '@muster/protocol/wire/releases/releases.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { Type } from 'typebox'
 import type { Caller } from '../../access.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { ApiError, notFound } from '../../http/errors/api-error.ts'
@@ -15,6 +16,7 @@ import type { ApiErrorCode } from '../../http/errors/error-table.ts'
 import { needsAccount, problems, success } from '../../http/route-schemas.ts'
 import { findReadable } from '../../market/readable-context.ts'
 import type { App, Parts } from '../../parts.ts'
+import { renderInstallScript } from '../../releases/install-script.ts'
 import type { Channel } from '../../releases/release-folder.ts'
 
 const tags = ['releases']
@@ -76,6 +78,29 @@ export function registerReleaseRoutes(app: App, parts: Parts): void {
         ...withoutUndefined({ context: text, join, mirrors }),
       })
       return { text: userData, sizeBytes, channel: release.channel, version: release.version }
+    },
+  })
+}
+
+const SCRIPTS = { 'cli.sh': 'cli', 'agent.sh': 'agent', 'cloud-agent.sh': 'cloud-agent' } as const
+
+/** Registers the install scripts. Like the downloads, they need no authentication. */
+export function registerInstallRoute(app: App, parts: Parts): void {
+  app.get('/install/:file', {
+    schema: {
+      tags,
+      operationId: 'getInstallScript',
+      summary: 'Get a shell script that downloads, verifies and installs a program',
+      params: Type.Object({ file: Type.Enum(['cli.sh', 'agent.sh', 'cloud-agent.sh']) }),
+      response: {
+        200: { description: 'For the stable release.', content: { 'text/plain': { schema: Type.String() } } },
+        ...problems('no-release', 'release-broken'),
+      },
+    },
+    handler: async (request, reply) => {
+      const { release, keys } = await usableChannel(parts, DEFAULT_CHANNEL)
+      const script = renderInstallScript(SCRIPTS[request.params.file], { origin: parts.publicUrl(), release, keys })
+      return reply.header('cache-control', 'no-cache').type('text/plain; charset=utf-8').serializer(String).send(script)
     },
   })
 }

@@ -1,4 +1,6 @@
+import { systemRandom } from '@muster/runtime/time/random.ts'
 import { describe, expect, test } from 'vitest'
+import { ensureSetupToken } from '../../../src/accounts/setup-token.ts'
 import { appointOperator } from '../../../src/administration/operators.ts'
 import { readConfig } from '../../../src/config.ts'
 import { openStream } from '../../sse-client.ts'
@@ -96,17 +98,35 @@ describe('by default', () => {
     builtPages: '',
     readyTexts: '',
   }
-  const startWithDefaults = async (options = {}) => {
-    const { isRegistrationOpen, isFirstAccountOpen, areMetricsOpen } = await readConfig(options, facts)
-    return await createTestApp({ isRegistrationOpen, isFirstAccountOpen, areMetricsOpen })
+  const startWithDefaults = async () => {
+    const { isRegistrationOpen, areMetricsOpen } = await readConfig({}, facts)
+    // Existing users come from a second replica, whose registration is open.
+    const { signUp, folder } = await createTestApp()
+    return { ...(await createTestApp({ folder, isRegistrationOpen, areMetricsOpen })), signUp }
   }
 
-  test('only the first account can register, and not even that one at a public URL', async () => {
+  const setupTokenOf = ({ store }: TestApp) => store.write((tx) => ensureSetupToken(tx, systemRandom))
+
+  test('only the setup link creates an account: one operator, however many replicas printed it', async () => {
     const testApp = await startWithDefaults()
-    const responses = await Promise.all(['alice', 'bob'].map((login) => send(testApp, 'accounts', login)))
+    const [setupToken, again] = await Promise.all([setupTokenOf(testApp), setupTokenOf(testApp)])
+    expect(again).toBe(setupToken)
+    for (const guess of [{}, { setupToken: '' }, { setupToken: setupToken?.slice(1) }])
+      expect((await send(testApp, 'accounts', 'eve', guess)).json['code']).toBe('registration-closed')
+    const responses = await Promise.all(
+      ['alice', 'bob'].map((login) => send(testApp, 'accounts', login, { setupToken })),
+    )
     expect(responses.map(({ status }) => status).sort()).toEqual([201, 403])
-    const published = await startWithDefaults({ publicUrl: 'https://muster.example' })
-    expect((await send(published, 'accounts', 'alice')).json['code']).toBe('registration-closed')
+    expect(await testApp.store.read.operators.all()).toHaveLength(1)
+    expect(await setupTokenOf(testApp)).toBeUndefined()
+  })
+
+  test('appointing an operator in another way invalidates the setup link', async () => {
+    const testApp = await createTestApp()
+    const setupToken = await setupTokenOf(testApp)
+    const { id } = await testApp.signUp('alice')
+    await testApp.store.write((tx) => appointOperator(tx, id, { actor: 'operator', at: 0 }))
+    expect((await send(testApp, 'accounts', 'eve', { setupToken })).status).toBe(403)
   })
 
   test("an invitation admits as many accounts as it has uses, if it is an operator's", async () => {

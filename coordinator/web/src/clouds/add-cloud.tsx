@@ -7,11 +7,13 @@ import { type FormEvent, useState } from 'react'
 import { useAddCloud } from '../api/cloud-mutations.ts'
 import { metaQuery } from '../api/queries.ts'
 import { isLocalAddress } from '../bootstrap/local-address.ts'
+import { InstallCommand } from '../install/install-command.tsx'
+import { Command } from '../shell/command.tsx'
 import { Dialog } from '../shell/dialog.tsx'
 import { HelpLink } from '../shell/help-link.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { cloudNameProblem } from './cloud-name-problem.ts'
-import { Command, EnrollmentView } from './enrollment-view.tsx'
+import { EnrollmentView } from './enrollment-view.tsx'
 
 /** Button and dialog that register a cloud and wait for its agent. The token is discarded when the dialog closes. */
 export function AddCloud() {
@@ -72,6 +74,7 @@ function UpCommand() {
           )
         )}
       </Text>
+      {!isOnGateway && <InstallCommand installer="cli" lead="If you don’t have the CLI yet:" />}
     </Stack>
   )
 }

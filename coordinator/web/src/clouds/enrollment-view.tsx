@@ -1,4 +1,4 @@
-import { Alert, Code, CopyButton, Group, Loader, Stack, Text, UnstyledButton } from '@mantine/core'
+import { Alert, Group, Loader, Text } from '@mantine/core'
 import { joinEnrollmentToken } from '@muster/protocol/orders/keyring-pin.ts'
 import type { EnrollmentToken } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { IconCheck } from '@tabler/icons-react'
@@ -6,7 +6,9 @@ import { useQuery } from '@tanstack/react-query'
 import { cloudQuery } from '../api/cloud-queries.ts'
 import { metaQuery } from '../api/queries.ts'
 import { isLocalAddress } from '../bootstrap/local-address.ts'
+import { InstallCommand } from '../install/install-command.tsx'
 import { useOwner } from '../orders/owner-query.ts'
+import { Command } from '../shell/command.tsx'
 import { HelpLink } from '../shell/help-link.tsx'
 import { ShownOnce } from '../shell/shown-once.tsx'
 import { describeTime } from '../shell/time/format-time.ts'
@@ -32,8 +34,12 @@ export function EnrollmentView({ enrollment, onClose }: EnrollmentViewProps) {
       advice={`It enrolls one agent for ${cloud.name} and is valid until ${describeTime(expiresAt)}.`}
       onClose={onClose}
     >
+      <InstallCommand
+        installer="cloud-agent"
+        lead="Install the cloud agent on a Linux host that can reach the cloud:"
+      />
       <Text size="sm">
-        Run this on a host that can reach the cloud, and paste the token when prompted.{' '}
+        Run this on the agent’s host, and paste the token when prompted.{' '}
         <HelpLink document="guides/deploying" about="cloud agents" />
       </Text>
       <Command text={`muster-cloud-agent enroll --coordinator ${url}`} />
@@ -49,24 +55,6 @@ export function EnrollmentView({ enrollment, onClose }: EnrollmentViewProps) {
       )}
       <ConnectionStatus cloudId={cloud.id} />
     </ShownOnce>
-  )
-}
-
-/** A shell command with a button that copies it. */
-export function Command({ text }: { readonly text: string }) {
-  return (
-    <Stack gap={4}>
-      <Code block className="breakable" style={{ whiteSpace: 'pre-wrap' }} aria-label="Command" tabIndex={0}>
-        {text}
-      </Code>
-      <CopyButton value={text}>
-        {({ copied, copy }) => (
-          <UnstyledButton className="text-button" onClick={copy} style={{ alignSelf: 'flex-end' }}>
-            {copied ? 'Copied' : 'Copy command'}
-          </UnstyledButton>
-        )}
-      </CopyButton>
-    </Stack>
   )
 }
 

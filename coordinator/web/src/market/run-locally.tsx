@@ -1,6 +1,7 @@
 import { Button, Code, CopyButton, Group, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import { IconDeviceLaptop } from '@tabler/icons-react'
+import { InstallCommand } from '../install/install-command.tsx'
 import { Dialog } from '../shell/dialog.tsx'
 import { HelpLink } from '../shell/help-link.tsx'
 
@@ -29,6 +30,7 @@ export function RunLocally({ context }: { readonly context: string }) {
               {({ copied, copy }) => <Button onClick={copy}>{copied ? 'Copied' : 'Copy'}</Button>}
             </CopyButton>
           </Group>
+          <InstallCommand installer="cli" lead="If you don’t have the CLI yet:" />
         </Stack>
       </Dialog>
     </>

@@ -1,6 +1,7 @@
 import { Navigate, useSearch } from '@tanstack/react-router'
 import { useState } from 'react'
 import { Steps } from '../../applying/steps.tsx'
+import { InstallCommand } from '../../install/install-command.tsx'
 import { useOwner } from '../../orders/owner-query.ts'
 import { forgetLinkedPin, linkedPin } from '../../pairing/linked-pin.ts'
 import { MachineCard } from '../../pairing/machine-card.tsx'
@@ -55,6 +56,9 @@ export function PairPage() {
             actions.enterPin(pin)
           }}
         />
+      )}
+      {POSITION[state.step] === 0 && (
+        <InstallCommand installer="agent" lead="No agent yet? Run this on any Linux machine with systemd:" />
       )}
       {(state.step === 'machine' || state.step === 'connecting') && (
         <QueryView query={owner} what="browser keys">

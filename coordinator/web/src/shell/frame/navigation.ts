@@ -2,6 +2,7 @@ import {
   IconBuildingStore,
   IconCloud,
   IconCpu,
+  IconDownload,
   IconFileText,
   IconHome,
   IconPlugConnected,
@@ -20,5 +21,6 @@ export const NAVIGATION = [
   { to: '/clouds', label: 'Clouds', icon: IconCloud },
   { to: '/groups', label: 'Groups', icon: IconUsers },
   { to: '/pair', label: 'Pair a machine', icon: IconPlugConnected },
+  { to: '/install', label: 'Install', icon: IconDownload },
   { to: '/settings', label: 'Settings', icon: IconSettings },
 ] as const

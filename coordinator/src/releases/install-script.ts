@@ -1,0 +1,140 @@
+import { renderProgram } from '@muster/contexts/bootstrap/program.ts'
+import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { INSTALLERS, type Installer, PORTABLE_FILES } from '@muster/protocol/release/installers.ts'
+import type { Release } from '@muster/protocol/wire/releases/release-manifest.ts'
+
+/** The release to install, and the coordinator that serves it. */
+export interface InstallSource {
+  readonly origin: string
+  readonly release: Release
+  /** The keys that the VM agent pins for its updates. */
+  readonly keys: readonly string[]
+}
+
+/**
+ * Renders a POSIX shell script for `curl | sh`. It contains the checksums of the release, and verifies every download
+ * before it installs any. The last line starts it, so a truncated script changes nothing.
+ */
+export function renderInstallScript(installer: Installer, source: InstallSource): string {
+  const { origin, release } = source
+  const steps = { cli: CLI_STEPS, agent: agentSteps(source), 'cloud-agent': CLOUD_AGENT_STEPS }[installer]
+  return `#!/bin/sh
+# Installs ${INSTALLERS[installer]} from a Muster coordinator.
+set -eu
+origin=${quoteShell(origin)}
+version=${quoteShell(release.version)}
+files=${quoteShell(release.files.map(({ sha256, name, arch }) => `${sha256} ${name} ${arch}`).join('\n'))}
+${FUNCTIONS}
+install_program() {
+${steps}
+}
+install_program
+`
+}
+
+const FUNCTIONS = `
+die() {
+  echo "error: $*" >&2
+  exit 1
+}
+require_linux_root() {
+  [ "$(uname -s)" = Linux ] || die "the agents run only on Linux."
+  [ "$(id -u)" = 0 ] || die "this needs root. Pipe it into \\"sudo sh\\"."
+}
+architecture() { uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/'; }
+# checksum_of NAME [ARCHITECTURE]
+checksum_of() { echo "$files" | grep -F " $1 \${2:-}" | head -n 1 | cut -d ' ' -f 1; }
+sha256() { if command -v sha256sum >/dev/null; then sha256sum; else shasum -a 256; fi | cut -d ' ' -f 1; }
+# Downloads are staged in their destination, so that renaming them is atomic.
+stage_in() {
+  mkdir -p "$1"
+  stage=$(mktemp -d "$1/.muster-XXXXXX")
+  trap 'rm -rf "$stage"' EXIT
+  trap 'exit 1' HUP INT TERM
+}
+# download_file NAME [ARCHITECTURE]
+download_file() {
+  expected=$(checksum_of "$@")
+  [ -n "$expected" ] || die "release $version has no $1\${2:+ for $2}. Ask the operator of $origin."
+  echo "Downloading $1 $version"
+  curl -gfsS --retry 5 --speed-time 60 -o "$stage/$1" "$origin/dist/sha256/$expected" || die "could not download $1 from $origin."
+  [ "$(sha256 <"$stage/$1")" = "$expected" ] ||
+    die "$1 does not match its SHA-256, so nothing was installed. Ask the operator to run muster-coordinator doctor."
+}
+download_program() {
+  download_file "$1" "$(architecture)"
+  chmod 755 "$stage/$1"
+  "$stage/$1" --version >/dev/null || die "$1 cannot run here. It needs glibc 2.28 or newer."
+}
+`
+
+/** `muster up` uploads the cloud agent to gateways, which are usually x64 whatever the laptop is. */
+const CLI_STEPS = `  folder=$HOME/.local/lib/muster bin=$HOME/.local/bin
+  stage_in "$folder"
+  if [ "$(uname -s)" = Linux ]; then
+    download_program muster
+    entry=muster
+  else
+    download_file ${PORTABLE_FILES.npmPackage}
+    tar -xzf "$stage/${PORTABLE_FILES.npmPackage}" -C "$stage"
+    rm "$stage/${PORTABLE_FILES.npmPackage}"
+    entry=package/muster.js
+    "$stage/$entry" --version >/dev/null || die "on this system, the CLI needs Node.js 24: https://nodejs.org/en/download"
+  fi
+  if [ -n "\${MUSTER_CLOUD_ARCH:-}$(checksum_of muster-cloud-agent x64)" ]; then
+    download_file muster-cloud-agent "\${MUSTER_CLOUD_ARCH:-x64}"
+  fi
+  cat >"$stage/launcher" <<END
+#!/bin/sh
+folder='$(printf %s "$folder" | sed "s/'/'\\"'\\"'/g")'
+export MUSTER_PROGRAMS="\\\${MUSTER_PROGRAMS:-\\$folder}"
+exec "\\$folder/$entry" "\\$@"
+END
+  chmod 755 "$stage/launcher"
+  rm -rf "$folder/package"
+  mv -f "$stage"/* "$folder"
+  mkdir -p "$bin"
+  mv -f "$folder/launcher" "$bin/muster"
+  echo "Installed $bin/muster. Next:"
+  case :$PATH: in
+  *:"$bin":*) ;;
+  *) echo "  export PATH=\\"$bin:\\$PATH\\"" ;;
+  esac
+  echo "  muster login --server $origin"`
+
+const CLOUD_AGENT_STEPS = `  require_linux_root
+  umask 022
+  stage_in /usr/bin
+  download_program muster-cloud-agent
+  download_file ${PORTABLE_FILES.cloudAgentUnit}
+  download_file ${PORTABLE_FILES.cloudAgentConfig}
+  mkdir -p /etc/muster /usr/lib/systemd/system
+  [ -e /etc/muster/cloud-agent.conf ] || cp "$stage/${PORTABLE_FILES.cloudAgentConfig}" /etc/muster
+  cp "$stage/${PORTABLE_FILES.cloudAgentUnit}" /usr/lib/systemd/system
+  mv -f "$stage/muster-cloud-agent" /usr/bin
+  if [ -d /run/systemd/system ]; then
+    systemctl daemon-reload
+    systemctl try-restart muster-cloud-agent
+  fi
+  echo "Installed /usr/bin/muster-cloud-agent. For a new cloud, set the driver in /etc/muster/cloud-agent.conf, then run:"
+  echo "  sudo muster-cloud-agent enroll --coordinator $origin"
+  echo "  sudo systemctl enable --now muster-cloud-agent"`
+
+/** Runs the bootstrap of stock images with a single attempt, then shows the PIN from the login screen. */
+function agentSteps({ origin, release, keys }: InstallSource): string {
+  const bootstrap = renderProgram({
+    sources: [`${origin}/dist`],
+    files: release.files.filter(({ name }) => name === INSTALLERS.agent),
+    server: { kind: 'release', coordinatorUrl: origin, version: release.version, releaseKeys: keys },
+  })
+  return `  require_linux_root
+  [ -d /run/systemd/system ] || die "the agent needs systemd."
+  sh -s / 1 <<'END_OF_BOOTSTRAP'
+${bootstrap}END_OF_BOOTSTRAP
+  for _ in $(seq 30); do
+    if grep -hs -A 1 ' PIN  ' /etc/issue.d/50-muster.issue; then return; fi
+    sleep 1
+  done
+  muster-agent status
+  die "the agent shows no PIN. Unless this machine is already paired, run: sudo muster-agent doctor"`
+}
