@@ -6,7 +6,7 @@ import { runTool } from './run-tool.ts'
 const root = join(import.meta.dirname, '../..')
 
 /** The folder, commit and timestamp of these sources. @param sourceDateEpoch - overrides the commit's time */
-export function readCheckout(sourceDateEpoch: string | undefined): Pick<BuildInput, 'root' | 'commit' | 'epoch'> {
+export function readCheckout(sourceDateEpoch?: string): Pick<BuildInput, 'root' | 'commit' | 'epoch'> {
   const epoch = Number(sourceDateEpoch ?? git('log', '-1', '--format=%ct') ?? 0)
   return { root, commit: git('rev-parse', '--short=12', 'HEAD'), epoch }
 }

@@ -1,6 +1,7 @@
 import type { Credentials, NewAccount } from '@muster/protocol/wire/accounts/accounts.ts'
 import { networkOf } from '../address.ts'
 import { appointOperator } from '../administration/operators.ts'
+import { isSetupToken } from '../administration/setup-token.ts'
 import { groupsOf } from '../fairness/groups.ts'
 import type { AccountPrincipal } from '../http/auth/principal.ts'
 import { ApiError } from '../http/errors/api-error.ts'
@@ -12,7 +13,6 @@ import { hashToken } from '../token.ts'
 import type { Visitor } from './known-locations.ts'
 import type { CheckPassword } from './password-check.ts'
 import { type StartedSession, startSession } from './sessions.ts'
-import { isSetupToken } from './setup-token.ts'
 
 /** Registration and sign-in. */
 export interface SignIn {

@@ -1,8 +1,8 @@
-import { revokeSetupToken } from '../accounts/setup-token.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import type { StoredOperator } from '../store/accounts/operators.ts'
 import { GROUP_PROOF_MS } from '../store/accounts/provider-groups.ts'
 import type { Repositories } from '../store/repositories.ts'
+import { revokeSetupToken } from './setup-token.ts'
 
 /** The actor and time of a change. */
 export interface Change {

@@ -111,7 +111,7 @@ function readFlags(args: readonly string[]) {
 async function build(flags: Flags): Promise<number> {
   const arch = architectureIn(flags)
   const nodes = await Promise.all((flags.node ?? []).map((path) => readProgramFile(path, undefined)))
-  const checkout = readCheckout(process.env['SOURCE_DATE_EPOCH'])
+  const checkout = readCheckout()
   const out = resolve(flags.out ?? join(checkout.root, 'dist/artifacts'))
   await buildRelease({
     ...checkout,

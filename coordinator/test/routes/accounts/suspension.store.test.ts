@@ -1,7 +1,7 @@
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { describe, expect, test } from 'vitest'
-import { ensureSetupToken } from '../../../src/accounts/setup-token.ts'
 import { appointOperator } from '../../../src/administration/operators.ts'
+import { ensureSetupToken } from '../../../src/administration/setup-token.ts'
 import { readConfig } from '../../../src/config.ts'
 import { openStream } from '../../sse-client.ts'
 import {
