@@ -58,7 +58,7 @@ export async function deployFile(deps: CliDeps, file: string, flags: DeployFlags
 export async function previewChanges(deps: CliDeps, cluster: NewCluster, flags: DeployerFlags): Promise<void> {
   const { terminal } = deps
   const { draft } = await prepareDraft(deps, cluster, flags)
-  terminal.note(`\n${changeText(terminal, draft)}`)
+  terminal.note(`${changeText(terminal, draft)}\n`)
   warnAboutDraft(terminal, draft)
   requireDeployable(draft)
 }

@@ -45,13 +45,11 @@ export function planText(terminal: Terminal, draft: DeploymentDraft, deleteDataA
     plan.endsAt === undefined
       ? []
       : [`Ends: ${formatTime(plan.endsAt)}. ${formatEnd(definition, deleteDataAtEnd)}${choice}`]
-  // The cost of a plan that lacks machines would mislead.
-  const costs = isDeployable(plan) ? formatPlanCosts(draft).map(({ label, value }) => `${label}: ${value}.`) : []
   const paragraph = (lines: readonly string[]) =>
     lines.map((line) => wrapLine(printable(line), terminal.columns)).join('\n')
   return [
     deployment?.state === 'running' ? changeText(terminal, draft) : '',
-    paragraph([...costs, ...end]),
+    paragraph([...costLines(draft), ...end]),
     formatTable(terminal, ['SERVICE', 'CLOUD', 'MACHINES', 'FLAVOR', 'IMAGE', 'PRICE PER HOUR'], rows),
     volumes.length === 0 ? '' : formatTable(terminal, ...plannedVolumeTable(volumes)),
     paragraph([
@@ -63,6 +61,11 @@ export function planText(terminal: Terminal, draft: DeploymentDraft, deleteDataA
   ]
     .filter((part) => part !== '')
     .join('\n\n')
+}
+
+/** Formats a plan's costs. One that cannot be deployed has none, because it lacks machines. */
+export function costLines(draft: DeploymentDraft): readonly string[] {
+  return isDeployable(draft.plan) ? formatPlanCosts(draft).map(({ label, value }) => `${label}: ${value}.`) : []
 }
 
 /** Formats the notes on each service and cloud, and the plan's warnings. Errors are left to the command. */

@@ -42,10 +42,11 @@ async function planAndCarryOut(deps: CliDeps, argument: string | undefined, flag
   const proposal = await propose(deps, argument, flags)
   const { plan, cluster, definition } = proposal
   const isOnlyChange = hasNothingToSetUp(proposal)
+  const isFeasible = plan.problems.every(({ severity }) => severity !== 'error')
+  if (isOnlyChange && isFeasible && flags.dryRun === true) await previewChanges(deps, cluster, flags)
   if (!isOnlyChange || flags.dryRun === true) await showPlan(deps, proposal, flags)
   requireFeasible(deps, proposal)
   if (flags.dryRun === true) {
-    if (isOnlyChange) await previewChanges(deps, cluster, flags)
     terminal.note('Nothing was changed (--dry-run).')
     terminal.printJson({ name: cluster.name, file: definition.file, definition: definition.text, ...plan })
     return EXIT.done

@@ -1,8 +1,8 @@
 import type { ServiceEdits } from '@muster/clusters/definition/edit-definition.ts'
 import { findHomeVolume } from '@muster/clusters/definition/volumes.ts'
 import { chooseFlavorAndImage, type FlavorAndImageResult } from '@muster/clusters/planning/choose-flavor-and-image.ts'
+import { fitFlavor, type NamedCatalog } from '@muster/clusters/planning/fit-flavor.ts'
 import { DISTRIBUTION_IDS } from '@muster/contexts/distributions/distribution.ts'
-import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import type {
   ClusterDefinition,
   ClusterService,
@@ -24,16 +24,6 @@ export interface SizeFlags {
   readonly maxWorkers?: number
   readonly homeSize?: number
 }
-
-/** A cloud's name and catalog. */
-export interface NamedCatalog {
-  readonly cloud: string
-  readonly catalog: CloudCatalog
-}
-
-/** Sizes for a fixed service that asks for none, best first. The smallest flavor of most clouds cannot run a head. */
-const FIXED_SIZES: readonly FlavorSpec[] = [{ memoryMiB: 1800, diskGiB: 10 }, { memoryMiB: 1800 }, { memoryMiB: 1000 }]
-const WORKER_DISK_GIB = 10
 
 /** Chooses the flavor and image of a gateway. @param flags - `image` is a distribution, or an image's name or ID */
 export function chooseGatewayMachine(
@@ -92,23 +82,6 @@ export function chooseServiceEdits(
 }
 
 const EDIT_INSTEAD = { hint: 'Edit the definition file instead, and run "muster up" again.' }
-
-/** Returns the first addition to a service's flavor that the cloud can provide. */
-function fitFlavor(service: ClusterService, { cloud, catalog }: NamedCatalog, isCpusRequested: boolean): FlavorSpec {
-  const { flavor = {} } = service
-  const counts = [...new Set(catalog.flavors.map(({ cpus }) => cpus))].toSorted((left, right) => right - left)
-  const fewer = isCpusRequested ? [] : counts.filter((cpus) => cpus < (flavor.cpus ?? 1)).map((cpus) => ({ cpus }))
-  const disk = { diskGiB: flavor.diskGiB ?? WORKER_DISK_GIB }
-  const workerSizes = [{}, ...fewer].flatMap((size) => [{ ...size, ...disk }, size])
-  const candidates: readonly FlavorSpec[] =
-    service.kind === 'scalable' ? workerSizes : FIXED_SIZES.map((size) => ({ ...size, ...flavor }))
-  const isAvailable = (size: FlavorSpec) =>
-    !('refusal' in chooseFlavorAndImage({ ...service, flavor: { ...flavor, ...size } }, cloud, catalog))
-  const { diskGiB, ...rest } = candidates.find(isAvailable) ?? {}
-  // A minimum disk matters only where some flavors have less, and would needlessly restrict other clouds.
-  const isDiskNeeded = diskGiB !== undefined && catalog.flavors.some((one) => (one.diskGiB ?? diskGiB) < diskGiB)
-  return isDiskNeeded ? { ...rest, diskGiB } : rest
-}
 
 function imageSpecOf(image: string, cloud: string, before: ImageSpec = {}): ImageSpec {
   if (DISTRIBUTION_IDS.some((id) => id === image)) return { os: image }

@@ -70,18 +70,31 @@ export function formatBudgetStatusWithUsage(budget: Budget, used: number, now: n
   return `${formatAmount(budget, used)} of ${formatBudget(budget)} used; worker launches resume at ${nextPeriod(budget, now)}`
 }
 
+/** A number of machines, and their total hourly price per currency. */
+interface Consumption {
+  readonly prices: readonly Price[]
+  readonly machines: number
+}
+
 /**
  * Formats how long a budget will last for the planned machines.
  *
- * @param prices - total hourly price of all machines, per currency
+ * @param now - the planned machines
+ * @param full - the cluster at its full size, if it has one
  */
-export function budgetForecast(budget: Budget, prices: readonly Price[], machines: number): string {
-  const hourly =
-    budget.machineHours === undefined ? prices.find(({ currency }) => currency === budget.currency)?.amount : machines
-  const budgetText = formatBudget(budget)
-  const hours = (budget.machineHours ?? budget.amount ?? 0) / (hourly ?? 0)
-  if (hours >= HOURS_IN[budget.per]) return `${budgetText}, which is enough for these machines`
-  return `${budgetText}, which these machines use up in ${formatHours(hours * HOUR_S)}; after that, no workers are launched`
+export function budgetForecast(budget: Budget, now: Consumption, full = now): string {
+  const lifetimeOf = ({ prices, machines }: Consumption) => {
+    const hourly =
+      budget.machineHours === undefined ? prices.find(({ currency }) => currency === budget.currency)?.amount : machines
+    const hours = (budget.machineHours ?? budget.amount ?? 0) / (hourly ?? 0) || 0
+    return hours >= HOURS_IN[budget.per] ? undefined : formatHours(hours * HOUR_S)
+  }
+  const [budgetText, lifetime, shortest] = [formatBudget(budget), lifetimeOf(now), lifetimeOf(full)]
+  if (lifetime !== undefined)
+    return `${budgetText}, which these machines use up in ${lifetime}; after that, no workers are launched`
+  return shortest === undefined
+    ? `${budgetText}, which is enough for these machines`
+    : `${budgetText}, which lasts ${shortest} at full size`
 }
 
 /** Explains why machines with this price cannot be counted against the budget; undefined if they can. */

@@ -19,7 +19,7 @@ const FormValues = Type.Object({
       type: Type.Enum(['fixed', 'scalable']),
       min: Amount,
       max: Amount,
-      flavor: Type.Optional(Type.Object({ cpus: Amount, memoryMiB: Amount, gpus: Amount })),
+      flavor: Type.Optional(Type.Object({ cpus: Amount, memoryMiB: Amount, diskGiB: Amount, gpus: Amount })),
       volumes: Type.Optional(Type.Array(Type.Object({ name: Type.String(), sizeGiB: Amount }))),
     }),
   ),

@@ -1,3 +1,4 @@
+import { findProcessCloudProblems } from '../planning/process-clouds.ts'
 import { renderAdmission } from '@muster/contexts/join/join-section.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
@@ -31,7 +32,7 @@ import { fetchCatalogs } from '../planning/fetch-catalogs.ts'
 import { applyCountOverrides, type CountOverride } from '../planning/machine-targets.ts'
 import type { PlanCosts } from '../planning/plan-costs.ts'
 import { type DeploymentPlan, planDeployment, type RunningCluster } from '../planning/plan-deployment.ts'
-import { planHome } from '../planning/plan-home.ts'
+import { type HomeInputs, planHome } from '../planning/plan-home.ts'
 import { planNetwork } from '../planning/plan-network.ts'
 import { type Deployer, planUsers, type UserPlan } from '../planning/plan-users.ts'
 import { createVolumePlanner, type VolumeInputs, type VolumePlanner } from '../planning/plan-volumes.ts'
@@ -191,13 +192,14 @@ export async function draftDeployment(
   const { network, problems } = planNetwork(definition, { clouds, deployed: running && current?.active?.signed })
   const predecessor = await findPredecessor(client, { name, definition }, clouds)
   const users = planUsers(definition, { deployed: signedUsersOf(current), predecessor, deployer })
-  const ofHome = planHome(definition, {
+  const placement: HomeInputs = {
     machines: placed.machines,
     running,
     driverOf: ({ agents = [] }) =>
       clouds.find(({ peer }) => agents.some((agent) => agent.peer === peer))?.report?.driver,
-  })
-  const plan = { ...placed, problems: [...placed.problems, ...users.problems, ...problems, ...ofHome] }
+  }
+  const ofClouds = [...findProcessCloudProblems(definition, software, placement), ...planHome(definition, placement)]
+  const plan = { ...placed, problems: [...placed.problems, ...users.problems, ...problems, ...ofClouds] }
   const machines = deployedMachines(plan)
   const steps = deploymentSteps(running, { definition, machines }, deployment?.clouds)
   const dataLoss = dataLossOf(deployment, running, { definition, machines })

@@ -8,7 +8,7 @@ import { sumOf } from './spread-machines.ts'
 export function planBudget(
   budget: Budget,
   services: readonly ClusterService[],
-  { machines, prices }: Pick<DeploymentPlan, 'machines' | 'prices'>,
+  { machines, prices, ceiling }: Pick<DeploymentPlan, 'machines' | 'prices' | 'ceiling'>,
 ): string {
   const scalableNames = services.filter(({ kind }) => kind === 'scalable').map(({ name }) => name)
   const workers = machines.filter(({ service, flavor }) => scalableNames.includes(service) && flavor !== undefined)
@@ -25,9 +25,16 @@ export function planBudget(
   const areAllUnpriced =
     plannedEntries.length > 0 &&
     plannedEntries.every(({ flavor }) => budgetMismatch(budget, flavor?.price) !== undefined)
+  const fullCount = sumOf(
+    services.map(({ name, max }) => ({ count: max ?? sumOf(machines.filter(({ service }) => service === name)) })),
+  )
   const forecast = areAllUnpriced
     ? `${formatBudget(budget)}, which cannot be applied to these machines: ${noPriceReason} for them`
-    : budgetForecast(budget, prices, sumOf(machines))
+    : budgetForecast(
+        budget,
+        { prices, machines: sumOf(machines) },
+        ceiling && { prices: ceiling.prices, machines: fullCount },
+      )
   if (blockedWorkers.length === 0) return forecast
   const locations = blockedWorkers.map(({ service, cloud }) => `${service} in ${cloud}`).join(', ')
   return `${forecast}. Never launched, because ${noPriceReason}: ${locations}`

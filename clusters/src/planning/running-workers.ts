@@ -33,7 +33,7 @@ export function withRunningWorkers(
     ...costs,
     machines,
     problems: [...plan.problems, ...surplusWarnings(definition, machines)],
-    ...(budget && { budget: planBudget(budget, services, { machines, prices: costs.prices }) }),
+    ...(budget && { budget: planBudget(budget, services, { ...costs, machines }) }),
   }
 }
 

@@ -40,9 +40,14 @@ test.each([
 
 test('the forecast shows how long a budget lasts', () => {
   const hourly = (amount: number) => [{ amount, currency: 'EUR' }]
-  expect(budgetForecast(DAILY, hourly(2), 4)).toBe('50.00 EUR a day, which is enough for these machines')
-  expect(budgetForecast(DAILY, hourly(10), 4)).toContain('use up in 5 h')
-  expect(budgetForecast(MONTHLY, [], 10)).toBe(
+  expect(budgetForecast(DAILY, { prices: hourly(2), machines: 4 })).toBe(
+    '50.00 EUR a day, which is enough for these machines',
+  )
+  expect(budgetForecast(DAILY, { prices: hourly(10), machines: 4 })).toContain('use up in 5 h')
+  expect(budgetForecast(DAILY, { prices: hourly(2), machines: 1 }, { prices: hourly(10), machines: 5 })).toBe(
+    '50.00 EUR a day, which lasts 5 h at full size',
+  )
+  expect(budgetForecast(MONTHLY, { prices: [], machines: 10 })).toBe(
     '500 machine hours a month, which these machines use up in 50 h; after that, no workers are launched',
   )
 })

@@ -7,6 +7,7 @@ import { createCloudHere } from '../../clouds/cloud-agent.ts'
 import { createPersonAtTerminal, type PersonAtTerminal } from '../../clouds/person-at-terminal.ts'
 import { signUp } from '../../running/account.ts'
 import { startCoordinator } from '../../running/coordinator.ts'
+import { until } from '../../until.ts'
 import { findViolationsInEachLayout } from '../accessibility.ts'
 import { launchChromium, openPageOf } from '../chromium.ts'
 import { showEditorView } from '../page-actions.ts'
@@ -53,6 +54,9 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
 
   test('prices a market entry as it is edited, and offers no plan that cannot work', async () => {
     await useEntry('muster/slurm')
+    // The smallest flavor has too little memory to be the default for a head.
+    await shows('Estimate', '2.10 EUR per hour')
+    await field('head', 'Memory (GiB)').fill('1')
     await shows('Estimate', '2.01 EUR per hour')
     await shows('Estimate', 'Nobody can log in')
     await field('worker', 'Memory (GiB)').fill('64')
@@ -81,7 +85,7 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
     await field('User 2', 'User name').fill('emmy')
     await field('User 2', 'Public ssh keys').fill(sshKeyOf('emmy'))
     await page.getByLabel('Spending limit').pressSequentially('100.05')
-    await shows('Estimate', '100.05 EUR a month')
+    await shows('Estimate', '100.05 EUR a month, which lasts 244 h at full size')
     expect(await findViolationsInEachLayout(page, WIDTHS)).toEqual({})
     await button('Review plan').click()
     await shows('Summary', '0.4100 EUR per hour')
@@ -93,7 +97,10 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
     const { id = '', definition } = (await saved('lab')) ?? {}
     expect(await alice.api.clusters.origin(id)).toMatchObject({ name: 'muster/slurm' })
     expect(definition).toMatchObject({
-      services: [{ volumes: [{ sizeGiB: 200 }] }, { max: 4, flavor: { cpus: 4, memoryMiB: 7680 } }],
+      services: [
+        { flavor: { memoryMiB: 1024 }, volumes: [{ sizeGiB: 200 }] },
+        { max: 4, flavor: { cpus: 4, memoryMiB: 7680 } },
+      ],
       clouds: [{ name: 'north' }],
       users: [
         { name: 'alice', admin: true, keys: [sshKeyOf('alice')] },
@@ -162,6 +169,8 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
     const cloud = stack.use(await createCloudHere())
     await cloud.enroll(url, (await alice.muster('cloud', 'add', 'here')).trim())
     cloud.start()
+    const cloudId = (await alice.api.clouds.list()).items.find(({ name }) => name === 'here')?.id ?? ''
+    await until('the catalog', () => alice.api.clouds.catalog(cloudId).catch(() => undefined))
     const { api } = await signUp(url, 'bob')
     const { value } = await api.clusters.create({
       name: 'farm',
@@ -176,6 +185,8 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
       license: 'MIT',
     })
 
+    await useEntry('muster/slurm')
+    await shows('Estimate', 'The machines in here are only processes, and cannot install')
     await useEntry('bob/farm')
     await shows('Machines', 'here: process')
     await page.getByLabel('Spending limit').fill('10')

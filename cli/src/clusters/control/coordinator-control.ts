@@ -27,7 +27,7 @@ import type { CliDeps } from '../../deps.ts'
 import { readOrigin } from '../../sharing/origin.ts'
 import { findOwnUser } from '../../ssh/own-user.ts'
 import { deploy } from '../deploy.ts'
-import { stepLines } from '../format-deployment.ts'
+import { costLines, stepLines } from '../format-deployment.ts'
 import { coordinatorSource } from '../watch-deployment.ts'
 import type { ClusterControl } from './cluster-control.ts'
 
@@ -100,7 +100,7 @@ export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster:
       const client = await openOwnerClient(deps, api)
       client.requireAdmitted()
       const draft = await draftDeployment(client, { name, owner: cluster.owner, ...request }, signing())
-      terminal.note([...stepLines(terminal, draft.steps), ...notes].join('\n'))
+      terminal.note([...stepLines(terminal, draft.steps), ...notes, ...costLines(draft)].join('\n'))
       requireDeployable(draft)
       const prompt = promptFor(draft.steps)
       return await deploy(deps, client, draft, {

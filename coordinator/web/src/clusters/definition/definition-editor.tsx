@@ -9,6 +9,7 @@ import { cloudsQuery } from '../../api/cloud-queries.ts'
 import { EditedPlan } from '../../deployment/plan/deploy-plan.tsx'
 import type { PlanTarget } from '../../deployment/plan/use-deployment-plan.ts'
 import { ProblemList } from '../../editor/problem-list.tsx'
+import { LinkNotice } from '../../orders/link-notice.tsx'
 import { ActionBar } from '../../shell/action-bar.tsx'
 import { EstimatePanel, useEstimate } from './estimate.tsx'
 import { ClusterForm } from './form/cluster-form.tsx'
@@ -57,6 +58,7 @@ export function DefinitionEditor(props: DefinitionEditorProps) {
   return (
     <>
       {props.header}
+      {props.obstacle === undefined && clouds?.length !== 0 && <LinkNotice />}
       <SegmentedControl value={view} onChange={setView} data={['Form', 'YAML']} aria-label="Editor view" w={200} />
       <Grid gap="md">
         <Grid.Col span={{ base: 12, lg: 7.5 }}>

@@ -1,5 +1,6 @@
 import { replaceClouds } from '@muster/clusters/definition/definition-clouds.ts'
 import { writeClusterFile } from '@muster/clusters/definition/write-definition.ts'
+import { fitFlavor, type NamedCatalog } from '@muster/clusters/planning/fit-flavor.ts'
 import { isForPeople, userNameOf } from '@muster/clusters/planning/plan-users.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -8,6 +9,8 @@ import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
 export interface Creator {
   readonly login: string
   readonly clouds: readonly Pick<Cloud, 'name' | 'owner'>[]
+  /** The cloud that machine sizes are fitted to, as `muster up` does. */
+  readonly target?: NamedCatalog | undefined
 }
 
 /**
@@ -16,7 +19,16 @@ export interface Creator {
  *
  * @param origin - `OWNER/NAME@VERSION` of a copy
  */
-export function startingText({ name, ...definition }: NewCluster, { login, clouds }: Creator, origin?: string): string {
+export function startingText(
+  { name, ...original }: NewCluster,
+  { login, clouds, target }: Creator,
+  origin?: string,
+): string {
+  const services = original.services.map((service) => {
+    const flavor = { ...service.flavor, ...(target && fitFlavor(service, target, false)) }
+    return Object.keys(flavor).length === 0 ? service : { ...service, flavor }
+  })
+  const definition = { ...original, services }
   const own = clouds.filter(({ owner }) => owner === undefined).map((cloud) => cloud.name)
   // Without any cloud to choose from, the original ones stay, so that the definition can be saved.
   const placed = clouds.length === 0 ? definition : replaceClouds(definition, own)

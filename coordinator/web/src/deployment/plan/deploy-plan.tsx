@@ -16,6 +16,7 @@ import { type ReactElement, useState } from 'react'
 import { useStartDeployment } from '../../api/deployment-mutations.ts'
 import { StepTitle } from '../../applying/step-title.tsx'
 import { LinkNotice } from '../../orders/link-notice.tsx'
+import { useOwner } from '../../orders/owner-query.ts'
 import { ClusterReview, useClusterReview } from '../../plan/cluster-review.tsx'
 import { UnsealForm } from '../../sealing/unseal-form.tsx'
 import { ActionBar } from '../../shell/action-bar.tsx'
@@ -177,7 +178,9 @@ function PlanReview({ draft, hasInvalidAdmin, start, onAgain, onBack, onDeployed
   const deleteDataAtEnd = endsAt !== undefined && (choiceAtEnd ?? isConfirmedAtEnd)
   const isSame = isAsPlanned(draft) && !hasNewSecrets && deleteDataAtEnd === deletesDataAtEnd(draft)
   const isAccepted = draft.agentChanges.every(({ cloud }) => acceptedAgents.includes(cloud))
+  const isLinked = useOwner().data?.isKnown === true
   const canStart =
+    isLinked &&
     contents.data !== undefined &&
     review.isSuccess &&
     isAccepted &&
@@ -208,7 +211,7 @@ function PlanReview({ draft, hasInvalidAdmin, start, onAgain, onBack, onDeployed
           {line}
         </Text>
       ))}
-      <PlanView plan={draft.plan} />
+      <PlanView plan={draft.plan} definition={draft.definition} />
       <PlannedVolumes volumes={draft.plan.volumes ?? []} definition={draft.definition} />
       {!isSame && <ClusterReview review={review} />}
       {endsAt !== undefined && services.some(isStateful) && (

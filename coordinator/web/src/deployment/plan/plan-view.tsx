@@ -1,5 +1,5 @@
 import { Alert, Badge, Group, Paper, SimpleGrid, Stack, Text, Title } from '@mantine/core'
-import { formatShortfallReasons } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { type DeploymentDraft, formatShortfallReasons } from '@muster/clusters/deploy/deploy-cluster.ts'
 import {
   formatFallbacks,
   formatImage,
@@ -16,13 +16,13 @@ import { IconAlertTriangle } from '@tabler/icons-react'
 import { FactList } from '../../shell/fact-list.tsx'
 
 /** Shows where machines would run, their flavors and cost, and why a cloud gets none. */
-export function PlanView({ plan }: { readonly plan: DeploymentPlan }) {
+export function PlanView({ plan, definition }: Pick<DeploymentDraft, 'plan' | 'definition'>) {
   const services = Map.groupBy(plan.machines, ({ service }) => service)
   return (
     <Stack>
       <SimpleGrid cols={{ base: 1, md: 2 }}>
-        {Array.from(services, ([service, placements]) => (
-          <ServicePlan key={service} service={service} placements={placements} />
+        {definition.services.map(({ name, max }) => (
+          <ServicePlan key={name} service={name} max={max} placements={services.get(name) ?? []} />
         ))}
       </SimpleGrid>
       <FactList
@@ -82,10 +82,11 @@ function Problems({ problems, severity }: ProblemsProps) {
 
 interface ServicePlanProps {
   readonly service: string
+  readonly max: number | undefined
   readonly placements: readonly PlannedMachines[]
 }
 
-function ServicePlan({ service, placements }: ServicePlanProps) {
+function ServicePlan({ service, max, placements }: ServicePlanProps) {
   const total = placements.reduce((sum, { count }) => sum + count, 0)
   return (
     <Paper component="section" withBorder p="md" aria-label={service}>
@@ -96,6 +97,7 @@ function ServicePlan({ service, placements }: ServicePlanProps) {
           </Title>
           <Badge variant="light" color={total === 0 ? 'gray' : 'petrol'} tt="none">
             {formatCount(total, 'machine')}
+            {max !== undefined && `, up to ${max}`}
           </Badge>
         </Group>
         {placements.map((placement) => (

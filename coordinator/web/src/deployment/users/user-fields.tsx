@@ -42,7 +42,7 @@ export function UserFields({ value, nameError, onChange }: UserFieldsProps) {
         description="One per line, such as the content of ~/.ssh/id_ed25519.pub"
         value={value.keys}
         error={keysError}
-        rows={2}
+        rows={3}
         spellCheck={false}
         onChange={({ currentTarget }) => onChange({ ...value, keys: currentTarget.value })}
       />

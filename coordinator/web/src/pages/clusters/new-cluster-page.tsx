@@ -1,16 +1,17 @@
 import { Button, FileButton, Group, Text } from '@mantine/core'
 import { type ImportNote, isCernvmOnlineCluster } from '@muster/clusters/definition/import-cernvm-online.ts'
 import { decodeClusterFile, MAX_DEFINITION_CHARS } from '@muster/clusters/definition/parse-definition.ts'
+import { unavailableReason } from '@muster/clusters/planning/fetch-catalogs.ts'
 import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
 import { recordFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { IconUpload } from '@tabler/icons-react'
-import { useQuery } from '@tanstack/react-query'
+import { queryOptions, useQuery } from '@tanstack/react-query'
 import { useNavigate, useSearch } from '@tanstack/react-router'
 import { useEffect, useMemo, useState } from 'react'
 import { api } from '../../api/api.ts'
-import { cloudsQuery } from '../../api/cloud-queries.ts'
+import { catalogQuery, cloudsQuery } from '../../api/cloud-queries.ts'
 import { useCreateCluster } from '../../api/cluster-mutations.ts'
 import { clusterQuery, sessionQuery } from '../../api/queries.ts'
 import { ClusterNotices } from '../../clusters/cluster-notices.tsx'
@@ -28,21 +29,32 @@ import { useSaveKey } from '../../shell/use-save-key.ts'
 
 const DEFAULT_TEMPLATE = 'slurm'
 
+const creatorQuery = queryOptions({
+  queryKey: ['cluster-creator'],
+  queryFn: async ({ client }): Promise<Creator> => {
+    const [session, clouds] = await Promise.all([client.ensureQueryData(sessionQuery), client.fetchQuery(cloudsQuery)])
+    const cloud = clouds.find((one) => one.owner === undefined && unavailableReason(one) === undefined) ?? clouds[0]
+    const { catalog } = (cloud && (await client.fetchQuery(catalogQuery(cloud.id)))) ?? {}
+    return { login: session?.account.login ?? '', clouds, target: cloud && catalog && { cloud: cloud.name, catalog } }
+  },
+  // The form is filled in once, so it must not start from an earlier visit's clouds.
+  gcTime: 0,
+})
+
 /** `/clusters/new`; with `?from=ID`, it starts from a market entry or a shared cluster. */
 export function NewClusterPage() {
   const { from } = useSearch({ from: '/signed-in/clusters/new' })
-  const login = useQuery(sessionQuery).data?.account.login ?? ''
-  const cloudList = useQuery(cloudsQuery)
+  const creatorResult = useQuery(creatorQuery)
   const source = useQuery({ ...clusterQuery(from ?? ''), enabled: from !== undefined })
   return (
     <Page title="New cluster" lead="Nothing launches until you have reviewed the plan." width={1200}>
-      <QueryView query={cloudList} what="clouds">
-        {(clouds) =>
+      <QueryView query={creatorResult} what="clouds">
+        {(creator) =>
           from === undefined ? (
-            <NewCluster creator={{ login, clouds }} />
+            <NewCluster creator={creator} />
           ) : (
             <QueryView query={source} what="cluster" keepsData>
-              {({ value }) => <NewCluster key={from} creator={{ login, clouds }} source={value} />}
+              {({ value }) => <NewCluster key={from} creator={creator} source={value} />}
             </QueryView>
           )
         }

@@ -17,7 +17,7 @@ export function MachineSection({ form, planned }: MachineSectionProps) {
   return (
     <FormSection title="Machines" lead="Each cloud provides its cheapest machine of at least this size.">
       {form.values.services.map((service, index) => (
-        <Fieldset key={service.name} legend={service.name} p="sm" bg="transparent">
+        <Fieldset key={service.name} legend={<b>{service.name}</b>} p="sm" bg="transparent">
           <ServiceFields form={form} service={service} path={['services', index]} />
           {form.otherKeys.includes(`${service.name}.flavor.names`) && (
             <Text size="sm" mt="xs">
@@ -31,7 +31,7 @@ export function MachineSection({ form, planned }: MachineSectionProps) {
                 (one.count > 0 || one.reason !== undefined || service.type === 'scalable'),
             )
             .map(({ cloud, flavor, reason }) => (
-              <Text key={cloud} size="sm" c="dimmed" mt="xs" className="breakable">
+              <Text key={cloud} size="sm" c={flavor === undefined ? 'var(--mantine-color-error)' : 'dimmed'} mt="xs" className="breakable">
                 {cloud}: {[flavor && formatPricedFlavor(flavor), reason].filter(Boolean).join(' · ')}
               </Text>
             ))}
@@ -54,26 +54,27 @@ function ServiceFields({ form, service: { type, min, max, flavor = {}, volumes =
   })
   return (
     <SimpleGrid cols={{ base: 2, sm: 3 }} spacing="xs">
-      <NumberField label="CPUs" placeholder="Any" initial={flavor.cpus} {...bind(['flavor', 'cpus'])} />
-      <NumberField
-        label="Memory (GiB)"
-        placeholder="Any"
-        hasDecimals
-        initial={flavor.memoryMiB && flavor.memoryMiB / MIB_PER_GIB}
-        {...bind(['flavor', 'memoryMiB'], (gib) => Math.round(gib * MIB_PER_GIB) || undefined)}
-      />
-      <NumberField
-        label="GPUs"
-        placeholder="None"
-        initial={flavor.gpus}
-        {...bind(['flavor', 'gpus'], (gpus) => gpus || undefined)}
-      />
       {type === 'scalable' && (
         <>
           <NumberField label="Minimum machines" placeholder="0" initial={min} {...bind(['min'])} />
           <NumberField label="Maximum machines" placeholder="Unlimited" initial={max} {...bind(['max'])} />
         </>
       )}
+      <NumberField label="CPUs" placeholder="Any" initial={flavor.cpus} {...bind(['flavor', 'cpus'])} />
+      <NumberField
+        label="Memory (GiB)"
+        placeholder="Any"
+        hasDecimals
+        initial={flavor.memoryMiB && Number((flavor.memoryMiB / MIB_PER_GIB).toFixed(2))}
+        {...bind(['flavor', 'memoryMiB'], (gib) => Math.round(gib * MIB_PER_GIB) || undefined)}
+      />
+      <NumberField label="Disk (GiB)" placeholder="Any" initial={flavor.diskGiB} {...bind(['flavor', 'diskGiB'])} />
+      <NumberField
+        label="GPUs"
+        placeholder="None"
+        initial={flavor.gpus}
+        {...bind(['flavor', 'gpus'], (gpus) => gpus || undefined)}
+      />
       {volumes.map(({ name, sizeGiB }, index) => (
         <NumberField
           key={name}

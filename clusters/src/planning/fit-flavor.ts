@@ -1,0 +1,38 @@
+import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { ClusterService, FlavorSpec } from '@muster/protocol/wire/clusters/clusters.ts'
+import { chooseFlavorAndImage } from './choose-flavor-and-image.ts'
+
+/** A cloud's name and catalog. */
+export interface NamedCatalog {
+  readonly cloud: string
+  readonly catalog: CloudCatalog
+}
+
+/** Sizes for a fixed service that asks for none, best first. The smallest flavor of most clouds cannot run a head. */
+const FIXED_SIZES: readonly FlavorSpec[] = [{ memoryMiB: 1800, diskGiB: 10 }, { memoryMiB: 1800 }, { memoryMiB: 1000 }]
+const WORKER_DISK_GIB = 10
+
+/**
+ * Fits a service of a new cluster to a cloud: returns the first addition to its flavor that the cloud can provide.
+ *
+ * @param isCpusRequested - whether the user chose the number of CPUs, so that it must not be lowered
+ */
+export function fitFlavor(
+  service: ClusterService,
+  { cloud, catalog }: NamedCatalog,
+  isCpusRequested: boolean,
+): FlavorSpec {
+  const { flavor = {} } = service
+  const counts = [...new Set(catalog.flavors.map(({ cpus }) => cpus))].toSorted((left, right) => right - left)
+  const fewer = isCpusRequested ? [] : counts.filter((cpus) => cpus < (flavor.cpus ?? 1)).map((cpus) => ({ cpus }))
+  const disk = { diskGiB: flavor.diskGiB ?? WORKER_DISK_GIB }
+  const workerSizes = [{}, ...fewer].flatMap((size) => [{ ...size, ...disk }, size])
+  const candidates: readonly FlavorSpec[] =
+    service.kind === 'scalable' ? workerSizes : FIXED_SIZES.map((size) => ({ ...size, ...flavor }))
+  const isAvailable = (size: FlavorSpec) =>
+    !('refusal' in chooseFlavorAndImage({ ...service, flavor: { ...flavor, ...size } }, cloud, catalog))
+  const { diskGiB, ...rest } = candidates.find(isAvailable) ?? {}
+  // A minimum disk matters only where some flavors have less, and would needlessly restrict other clouds.
+  const isDiskNeeded = diskGiB !== undefined && catalog.flavors.some((one) => (one.diskGiB ?? diskGiB) < diskGiB)
+  return isDiskNeeded ? { ...rest, diskGiB } : rest
+}
