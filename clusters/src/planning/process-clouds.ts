@@ -19,5 +19,11 @@ export function findProcessCloudProblems(
     .map(({ name }) => name)
   if (needed.length === 0) return []
   const message = `The machines in ${names.join(', ')} are only processes, and cannot install ${[...new Set(needed)].join(', ')}`
-  return [{ severity: 'warning', message, hint: 'Expect their setup to fail. Choose a cloud with real machines, such as Incus on your own computer.' }]
+  return [
+    {
+      severity: 'warning',
+      message,
+      hint: 'Expect their setup to fail. Choose a cloud with real machines, such as Incus on your own computer.',
+    },
+  ]
 }

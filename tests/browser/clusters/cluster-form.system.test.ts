@@ -74,6 +74,7 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
   test('does not store a private key', async () => {
     await field('User 1', 'Public ssh keys').fill('-----BEGIN OPENSSH PRIVATE KEY-----\nhunter2')
     await shows('Users', 'This is a private key')
+    expect(await findViolationsInEachLayout(page)).toEqual({})
     expect(await button('Review plan').isDisabled()).toBe(true)
     expect(await page.evaluate('JSON.stringify(sessionStorage)')).not.toContain('hunter2')
   })

@@ -32,9 +32,16 @@ export const theme = createTheme({
   components: { Anchor: Anchor.extend({ defaultProps: { underline: 'always' } }) },
 })
 
-/** Overrides the secondary text color to keep its contrast ratio above 4.5 in both color schemes. */
+/** Overrides the secondary and error text colors to keep their contrast ratio above 4.5 in both color schemes. */
 export const cssVariables: CSSVariablesResolver = () => ({
   variables: {},
-  light: { '--mantine-color-dimmed': '#5a6570' },
-  dark: { '--mantine-color-dimmed': '#a6adb5' },
+  light: {
+    '--mantine-color-error': 'var(--mantine-color-red-9)',
+    '--mantine-color-red-text': 'var(--mantine-color-red-9)',
+    '--mantine-color-dimmed': '#5a6570',
+  },
+  dark: {
+    '--mantine-color-error': 'var(--mantine-color-red-4)',
+    '--mantine-color-dimmed': '#a6adb5',
+  },
 })

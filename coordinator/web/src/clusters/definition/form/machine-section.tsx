@@ -31,7 +31,7 @@ export function MachineSection({ form, planned }: MachineSectionProps) {
                 (one.count > 0 || one.reason !== undefined || service.type === 'scalable'),
             )
             .map(({ cloud, flavor, reason }) => (
-              <Text key={cloud} size="sm" c={flavor === undefined ? 'var(--mantine-color-error)' : 'dimmed'} mt="xs" className="breakable">
+              <Text key={cloud} size="sm" c={flavor === undefined ? 'red' : 'dimmed'} mt="xs" className="breakable">
                 {cloud}: {[flavor && formatPricedFlavor(flavor), reason].filter(Boolean).join(' · ')}
               </Text>
             ))}
