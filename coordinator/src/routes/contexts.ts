@@ -18,7 +18,7 @@ import { accountOf } from '../http/auth/guard.ts'
 import { notFound } from '../http/errors/api-error.ts'
 import { etagOf, requireMatch } from '../http/etag.ts'
 import { createIdempotencyGuard } from '../http/idempotency.ts'
-import { needsAccount, noContent, problems, success } from '../http/route-schemas.ts'
+import { IdempotencyKey, IfMatch, needsAccount, noContent, problems, success } from '../http/route-schemas.ts'
 import { NO_NUL } from '../http/validation/json-body.ts'
 import { findReadable, withoutNote } from '../market/readable-context.ts'
 import type { App, Parts } from '../parts.ts'
@@ -41,8 +41,6 @@ const ListQuery = Type.Object({
   ),
   ...OwnerQuery.properties,
 })
-const IfMatch = Type.Object({ 'if-match': Type.Optional(Type.String({ maxLength: 1000 })) })
-const IdempotencyKey = Type.Object({ 'idempotency-key': Type.Optional(Type.String({ maxLength: 200 })) })
 const Both = Type.Object({ ...IfMatch.properties, ...IdempotencyKey.properties })
 const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
 /** Errors for users who can read a context but not change it. */

@@ -27,7 +27,7 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
       tags,
       operationId: 'getLiveness',
       summary: 'Liveness check',
-      response: { 200: success(Liveness, 'The process is alive.') },
+      response: { 200: success(Liveness, 'The process is alive.'), ...problems() },
     },
     handler: async () => ({ status: 'ok' as const }),
   })
@@ -37,7 +37,7 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
       tags,
       operationId: 'getReadiness',
       summary: 'Readiness check',
-      response: { 200: success(Readiness, 'Ready.'), 503: success(Readiness, 'Not ready; see the checks.') },
+      response: { ...problems(), 200: success(Readiness, 'Ready.'), 503: success(Readiness, 'Not ready; see the checks.') },
     },
     handler: async (_request, reply) => {
       const checks = [...(await checkHealth())]
@@ -73,7 +73,7 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
       tags,
       operationId: 'getMetadata',
       summary: 'Get the coordinator’s metadata',
-      response: { 200: success(Meta, 'For discovery by clients and agents.') },
+      response: { 200: success(Meta, 'For discovery by clients and agents.'), ...problems() },
     },
     handler: async () => ({
       name: 'muster' as const,
@@ -97,13 +97,13 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
       tags,
       operationId: 'getOpenApiDocument',
       summary: 'Get this OpenAPI document',
-      response: { 200: Type.Record(Type.String(), Type.Unknown(), { description: 'OpenAPI 3.1.' }) },
+      response: { 200: Type.Record(Type.String(), Type.Unknown(), { description: 'OpenAPI 3.1.' }), ...problems() },
     },
     handler: async (_request, reply) => {
       return reply
         .type('application/json; charset=utf-8')
         .serializer(JSON.stringify)
-        .send({ ...app.swagger() })
+        .send({ ...app.swagger(), servers: [{ url: parts.publicUrl() }] })
     },
   })
 }

@@ -28,7 +28,7 @@ import { accountOf } from '../../http/auth/guard.ts'
 import { closedSignal } from '../../http/closed-signal.ts'
 import { ApiError, notFound } from '../../http/errors/api-error.ts'
 import { createIdempotencyGuard } from '../../http/idempotency.ts'
-import {
+import { IdempotencyKey,
   needsAccount,
   needsCloudAgent,
   needsEnrollment,
@@ -57,7 +57,6 @@ const ListQuery = Type.Object({
   ...PageQuery.properties,
   name: Type.Optional(Type.String({ maxLength: 63, pattern: NO_NUL, description: 'Exact name' })),
 })
-const IdempotencyKey = Type.Object({ 'idempotency-key': Type.Optional(Type.String({ maxLength: 200 })) })
 const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
 const keyed = ['idempotency-key-missing', 'idempotency-key-reused', 'request-in-flight'] as const
 

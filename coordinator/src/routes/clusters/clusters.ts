@@ -28,7 +28,7 @@ import { accountOf } from '../../http/auth/guard.ts'
 import { ApiError, notFound } from '../../http/errors/api-error.ts'
 import { etagOf, requireMatch } from '../../http/etag.ts'
 import { createIdempotencyGuard } from '../../http/idempotency.ts'
-import { needsAccount, noContent, problems, success } from '../../http/route-schemas.ts'
+import { IdempotencyKey, IfMatch, needsAccount, noContent, problems, success } from '../../http/route-schemas.ts'
 import { NO_NUL } from '../../http/validation/json-body.ts'
 import { readDeprecations } from '../../market/deprecate.ts'
 import { readPublishedCluster } from '../../market/published-cluster.ts'
@@ -50,8 +50,6 @@ const ListQuery = Type.Object({
   name: Type.Optional(Type.String({ maxLength: 63, pattern: NO_NUL, description: 'Exact name' })),
   ...OwnerQuery.properties,
 })
-const IfMatch = Type.Object({ 'if-match': Type.Optional(Type.String({ maxLength: 1000 })) })
-const IdempotencyKey = Type.Object({ 'idempotency-key': Type.Optional(Type.String({ maxLength: 200 })) })
 const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
 const keyed = ['idempotency-key-missing', 'idempotency-key-reused', 'request-in-flight'] as const
 const matched = ['precondition-required', 'precondition-failed'] as const

@@ -8,7 +8,7 @@ import { accountOf } from '../../http/auth/guard.ts'
 import { closedSignal } from '../../http/closed-signal.ts'
 import { notFound } from '../../http/errors/api-error.ts'
 import { allowMatch, etagOf, requireMatch } from '../../http/etag.ts'
-import { needsAccount, needsMachine, noContent, problems, success } from '../../http/route-schemas.ts'
+import { IfMatch, needsAccount, needsMachine, noContent, problems, success } from '../../http/route-schemas.ts'
 import { presentMachine, presentMachines } from '../../machines/present.ts'
 import { createExchange } from '../../orders/exchange.ts'
 import type { App, Parts } from '../../parts.ts'
@@ -25,7 +25,6 @@ const SMALL_BODY = 16_384
 const EXCHANGE_BODY = MAX_EXCHANGED_CHARS + 32_768
 const tags = ['machines']
 const ById = Type.Object({ id: MachineId })
-const IfMatch = Type.Object({ 'if-match': Type.Optional(Type.String({ maxLength: 1000 })) })
 const ListQuery = Type.Object({ ...PageQuery.properties, ...OwnerQuery.properties })
 const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
 /** Errors for users who can see a machine but not change it. */

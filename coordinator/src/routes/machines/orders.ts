@@ -12,7 +12,7 @@ import { requireConfirmed } from '../../accounts/sessions.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { closedSignal } from '../../http/closed-signal.ts'
 import { createIdempotencyGuard } from '../../http/idempotency.ts'
-import { needsAccount, noContent, problems, success } from '../../http/route-schemas.ts'
+import { IdempotencyKey, needsAccount, noContent, problems, success } from '../../http/route-schemas.ts'
 import { issueOrder, withdrawOrder } from '../../orders/issue.ts'
 import { changeKeyring, readKeyring } from '../../orders/keyring.ts'
 import { createResponseReader } from '../../orders/read-responses.ts'
@@ -24,7 +24,6 @@ const ORDER_BODY = MAX_SEALED_CHARS + 16_384
 const KEYRING_BODY = 100_000
 const tags = ['orders']
 const ById = Type.Object({ id: OrderId })
-const IdempotencyKey = Type.Object({ 'idempotency-key': Type.Optional(Type.String({ maxLength: 200 })) })
 const account = ['not-signed-in', 'scope-missing', 'cross-site'] as const
 const keyed = ['idempotency-key-missing', 'idempotency-key-reused', 'request-in-flight'] as const
 

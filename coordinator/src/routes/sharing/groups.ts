@@ -19,7 +19,7 @@ import { presentGroup, presentInvitation } from '../../groups/present.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { ApiError, notFound } from '../../http/errors/api-error.ts'
 import { createIdempotencyGuard } from '../../http/idempotency.ts'
-import { needsAccount, noContent, problems, success } from '../../http/route-schemas.ts'
+import { IdempotencyKey, needsAccount, noContent, problems, success } from '../../http/route-schemas.ts'
 import type { App, Parts } from '../../parts.ts'
 import { provenName } from '../../sharing/audience.ts'
 import { requireRight } from '../../sharing/require-right.ts'
@@ -34,7 +34,6 @@ const tags = ['groups']
 /** Maximum identity provider groups in the list. Groups that are not shown still grant access. */
 const MAX_PROVIDER_GROUPS = 1000
 const ById = Type.Object({ id: GroupId })
-const IdempotencyKey = Type.Object({ 'idempotency-key': Type.Optional(Type.String({ maxLength: 200 })) })
 const account = ['not-signed-in', 'scope-missing', 'cross-site'] as const
 const found = [...account, 'not-found', 'right-missing'] as const
 const keyed = ['idempotency-key-missing', 'idempotency-key-reused', 'request-in-flight'] as const

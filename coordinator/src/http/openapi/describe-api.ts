@@ -1,8 +1,9 @@
 import fastifySwagger from '@fastify/swagger'
 import fastifySwaggerUi from '@fastify/swagger-ui'
 import { Problem } from '@muster/protocol/wire/common.ts'
-import type { App } from '../parts.ts'
-import { VERSION } from '../version.ts'
+import type { App } from '../../parts.ts'
+import { VERSION } from '../../version.ts'
+import { type ApiDocument, refineDocument } from './refine-document.ts'
 
 /** Swagger UI overrides: Muster's colors, no third-party banner, and higher text contrast. */
 const THEME_CSS = `
@@ -48,7 +49,10 @@ export async function describeApi(app: App): Promise<void> {
         { name: 'clouds', description: 'Clouds and their agents' },
         { name: 'releases', description: 'Agent releases, and user-data that installs them' },
         { name: 'events', description: 'The event log' },
-        { name: 'system', description: 'Health, metrics and metadata' },
+{ name: 'market', description: 'Published contexts and clusters' },
+{ name: 'notifications', description: 'Email and webhook channels' },
+{ name: 'administration', description: 'Status of all accounts, for operators' },
+{ name: 'system', description: 'Health checks and metadata' },
       ],
       components: {
         securitySchemes: {
@@ -60,6 +64,11 @@ export async function describeApi(app: App): Promise<void> {
           machine: { type: 'http', scheme: 'bearer', description: 'Paired machine, msm_…' },
         },
       },
+    },
+    transformObject(generated) {
+      if (!('openapiObject' in generated)) return generated.swaggerObject
+      refineDocument(generated.openapiObject as ApiDocument)
+      return generated.openapiObject
     },
     refResolver: {
       buildLocalReference: (schema, _base, _fragment, index) => String(schema['$id'] ?? `schema${index}`),
