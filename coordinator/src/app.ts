@@ -31,6 +31,7 @@ import type { NotificationConfig } from './notifications/config.ts'
 import { createNotifier } from './notifier/notifier.ts'
 import { createHealthCheck } from './operator/health.ts'
 import { createMetrics } from './operator/metrics.ts'
+import { renderAllMetrics } from './operator/metrics-service.ts'
 import { observeRequests } from './operator/observe.ts'
 import { sweep } from './operator/sweep.ts'
 import type { App, Parts } from './parts.ts'
@@ -96,8 +97,6 @@ export interface AppOptions {
   readonly isRegistrationOpen?: boolean
   /** Whether the market can be read without signing in. @default false */
   readonly isMarketPublic?: boolean
-  /** Whether `/metrics` needs no token. @default true */
-  readonly areMetricsOpen?: boolean
   /** Identity providers for single sign-on. @default none */
   readonly providers?: readonly ProviderConfig[]
   /** Addresses or networks of proxies whose X-Forwarded-For header is trusted. @default none */
@@ -137,6 +136,7 @@ export async function buildApp(deps: AppDeps, options: AppOptions = {}): Promise
   app.setValidatorCompiler(compileValidator)
   addJsonParser(app)
   const allowed = rememberRoutes(app)
+  app.decorate('renderMetrics', () => renderAllMetrics(parts))
   app.decorate('sweep', () => sweep(parts))
   app.decorate('notifier', createNotifier(parts))
   app.addHook('onRequest', (request, reply, done) => {
@@ -245,7 +245,6 @@ async function createParts(
     releases: deps.releases,
     isRegistrationOpen: options.isRegistrationOpen ?? true,
     isMarketPublic: options.isMarketPublic ?? false,
-    areMetricsOpen: options.areMetricsOpen ?? true,
     providers: (options.providers ?? []).map((config) => createProviderClient(config, deps)),
     tlsPin: options.tlsPin,
     notifications: options.notifications ?? { smtp: undefined, allowedWebhookHosts: [] },

@@ -29,9 +29,7 @@ export function createCommands(world: CommandEnvironment, setExit: (code: ExitCo
         'closed',
       ]),
     )
-    .addOption(
-      new Option('--metrics <access>', 'who can read /metrics (default: operators)').choices(['open', 'operators']),
-    )
+    .option('--metrics-listen <address>', 'HOST:PORT for Prometheus metrics, without authentication (default: off)')
     .option('--dist-dir <folder>', 'release folder from which machines download the agent (default: none)')
     .option(
       '--mesh-listen <multiaddr>',

@@ -36,7 +36,7 @@ const FIELDS = {
   'release-keys': { decode: text, default: '' },
   registration: { decode: oneOf('open', 'closed'), default: 'closed' },
   'setup-link': { decode: flag, default: true },
-  metrics: { decode: oneOf('open', 'operators'), default: 'operators' },
+  'metrics-listen': { decode: text, default: 'off' },
   'provider-token-days': { decode: integer(1, 3650), default: 30 },
   market: { decode: oneOf('public', 'accounts'), default: 'accounts' },
   'account-quota-mb': { decode: integer(1, 1_000_000), default: 100 },
@@ -71,8 +71,8 @@ export interface CoordinatorConfig {
   readonly isMarketPublic: boolean
   /** Whether a start without an operator prints a link that creates one. */
   readonly hasSetupLink: boolean
-  /** Whether `/metrics` needs no token. */
-  readonly areMetricsOpen: boolean
+  /** Where `/metrics` is served; undefined if it is off. */
+  readonly metricsListen: ListenAddress | undefined
   /** Identity providers, in the order of the file. */
   readonly providers: readonly ProviderConfig[]
   /** How long after the last sign-in the API tokens of a passwordless account keep working. */
@@ -108,7 +108,8 @@ export interface CommandOptions {
   readonly data?: string
   readonly publicUrl?: string
   readonly distDir?: string
-  readonly metrics?: 'open' | 'operators'
+  /** `HOST:PORT`, or `off`. */
+  readonly metricsListen?: string
   readonly registration?: 'open' | 'closed'
   /** Multiaddr, or `off`. */
   readonly meshListen?: string
@@ -152,7 +153,7 @@ export async function readConfig(options: CommandOptions, facts: ProcessFacts): 
     isRegistrationOpen: (options.registration ?? file.registration) === 'open',
     isMarketPublic: file.market === 'public',
     hasSetupLink: file['setup-link'],
-    areMetricsOpen: (options.metrics ?? file.metrics) === 'open',
+    metricsListen: metricsListenOf(options.metricsListen ?? file['metrics-listen']),
     providers: providersIn(content, file),
     providerTokenMs: file['provider-token-days'] * DAY_MS,
     accountQuotaBytes: file['account-quota-mb'] * 1_000_000,
@@ -163,6 +164,10 @@ export async function readConfig(options: CommandOptions, facts: ProcessFacts): 
     mesh: meshOf(file, store, options, facts),
     notifications: decodeNotifications(file),
   }
+}
+
+function metricsListenOf(value: string): ListenAddress | undefined {
+  return value === 'off' ? undefined : decodeListen(value, 'metrics-listen')
 }
 
 function tlsOf(listen: string, store: StoreLocation, publicUrl: string): TlsConfig | undefined {

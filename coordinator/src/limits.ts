@@ -87,6 +87,8 @@ export interface Limits {
   /** Clusters that one guest can have in another user's cloud, whose agent serves a limited number in total. */
   readonly clustersPerGuest: number
   readonly cloudsPerAccount: number
+  /** Clusters, and clouds, that get metrics of their own. */
+  readonly monitoredResources: number
   /** Machines per cluster that have a join token but have not joined yet. */
   readonly awaitedPerCluster: number
   /** Total event streams. At the limit, the busiest network's oldest stream is closed, and its page reconnects. */
@@ -162,6 +164,7 @@ export const DEFAULT_LIMITS: Limits = {
   clustersPerAccount: 100,
   clustersPerGuest: MAX_GUEST_CLUSTERS.each,
   cloudsPerAccount: 100,
+  monitoredResources: 500,
   awaitedPerCluster: 1000,
   streams: 2000,
   streamsPerAccount: 10,

@@ -42,7 +42,6 @@ export interface Parts {
   readonly isRegistrationOpen: boolean
   /** Whether the market can be read without signing in. */
   readonly isMarketPublic: boolean
-  readonly areMetricsOpen: boolean
   /** In the order of the configuration file. */
   readonly providers: readonly ProviderClient[]
   /** Undefined if the mesh is off. */

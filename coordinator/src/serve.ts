@@ -10,6 +10,7 @@ import type { CoordinatorConfig } from './config.ts'
 import { openTlsIdentity } from './http/tls.ts'
 import { createIds } from './ids.ts'
 import { createBuiltInPublisher } from './market/built-in-publisher.ts'
+import { createMetricsService } from './operator/metrics-service.ts'
 import { createSweeper } from './operator/sweep.ts'
 import { createArgon2Hasher } from './password.ts'
 import { openReleases } from './releases/open-releases.ts'
@@ -54,7 +55,6 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
       tlsPin: tls?.identity.pin,
       isRegistrationOpen: config.isRegistrationOpen,
       isMarketPublic: config.isMarketPublic,
-      areMetricsOpen: config.areMetricsOpen,
       providers: config.providers,
       notifications: config.notifications,
       hasProcessMetrics: config.hasProcessMetrics,
@@ -71,6 +71,7 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
     ...(mesh === undefined ? [] : [mesh.service]),
     // It stops after the HTTP server, whose shutdown aborts the deliveries in progress.
     app.notifier,
+    ...(config.metricsListen === undefined ? [] : [createMetricsService(app.renderMetrics, config.metricsListen)]),
     createCoordinatorService(
       app,
       config.listen,

@@ -196,7 +196,7 @@ export function createCall(app: App, always: Readonly<Record<string, string>>): 
     const isPacked = reply.headers['content-encoding'] === 'br'
     const text = isPacked ? brotliDecompressSync(reply.rawPayload).toString() : reply.body
     expect(contractBreach(app, method, path, { ...reply, body: text })).toBeUndefined()
-    const isJson = /json/.test(String(reply.headers['content-type'])) && text !== ''
+    const isJson = /json\b/.test(String(reply.headers['content-type'])) && text !== ''
     return {
       status: reply.statusCode,
       headers: reply.headers as Record<string, string>,

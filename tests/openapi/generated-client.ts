@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { build } from 'esbuild'
-import { generateSource, type OpenAPI } from 'oazapfts'
+import { generateSource } from 'oazapfts'
 
 /** The scopes that `exerciseGeneratedClient` needs. */
 export const CLIENT_SCOPES = ['account:read', 'contexts:read', 'contexts:write', 'clusters:read'] as const
@@ -12,14 +12,20 @@ export const CLIENT_SCOPES = ['account:read', 'contexts:read', 'contexts:write',
  *
  * @throws {AssertionError} if a response is not the expected one
  */
-export async function exerciseGeneratedClient({ url, token }: { readonly url: string; readonly token: string }): Promise<void> {
+export async function exerciseGeneratedClient({
+  url,
+  token,
+}: {
+  readonly url: string
+  readonly token: string
+}): Promise<void> {
   const document = JSON.parse(await (await fetch(`${url}/openapi.json`)).text())
   const newContext = { ...document.components.schemas.NewContext.examples[0], name: `generated-${randomUUID()}` }
-  const client = await generateClient(document)
+  const client = await importSource(await generateSource(document, { argumentStyle: 'object' }))
   // The public URL in `servers` may be that of a proxy.
   client.defaults.baseUrl = url
   assert.equal((await client.getMetadata()).data.version, document.info.version)
-  assert.equal((await client.listContexts()).data.code, 'not-signed-in')
+  assert.equal((await client.listContexts({})).data.code, 'not-signed-in')
 
   client.defaults.headers = { authorization: `Bearer ${token}` }
   assert.equal((await client.getCurrentSession()).status, 200)
@@ -38,8 +44,7 @@ export async function exerciseGeneratedClient({ url, token }: { readonly url: st
   assert.equal((await client.getContext({ id })).data.code, 'not-found')
 }
 
-async function generateClient(document: OpenAPI.Document) {
-  const contents = await generateSource(document, { argumentStyle: 'object' })
+async function importSource(contents: string) {
   const stdin = { contents, loader: 'ts', resolveDir: import.meta.dirname } as const
   const { outputFiles } = await build({ stdin, bundle: true, format: 'esm', write: false })
   // The fragment makes each client a module of its own, with its own defaults.

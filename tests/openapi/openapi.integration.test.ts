@@ -21,7 +21,9 @@ test('the document passes Redocly’s recommended rules without a warning, and i
     rules: { 'no-invalid-schema-examples': 'error', 'operation-tag-defined': 'error' },
   })
   const problems = await lintFromString({ source, config })
-  expect(problems.map(({ ruleId, message, location }) => `${ruleId} at ${location[0]?.pointer}: ${message}`)).toEqual([])
+  expect(problems.map(({ ruleId, message, location }) => `${ruleId} at ${location[0]?.pointer}: ${message}`)).toEqual(
+    [],
+  )
 })
 
 test('the document names its server and its schemas, and uses every example', () => {

@@ -27,6 +27,7 @@ export const EVERYDAY_PROGRAMS: readonly NeededProgram[] = [
   { program: 'ps', debianPackage: 'procps', neededFor: 'inspecting the processes of machines' },
   { program: 'xz', debianPackage: 'xz-utils', neededFor: 'tarballs of the executables' },
   { program: 'shellcheck', debianPackage: 'shellcheck', neededFor: 'linting scripts that run on machines' },
+  { program: 'promtool', debianPackage: 'prometheus', neededFor: 'checking the metrics and alert rules' },
   { program: 'zsh', debianPackage: 'zsh', neededFor: 'shell completion tests' },
   { program: 'fish', debianPackage: 'fish', neededFor: 'shell completion tests' },
   { program: 'busybox', debianPackage: 'busybox', neededFor: 'running the bootstrap in a minimal shell' },

@@ -30,6 +30,8 @@ export interface CoordinatorOptions {
   readonly publicUrl?: string
   /** @default 'open' */
   readonly registration?: 'open' | 'closed'
+  /** Loopback port for `/metrics`. @default none */
+  readonly metricsPort?: number
   /** Folder of releases to serve. @default none */
   readonly distFolder?: string
   /** Store on a server, `postgres://…`. @default an embedded one in the data folder */
@@ -52,7 +54,8 @@ export async function startCoordinator(options: CoordinatorOptions = {}): Promis
   const url = `http://${address}:${port}`
   const args = [
     'serve',
-    ...['--registration', options.registration ?? 'open', '--metrics', 'open'],
+    ...['--registration', options.registration ?? 'open'],
+    ...(options.metricsPort === undefined ? [] : ['--metrics-listen', `127.0.0.1:${options.metricsPort}`]),
     '--listen',
     `${address}:${port}`,
     '--data',

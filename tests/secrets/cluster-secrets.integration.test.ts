@@ -11,6 +11,7 @@ import { createCloudHere } from '../clouds/cloud-agent.ts'
 import { openTestClient } from '../owner.ts'
 import { signUp } from '../running/account.ts'
 import { startCoordinator } from '../running/coordinator.ts'
+import { freePort } from '../running/free-port.ts'
 import { until } from '../until.ts'
 import { startRecorder } from './recorder.ts'
 import { type Hunted, hunt } from './secret-hunt.ts'
@@ -23,7 +24,8 @@ test('tokens, keys, contexts and secrets of a deployed cluster are only where th
   await using stack = new AsyncDisposableStack()
   const recorder = await startRecorder()
   stack.defer(() => recorder.close())
-  const coordinator = await startCoordinator({ publicUrl: recorder.url })
+  const metricsPort = await freePort()
+  const coordinator = await startCoordinator({ metricsPort, publicUrl: recorder.url })
   stack.defer(() => coordinator.stop())
   recorder.forwardTo(coordinator.url)
   const { api } = await signUp(coordinator.url)
@@ -64,7 +66,7 @@ test('tokens, keys, contexts and secrets of a deployed cluster are only where th
     { name: 'key of the mesh', text: readFileSync(join(state, 'mesh.key'), 'utf8').trim() },
     ...cloud.roots().map((root) => ({ name: 'join token', text: joinToken(root) })),
   ]
-  const metrics = await (await fetch(`${coordinator.url}/metrics`)).text()
+  const metrics = await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text()
   const logs = [agent, coordinator.program()].map((program) => program.stdout() + program.stderr())
   const consoles = cloud.roots().map((root) => readFileSync(join(root, '../agent.log'), 'utf8'))
   expect(agent.stdout() + agent.stderr()).toContain('applied a deployment')

@@ -14,10 +14,13 @@ import { parseContextName } from '../contexts/stored-context.ts'
 import type { CliDeps } from '../deps.ts'
 import { timeAgo } from '../terminal/format-age.ts'
 import { formatTable } from '../terminal/table.ts'
+import { addSystemCommands } from './admin-system.ts'
 import { findEntry } from './market/find-entry.ts'
 
 /** `muster admin …`, for operators of the coordinator */
 export function addAdminCommands(parent: Command, host: CommandHost): void {
+  addSystemCommands(parent, host)
+
   const accounts = parent
     .command('accounts')
     .description('List all accounts, newest first')

@@ -1,13 +1,17 @@
 import type { Group } from '@muster/protocol/wire/accounts/groups.ts'
 import type {
   AdministeredAccount,
+  AdministeredCloud,
   AdministeredMachine,
   AdministeredProvider,
 } from '@muster/protocol/wire/coordinator/administration.ts'
 import { MACHINE_SILENT_AFTER_MS } from '@muster/protocol/wire/machines/machines.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { presentCloud } from '../clouds/present.ts'
 import type { Parts } from '../parts.ts'
 import { examineProvider } from '../providers/examine.ts'
 import type { AdminGroup, AdminMachine, CountedAccount } from '../store/accounts/administration.ts'
+import type { OwnedCloud } from '../store/clouds/clouds.ts'
 import { wireTime } from '../wire-time.ts'
 
 /** Converts accounts to the operators' view. */
@@ -43,6 +47,18 @@ export function presentAdminMachine(machine: AdminMachine, now: number): Adminis
     agentVersion: status.agentVersion,
     ...(status.lastApply === undefined ? {} : { lastApply: status.lastApply }),
   }
+}
+
+/** Converts a cloud to the operators' view, which omits its name and the provider's messages. */
+export function presentAdminCloud(cloud: OwnedCloud, now: number): AdministeredCloud {
+  const { id, isEnrolled, isOnline, isEnabled, seenAt, report } = presentCloud(cloud, now)
+  const agentVersion = report?.program.split(' ').at(-1)
+  const known = { id, owner: cloud.owner, ...withoutUndefined({ seenAt, driver: report?.driver, agentVersion }) }
+  if (!isEnrolled) return { ...known, state: 'unenrolled' }
+  if (!isOnline || report === undefined) return { ...known, state: 'offline' }
+  const current = { ...known, machines: report.machines, problems: report.problems.map(({ code }) => code) }
+  if (current.problems.length > 0) return { ...current, state: 'degraded' }
+  return { ...current, state: isEnabled ? 'online' : 'disabled' }
 }
 
 export function presentAdminGroup(group: AdminGroup): Group {

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { AgentEvent, AgentExchange, ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ClusterDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import { clusterActivity } from '../activity.ts'
 import { storeAgentChanges } from '../clusters/deployment/agent-changes.ts'
 import { countContexts } from '../clusters/deployment/count-contexts.ts'
 import { recordUsage, silentSince } from '../clusters/deployment/history.ts'
@@ -83,6 +84,7 @@ async function storeClusterReport(
   await recordUsage(tx, before, { report, now, silentSince: silentSince(cloud, now) })
   if (before.reportedRevision === revision && isDeepStrictEqual(before.report, report)) return false
   await tx.deployedClouds.saveReport(key, revision, report)
+  await tx.metricCounters.increment(clusterActivity(before.report.machines, report.machines))
   const contexts = countContexts(report.machines)
   if (!isDeepStrictEqual(contexts, countContexts(before.report.machines))) await tx.deployedContexts.set(key, contexts)
   return true

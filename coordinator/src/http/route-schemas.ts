@@ -71,7 +71,15 @@ export function nounOf(path: string): string {
 }
 
 /** The header of conditional writes. It is optional here, so that its absence gets an error code of its own. */
-export const IfMatch = Type.Object({ 'if-match': Type.Optional(Type.String({ maxLength: 1000, description: 'the ETag header from your last read of the resource, or *' })) })
+export const IfMatch = Type.Object({
+  'if-match': Type.Optional(
+    Type.String({ maxLength: 1000, description: 'the ETag header from your last read of the resource, or *' }),
+  ),
+})
 
 /** The header that makes a create request safe to retry. Optional for the same reason. */
-export const IdempotencyKey = Type.Object({ 'idempotency-key': Type.Optional(Type.String({ maxLength: 200, description: 'a required unique value, such as a UUID, that a retry repeats' })) })
+export const IdempotencyKey = Type.Object({
+  'idempotency-key': Type.Optional(
+    Type.String({ maxLength: 200, description: 'a required unique value, such as a UUID, that a retry repeats' }),
+  ),
+})

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
 import type { MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
 import { Value } from 'typebox/value'
+import { pairedActivity } from '../activity.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
 import type { StoredMachine } from '../store/machines/machines.ts'
@@ -39,6 +40,7 @@ export async function recordStatus(
   await tx.machines.update({ ...machine, status, accessSeen: accessIn(machine, report), lastSeenAt: now })
   if (isDeepStrictEqual(machine.status, status)) return
   const { state, context, progress, lastApply } = status
+  await tx.metricCounters.increment(pairedActivity(machine.status.lastApply, lastApply))
   // Owner only: these events are frequent, and each would need a row for every user who can see the machine.
   await tx.events.append({
     accountId: machine.ownerId,

@@ -1,16 +1,8 @@
+import type { HealthCheck } from '@muster/protocol/wire/coordinator/administration.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Store } from '../store/store.ts'
 
 const MIB = 1024 * 1024
-
-/** The result of one readiness check. */
-export interface HealthCheck {
-  readonly name: 'store' | 'migrations' | 'disk'
-  readonly isOk: boolean
-  readonly detail: string
-  /** How long the check took. */
-  readonly durationMs: number
-}
 
 /** Checks everything that is required to serve requests. */
 export type CheckHealth = () => Promise<readonly HealthCheck[]>

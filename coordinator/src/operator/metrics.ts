@@ -1,4 +1,5 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
+import { VERSION } from '../version.ts'
 import { collectProcessMetrics } from './process-metrics.ts'
 
 /** The coordinator's metrics. Label values come from fixed sets, never from ids. */
@@ -17,8 +18,10 @@ export interface Metrics {
   downloads(change: 1 | -1): void
   /** Bytes of requests and large responses in flight. */
   traffic(bytes: { readonly received: number; readonly sent: number }): void
+  /** The latest result of a health check. */
+  check(name: string, isOk: boolean): void
   /** The exposition format of Prometheus. */
-  render(): Promise<{ readonly contentType: string; readonly text: string }>
+  render(): Promise<string>
 }
 
 const PREFIX = 'muster_coordinator_'
@@ -57,7 +60,21 @@ export function createMetrics(options: { readonly hasProcessMetrics: boolean }):
     help: 'Bytes of large responses not yet read by clients',
     registers,
   })
+  const checks = new Gauge({
+    name: `${PREFIX}check_ok`,
+    help: 'Whether a health check passes',
+    labelNames: ['check'],
+    registers,
+  })
+  new Gauge({ name: `${PREFIX}build_info`, help: 'The running version', labelNames: ['version'], registers }).set(
+    { version: VERSION },
+    1,
+  )
+  // Alerts use increase(), which misses the first burst of a series that does not start at 0.
+  signIns.inc({ outcome: 'limited' }, 0)
+  for (const reason of ['unknown', 'limited']) refused.inc({ reason }, 0)
   return {
+    check: (check, isOk) => checks.set({ check }, Number(isOk)),
     request: ({ method, route, status }, seconds) =>
       requests.observe({ method, route, status: String(status) }, seconds),
     pairing: (outcome) => pairings.inc({ outcome }),
@@ -70,6 +87,6 @@ export function createMetrics(options: { readonly hasProcessMetrics: boolean }):
       received.set(bytes.received)
       sent.set(bytes.sent)
     },
-    render: async () => ({ contentType: registry.contentType, text: await registry.metrics() }),
+    render: () => registry.metrics(),
   }
 }

@@ -9,6 +9,7 @@ const WAITING = new Set([
   ...EXCHANGES,
   '/api/v2/orders/:id',
   '/api/v2/events',
+  '/api/v2/administration/audit-log',
   '/dist/sha256/:sha256',
 ])
 const KNOWN_METHODS = new Set(['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'])

@@ -1,8 +1,8 @@
 import { pinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import { API_BASE } from '@muster/protocol/wire/common.ts'
+import { Readiness } from '@muster/protocol/wire/coordinator/administration.ts'
 import { Meta } from '@muster/protocol/wire/coordinator/meta.ts'
 import { Type } from 'typebox'
-import { renderMeshMetrics } from '../clusters/mesh/metrics.ts'
 import { notFound } from '../http/errors/api-error.ts'
 import { isApiErrorCode } from '../http/errors/error-table.ts'
 import { renderProblemIndex, renderProblemPage } from '../http/errors/problem-page.ts'
@@ -13,14 +13,8 @@ import { VERSION } from '../version.ts'
 
 const tags = ['system']
 const Liveness = Type.Object({ status: Type.Literal('ok') })
-const Readiness = Type.Object({
-  isReady: Type.Boolean(),
-  checks: Type.Array(
-    Type.Object({ name: Type.String(), isOk: Type.Boolean(), detail: Type.String(), durationMs: Type.Number() }),
-  ),
-})
 
-/** Registers the routes for health checks, metrics, metadata and the OpenAPI document. */
+/** Registers the routes for health checks, metadata and the OpenAPI document. */
 export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckHealth): void {
   app.get('/livez', {
     schema: {
@@ -37,34 +31,16 @@ export function registerSystemRoutes(app: App, parts: Parts, checkHealth: CheckH
       tags,
       operationId: 'getReadiness',
       summary: 'Readiness check',
-      response: { ...problems(), 200: success(Readiness, 'Ready.'), 503: success(Readiness, 'Not ready; see the checks.') },
+      response: {
+        ...problems(),
+        200: success(Readiness, 'Ready.'),
+        503: success(Readiness, 'Not ready; see the checks.'),
+      },
     },
     handler: async (_request, reply) => {
       const checks = [...(await checkHealth())]
       const isReady = !parts.stopping.aborted && checks.every((check) => check.isOk)
       return reply.code(isReady ? 200 : 503).send({ isReady, checks })
-    },
-  })
-
-  // The client's address proves nothing: behind a proxy that adds no headers, every request comes from loopback.
-  app.get('/metrics', {
-    ...(parts.areMetricsOpen ? {} : { onRequest: parts.guards.operator('administration:read') }),
-    schema: {
-      tags,
-      operationId: 'getMetrics',
-      summary: 'Prometheus metrics',
-      response: {
-        200: { description: 'Exposition format.', content: { 'text/plain': { schema: Type.String() } } },
-        ...problems('not-signed-in', 'scope-missing', 'not-operator'),
-      },
-    },
-    handler: async (_request, reply) => {
-      const { contentType, text } = await parts.metrics.render()
-      const mesh = parts.meshes === undefined ? '' : renderMeshMetrics(parts.meshes.all())
-      return reply
-        .type(contentType)
-        .serializer(String)
-        .send(text + mesh)
     },
   })
 

@@ -39,6 +39,7 @@ import { createGroupInvitationStore, type GroupInvitationStore } from './sharing
 import { createGroupStore, type GroupStore } from './sharing/groups.ts'
 import { createNameBindingStore, type NameBindingStore } from './sharing/name-bindings.ts'
 import { createShareStore, type ShareStore } from './sharing/shares.ts'
+import { createMetricCounterStore, type MetricCounterStore } from './system/counters.ts'
 import { createEventStore, type EventStore } from './system/events.ts'
 import { createIdempotentReplyStore, type IdempotentReplyStore } from './system/idempotent-replies.ts'
 import { createSettingStore, type SettingStore } from './system/settings.ts'
@@ -90,6 +91,7 @@ export interface Repositories {
   readonly deployedContexts: DeployedContextStore
   readonly consoleRequests: ConsoleRequestStore
   readonly storedBytes: StoredBytesStore
+  readonly metricCounters: MetricCounterStore
   readonly tries: TryStore
   readonly knownLocations: KnownLocationStore
   readonly events: EventStore
@@ -146,6 +148,7 @@ export function createRepositories(db: Db, touched: Touched): Repositories {
     deployedContexts: createDeployedContextStore(db),
     consoleRequests: createConsoleRequestStore(db),
     storedBytes: createStoredBytesStore(db),
+    metricCounters: createMetricCounterStore(db),
     tries: createTryStore(db),
     knownLocations: createKnownLocationStore(db),
     events: createEventStore(db, touched.account),

@@ -50,6 +50,8 @@ export interface Store {
   keepReserve(): Promise<void>
   /** Checks that the database responds; throws if it does not. */
   ping(): Promise<void>
+  /** Returns the database product and its version, such as `PostgreSQL 17.2`. */
+  version(): Promise<string>
   /** Copies a consistent state into a new file while in use. SQLite only. */
   copyTo(file: string): Promise<void>
   /** Returns the problems found by the database's integrity check; empty if there are none. */
@@ -201,6 +203,13 @@ function createStore(
     keepReserve: async () => undefined,
     async ping() {
       await sql`select 1`.execute(db)
+    },
+    async version() {
+      const text =
+        kind === 'sqlite'
+          ? sql<string>`'SQLite ' || sqlite_version()`
+          : sql<string>`'PostgreSQL ' || current_setting('server_version')`
+      return (await db.selectNoFrom(text.as('version')).executeTakeFirstOrThrow()).version
     },
     async copyTo() {
       throw new StoreError('unusable', 'a PostgreSQL store must be backed up with PostgreSQL’s own tools', {

@@ -34,8 +34,8 @@ async function untilTrue(isSo: () => Promise<boolean> | boolean): Promise<void> 
   throw new Error('never so')
 }
 
-async function sentBytes({ call }: TestApp): Promise<number> {
-  const { text } = await call('GET', '/metrics')
+async function sentBytes({ app }: TestApp): Promise<number> {
+  const text = await app.renderMetrics()
   return Number(/^muster_coordinator_sent_bytes (\d+)$/m.exec(text)?.[1])
 }
 

@@ -187,7 +187,7 @@ describe('a flood of downloads', () => {
     const start = () => openDownload(`${origin}/dist/sha256/${sum}`, '127.0.5.1')
     const slow = [await start(), await start()]
     expect(slow.map(({ response }) => response.statusCode)).toEqual([200, 200])
-    expect((await call('GET', '/metrics')).text).toContain('muster_coordinator_downloads 2')
+    expect(await app.renderMetrics()).toContain('muster_coordinator_downloads 2')
 
     const refused = await call('GET', `/dist/sha256/${sum}`, { from: '127.0.5.1' })
     expect([refused.status, refused.json['code']]).toEqual([503, 'too-many-downloads'])
@@ -196,10 +196,9 @@ describe('a flood of downloads', () => {
     expect((await call('GET', '/api/v2/releases')).status).toBe(200)
 
     slow[0]?.request.destroy()
-    await vi.waitFor(
-      async () => expect((await call('GET', '/metrics')).text).toContain('muster_coordinator_downloads 1'),
-      { timeout: 30_000 },
-    )
+    await vi.waitFor(async () => expect(await app.renderMetrics()).toContain('muster_coordinator_downloads 1'), {
+      timeout: 30_000,
+    })
     const next = await start()
     expect([next.response.statusCode, await sizeOf(next.response)]).toEqual([200, 16 * 1024 * 1024])
     // The server notices the end of a download slightly after the client.

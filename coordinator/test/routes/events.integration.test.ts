@@ -160,7 +160,7 @@ async function untilStreams(testApp: Awaited<ReturnType<typeof createTestApp>>, 
   for (let check = 0; check < 1000; check += 1) {
     // With only injected requests, the event loop would never notice a closed connection.
     await turn()
-    const { text } = await testApp.call('GET', '/metrics')
+    const text = await testApp.app.renderMetrics()
     if (text.includes(`muster_coordinator_event_streams ${count}\n`)) return
   }
   throw new Error(`never ${count} streams`)

@@ -24,16 +24,13 @@ describe('for operators', () => {
   })
 
   test('metrics use the exposition format, with units and labels from fixed sets', async () => {
-    const { call, signUp } = await createTestApp({ hasProcessMetrics: true })
+    const { app, call, signUp } = await createTestApp({ hasProcessMetrics: true })
     await signUp('alice')
     await call('GET', '/no/such/path/12345')
     await call('GET', '/api/v2/contexts/ctx_00000000000000000000000000')
-    const { text, headers } = await call('GET', '/metrics')
-    expect(headers['content-type']).toContain('text/plain')
+    const text = await app.renderMetrics()
     for (const line of text.split('\n').filter((line) => line !== '')) {
-      expect(line).toMatch(
-        /^(# (HELP|TYPE) muster_coordinator_\w+ .+|muster_coordinator_\w+(\{[^}]*\})? [-+0-9.eInfNa]+)$/,
-      )
+      expect(line).toMatch(/^(# (HELP|TYPE) muster_\w+ .+|muster_\w+(\{[^}]*\})? [-+0-9.eInfNa]+)$/)
     }
     const names = [...text.matchAll(/^# TYPE (\S+) (\w+)/gm)].map(([, name = '', type]) => ({ name, type }))
     expect(names.filter(({ name, type }) => type === 'counter' && !/_total$/.test(name))).toEqual([])

@@ -3,15 +3,23 @@ import { API_BASE, type Page, pageOf } from '../wire/common.ts'
 import { ModeratedEntry, type Moderation } from '../wire/contexts/market.ts'
 import {
   AdministeredAccount,
+  AdministeredCloud,
   AdministeredMachine,
   type AdministeredProvider,
   AdministeredProviderList,
+  type AuditLogQuery,
+  SystemStatus,
 } from '../wire/coordinator/administration.ts'
+import { ApiError } from './api-error.ts'
 import type { PageOptions } from './paging.ts'
-import type { CallOptions, Requester } from './requester.ts'
+import { type CallOptions, chunksOf, type Requester } from './requester.ts'
 
 /** Operator functions across all accounts. For other users, every call throws {ApiError} not-operator. */
 export interface AdministrationApi {
+  status(options?: CallOptions): Promise<SystemStatus>
+  clouds(options?: PageOptions): Promise<Page<AdministeredCloud>>
+  /** Streams the audit log as UTF-8. @throws {ApiError} unreachable, also if the download is cut off */
+  auditLog(query: AuditLogQuery, options?: CallOptions): AsyncIterable<Uint8Array>
   /** @param options - `login` filters by a substring of the sign-in name */
   accounts(options?: PageOptions & { readonly login?: string }): Promise<Page<AdministeredAccount>>
   /** @param options - `hasFailed` selects the machines whose last apply failed */
@@ -39,16 +47,37 @@ export interface AdministrationApi {
 }
 
 const PATH = `${API_BASE}/administration`
+/** Where a browser downloads the audit log. */
+export const AUDIT_LOG_PATH = `${PATH}/audit-log`
+const CloudPage = pageOf(AdministeredCloud)
 const AccountPage = pageOf(AdministeredAccount)
 const MachinePage = pageOf(AdministeredMachine)
 const GroupPage = pageOf(Group)
 const ModeratedPage = pageOf(ModeratedEntry)
 
 /** `AdministrationApi` over a requester. */
-export function createAdministrationApi({ send, run }: Requester): AdministrationApi {
+export function createAdministrationApi({ send, run, open }: Requester): AdministrationApi {
   const operatorPath = (login: string) => `${PATH}/operators/${encodeURIComponent(login)}`
   const accountPath = (login: string) => `${PATH}/accounts/${encodeURIComponent(login)}`
   return {
+    async status(options) {
+      return (await send({ ...options, method: 'GET', path: `${PATH}/status`, response: SystemStatus })).value
+    },
+    async clouds({ signal, ...query } = {}) {
+      return (await send({ signal, method: 'GET', path: `${PATH}/clouds`, query, response: CloudPage })).value
+    },
+    async *auditLog(query, { signal } = {}) {
+      const { body } = await open({ signal, method: 'GET', path: AUDIT_LOG_PATH, query }, { accept: '*/*' })
+      try {
+        if (body !== null) yield* chunksOf(body)
+      } catch (cause) {
+        signal?.throwIfAborted()
+        throw new ApiError('unreachable', 'The download of the audit log was interrupted', {
+          cause,
+          hint: 'Try again.',
+        })
+      }
+    },
     async accounts({ signal, ...query } = {}) {
       return (await send({ signal, method: 'GET', path: `${PATH}/accounts`, query, response: AccountPage })).value
     },

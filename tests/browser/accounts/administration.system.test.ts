@@ -1,9 +1,11 @@
+import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { hasChromium } from '../../capabilities.ts'
 import { runMuster } from '../../program.ts'
 import { signUp } from '../../running/account.ts'
 import { startCoordinator } from '../../running/coordinator.ts'
-import { launchChromium, openPage } from '../chromium.ts'
+import { findViolationsInEachLayout } from '../accessibility.ts'
+import { launchChromium, openPage, openPageOf } from '../chromium.ts'
 
 test.runIf(hasChromium())('an operator suspends, resumes and deletes an account', async () => {
   await using stack = new AsyncDisposableStack()
@@ -52,3 +54,32 @@ test.runIf(hasChromium())(
     await page.getByRole('link', { name: 'Sign in' }).waitFor()
   },
 )
+
+test.runIf(hasChromium())('an operator sees health, versions and clouds, and exports the audit log', async () => {
+  await using stack = new AsyncDisposableStack()
+  const coordinator = await startCoordinator()
+  stack.defer(() => coordinator.stop())
+  const [alice, bob] = [await signUp(coordinator.url, 'alice'), await signUp(coordinator.url, 'bob')]
+  await runMuster('muster-coordinator', ['user', 'role', 'alice', 'operator', '--data', coordinator.dataFolder])
+  await bob.api.clouds.create({ name: 'campus' })
+  const browser = await launchChromium()
+  stack.defer(() => browser.close())
+  const { page } = await openPageOf(alice, browser, coordinator.url)
+  await page.goto('/administration')
+  const health = page.getByRole('region', { name: 'Health' })
+  await page
+    .getByRole('region', { name: 'Versions' })
+    .getByText(/^SQLite 3\./)
+    .waitFor()
+  expect(await health.getByText('Healthy').count()).toBe(3)
+  await page.getByRole('row', { name: /bob.*No agent/ }).waitFor()
+  expect(await findViolationsInEachLayout(page, [1280, 390])).toEqual({})
+
+  const download = page.waitForEvent('download')
+  await page.getByRole('link', { name: 'Export audit log' }).click()
+  expect(await readFile(await (await download).path(), 'utf8')).toMatch(/"cloud-created","acc_\w+","bob"/)
+
+  await coordinator.kill()
+  await health.getByText('Could not refresh').waitFor()
+  expect(await health.getByText('Healthy').count()).toBe(0)
+})

@@ -49,10 +49,10 @@ export async function describeApi(app: App): Promise<void> {
         { name: 'clouds', description: 'Clouds and their agents' },
         { name: 'releases', description: 'Agent releases, and user-data that installs them' },
         { name: 'events', description: 'The event log' },
-{ name: 'market', description: 'Published contexts and clusters' },
-{ name: 'notifications', description: 'Email and webhook channels' },
-{ name: 'administration', description: 'Status of all accounts, for operators' },
-{ name: 'system', description: 'Health checks and metadata' },
+        { name: 'market', description: 'Published contexts and clusters' },
+        { name: 'notifications', description: 'Email and webhook channels' },
+        { name: 'administration', description: 'Status of all accounts, for operators' },
+        { name: 'system', description: 'Health checks and metadata' },
       ],
       components: {
         securitySchemes: {

@@ -10,6 +10,7 @@ const id = (prefix: string) => `${prefix}_01kjpx4v8q7m3t9c5r2w6hz0bd`
 const secret = (prefix: string) => `${prefix}_${'x'.repeat(43)}`
 const euros = (amount: number) => ({ amount, currency: 'EUR' })
 
+const checks = [{ name: 'disk', isOk: true, detail: '18240 MiB free', durationMs: 0.2 }]
 const account = { id: id('acc'), login: 'alice', createdAt }
 const scopes = ['clusters:read', 'contexts:read']
 const token = { id: id('tok'), name: 'nightly report', scopes, createdAt, expiresAt, isCurrent: false }
@@ -18,10 +19,34 @@ const channel = { id: id('ntf'), kind: 'email', label: 'alice@example.org', stat
 
 const body = '#cloud-config\npackages: [samtools]\n'
 const newVersion = { format: 'plain', body, note: 'Install samtools' }
-const version = { version: 1, format: 'plain', note: newVersion.note, digest: hash, sizeBytes: body.length, createdAt, machineCount: 2 }
+const version = {
+  version: 1,
+  format: 'plain',
+  note: newVersion.note,
+  digest: hash,
+  sizeBytes: body.length,
+  createdAt,
+  machineCount: 2,
+}
 const about = { name: 'analysis', description: 'Tools for sequence analysis' }
-const listing = { version: 1, summary: about.description, tags: ['genomics'], license: 'Apache-2.0' }
-const entry = { id: id('ctx'), owner: 'alice', name: about.name, ...listing, publishedAt: updatedAt, isOfficial: false, stars: 4 }
+const listing = {
+  version: 1,
+  title: 'Sequence analysis',
+  category: 'software',
+  icon: 'chart',
+  summary: about.description,
+  tags: ['genomics'],
+  license: 'Apache-2.0',
+}
+const entry = {
+  id: id('ctx'),
+  owner: 'alice',
+  name: about.name,
+  ...listing,
+  publishedAt: updatedAt,
+  isOfficial: false,
+  stars: 4,
+}
 const paired = { id: id('mch'), pairedAt: createdAt, lastSeenAt: updatedAt, isOnline: true }
 
 const cloud = { id: id('cld'), name: 'campus', createdAt, isEnabled: true, isEnrolled: true, isOnline: true }
@@ -31,14 +56,40 @@ const definition = {
   budget: { ...euros(200), per: 'month' },
 }
 const workers = { service: 'worker', cloud: 'campus' }
-const worker = { name: 'lab-worker-0-0', service: 'worker', slot: 0, generation: 0, since: updatedAt, addresses: ['10.0.0.12'] }
-const summary = { state: 'ready', reason: 'all machines are ready', since: updatedAt, nextSteps: [], counts: { ready: 1 } }
-const machines = [{ ...worker, cloud: 'campus', state: 'ready', reason: 'its context is applied', nextSteps: [], isManual: false }]
-const status = { ...summary, isSettled: true, otherProblems: [], services: [{ ...workers, desired: 1, counts: summary.counts }], machines }
+const worker = {
+  name: 'lab-worker-0-0',
+  service: 'worker',
+  slot: 0,
+  generation: 0,
+  since: updatedAt,
+  addresses: ['10.0.0.12'],
+}
+const summary = {
+  state: 'ready',
+  reason: 'all machines are ready',
+  since: updatedAt,
+  nextSteps: [],
+  counts: { ready: 1 },
+}
+const machines = [
+  { ...worker, cloud: 'campus', state: 'ready', reason: 'its context is applied', nextSteps: [], isManual: false },
+]
+const status = {
+  ...summary,
+  isSettled: true,
+  otherProblems: [],
+  services: [{ ...workers, desired: 1, counts: summary.counts }],
+  machines,
+}
 const deployment = {
-  revision: 1, state: 'running', definitionVersion: 1, changedAt: createdAt,
+  revision: 1,
+  state: 'running',
+  definitionVersion: 1,
+  changedAt: createdAt,
   machines: [{ ...workers, count: 1, flavor: 'm1.large', image: 'debian-12' }],
-  clouds: [{ name: 'campus', cloudId: cloud.id, isOnline: true, revision: 1, machines: [{ ...worker, phase: 'joined' }] }],
+  clouds: [
+    { name: 'campus', cloudId: cloud.id, isOnline: true, revision: 1, machines: [{ ...worker, phase: 'joined' }] },
+  ],
 }
 
 /**
@@ -46,7 +97,14 @@ const deployment = {
  * example of them could be sent. `tests/openapi` validates each against its schema.
  */
 export const EXAMPLES: Readonly<Record<string, unknown>> = {
-  Meta: { name: 'muster', version: VERSION, apiVersions: ['v2'], apiBase: '/api/v2', url: 'https://muster.example.org', isRegistrationOpen: false },
+  Meta: {
+    name: 'muster',
+    version: VERSION,
+    apiVersions: ['v2'],
+    apiBase: '/api/v2',
+    url: 'https://muster.example.org',
+    isRegistrationOpen: false,
+  },
   NewAccount: { login: 'alice', password },
   SignInRequest: { login: 'alice', password },
   Confirmation: { password },
@@ -79,7 +137,11 @@ export const EXAMPLES: Readonly<Record<string, unknown>> = {
   NewReport: { reason: 'It adds an ssh key that the description does not mention.' },
   Moderation: { isOfficial: true },
 
-  Machine: { ...paired, name: 'workstation', status: { state: 'configured', hostname: 'workstation', addresses: ['192.0.2.17'], agentVersion: VERSION } },
+  Machine: {
+    ...paired,
+    name: 'workstation',
+    status: { state: 'configured', hostname: 'workstation', addresses: ['192.0.2.17'], agentVersion: VERSION },
+  },
   MachineChange: { name: 'workstation' },
 
   NewCloud: { name: cloud.name },
@@ -98,16 +160,63 @@ export const EXAMPLES: Readonly<Record<string, unknown>> = {
 
   NewCluster: { name: 'lab', ...definition },
   ClusterDefinition: definition,
-  Cluster: { id: id('clu'), name: 'lab', version: 1, definition, coordinator: peer, createdAt, updatedAt, status: summary },
+  Cluster: {
+    id: id('clu'),
+    name: 'lab',
+    version: 1,
+    definition,
+    coordinator: peer,
+    createdAt,
+    updatedAt,
+    status: summary,
+  },
   ClusterStatus: status,
   ClusterMachines: { clusterId: id('clu'), name: 'lab', status: summary, machines },
   NewClusterMachine: workers,
   Deployment: deployment,
   DeploymentWithStatus: { ...deployment, status },
-  ClusterLogEntry: { number: 41, at: updatedAt, cloud: 'campus', text: 'Scaling worker 1 → 3: 12 jobs pending', isProblem: false },
-  CloudHistory: { cloud: 'campus', points: [{ at: updatedAt, use: { desired: 3, running: 1, draining: 0, hourly: [euros(0.54)] } }] },
-  CloudDayCosts: { cloud: 'campus', day: '2026-03-09', services: [{ service: 'worker', seconds: 86_400, idleSeconds: 5400, unpricedSeconds: 0, money: [euros(4.32)] }] },
+  ClusterLogEntry: {
+    number: 41,
+    at: updatedAt,
+    cloud: 'campus',
+    text: 'Scaling worker 1 → 3: 12 jobs pending',
+    isProblem: false,
+  },
+  CloudHistory: {
+    cloud: 'campus',
+    points: [{ at: updatedAt, use: { desired: 3, running: 1, draining: 0, hourly: [euros(0.54)] } }],
+  },
+  CloudDayCosts: {
+    cloud: 'campus',
+    day: '2026-03-09',
+    services: [{ service: 'worker', seconds: 86_400, idleSeconds: 5400, unpricedSeconds: 0, money: [euros(4.32)] }],
+  },
 
-  AdministeredAccount: { ...account, signsInBy: ['password'], contexts: 3, machines: 2, clusters: 1, usedBytes: 48_200 },
+  Readiness: { isReady: true, checks },
+  SystemStatus: {
+    version: VERSION,
+    database: 'SQLite 3.50.4',
+    checks,
+    cloudAgents: [{ version: VERSION, count: 1 }],
+    machineAgents: [{ version: VERSION, count: 2 }],
+  },
+  AdministeredCloud: {
+    id: cloud.id,
+    owner: 'alice',
+    state: 'online',
+    seenAt: updatedAt,
+    driver: 'openstack',
+    agentVersion: VERSION,
+    machines: 1,
+    problems: [],
+  },
+  AdministeredAccount: {
+    ...account,
+    signsInBy: ['password'],
+    contexts: 3,
+    machines: 2,
+    clusters: 1,
+    usedBytes: 48_200,
+  },
   AdministeredMachine: { ...paired, owner: 'alice', state: 'configured', agentVersion: VERSION },
 }

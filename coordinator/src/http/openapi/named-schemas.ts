@@ -70,7 +70,8 @@ export function createNamedSchemas(
     if (anyOf) return { ...result, anyOf: anyOf.map((member) => refer(member)) }
     if (items) result.items = refer(items)
     if (typeof additionalProperties === 'object') result.additionalProperties = refer(additionalProperties)
-    if (properties) result.properties = Object.fromEntries(Object.entries(properties).map(([key, one]) => [key, refer(one)]))
+    if (properties)
+      result.properties = Object.fromEntries(Object.entries(properties).map(([key, one]) => [key, refer(one)]))
     // The server fills in defaults before it validates.
     if (required) result.required = required.filter((key) => properties?.[key]?.default === undefined)
     return result

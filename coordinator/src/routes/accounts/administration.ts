@@ -1,18 +1,24 @@
+import { Readable } from 'node:stream'
 import { Login } from '@muster/protocol/wire/accounts/accounts.ts'
 import { Group } from '@muster/protocol/wire/accounts/groups.ts'
 import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
 import {
   AdministeredAccount,
+  AdministeredCloud,
   AdministeredMachine,
   AdministeredProviderList,
+  AuditLogQuery,
+  SystemStatus,
 } from '@muster/protocol/wire/coordinator/administration.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { deleteAccount } from '../../accounts/own-account.ts'
 import { requireConfirmed } from '../../accounts/sessions.ts'
+import { exportAuditLog } from '../../administration/audit-log.ts'
 import { appointOperator, type Change, dismissOperator } from '../../administration/operators.ts'
 import {
   presentAccounts,
+  presentAdminCloud,
   presentAdminGroup,
   presentAdminMachine,
   presentProviders,
@@ -21,6 +27,7 @@ import { resumeAccount, suspendAccount } from '../../administration/suspension.t
 import { accountOf } from '../../http/auth/guard.ts'
 import { ApiError } from '../../http/errors/api-error.ts'
 import { needsAccount, needsSession, noContent, problems, success } from '../../http/route-schemas.ts'
+import { readSystemStatus } from '../../operator/system-status.ts'
 import type { App, Parts } from '../../parts.ts'
 import type { Repositories } from '../../store/repositories.ts'
 
@@ -35,6 +42,8 @@ const MachineQuery = Type.Object({
 })
 const MACHINES_RUNNING_HINT =
   'Only their owners can delete these machines. Suspend the account until they have done so.'
+const AUDIT_TYPES = { csv: 'text/csv', jsonl: 'application/jsonl' } as const
+const auditFile = { schema: Type.Unsafe<Readable>({ type: 'string' }) }
 const refusals = ['not-signed-in', 'scope-missing', 'not-operator', 'cross-site'] as const
 
 /** Registers the operators' routes, which span all accounts. */
@@ -46,6 +55,71 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
     const { accountId: actor, requestedAt: at } = accountOf(request)
     return { actor, at }
   }
+
+  app.get('/administration/status', {
+    onRequest: parts.guards.operator('administration:read'),
+    schema: {
+      tags,
+      operationId: 'getSystemStatus',
+      summary: 'Get the coordinator’s health and the versions in use',
+      ...needsAccount('administration:read'),
+      response: { 200: success(SystemStatus, 'The checks run during the request.'), ...problems(...refusals) },
+    },
+    handler: () => readSystemStatus(parts),
+  })
+
+  app.get('/administration/clouds', {
+    onRequest: parts.guards.operator('administration:read'),
+    schema: {
+      tags,
+      operationId: 'listAllClouds',
+      summary: 'List the status of all clouds',
+      ...needsAccount('administration:read'),
+      querystring: PageQuery,
+      response: {
+        200: success(pageOf(AdministeredCloud), 'Newest first.'),
+        ...problems(...refusals, 'invalid-cursor'),
+      },
+    },
+    handler: (request, reply) =>
+      parts.paginate(request, reply, {
+        scope: ['administration', 'clouds'],
+        query: request.query,
+        read: read.clouds.listAll,
+        keyOf: ({ id }) => id,
+        present: (clouds) => clouds.map((cloud) => presentAdminCloud(cloud, parts.clock.now())),
+      }),
+  })
+
+  app.get('/administration/audit-log', {
+    onRequest: parts.guards.operator('administration:read'),
+    schema: {
+      tags,
+      operationId: 'exportAuditLog',
+      summary: 'Export the audit log of all accounts',
+      ...needsAccount('administration:read'),
+      querystring: AuditLogQuery,
+      response: {
+        200: {
+          description: 'Streamed, oldest first.',
+          content: { [AUDIT_TYPES.csv]: auditFile, [AUDIT_TYPES.jsonl]: auditFile },
+        },
+        ...problems(...refusals),
+      },
+    },
+    handler: async (request, reply) => {
+      const { format, since } = request.query
+      parts.log.info({ accountId: accountOf(request).accountId, since }, 'audit log export started')
+      const lines = Readable.from(exportAuditLog(administration, request.query), {
+        objectMode: false,
+        signal: parts.stopping,
+      })
+      return reply
+        .type(`${AUDIT_TYPES[format]}; charset=utf-8`)
+        .header('content-disposition', `attachment; filename="muster-audit-log.${format}"`)
+        .send(lines)
+    },
+  })
 
   app.get('/administration/accounts', {
     onRequest: parts.guards.operator('administration:read'),

@@ -28,7 +28,8 @@ import { accountOf } from '../../http/auth/guard.ts'
 import { closedSignal } from '../../http/closed-signal.ts'
 import { ApiError, notFound } from '../../http/errors/api-error.ts'
 import { createIdempotencyGuard } from '../../http/idempotency.ts'
-import { IdempotencyKey,
+import {
+  IdempotencyKey,
   needsAccount,
   needsCloudAgent,
   needsEnrollment,

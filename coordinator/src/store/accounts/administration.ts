@@ -34,13 +34,32 @@ export interface AdminGroup {
   readonly memberCount: number
 }
 
-/** Operators' queries across all accounts. Lists are newest first. */
+/** An event in the log of `account`. A login is null if the id is not that of an existing account. */
+export interface AuditEvent {
+  readonly sequence: number
+  readonly at: number
+  readonly type: string
+  readonly actor: string
+  readonly actorLogin: string | null
+  readonly account: string
+  readonly accountLogin: string | null
+  readonly subject: string
+  readonly data: Readonly<Record<string, unknown>>
+}
+
+/** Operators' queries across all accounts. Pages are newest first. */
 export interface AdministrationStore {
   /** @param login - a substring of the login */
   accounts(login: string, page: PageRequest): Promise<readonly CountedAccount[]>
   /** @param hasFailed - only machines whose last apply failed */
   machines(hasFailed: boolean, page: PageRequest): Promise<readonly AdminMachine[]>
   groups(page: PageRequest): Promise<readonly AdminGroup[]>
+  /** Returns the id and the owner's login of each cluster that may have machines in a cloud, oldest first. */
+  deployedClusters(): Promise<readonly { readonly cluster: string; readonly owner: string }[]>
+  /** Returns the sequence numbers that span the events from `since` (epoch ms) on; `first > last` if there are none. */
+  auditRange(since: number): Promise<{ readonly first: number; readonly last: number }>
+  /** Returns the events in an inclusive range, oldest first, without the agents' routine status reports. */
+  auditEvents(first: number, last: number): Promise<readonly AuditEvent[]>
 }
 
 /** LIKE pattern for a failed state in a status's JSON. It cannot match inside a string, where quotes are escaped. */
@@ -115,6 +134,34 @@ export function createAdministrationStore(db: Db): AdministrationStore {
       if (after !== undefined) query = query.where('machines.id', '<', after)
       const rows = await query.orderBy('machines.id', 'desc').limit(limit).execute()
       return rows.map((row) => ({ ...row, status: JSON.parse(row.status) }))
+    },
+    deployedClusters: () =>
+      db
+        .selectFrom('deployments')
+        .innerJoin('accounts', 'accounts.id', 'deployments.owner_id')
+        .select(['cluster_id as cluster', 'login as owner'])
+        .where('deployments.state', '!=', 'ended')
+        .orderBy('cluster_id')
+        .execute(),
+    async auditRange(since) {
+      const events = db.selectFrom('events').select('sequence').limit(1)
+      const first = await events.where('at', '>=', since).orderBy('sequence').executeTakeFirst()
+      const last = await events.orderBy('sequence', 'desc').executeTakeFirst()
+      return { first: first?.sequence ?? Number.POSITIVE_INFINITY, last: last?.sequence ?? 0 }
+    },
+    async auditEvents(first, last) {
+      const rows = await db
+        .selectFrom('events')
+        .leftJoin('accounts as actors', 'actors.id', 'events.actor')
+        .leftJoin('accounts', 'accounts.id', 'events.account_id')
+        .select(['sequence', 'at', 'type', 'actor', 'actors.login as actorLogin'])
+        .select(['account_id as account', 'accounts.login as accountLogin', 'subject', 'data'])
+        .where((eb) => eb.between('sequence', first, last))
+        .where('type', 'not in', ['machine-status', 'cluster-mesh'])
+        .where((eb) => eb('type', 'not in', ['deployment-changed', 'cloud-changed']).or('actor', 'not like', 'cld%'))
+        .orderBy('sequence')
+        .execute()
+      return rows.map((row) => ({ ...row, data: JSON.parse(row.data) }))
     },
     async groups({ after, limit }) {
       let query = db

@@ -41,6 +41,11 @@ export interface EnrolledCloud extends StoredCloud {
   readonly agent: StoredCloudAgent
 }
 
+/** A cloud with its owner's login. */
+export interface OwnedCloud extends StoredCloud {
+  readonly owner: string
+}
+
 /** A cloud's latest catalog. `reportedAt` is in epoch milliseconds. */
 export interface LatestCatalog {
   readonly catalog: CloudCatalog
@@ -53,6 +58,8 @@ export interface CloudStore {
   insert(cloud: StoredCloud): Promise<boolean>
   find(access: Access, id: string): Promise<StoredCloud | undefined>
   list(access: Access, name: string | undefined, page: PageRequest): Promise<readonly StoredCloud[]>
+  /** Lists the clouds of all accounts for operators, newest first. */
+  listAll(page: PageRequest): Promise<readonly OwnedCloud[]>
   count(ownerId: string): Promise<number>
   /** Finds a cloud without an access check, for a deployment whose owner has signed its id. */
   byId(id: string): Promise<StoredCloud | undefined>
@@ -103,6 +110,16 @@ export function createCloudStore(db: Db): CloudStore {
       if (name !== undefined) query = query.where('name', '=', name)
       if (page.after !== undefined) query = query.where('id', '<', page.after)
       return (await query.orderBy('id', 'desc').limit(page.limit).execute()).map(fromRow)
+    },
+    async listAll({ after, limit }) {
+      let query = db
+        .selectFrom('clouds')
+        .innerJoin('accounts', 'accounts.id', 'clouds.owner_id')
+        .selectAll('clouds')
+        .select('login')
+      if (after !== undefined) query = query.where('clouds.id', '<', after)
+      const rows = await query.orderBy('clouds.id', 'desc').limit(limit).execute()
+      return rows.map((row) => ({ ...fromRow(row), owner: row.login }))
     },
     async count(ownerId) {
       const count = db.selectFrom('clouds').select((eb) => eb.fn.countAll<number>().as('count'))

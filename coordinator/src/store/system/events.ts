@@ -3,6 +3,7 @@ import type { Selectable } from 'kysely'
 import { wireTime } from '../../wire-time.ts'
 import type { Db } from '../query.ts'
 import type { EventsTable } from '../schema/tables.ts'
+import { countUp } from './counters.ts'
 
 /** An event about to be written; `accountId` is who may read it. */
 export interface NewEvent {
@@ -117,17 +118,6 @@ export function createEventStore(db: Db, appended: (accountId: string) => void):
 /** Name of the counter of an account's events. */
 function counterOf(accountId: string): string {
   return `events:${accountId}`
-}
-
-/** Adds `by` to each named counter, which starts at 0. @returns the new values */
-async function countUp(db: Db, names: readonly string[], by: number): Promise<ReadonlyMap<string, number>> {
-  const rows = await db
-    .insertInto('counters')
-    .values(names.map((name) => ({ name, value: by })))
-    .onConflict((conflict) => conflict.column('name').doUpdateSet((eb) => ({ value: eb('counters.value', '+', by) })))
-    .returning(['name', 'value'])
-    .execute()
-  return new Map(rows.map(({ name, value }) => [name, value]))
 }
 
 function toEvent(row: Selectable<EventsTable>): Event {

@@ -95,7 +95,7 @@ describe('machines that the owner has authorized', () => {
     await eventually(async () => ((await typesOf(app, alice)).includes('cluster-mesh') ? true : undefined))
     const known = await app.call('GET', '/.well-known/muster.json')
     expect(pick(known, 'mesh.addresses.0')).toMatch(/^\/ip4\/127\.0\.0\.1\/tcp\/\d+$/)
-    const metrics = (await app.call('GET', '/metrics')).text
+    const metrics = await app.app.renderMetrics()
     expect(metrics).toContain(`muster_mesh_members{cluster="${path.split('/').at(-1)}",status="alive"} 4`)
     expect(metrics.match(/^# TYPE muster_mesh_received_bytes_total/gm)).toHaveLength(1)
     // The token is shown once and appears nowhere else.

@@ -5,7 +5,6 @@ import { ensureSetupToken } from '../../../src/administration/setup-token.ts'
 import { readConfig } from '../../../src/config.ts'
 import { openStream } from '../../sse-client.ts'
 import {
-  bearer,
   createTestApp,
   listAt,
   PASSWORD,
@@ -99,10 +98,10 @@ describe('by default', () => {
     readyTexts: '',
   }
   const startWithDefaults = async () => {
-    const { isRegistrationOpen, areMetricsOpen } = await readConfig({}, facts)
+    const { isRegistrationOpen } = await readConfig({}, facts)
     // Existing users come from a second replica, whose registration is open.
     const { signUp, folder } = await createTestApp()
-    return { ...(await createTestApp({ folder, isRegistrationOpen, areMetricsOpen })), signUp }
+    return { ...(await createTestApp({ folder, isRegistrationOpen })), signUp }
   }
 
   const setupTokenOf = ({ store }: TestApp) => store.write((tx) => ensureSetupToken(tx, systemRandom))
@@ -143,15 +142,5 @@ describe('by default', () => {
     await testApp.store.write((tx) => appointOperator(tx, alice.id, { actor: 'operator', at: 0 }))
     expect([await register('bob'), await register('carol')]).toEqual([201, 403])
     expect((await testApp.store.read.groups.byId(group))?.memberCount).toBe(2)
-  })
-
-  test("metrics need an operator's token, even from loopback", async () => {
-    const testApp = await startWithDefaults()
-    const alice = await testApp.signUp('alice')
-    const token = await alice.token('administration:read')
-    expect((await testApp.call('GET', '/metrics', { from: '127.0.0.1' })).status).toBe(401)
-    expect((await bearer(testApp.app, token)('GET', '/metrics')).status).toBe(403)
-    await testApp.store.write((tx) => appointOperator(tx, alice.id, { actor: 'operator', at: 0 }))
-    expect((await bearer(testApp.app, token)('GET', '/metrics')).text).toContain('muster_coordinator_')
   })
 })

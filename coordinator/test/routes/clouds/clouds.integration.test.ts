@@ -17,9 +17,9 @@ async function typesOf({ store }: TestApp, person: TestPerson): Promise<readonly
 }
 
 /** Resolves when this many long polls are waiting. */
-async function untilOpen({ call }: TestApp, count = 1): Promise<void> {
+async function untilOpen({ app }: TestApp, count = 1): Promise<void> {
   const line = `muster_coordinator_waiting_requests ${count}\n`
-  await vi.waitUntil(async () => (await call('GET', '/metrics')).text.includes(line), { timeout: 60_000, interval: 1 })
+  await vi.waitUntil(async () => (await app.renderMetrics()).includes(line), { timeout: 60_000, interval: 1 })
 }
 
 describe('a cloud', () => {

@@ -36,9 +36,9 @@ async function start() {
 }
 
 /** Resolves when a long poll is waiting. */
-async function untilOpen({ call }: TestApp): Promise<void> {
+async function untilOpen({ app }: TestApp): Promise<void> {
   const line = 'muster_coordinator_waiting_requests 1\n'
-  await vi.waitUntil(async () => (await call('GET', '/metrics')).text.includes(line), { timeout: 60_000, interval: 1 })
+  await vi.waitUntil(async () => (await app.renderMetrics()).includes(line), { timeout: 60_000, interval: 1 })
 }
 
 async function typesOf({ store }: TestApp, person: TestPerson): Promise<readonly string[]> {

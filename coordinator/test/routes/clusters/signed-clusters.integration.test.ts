@@ -29,9 +29,9 @@ async function start() {
   return { testApp, alice, north, cluster, first, signed }
 }
 
-async function untilWaiting({ call }: TestApp): Promise<void> {
+async function untilWaiting({ app }: TestApp): Promise<void> {
   const line = 'muster_coordinator_waiting_requests 1\n'
-  await vi.waitUntil(async () => (await call('GET', '/metrics')).text.includes(line), { timeout: 60_000, interval: 1 })
+  await vi.waitUntil(async () => (await app.renderMetrics()).includes(line), { timeout: 60_000, interval: 1 })
 }
 
 describe('a signed change', () => {

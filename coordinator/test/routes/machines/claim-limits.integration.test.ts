@@ -100,7 +100,7 @@ describe('locator scanning', () => {
   test('limited and refused claims are counted', async () => {
     const { testApp, alice } = await start()
     for (let number = 0; number < 6; number += 1) await claim(alice, guess(number))
-    const { text } = await testApp.call('GET', '/metrics')
+    const text = await testApp.app.renderMetrics()
     expect(text).toContain('muster_coordinator_claims_refused_total{reason="unknown"} 5')
     expect(text).toContain('muster_coordinator_claims_refused_total{reason="limited"} 1')
   })

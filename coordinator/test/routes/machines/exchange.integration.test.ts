@@ -12,9 +12,9 @@ async function start(limits = {}) {
 }
 
 /** Resolves when this many long polls are waiting. */
-async function untilOpen({ call }: TestApp, count = 1): Promise<void> {
+async function untilOpen({ app }: TestApp, count = 1): Promise<void> {
   const line = `muster_coordinator_waiting_requests ${count}\n`
-  await vi.waitUntil(async () => (await call('GET', '/metrics')).text.includes(line), { timeout: 60_000, interval: 1 })
+  await vi.waitUntil(async () => (await app.renderMetrics()).includes(line), { timeout: 60_000, interval: 1 })
 }
 
 describe("a machine's long poll", () => {

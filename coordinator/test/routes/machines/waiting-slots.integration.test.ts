@@ -41,6 +41,6 @@ describe('long-poll slots', () => {
     ])
     await testApp.clock.advance(25_000)
     await Promise.all(responses)
-    expect((await testApp.call('GET', '/metrics')).text).toContain('muster_coordinator_waiting_requests 0')
+    expect(await testApp.app.renderMetrics()).toContain('muster_coordinator_waiting_requests 0')
   })
 })

@@ -35,6 +35,22 @@ export function machinePages(hasFailed: boolean) {
   return pagesOf(['machines', hasFailed], (page) => api.administration.machines({ ...page, hasFailed }))
 }
 
+/** Polling interval for health. The event stream covers only the operator's own account. */
+const REFRESH_MS = 15_000
+
+/** The coordinator's health and the versions in use. */
+export const systemStatusQuery = queryOptions({
+  queryKey: ['administration', 'status'],
+  queryFn: ({ signal }) => api.administration.status({ signal }),
+  refetchInterval: REFRESH_MS,
+})
+
+/** Paginated query for all clouds. */
+export const cloudPages = {
+  ...pagesOf(['clouds'], (page) => api.administration.clouds(page)),
+  refetchInterval: REFRESH_MS,
+}
+
 /** Paginated query for all groups. */
 export const groupPages = pagesOf(['groups'], (page) => api.administration.groups(page))
 

@@ -33,7 +33,12 @@ export const ContextVersionInfo = Type.Object({
 export type ContextVersionInfo = Static<typeof ContextVersionInfo>
 
 /** A version with its body. */
-export const ContextVersion = Type.Object({ ...ContextVersionInfo.properties, contextId: ContextId, contextName: DisplayName, body: Type.String() })
+export const ContextVersion = Type.Object({
+  ...ContextVersionInfo.properties,
+  contextId: ContextId,
+  contextName: DisplayName,
+  body: Type.String(),
+})
 export type ContextVersion = Static<typeof ContextVersion>
 
 /** A context. Its ETag changes with its name, description and latest version. */

@@ -1,7 +1,8 @@
 import { type Static, Type } from 'typebox'
 import { AccountId, Login } from '../accounts/accounts.ts'
 import { ProviderName } from '../accounts/providers.ts'
-import { Timestamp } from '../common.ts'
+import { Day } from '../clusters/costs.ts'
+import { idSchema, Timestamp } from '../common.ts'
 import { ApplySummary, MachineId, MachineState } from '../machines/machines.ts'
 
 /**
@@ -57,3 +58,51 @@ export const AdministeredMachine = Type.Object({
   lastApply: Type.Optional(ApplySummary),
 })
 export type AdministeredMachine = Static<typeof AdministeredMachine>
+
+/** `GET /administration/clouds`: a cloud's health. Its name, provider account and error messages are private to its owner. */
+export const AdministeredCloud = Type.Object({
+  id: idSchema('cld'),
+  owner: Login,
+  state: Type.Enum(['online', 'degraded', 'disabled', 'offline', 'unenrolled']),
+  seenAt: Type.Optional(Timestamp),
+  driver: Type.Optional(Type.String()),
+  agentVersion: Type.Optional(Type.String()),
+  machines: Type.Optional(Type.Integer({ description: 'Absent while the agent is offline.' })),
+  problems: Type.Optional(
+    Type.Array(Type.String(), { description: 'Error codes. Absent while the agent is offline.' }),
+  ),
+})
+export type AdministeredCloud = Static<typeof AdministeredCloud>
+
+/** The result of one readiness check. */
+export const HealthCheck = Type.Object({
+  name: Type.Enum(['store', 'migrations', 'disk']),
+  isOk: Type.Boolean(),
+  detail: Type.String(),
+  durationMs: Type.Number(),
+})
+export type HealthCheck = Static<typeof HealthCheck>
+
+/** `GET /readyz` */
+export const Readiness = Type.Object({ isReady: Type.Boolean(), checks: Type.Array(HealthCheck) })
+
+const VersionCounts = Type.Array(Type.Object({ version: Type.String(), count: Type.Integer() }), {
+  description: 'The most common versions, as last reported.',
+})
+
+/** `GET /administration/status`: the health of the replica that responds, and the versions in use. */
+export const SystemStatus = Type.Object({
+  version: Type.String(),
+  database: Type.String({ description: 'Product and version.' }),
+  checks: Type.Array(HealthCheck),
+  cloudAgents: VersionCounts,
+  machineAgents: VersionCounts,
+})
+export type SystemStatus = Static<typeof SystemStatus>
+
+/** The query of `GET /administration/audit-log`. `since` is the first day to include, in UTC. */
+export const AuditLogQuery = Type.Object({
+  format: Type.Enum(['csv', 'jsonl'], { default: 'csv' }),
+  since: Type.Optional(Day),
+})
+export type AuditLogQuery = Static<typeof AuditLogQuery>

@@ -4,10 +4,13 @@ import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { useInfiniteQuery, useQuery } from '@tanstack/react-query'
 import { AccountSection } from '../../administration/account-section.tsx'
 import { groupPages } from '../../administration/administration-queries.ts'
+import { AuditSection } from '../../administration/audit-section.tsx'
+import { CloudSection } from '../../administration/cloud-section.tsx'
 import { MachineSection } from '../../administration/machine-section.tsx'
 import { MarketSection } from '../../administration/market-section.tsx'
 import { PagedTable } from '../../administration/paged-table.tsx'
 import { ProviderSection } from '../../administration/provider-section.tsx'
+import { SystemSection } from '../../administration/system-section.tsx'
 import { sessionQuery } from '../../api/queries.ts'
 import { HelpLink } from '../../shell/help-link.tsx'
 import { Page } from '../../shell/page.tsx'
@@ -20,7 +23,7 @@ const GROUP_COLUMNS: readonly Column<Group>[] = [
   { label: 'Created', cell: ({ createdAt }) => <AgeText at={createdAt} /> },
 ]
 
-/** `/administration`: status of all accounts, machines and groups, for operators. */
+/** `/administration`: status of the coordinator and of all accounts, for operators. */
 export function AdministrationPage() {
   const { data: session } = useQuery(sessionQuery)
   const groups = useInfiniteQuery(groupPages)
@@ -29,14 +32,17 @@ export function AdministrationPage() {
       title="Administration"
       lead={
         <>
-          Status of all accounts, machines and groups. User content is not shown.{' '}
+          Status of the coordinator and of all accounts. User content is not shown.{' '}
           <HelpLink document="operations" about="operating a coordinator" />
         </>
       }
     >
       <Stack gap="xl">
+        <SystemSection />
+        <CloudSection />
         <AccountSection ownLogin={session?.account.login ?? ''} />
         <MachineSection />
+        <AuditSection />
         <ProviderSection />
         <MarketSection />
         <Stack component="section" aria-labelledby="all-groups">
