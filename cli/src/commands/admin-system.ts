@@ -11,6 +11,7 @@ import type { CommandHost } from '../command-host.ts'
 import type { CliDeps } from '../deps.ts'
 import { timeAgo } from '../terminal/format-age.ts'
 import { formatTable } from '../terminal/table.ts'
+import { dayFrom } from './cluster/cost.ts'
 
 /** `muster admin status`, `clouds` and `audit` */
 export function addSystemCommands(parent: Command, host: CommandHost): void {
@@ -24,7 +25,7 @@ export function addSystemCommands(parent: Command, host: CommandHost): void {
     .command('audit')
     .description('Export the audit log of all accounts')
     .argument('<file>', 'File to create')
-    .option('--since <date>', 'First day to include, such as 2026-01-31 (UTC)')
+    .option('--since <day>', 'First day to include, such as 2026-01-31 (UTC)', dayFrom)
     .addOption(new Option('--format <format>', 'File format').choices(['csv', 'jsonl']).default('csv'))
   audit.action((file: string, query: AuditLogQuery) => host.run(audit, (deps) => saveAuditLog(deps, file, query)))
 }

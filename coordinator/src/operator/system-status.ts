@@ -13,10 +13,12 @@ export async function readSystemStatus(parts: Parts): Promise<SystemStatus> {
   const { store, clock } = parts
   const machines = eachRow((page) => store.read.administration.machines(false, page))
   const clouds = eachRow(store.read.clouds.listAll)
+  const checks = await createHealthCheck(parts)()
   return {
     version: VERSION,
     database: await store.version(),
-    checks: [...(await createHealthCheck(parts)())],
+    // A database server's disk is not measured, so it must not appear healthy.
+    checks: checks.filter(({ name }) => name !== 'disk' || store.kind === 'sqlite'),
     cloudAgents: countVersions(
       await Array.fromAsync(clouds, (cloud) => presentAdminCloud(cloud, clock.now()).agentVersion),
     ),

@@ -75,7 +75,8 @@ function rowOf(costs: NamedCosts): readonly string[] {
   return [costs.name, formatHours(costs.seconds), formatHours(costs.idleSeconds), formatMoney(costs)]
 }
 
-function dayFrom(text: string): string {
+/** Parses an option that takes a day, such as `2026-01-31`. */
+export function dayFrom(text: string): string {
   if (!Value.Check(Day, text)) throw new InvalidArgumentError('Expected a date such as 2026-01-31.')
   if (!isRealTime(text)) throw new InvalidArgumentError('This is not a valid date.')
   return text

@@ -15,6 +15,7 @@ const account = { id: id('acc'), login: 'alice', createdAt }
 const scopes = ['clusters:read', 'contexts:read']
 const token = { id: id('tok'), name: 'nightly report', scopes, createdAt, expiresAt, isCurrent: false }
 const group = { id: id('grp'), owner: 'alice', name: 'genomics', memberCount: 6, createdAt }
+const invitation = { id: id('inv'), createdAt, expiresAt, usesLeft: 5 }
 const channel = { id: id('ntf'), kind: 'email', label: 'alice@example.org', state: 'working', createdAt }
 
 const body = '#cloud-config\npackages: [samtools]\n'
@@ -110,17 +111,22 @@ export const EXAMPLES: Readonly<Record<string, unknown>> = {
   Confirmation: { password },
   PasswordChange: { currentPassword: password, newPassword: 'a different long passphrase' },
   Session: { account, isOperator: false, storage: { usedBytes: 48_200, quotaBytes: 100_000_000 }, scopes, expiresAt },
+  AccountDeletion: { password },
   NewToken: { name: token.name, scopes, expiresInDays: 30 },
   ApiToken: token,
   IssuedToken: { token: secret('mst'), info: token },
   NewNotificationChannel: { kind: 'email', target: channel.label },
   NotificationChannel: channel,
+  AddedNotificationChannel: { channel: { ...channel, state: 'unconfirmed' } },
   NotificationChannels: { items: [channel], canSendEmail: true },
 
   NewGroup: { name: group.name },
   Group: group,
   GroupList: { items: [group], proven: [] },
   NewInvitation: { uses: 5, expiresInDays: 7 },
+  IssuedInvitation: { token: secret('msi'), info: invitation },
+  InvitationList: { items: [invitation] },
+  GroupMemberList: { items: [{ login: 'bob', joinedAt: updatedAt }] },
   NewShare: { with: 'bob', right: 'use' },
   ShareList: { items: [{ with: 'bob', right: 'use', sharedAt: updatedAt }] },
 
@@ -135,6 +141,7 @@ export const EXAMPLES: Readonly<Record<string, unknown>> = {
   MarketEntryDetails: { ...entry, versions: [1], description: 'Installs samtools.', isStarred: false },
   DeprecationRequest: { reason: 'No longer maintained.' },
   NewReport: { reason: 'It adds an ssh key that the description does not mention.' },
+  Counting: { isCounted: true },
   Moderation: { isOfficial: true },
 
   Machine: {
@@ -170,6 +177,8 @@ export const EXAMPLES: Readonly<Record<string, unknown>> = {
     updatedAt,
     status: summary,
   },
+  ClusterVersionInfo: { version: 1, createdAt },
+  ClusterVersion: { version: 1, createdAt, definition },
   ClusterStatus: status,
   ClusterMachines: { clusterId: id('clu'), name: 'lab', status: summary, machines },
   NewClusterMachine: workers,

@@ -38,8 +38,13 @@ export function createNamedSchemas(
   examples: Readonly<Record<string, unknown>>,
 ): NamedSchemas {
   const components: Record<string, Schema> = {}
-  const names = new Map<string, string>()
-  for (const [name, value] of Object.entries(exported)) if (deservesName(value)) names.set(fingerprint(value), name)
+  const names = new Map<string, string | undefined>()
+  for (const [name, value] of Object.entries(exported)) {
+    if (!deservesName(value)) continue
+    const key = fingerprint(value)
+    // Of two names for one structure, either would be wrong in some places.
+    names.set(key, names.has(key) ? undefined : name)
+  }
 
   function identify(schema: Schema): { name: string | undefined; example?: unknown } {
     const name = names.get(fingerprint(schema))
