@@ -47,16 +47,17 @@ test('a draining worker finishes its job and takes the next one only after it is
 
 test("a lost worker's job is requeued and runs on another worker", async () => {
   const { queue, report, startWorker } = await openTestQueue()
-  expect(await report()).toEqual({ waiting: waiting(2), machines: [] })
+  expect(await report()).toEqual({ waiting: waiting(2), machines: [], totals: { running: 0, pending: 2 } })
   const first = await startWorker('worker-meadow-0')
   await until('a job to run', async () => (await report())?.machines[0]?.usedSlots === 1 || undefined)
   expect(await report()).toEqual({
     waiting: waiting(1),
+    totals: { running: 1, pending: 1 },
     machines: [{ name: 'worker-meadow-0', slots: 1, usedSlots: 1 }],
   })
   await first.lose()
   await until('the end of its job', async () => (await report())?.machines.length === 0 || undefined)
-  expect(await report()).toEqual({ waiting: waiting(2), machines: [] })
+  expect(await report()).toEqual({ waiting: waiting(2), machines: [], totals: { running: 0, pending: 2 } })
 
   await startWorker('worker-harbor-1')
   await writeFile(join(queue.folder, 'ready'), '')

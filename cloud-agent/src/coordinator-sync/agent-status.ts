@@ -36,7 +36,7 @@ import type { ScalingTargets } from '../scaling/scaling-targets.ts'
 import type { VolumeController } from '../volumes/volume-controller.ts'
 import { cloudProblems } from './cloud-problems.ts'
 import { clusterReport, type MachineLookups } from './cluster-report.ts'
-import { clusterUsage } from './cluster-usage.ts'
+import { clusterUsage, reportedQueue } from './cluster-usage.ts'
 import type { FirstSeen } from './first-seen.ts'
 import { machineConditions } from './machine-conditions.ts'
 import { summarizeNetwork } from './network-summary.ts'
@@ -263,7 +263,7 @@ export function buildClusterReport(
     ...(volumes.length === 0 ? {} : { volumes }),
     ...(deployment.isTerminating ? { isEnding: true } : {}),
     use: clusterUsage(deployment, records, latestTargets, sources.now()),
-    ...withoutUndefined({ needed, phase, network }),
+    ...withoutUndefined({ needed, phase, network, queue: reportedQueue(latestTargets, now) }),
   }
   return problem === undefined ? report : { ...report, problem: problem.slice(0, MAX_MESSAGE_LENGTH) }
 }

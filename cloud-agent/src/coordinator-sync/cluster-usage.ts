@@ -1,6 +1,8 @@
 import { sumCosts } from '@muster/clusters/costs/cost-sums.ts'
 import { scalableServices } from '@muster/clusters/definition/scalable-services.ts'
+import type { ReportedQueue } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { ClusterUse } from '@muster/protocol/wire/clusters/usage.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import { type InstanceRecord, isActive, mayExist, priceOf } from '../lifecycle/instance-record.ts'
 import { deploymentInPhase } from '../scaling/overflow-cloud.ts'
@@ -38,6 +40,13 @@ export function clusterUsage(
     draining: records.filter(({ phase }) => phase === 'draining').length,
     hourly: sumCosts([{ seconds: 0, idleSeconds: 0, unpricedSeconds: 0, money: prices }]).money,
   }
+}
+
+/** The queue's latest activity. It is stale if the head is silent, or cannot read the queue. */
+export function reportedQueue(latestTargets: StoredTargets | undefined, now: number): ReportedQueue | undefined {
+  if (latestTargets?.queue?.activity === undefined) return undefined
+  const { at, activity } = latestTargets.queue
+  return at < latestTargets.at || now - at > MAX_REPORT_AGE_MS ? { ...activity, staleSince: isoTime(at) } : activity
 }
 
 function demandOf(services: Deployment['definition']['services'], { loads }: StoredTargets): number | undefined {

@@ -108,7 +108,8 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
     const state = reconciler.state()
     const limits = launchPolicy.limits()
     const usage = lazyUsage(state, now, limits)
-    const knownWorkers = scaling.of(cluster)?.queue?.services
+    const readQueue = () => ({ ...scaling.of(cluster)?.queue, at: 0 })
+    const knownQueue = readQueue()
     const response = handleScaleRequest(request, peer, {
       deployment,
       number,
@@ -136,7 +137,7 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
       },
     })
     number += 1
-    if (!isSameJson(knownWorkers, scaling.of(cluster)?.queue?.services)) changeNotifier.notify()
+    if (!isSameJson(knownQueue, readQueue())) changeNotifier.notify()
     trackIdleTime(scaling.of(cluster))
     // Wake the long polls of workers that are waiting for the outcome of a move request.
     if (scaling.of(cluster)?.targets.some(({ requests }) => requests !== undefined) === true) changeNotifier.notify()
@@ -189,7 +190,7 @@ export function handleScaleRequest(request: ScaleRequest, peer: PeerId, context:
 
 /** Extracts the targets to store from a request. Returns undefined for a read-only request. */
 function targetsOf(request: ScaleRequest, generation: number, context: ScaleContext): StoredTargets | undefined {
-  const { targets, allowances, problem, phase, loads, workers } = request
+  const { targets, allowances, problem, phase, loads, workers, activity } = request
   if (targets === undefined) return undefined
   const { evicted, queue } = context.targets.of(context.deployment.cluster) ?? {}
   const stored: StoredTargets = { generation, at: context.now, targets }
@@ -197,7 +198,7 @@ function targetsOf(request: ScaleRequest, generation: number, context: ScaleCont
   if (problem !== undefined && problem !== '') stored.problem = problem
   if (phase !== undefined) stored.phase = phase
   if (loads !== undefined) stored.loads = loads
-  if (workers !== undefined) stored.queue = { at: context.now, services: workers }
+  if (workers !== undefined) stored.queue = { at: context.now, services: workers, ...(activity && { activity }) }
   else if (queue !== undefined) stored.queue = queue
   if (evicted !== undefined) stored.evicted = settleReportedEvictions(evicted, context.records)
   return stored

@@ -2,6 +2,7 @@ import { decodeJson, isSameJson } from '@muster/protocol/encoding/json.ts'
 import {
   Allowance,
   CloudPhase,
+  QueueActivity,
   QueueMembers,
   ScaleTarget,
   ServiceLoad,
@@ -27,7 +28,9 @@ const StoredTargetsSchema = Type.Object({
   phase: Type.Optional(CloudPhase),
   loads: Type.Optional(Type.Array(ServiceLoad)),
   /** The head's latest report on the workers, and when it was received. */
-  queue: Type.Optional(Type.Object({ at: Type.Integer(), services: Type.Array(QueueMembers) })),
+  queue: Type.Optional(
+    Type.Object({ at: Type.Integer(), services: Type.Array(QueueMembers), activity: Type.Optional(QueueActivity) }),
+  ),
   problem: Type.Optional(Type.String()),
   evicted: Type.Optional(Type.Array(EvictedWorker)),
 })

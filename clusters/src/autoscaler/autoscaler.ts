@@ -33,7 +33,7 @@ import {
 } from './migrate-workers.ts'
 import { assignOneCloudJobs } from './one-cloud-jobs.ts'
 import { decidePhases, INITIAL_PHASE_STATE, type PhaseState } from './overflow-clouds.ts'
-import type { WaitingJobs } from './queue-report.ts'
+import type { QueueReport, WaitingJobs } from './queue-report.ts'
 import { buildQueueView } from './queue-view.ts'
 import { idleWorkers, isIdle, timesUntilIdleTimeout } from './scale-down.ts'
 import { type ScaleUp, type ScalingRequest, SHORT_DECISION_INTERVAL_MS } from './scale-up.ts'
@@ -77,6 +77,7 @@ export interface QueueSnapshot {
   readonly unfit?: number | undefined
   /** Which jobs are missing from `waiting`, and why. */
   readonly skipped?: string | undefined
+  readonly totals?: QueueReport['totals'] | undefined
   readonly workers: readonly QueueWorker[]
   /** Cluster members that are not registered with the queue: they are either still starting or broken. */
   readonly unlisted: readonly UnlistedWorker[]

@@ -94,6 +94,12 @@ export const QueueReport = Type.Object({
   unfit: Type.Optional(
     jobs('Jobs that no machine could run even if it were empty. They are reported to the cluster owner.'),
   ),
+  totals: Type.Optional(
+    Type.Object(
+      { running: jobs('Jobs that are running.'), pending: jobs('Jobs that are pending, for any reason.') },
+      { description: "Shown in the cluster's overview. They do not affect scaling." },
+    ),
+  ),
   skipped: Type.Optional(
     Type.String({
       maxLength: 1000,

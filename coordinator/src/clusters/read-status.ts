@@ -21,9 +21,20 @@ import { readOwnRevocations } from './revoke.ts'
 export async function readStatus(
   parts: Parts,
   cluster: StoredCluster,
-  { accountId }: Pick<Caller, 'accountId'>,
+  by: Pick<Caller, 'accountId'>,
   known?: Deployment,
 ): Promise<ClusterStatus | undefined> {
+  const input = await readStatusInput(parts, cluster, by, known)
+  return input && clusterStatus(input)
+}
+
+/** Reads the facts from which `readStatus` computes its result. */
+export async function readStatusInput(
+  parts: Parts,
+  cluster: StoredCluster,
+  { accountId }: Pick<Caller, 'accountId'>,
+  known?: Deployment,
+) {
   const { read } = parts.store
   const now = parts.clock.now()
   const deployment = known ?? (await readDeployment(read, cluster.id, now))
@@ -33,14 +44,14 @@ export async function readStatus(
   if (definition === undefined) return undefined
   // The next steps are commands, in which a co-administrator has to name the owner.
   const owner = accountId === cluster.ownerId ? undefined : (await read.accounts.byId(cluster.ownerId))?.login
-  return clusterStatus({
+  return {
     name: referenceOf({ owner, name: cluster.name }),
     definition: definition.content,
     createdAt: wireTime(cluster.createdAt),
     deployment,
     manualMachines: await readManualMachines(parts, cluster, now),
     now,
-  })
+  }
 }
 
 /** Lists the machines that the coordinator has authorized and that have not been revoked or replaced. */

@@ -311,7 +311,7 @@ test('lists show each role what it may see, and nothing else', async () => {
   const { people, things } = await start()
   for (const [role, person] of people) {
     if (role === 'owner') continue
-    for (const list of ['contexts', 'clusters', 'machines', 'cluster-machines', 'tokens']) {
+    for (const list of ['contexts', 'clusters', 'machines', 'cluster-machines', 'cluster-overviews', 'tokens']) {
       expect((await person.call('GET', `${API}/${list}`)).json, `${role}: ${list}`).toEqual({ items: [] })
     }
     for (const kind of SHARED) {

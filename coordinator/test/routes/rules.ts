@@ -116,6 +116,8 @@ export const RULES: Readonly<Record<string, Rule>> = {
   'DELETE /clusters/{id}/shares': 'manage',
   'POST /clusters/{id}/owner': 'own',
   'DELETE /clusters/{id}': 'owner',
+  'GET /cluster-overviews': 'account',
+  'GET /clusters/{id}/overview': 'owner',
   'GET /cluster-machines': 'account',
   'GET /clusters/{id}/status': 'owner',
   'GET /clusters/{id}/mesh': 'owner',

@@ -15,6 +15,7 @@ import { type ConsoleRequest, SealedConsole } from '../wire/clusters/consoles.ts
 import { CloudDayCosts } from '../wire/clusters/costs.ts'
 import { ClusterLogEntry, Deployment } from '../wire/clusters/deployments.ts'
 import { MemberNetworks } from '../wire/clusters/member-networks.ts'
+import { ClusterOverview } from '../wire/clusters/overview.ts'
 import { SignedCluster, type SignedClusterChange } from '../wire/clusters/signed-clusters.ts'
 import { CloudHistory } from '../wire/clusters/usage.ts'
 import { API_BASE, type Page, pageOf } from '../wire/common.ts'
@@ -33,6 +34,10 @@ export interface ClustersApi {
   /** Sharing of definitions. */
   readonly shares: SharesApi
   list(options?: ClusterListOptions): Promise<Page<Cluster>>
+  /** Lists the overviews of the clusters that the account owns or co-administers. */
+  overviews(options?: PageOptions): Promise<Page<ClusterOverview>>
+  /** A cluster's health, ssh command, jobs, costs and machines. */
+  overview(clusterId: string, options?: CallOptions): Promise<ClusterOverview>
   /** Lists the machines of all clusters, one item per cluster. */
   machines(options?: PageOptions): Promise<Page<ClusterMachines>>
   get(clusterId: string, options?: CallOptions): Promise<Tagged<Cluster>>
@@ -110,6 +115,7 @@ const ClusterPage = pageOf(Cluster)
 const VersionPage = pageOf(ClusterVersionInfo)
 const ClusterClouds = pageOf(Cloud)
 const ClusterCosts = pageOf(CloudDayCosts)
+const OverviewPage = pageOf(ClusterOverview)
 const ClusterMachinesPage = pageOf(ClusterMachines)
 const ClusterHistory = pageOf(CloudHistory)
 const ClusterLog = pageOf(ClusterLogEntry)
@@ -123,6 +129,14 @@ export function createClustersApi(requester: Requester): ClustersApi {
     async list({ signal, ...options } = {}) {
       const query = ownerQuery(options)
       return (await send({ signal, method: 'GET', path: PATH, query, response: ClusterPage })).value
+    },
+    async overviews({ signal, ...query } = {}) {
+      const path = `${API_BASE}/cluster-overviews`
+      return (await send({ signal, method: 'GET', path, query, response: OverviewPage })).value
+    },
+    async overview(clusterId, options) {
+      const path = pathOf(clusterId, '/overview')
+      return (await send({ ...options, method: 'GET', path, response: ClusterOverview })).value
     },
     async machines({ signal, ...query } = {}) {
       const path = `${API_BASE}/cluster-machines`

@@ -19,7 +19,13 @@ import type { QueueClient } from '../batch/queue-client.ts'
 import { QueueError } from '../batch/queue-program.ts'
 import type { ClusterSession } from './demand-service.ts'
 import type { SendScaleRequest } from './peer-requests.ts'
-import { queueMembersIn, queueReading, unreachableMachines, withClusterAddresses } from './queue-workers.ts'
+import {
+  queueActivityIn,
+  queueMembersIn,
+  queueReading,
+  unreachableMachines,
+  withClusterAddresses,
+} from './queue-workers.ts'
 import type { ReadDefinition } from './read-definition.ts'
 
 /** Dependencies of `createQueueFollower`. */
@@ -179,7 +185,11 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
         ...(phase === undefined ? {} : { phase }),
         ...(reading === undefined
           ? {}
-          : { loads: serviceLoads(decision, reading, cloud), workers: queueMembersIn(reading, cloud) }),
+          : {
+              loads: serviceLoads(decision, reading, cloud),
+              workers: queueMembersIn(reading, cloud),
+              activity: queueActivityIn(reading, cloud),
+            }),
         ...(problem === '' ? {} : { problem: problem.slice(0, 1000) }),
       }
     })
@@ -273,7 +283,9 @@ function decisionKeyOf(
   )
   // A cloud that could launch nothing at its last response, as before the head was ready, may be able to now.
   const isShort = Array.from(queues.values(), ({ waiting, free }) => waiting > free)
-  return [counts, [...phases], allowances, unused, isShort, onSpot, reading?.workers.length, reading?.unlisted]
+  // Small job counts are displayed promptly. Large ones change with every poll, and can wait for the next regular request.
+  const jobs = [reading?.totals?.running, reading?.totals?.pending].map((count = 0) => count.toPrecision(1))
+  return [jobs, counts, [...phases], allowances, unused, isShort, onSpot, reading?.workers.length, reading?.unlisted]
 }
 
 /** Whether every cloud has responded since `since` and acknowledged the last targets. */

@@ -6,7 +6,12 @@ import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import { overlayAddress } from '@muster/protocol/network/addresses.ts'
 import { machineName } from '@muster/protocol/network/machine-name.ts'
 import type { OverlayNetwork } from '@muster/protocol/wire/clusters/network.ts'
-import { MAX_UNAVAILABLE, MAX_UNREACHABLE, type QueueMembers } from '@muster/protocol/wire/clusters/scaling.ts'
+import {
+  MAX_UNAVAILABLE,
+  MAX_UNREACHABLE,
+  type QueueActivity,
+  type QueueMembers,
+} from '@muster/protocol/wire/clusters/scaling.ts'
 import { MAX_REASON_LENGTH } from '@muster/protocol/wire/common.ts'
 
 /** The members with the addresses by which a batch system knows them. */
@@ -27,7 +32,7 @@ export function withClusterAddresses<Member extends Pick<MemberView, 'slot' | 'a
  * slot.
  */
 export function queueReading(
-  { waiting, machines, unfit, skipped, unavailable = [] }: QueueReport,
+  { waiting, machines, unfit, skipped, totals, unavailable = [] }: QueueReport,
   members: readonly Pick<MemberView, 'role' | 'status' | 'slot' | 'address' | 'isDraining'>[],
   readAt: number,
 ): QueueSnapshot {
@@ -86,6 +91,7 @@ export function queueReading(
     waiting,
     unfit,
     skipped,
+    totals,
     workers: [...known.values()],
     unlisted: workers
       .filter((member) => isReachable(member) && !known.has(member))
@@ -111,6 +117,24 @@ export function queueMembersIn({ workers, unlisted }: QueueSnapshot, cloud: stri
       )
       .slice(0, MAX_UNAVAILABLE),
   }))
+}
+
+/** Counts the cluster's jobs, and lists the busy workers of one cloud. */
+export function queueActivityIn({ totals, waiting, unfit = 0, workers }: QueueSnapshot, cloud: string): QueueActivity {
+  const byService = Map.groupBy(
+    workers.filter((worker) => worker.cloud === cloud),
+    ({ service }) => service,
+  )
+  return {
+    jobs:
+      totals === undefined
+        ? { pending: waiting.reduce((sum, { jobs }) => sum + jobs, unfit) }
+        : { running: totals.running, pending: totals.pending },
+    workers: Array.from(byService, ([service, members]) => ({
+      service,
+      busy: members.flatMap(({ slot, usedSlots }) => (usedSlots > 0 ? slot : [])).sort((left, right) => left - right),
+    })),
+  }
 }
 
 /** While a cloud agent is down, its workers' records and addresses expire. The queue may still list those workers. */

@@ -100,6 +100,8 @@ function presentPart(
     ...(report.needed === undefined ? {} : { needed: [...report.needed] }),
     ...withoutUndefined({
       phase: report.phase,
+      use: report.use,
+      queue: report.queue,
       problem,
       conditions: report.conditions,
       network: report.network,

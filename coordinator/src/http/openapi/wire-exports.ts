@@ -19,6 +19,7 @@ import * as home from '@muster/protocol/wire/clusters/home.ts'
 import * as memberNetworks from '@muster/protocol/wire/clusters/member-networks.ts'
 import * as network from '@muster/protocol/wire/clusters/network.ts'
 import * as networkReport from '@muster/protocol/wire/clusters/network-report.ts'
+import * as overview from '@muster/protocol/wire/clusters/overview.ts'
 import * as scaling from '@muster/protocol/wire/clusters/scaling.ts'
 import * as signedClusters from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import * as status from '@muster/protocol/wire/clusters/status.ts'
@@ -60,6 +61,7 @@ export const WIRE_EXPORTS: Readonly<Record<string, unknown>> = {
   ...memberNetworks,
   ...networkReport,
   ...network,
+  ...overview,
   ...scaling,
   ...signedClusters,
   ...status,

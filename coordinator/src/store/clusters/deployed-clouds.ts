@@ -1,6 +1,6 @@
 import type { Failover, MachineReport, NeededMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { CloudNetwork } from '@muster/protocol/wire/clusters/network-report.ts'
-import type { CloudPhase } from '@muster/protocol/wire/clusters/scaling.ts'
+import type { CloudPhase, ReportedQueue } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import type { CloudCondition } from '@muster/protocol/wire/clusters/status.ts'
 import type { ClusterUse } from '@muster/protocol/wire/clusters/usage.ts'
@@ -18,6 +18,7 @@ export interface ClusterCloudReport {
   readonly needed?: readonly NeededMachines[]
   readonly phase?: CloudPhase
   readonly use?: ClusterUse
+  readonly queue?: ReportedQueue
   readonly network?: CloudNetwork
   readonly problem?: string
   readonly isEnding?: boolean

@@ -18,6 +18,22 @@ export const clusterMachinesQuery = queryOptions({
   refetchInterval: 15_000,
 })
 
+/** The overviews of all clusters. */
+export const overviewsQuery = queryOptions({
+  queryKey: ['clusters', 'overviews'],
+  queryFn: ({ signal }) => allItems((page) => api.clusters.overviews(page), { signal }),
+  refetchInterval: 15_000,
+})
+
+/** A cluster's health, ssh command, jobs, costs and machines. */
+export function overviewQuery(clusterId: string) {
+  return queryOptions({
+    queryKey: ['clusters', 'status', clusterId, 'overview'],
+    queryFn: ({ signal }) => api.clusters.overview(clusterId, { signal }),
+    refetchInterval: 10_000,
+  })
+}
+
 /** The status of a cluster and its machines. */
 export function statusQuery(clusterId: string) {
   return queryOptions({

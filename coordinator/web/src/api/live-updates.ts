@@ -1,10 +1,13 @@
 import { API_BASE } from '@muster/protocol/wire/common.ts'
 import { type QueryClient, useQueryClient } from '@tanstack/react-query'
-import { useEffect, useState } from 'react'
+import { createContext, useEffect, useState } from 'react'
 import { AFFECTED_BY_EVENT, type QuerySubject } from './affected-queries.ts'
 
 /** `opening`: initial connection. `live`: receiving events. `lost`: disconnected and reconnecting. */
 export type ConnectionState = 'opening' | 'live' | 'lost'
+
+/** The state of the event stream, for components that must not present outdated data as current. */
+export const ConnectionContext = createContext<ConnectionState>('opening')
 
 /** Delay before reopening a stream that the server rejected. Browsers only retry dropped connections on their own. */
 const REOPEN_AFTER_MS = 5_000

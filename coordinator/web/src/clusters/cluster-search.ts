@@ -1,30 +1,28 @@
-const TABS = [
-  'picture',
-  'machines',
-  'users',
-  'members',
-  'services',
-  'usage',
-  'definition',
-  'sharing',
-  'market',
-] as const
+/** The tabs of the cluster page, each with its sections. */
+export const CLUSTER_TABS = {
+  Overview: ['overview'],
+  Machines: ['machines'],
+  Costs: ['costs'],
+  Settings: ['definition', 'users', 'volumes', 'sharing', 'market', 'delete'],
+  Diagnostics: ['events', 'scaling', 'network', 'mesh', 'members', 'services'],
+} as const
 
-/** A tab on the cluster page. */
-export type ClusterTab = (typeof TABS)[number]
+/** A section of the cluster page. */
+export type ClusterSection = (typeof CLUSTER_TABS)[keyof typeof CLUSTER_TABS][number]
 
 /** Query parameters of the cluster page. */
 export interface ClusterSearch {
-  readonly tab?: ClusterTab | undefined
+  readonly tab?: ClusterSection | undefined
+  /** The machine whose panel is open: its name, or `NAME:GENERATION`. */
+  readonly machine?: string | undefined
 }
 
 /** Parses the cluster page's query parameters, dropping invalid values. */
-export function decodeClusterSearch(search: Readonly<Record<string, unknown>>): ClusterSearch {
-  const tab = findTab(search['tab'])
-  return tab === undefined ? {} : { tab }
-}
-
-/** Returns the tab with the given name, if there is one. */
-export function findTab(value: unknown): ClusterTab | undefined {
-  return TABS.find((candidate) => candidate === value)
+export function decodeClusterSearch({ tab, machine }: Readonly<Record<string, unknown>>): ClusterSearch {
+  return {
+    tab: Object.values(CLUSTER_TABS)
+      .flat()
+      .find((section) => section === tab),
+    machine: typeof machine === 'string' ? machine : undefined,
+  }
 }

@@ -1,183 +1,95 @@
-import { Alert, Stack, Tabs } from '@mantine/core'
+import { Button, Group, Tabs } from '@mantine/core'
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
-import { networkStatus } from '@muster/clusters/status/network-status.ts'
-import type { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
-import { IconClockPause } from '@tabler/icons-react'
-import { type UseQueryResult, useQuery } from '@tanstack/react-query'
-import { useNavigate, useSearch } from '@tanstack/react-router'
+import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
+import { Link, useNavigate, useSearch } from '@tanstack/react-router'
 import { lazy, Suspense, useState } from 'react'
-import { statusQuery } from '../api/deployment-queries.ts'
-import { memberNetworksQuery } from '../api/queries.ts'
-import { ClusterNetwork } from '../deployment/cluster-network.tsx'
 import { MachinesTab } from '../deployment/machines-tab.tsx'
 import { NotDeployed } from '../deployment/not-deployed.tsx'
-import { useDeployment } from '../deployment/use-deployment.ts'
-import { PublishCluster } from '../market/publish-cluster.tsx'
-import { ShareSection } from '../sharing/share-section.tsx'
+import { OverviewTab } from '../overview/overview-tab.tsx'
 import { Loading } from '../shell/loading.tsx'
-import { QueryView } from '../shell/query-view.tsx'
-import { useNow } from '../shell/time/use-now.ts'
-import { findTab } from './cluster-search.ts'
-import { SHARED_CLUSTERS } from './cluster-sharing.ts'
-import { DefinitionView } from './definition/definition-view.tsx'
-import { ClusterMap } from './map/cluster-map.tsx'
-import { findStaleness } from './members/freshness.ts'
-import { hasMachines } from './members/member-list.ts'
-import { MemberListView } from './members/member-list-view.tsx'
-import { MemberPanel } from './members/member-panel.tsx'
-import { ServiceList } from './members/service-list.tsx'
+import { ClusterCosts } from '../usage/cluster-costs.tsx'
+import { CLUSTER_TABS, type ClusterSection } from './cluster-search.ts'
 
-/** Loaded lazily because most visits do not need its tables and charts. */
-const UsageTab = lazy(async () => ({ default: (await import('../usage/usage-tab.tsx')).UsageTab }))
+// These are loaded lazily because they pull in the editor and the graph library, which most visits do not need.
+const SettingsTab = lazy(async () => ({ default: (await import('./settings-tab.tsx')).SettingsTab }))
+const DiagnosticsTab = lazy(async () => ({ default: (await import('./diagnostics-tab.tsx')).DiagnosticsTab }))
 
-/** Loaded lazily because it pulls in the signing code. */
-const UsersTab = lazy(async () => ({ default: (await import('../deployment/users/users-tab.tsx')).UsersTab }))
-
-/** Loaded lazily because it pulls in the encryption code. */
-const Administrators = lazy(async () => ({ default: (await import('./administrators.tsx')).Administrators }))
+/** The sections that a co-administrator does not have. */
+const OWNER_ONLY: readonly ClusterSection[] = ['sharing', 'market', 'delete']
 
 interface ClusterTabsProps {
   readonly cluster: Cluster
   readonly etag: string
-  readonly mesh: UseQueryResult<ClusterMesh>
+  readonly overview: ClusterOverview
 }
 
-/** Tabs of the cluster page. The active tab is kept in the URL. */
-export function ClusterTabs({ cluster, etag, mesh }: ClusterTabsProps) {
-  const { tab: requested = 'picture' } = useSearch({ from: '/signed-in/clusters/$id' })
-  const isOwn = cluster.owner === undefined
-  const tab = isOwn || (requested !== 'sharing' && requested !== 'market') ? requested : 'picture'
+/** Tabs of the cluster page. The active section is kept in the URL. */
+export function ClusterTabs({ cluster, etag, overview }: ClusterTabsProps) {
+  const { tab: requested = 'overview' } = useSearch({ from: '/signed-in/clusters/$id' })
   const navigate = useNavigate({ from: '/clusters/$id' })
-  const show = (value: string | null) => {
-    const next = findTab(value)
-    void navigate({ search: { tab: next === 'picture' ? undefined : next }, replace: true })
+  const isAllowed = (one: ClusterSection) => cluster.owner === undefined || !OWNER_ONLY.includes(one)
+  const section = isAllowed(requested) ? requested : 'overview'
+  const tabs = Object.entries<readonly ClusterSection[]>(CLUSTER_TABS)
+  const [tab, sections] = tabs.find(([, own]) => own.includes(section)) ?? ['Overview', []]
+  const show = (label: string | null) => {
+    const first = tabs.find(([name]) => name === label)?.[1][0]
+    void navigate({ search: { tab: first === 'overview' ? undefined : first }, replace: true })
   }
   /** Machine count overrides for the plan under review. Undefined when no plan is open. */
   const [planned, setPlanned] = useState<readonly CountOverride[]>()
   const plan = () => {
     setPlanned([])
-    show('machines')
+    show('Machines')
   }
   return (
     <Tabs value={tab} keepMounted={false} onChange={show}>
       <Tabs.List mb="md" className="one-row">
-        <Tabs.Tab value="picture">Map</Tabs.Tab>
-        <Tabs.Tab value="machines">Machines</Tabs.Tab>
-        <Tabs.Tab value="users">Users</Tabs.Tab>
-        <Tabs.Tab value="members">Members</Tabs.Tab>
-        <Tabs.Tab value="services">Services</Tabs.Tab>
-        <Tabs.Tab value="usage">Usage</Tabs.Tab>
-        <Tabs.Tab value="definition">Definition</Tabs.Tab>
-        {isOwn && <Tabs.Tab value="sharing">Sharing</Tabs.Tab>}
-        {isOwn && <Tabs.Tab value="market">Market</Tabs.Tab>}
+        {tabs.map(([label]) => (
+          <Tabs.Tab key={label} value={label}>
+            {label}
+          </Tabs.Tab>
+        ))}
       </Tabs.List>
       <Tabs.Panel value={tab}>
-        {tab === 'definition' && <DefinitionView cluster={cluster} etag={etag} />}
-        {tab === 'sharing' && (
-          <>
-            <ShareSection kind={SHARED_CLUSTERS} thing={cluster} />
-            <Suspense fallback={<Loading what="co-administrators" />}>
-              <Administrators cluster={cluster} />
-            </Suspense>
-          </>
-        )}
-        {tab === 'market' && <PublishCluster key={cluster.version} cluster={cluster} />}
-        {tab === 'machines' && <MachinesTab cluster={cluster} planned={planned} onPlan={setPlanned} />}
-        {tab === 'users' && (
-          <Suspense fallback={<Loading what="users" />}>
-            <UsersTab cluster={cluster} />
-          </Suspense>
-        )}
-        {tab === 'usage' && (
-          <Suspense fallback={<Loading what="usage" />}>
-            <UsageTab cluster={cluster} />
-          </Suspense>
-        )}
-        {(tab === 'picture' || tab === 'members' || tab === 'services') && (
-          <MeshTab cluster={cluster} mesh={mesh} tab={tab} onPlan={plan} />
-        )}
+        {sections.length > 1 && <SectionLinks tab={tab} sections={sections.filter(isAllowed)} active={section} />}
+        <Suspense fallback={<Loading what={section} />}>
+          {tab === 'Overview' &&
+            (overview.isActive ? (
+              <OverviewTab cluster={cluster} overview={overview} />
+            ) : (
+              <NotDeployed cluster={cluster} onPlan={plan} />
+            ))}
+          {tab === 'Machines' && <MachinesTab cluster={cluster} planned={planned} onPlan={setPlanned} />}
+          {tab === 'Costs' && <ClusterCosts clusterId={cluster.id} />}
+          {tab === 'Settings' && <SettingsTab cluster={cluster} etag={etag} section={section} />}
+          {tab === 'Diagnostics' && <DiagnosticsTab cluster={cluster} section={section} />}
+        </Suspense>
       </Tabs.Panel>
     </Tabs>
   )
 }
 
-interface MeshTabProps {
-  readonly cluster: Cluster
-  readonly mesh: UseQueryResult<ClusterMesh>
-  readonly tab: 'picture' | 'members' | 'services'
-  readonly onPlan: () => void
+interface SectionLinksProps {
+  readonly tab: string
+  readonly sections: readonly ClusterSection[]
+  readonly active: ClusterSection
 }
 
-/** Shows the coordinator's view of the mesh, or deployment instructions if the map would be empty. */
-function MeshTab({ cluster, mesh, tab, onPlan }: MeshTabProps) {
-  const { data: deployment } = useDeployment(cluster)
-  const isIdle = deployment === null || deployment?.state === 'ended'
+function SectionLinks({ tab, sections, active }: SectionLinksProps) {
   return (
-    <QueryView query={mesh} what="mesh">
-      {(data) =>
-        tab === 'picture' && isIdle && !hasMachines(data) ? (
-          <NotDeployed cluster={cluster} onPlan={onPlan} />
-        ) : (
-          <LiveMesh cluster={cluster} mesh={data} receivedAt={mesh.dataUpdatedAt} tab={tab} />
-        )
-      }
-    </QueryView>
+    <Group component="nav" aria-label={`${tab} sections`} gap={6} mb="lg">
+      {sections.map((section) => (
+        <Button
+          key={section}
+          size="xs"
+          radius="xl"
+          variant={section === active ? 'filled' : 'default'}
+          renderRoot={(props) => <Link from="/clusters/$id" to="." search={{ tab: section }} replace {...props} />}
+        >
+          {section.charAt(0).toUpperCase() + section.slice(1)}
+        </Button>
+      ))}
+    </Group>
   )
-}
-
-interface LiveMeshProps extends Pick<MeshTabProps, 'cluster' | 'tab'> {
-  readonly mesh: ClusterMesh
-  readonly receivedAt: number
-}
-
-/** Shows live mesh data, grayed out when stale. */
-function LiveMesh({ cluster, mesh, receivedAt, tab }: LiveMeshProps) {
-  const now = useNow(1_000)
-  const [chosen, setChosen] = useState<string>()
-  const staleness = findStaleness(mesh.phase, receivedAt, now)
-  const isStale = staleness !== undefined
-  const open = setChosen
-  const { machines = [] } = useQuery(statusQuery(cluster.id)).data ?? {}
-  return (
-    <Stack gap="md">
-      {staleness !== undefined && (
-        <Alert color="yellow" variant="light" icon={<IconClockPause />} title={staleness.title} role="status">
-          {staleness.detail}
-        </Alert>
-      )}
-      {tab === 'picture' ? (
-        <ClusterMap
-          mesh={mesh}
-          machines={machines}
-          definition={cluster.definition}
-          isStale={isStale}
-          chosen={chosen}
-          onOpen={open}
-        />
-      ) : (
-        <div data-stale={isStale || undefined}>
-          {tab === 'members' ? (
-            <MemberListView mesh={mesh} machines={machines} receivedAt={receivedAt} onOpen={open} />
-          ) : (
-            <ServiceList definition={cluster.definition} mesh={mesh} receivedAt={receivedAt} />
-          )}
-        </div>
-      )}
-      {tab === 'members' && <ManualNetwork cluster={cluster} />}
-      <MemberPanel
-        member={mesh.members.find(({ peer }) => peer === chosen)}
-        machine={chosen === undefined ? undefined : machines.find(({ peer }) => peer === chosen)}
-        mesh={mesh}
-        receivedAt={receivedAt}
-        onClose={() => setChosen(undefined)}
-      />
-    </Stack>
-  )
-}
-
-/** Shows the paths of the machines that were joined by hand. Those of deployed machines are on the Machines tab. */
-function ManualNetwork({ cluster }: Pick<MeshTabProps, 'cluster'>) {
-  const { data } = useQuery(memberNetworksQuery(cluster.id))
-  return data && <ClusterNetwork status={networkStatus(cluster.definition, undefined, data)} />
 }

@@ -4,7 +4,7 @@ import type { ReactNode } from 'react'
 
 interface DashboardSectionProps {
   readonly title: string
-  readonly to: '/contexts' | '/machines' | '/clusters'
+  readonly to: '/machines' | '/clusters'
   readonly children: ReactNode
 }
 

@@ -8,19 +8,29 @@ import { clusterLogQuery } from '../api/deployment-queries.ts'
 import { QueryView } from '../shell/query-view.tsx'
 import { AgeText } from '../shell/time/age-text.tsx'
 
-/** Number of entries shown initially and added by each "Show older". */
+/** Number of entries added by each "Show older". */
 const STEP = 20
 
+interface ClusterLogProps {
+  readonly clusterId: string
+  /** @default Events */
+  readonly title?: string
+  /** Shows only the events of the machine with this name. */
+  readonly machine?: string
+  /** Number of entries shown initially. @default 20 */
+  readonly initialCount?: number
+}
+
 /** A cluster's event log, newest first. */
-export function ClusterLog({ clusterId }: { readonly clusterId: string }) {
+export function ClusterLog({ clusterId, title = 'Events', machine, initialCount = STEP }: ClusterLogProps) {
   const log = useQuery(clusterLogQuery(clusterId))
   const [showsProblemsOnly, setProblemsOnly] = useState(false)
-  const [count, setCount] = useState(STEP)
+  const [count, setCount] = useState(initialCount)
   return (
-    <Paper component="section" withBorder p="md" aria-label="Events">
+    <Paper component="section" withBorder p="md" aria-label={title}>
       <Stack gap="sm">
         <Group justify="space-between">
-          <Title order={2}>Events</Title>
+          <Title order={2}>{title}</Title>
           <Switch
             label="Problems only"
             checked={showsProblemsOnly}
@@ -29,7 +39,8 @@ export function ClusterLog({ clusterId }: { readonly clusterId: string }) {
         </Group>
         <QueryView query={log} what="events">
           {(all) => {
-            const found = sortByTime(all.filter(({ isProblem }) => isProblem || !showsProblemsOnly)).toReversed()
+            const own = all.filter((entry) => machine === undefined || entry.machine === machine)
+            const found = sortByTime(own.filter(({ isProblem }) => isProblem || !showsProblemsOnly)).toReversed()
             if (found.length === 0) {
               return (
                 <Text size="sm" c="dimmed">

@@ -26,16 +26,15 @@ const COLUMNS: readonly Column<NetworkLink>[] = [
   { label: 'Packet size', cell: (link) => formatLink(link).packetSize },
 ]
 
-/** Shows the paths between a cluster's clouds and what is blocked. Renders nothing without an overlay network. */
+/** Shows the paths between a cluster's clouds and what is blocked. */
 export function ClusterNetwork({ status: { type, summary, links, problems } }: { readonly status: NetworkStatus }) {
-  if (type !== 'wireguard') return null
   return (
     <Paper component="section" withBorder p="md" aria-label="Network">
       <Stack gap="sm">
         <Title order={2}>Network</Title>
         <Text size="sm" c="dimmed">
           {summary}
-          {links.length === 0 && ' No paths have been measured yet.'}
+          {type === 'wireguard' && links.length === 0 && ' No paths have been measured yet.'}
         </Text>
         {problems.map(({ reason, nextSteps }) => (
           <Alert key={reason} color="yellow" variant="light" role="status">

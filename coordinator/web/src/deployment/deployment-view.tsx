@@ -3,16 +3,10 @@ import { findQueueService, isSelfScaling } from '@muster/clusters/definition/sca
 import { hasOnlyKeptMachines } from '@muster/clusters/operations/data-loss.ts'
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import { neededMachines } from '@muster/clusters/status/desired-counts.ts'
-import { networkStatus } from '@muster/clusters/status/network-status.ts'
 import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedCloud, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { Link } from '@tanstack/react-router'
-import { useNow } from '../shell/time/use-now.ts'
-import { STALE_AFTER_MS } from '../status/staleness.ts'
-import { ClusterVolumes } from '../volumes/cluster-volumes.tsx'
-import { ClusterLog } from './cluster-log.tsx'
-import { ClusterNetwork } from './cluster-network.tsx'
 import { EndingClouds } from './ending-clouds.tsx'
 import { LeaveCloud } from './leave-cloud.tsx'
 import { CloudMachines } from './machines/cloud-machines.tsx'
@@ -25,16 +19,12 @@ interface DeploymentViewProps {
   readonly cluster: Cluster
   readonly deployment: Deployment
   readonly status: ClusterStatus
-  /** Epoch milliseconds. */
-  readonly receivedAt: number
   /** Opens a plan with the given machine count overrides, which may be empty. */
   readonly onPlan: (counts: readonly CountOverride[]) => void
 }
 
-/** Shows a deployed cluster's machines by service and by cloud, followed by its network and its event log. */
-export function DeploymentView({ cluster, deployment, status, receivedAt, onPlan }: DeploymentViewProps) {
-  const now = useNow(5_000)
-  const isStale = now - receivedAt > STALE_AFTER_MS
+/** Shows a deployed cluster's machines by service and by cloud. */
+export function DeploymentView({ cluster, deployment, status, onPlan }: DeploymentViewProps) {
   const services = Map.groupBy(status.services, ({ service }) => service)
   const isRunning = deployment.state === 'running'
   const needed = neededMachines(deployment, cluster.definition.services)
@@ -59,7 +49,7 @@ export function DeploymentView({ cluster, deployment, status, receivedAt, onPlan
             <Button
               variant="default"
               renderRoot={(props) => (
-                <Link to="/clusters/$id" params={{ id: cluster.id }} search={{ tab: 'definition' }} {...props} />
+                <Link to="/clusters/$id" params={{ id: cluster.id }} search={{ tab: 'delete' }} {...props} />
               )}
             >
               Delete cluster
@@ -83,44 +73,37 @@ export function DeploymentView({ cluster, deployment, status, receivedAt, onPlan
         </Alert>
       )}
       {!isRunning && <EndingClouds clusterId={cluster.id} deployment={deployment} />}
-      <div data-stale={isStale || undefined}>
-        <Stack gap="lg">
-          {isRunning && (
-            <SimpleGrid cols={{ base: 1, md: 2 }}>
-              {Array.from(shown, (service) => (
-                <ServiceCard
-                  key={service}
-                  service={cluster.definition.services.find(({ name }) => name === service)}
-                  name={service}
-                  placements={services.get(service) ?? []}
-                  queueOf={findQueueService(cluster.definition.services)?.name}
-                  why={needed.find((one) => one.service === service)?.why ?? []}
-                  onScale={(count) => onPlan([{ service, count }])}
-                />
-              ))}
-            </SimpleGrid>
-          )}
-          {deployment.clouds
-            .filter((cloud) => isMovable(cloud) || hasActivity(cloud) || !isSynced(cloud, deployment))
-            .map((cloud) => (
-              <CloudMachines
-                key={cloud.name}
-                clusterId={isRunning ? cluster.id : undefined}
-                drained={deployment.drained ?? []}
-                cloud={cloud}
-                hasLink={cluster.owner === undefined}
-                services={isRunning ? cluster.definition.services : []}
-                isSynced={isSynced(cloud, deployment)}
-                statuses={status.machines}
-              >
-                {isMovable(cloud) && <LeaveCloud cluster={cluster} deployment={deployment} cloud={cloud.name} />}
-              </CloudMachines>
-            ))}
-          <ClusterNetwork status={networkStatus(cluster.definition, deployment)} />
-          <ClusterVolumes deployment={deployment} />
-          <ClusterLog clusterId={cluster.id} />
-        </Stack>
-      </div>
+      {isRunning && (
+        <SimpleGrid cols={{ base: 1, md: 2 }}>
+          {Array.from(shown, (service) => (
+            <ServiceCard
+              key={service}
+              service={cluster.definition.services.find(({ name }) => name === service)}
+              name={service}
+              placements={services.get(service) ?? []}
+              queueOf={findQueueService(cluster.definition.services)?.name}
+              why={needed.find((one) => one.service === service)?.why ?? []}
+              onScale={(count) => onPlan([{ service, count }])}
+            />
+          ))}
+        </SimpleGrid>
+      )}
+      {deployment.clouds
+        .filter((cloud) => isMovable(cloud) || hasActivity(cloud) || !isSynced(cloud, deployment))
+        .map((cloud) => (
+          <CloudMachines
+            key={cloud.name}
+            clusterId={isRunning ? cluster.id : undefined}
+            drained={deployment.drained ?? []}
+            cloud={cloud}
+            hasLink={cluster.owner === undefined}
+            services={isRunning ? cluster.definition.services : []}
+            isSynced={isSynced(cloud, deployment)}
+            statuses={status.machines}
+          >
+            {isMovable(cloud) && <LeaveCloud cluster={cluster} deployment={deployment} cloud={cloud.name} />}
+          </CloudMachines>
+        ))}
     </Stack>
   )
 }

@@ -45,13 +45,7 @@ export function MachinesTab({ cluster, planned, onPlan }: MachinesTabProps) {
               {data === null ? (
                 <NotDeployed cluster={cluster} onPlan={() => onPlan([])} />
               ) : (
-                <DeploymentView
-                  cluster={cluster}
-                  deployment={data}
-                  status={current}
-                  receivedAt={status.dataUpdatedAt}
-                  onPlan={onPlan}
-                />
+                <DeploymentView cluster={cluster} deployment={data} status={current} onPlan={onPlan} />
               )}
             </Stack>
           )}

@@ -33,7 +33,7 @@ export function ClusterMachineList({ clusters }: { readonly clusters: readonly C
 }
 
 /** Shows a link to a cluster, its status and its machine counts by state. */
-export function ClusterSummary({ clusterId, name, status }: ClusterMachines) {
+function ClusterSummary({ clusterId, name, status }: ClusterMachines) {
   return (
     <Stack gap={4}>
       <Group justify="space-between">

@@ -1,15 +1,17 @@
 import { Button } from '@mantine/core'
-import type { ClusterMachines } from '@muster/protocol/wire/clusters/cluster-status.ts'
+import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { IconPlugConnected, IconPlus } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
-import { clusterMachinesQuery } from '../api/deployment-queries.ts'
-import { contextsQuery, machinesQuery, usableContextsQuery } from '../api/queries.ts'
-import { ContextTable } from '../contexts/context-table.tsx'
+import { cloudsQuery } from '../api/cloud-queries.ts'
+import { overviewsQuery } from '../api/deployment-queries.ts'
+import { machinesQuery, usableContextsQuery } from '../api/queries.ts'
+import { cloudAttention, clusterAttention, machineAttention } from '../dashboard/attention.ts'
+import { AttentionList } from '../dashboard/attention-list.tsx'
+import { ClusterRow, ClusterTotals } from '../dashboard/cluster-cards.tsx'
 import { DashboardSection } from '../dashboard/dashboard-section.tsx'
 import { NextSteps } from '../dashboard/next-steps.tsx'
-import { ClusterSummary } from '../machines/cluster-machine-list.tsx'
 import { needsAttention } from '../machines/machine-state.tsx'
 import { MachineTable } from '../machines/machine-table.tsx'
 import { SharedMachines } from '../machines/shared-machine-table.tsx'
@@ -25,43 +27,65 @@ function byAttention(left: Machine, right: Machine): number {
   return Number(needsAttention(right)) - Number(needsAttention(left))
 }
 
-function readyLast(left: ClusterMachines, right: ClusterMachines): number {
-  return Number(left.status.state === 'ready') - Number(right.status.state === 'ready')
+/** Clusters that are not ready come first, and those without machines last. */
+function rankOf({ isActive, status }: ClusterOverview): number {
+  return isActive ? Number(status.state === 'ready') : 2
 }
 
 /** `/` */
 export function DashboardPage() {
-  const contexts = useQuery(contextsQuery)
   const machines = useQuery(machinesQuery)
-  const clusters = useQuery(clusterMachinesQuery)
+  const clusters = useQuery(overviewsQuery)
+  const { data: clouds = [] } = useQuery(cloudsQuery)
   const hasNoMachines = machines.data?.length === 0 && clusters.data?.length === 0
   // Shared and market contexts also count for a first machine.
   const usable = useQuery(usableContextsQuery)
-  const isNew = usable.data?.length === 0 || hasNoMachines
+  const isNew = hasNoMachines || (usable.data?.length === 0 && clusters.data?.length === 0)
   return (
     <Page
       title="Dashboard"
-      lead={isNew ? 'Set up your first machine in three steps.' : undefined}
+      lead={isNew ? 'Set up your first machine in three steps, or launch a whole cluster.' : undefined}
       actions={
-        !isNew && (
-          <>
+        <>
+          {!isNew && (
             <Button
               variant="default"
-              leftSection={<IconPlus size={18} />}
-              renderRoot={(props) => <Link to="/contexts/new" {...props} />}
-            >
-              New context
-            </Button>
-            <Button
               leftSection={<IconPlugConnected size={18} />}
               renderRoot={(props) => <Link to="/pair" {...props} />}
             >
               Pair a machine
             </Button>
-          </>
-        )
+          )}
+          <Button leftSection={<IconPlus size={18} />} renderRoot={(props) => <Link to="/clusters/new" {...props} />}>
+            New cluster
+          </Button>
+        </>
       }
     >
+      <AttentionList
+        items={[
+          ...(clusters.data ?? []).flatMap((cluster) => clusterAttention(cluster, clusters.dataUpdatedAt)),
+          ...clouds.flatMap(cloudAttention),
+          ...(machines.data ?? []).flatMap(machineAttention),
+        ]}
+      />
+      <QueryView query={clusters} what="clusters">
+        {(all) =>
+          all.length > 0 && (
+            <UnlessStale receivedAt={clusters.dataUpdatedAt}>
+              <ClusterTotals clusters={all} />
+              <DashboardSection title="Clusters" to="/clusters">
+                {all
+                  .toSorted((left, right) => rankOf(left) - rankOf(right))
+                  .slice(0, SHOWN)
+                  .map((cluster) => (
+                    <ClusterRow key={cluster.clusterId} cluster={cluster} />
+                  ))}
+              </DashboardSection>
+            </UnlessStale>
+          )
+        }
+      </QueryView>
       {isNew && <NextSteps hasContexts={(usable.data?.length ?? 0) > 0} hasMachines={!hasNoMachines} />}
       <QueryView query={machines} what="machines">
         {(all) =>
@@ -73,31 +97,6 @@ export function DashboardPage() {
         }
       </QueryView>
       <SharedMachines />
-      <QueryView query={clusters} what="cluster machines">
-        {(all) =>
-          all.length > 0 && (
-            <DashboardSection title="Clusters" to="/clusters">
-              <UnlessStale receivedAt={clusters.dataUpdatedAt}>
-                {all
-                  .toSorted(readyLast)
-                  .slice(0, SHOWN)
-                  .map((cluster) => (
-                    <ClusterSummary key={cluster.clusterId} {...cluster} />
-                  ))}
-              </UnlessStale>
-            </DashboardSection>
-          )
-        }
-      </QueryView>
-      <QueryView query={contexts} what="contexts">
-        {(all) =>
-          all.length > 0 && (
-            <DashboardSection title="Contexts" to="/contexts">
-              <ContextTable contexts={all.slice(0, SHOWN)} />
-            </DashboardSection>
-          )
-        }
-      </QueryView>
     </Page>
   )
 }

@@ -10,25 +10,28 @@ interface StatusViewProps {
   readonly status: BriefStatus & Partial<Status>
   /** @default false */
   readonly showsNextSteps?: boolean
+  /** Puts the reason beside the state instead of below it. @default false */
+  readonly isInline?: boolean
 }
 
 /** Shows a status: its state, how long it has lasted, its reason and, on request, the next steps. */
 export function StatusView({
   status: { state, since, reason, nextSteps = [] },
   showsNextSteps = false,
+  isInline = false,
 }: StatusViewProps) {
   const now = useNow(5_000)
   return (
     <Stack gap={4} miw={0}>
-      <Group gap="xs" wrap="nowrap">
+      <Group gap="xs" style={{ rowGap: 4 }}>
         <ClusterStateBadge state={state} />
         <Text component="time" dateTime={since} title={describeTime(since)} size="sm" c="dimmed" className="nowrap">
           for {formatDuration(Math.max(0, now - Date.parse(since)))}
         </Text>
+        <Text size="sm" className="breakable" w={isInline ? 'auto' : '100%'}>
+          {reason}
+        </Text>
       </Group>
-      <Text size="sm" className="breakable">
-        {reason}
-      </Text>
       {showsNextSteps && nextSteps.map((step) => <NextStepView key={step.text} step={step} />)}
     </Stack>
   )
@@ -41,18 +44,23 @@ export function NextStepView({ step: { text, command } }: { readonly step: NextS
       <Text size="sm" c="dimmed" className="breakable">
         {text}
       </Text>
-      {command !== undefined && (
-        <Group gap={2} wrap="nowrap" miw={0}>
-          <Code className="breakable">{command}</Code>
-          <CopyButton value={command}>
-            {({ copied, copy }) => (
-              <ActionIcon variant="subtle" color="gray" onClick={copy} aria-label={`Copy ${command}`}>
-                {copied ? <IconCheck size={16} /> : <IconCopy size={16} />}
-              </ActionIcon>
-            )}
-          </CopyButton>
-        </Group>
-      )}
+      {command !== undefined && <CommandLine command={command} />}
+    </Group>
+  )
+}
+
+/** Shows a command, with a button that copies it. */
+export function CommandLine({ command }: { readonly command: string }) {
+  return (
+    <Group gap={2} wrap="nowrap" miw={0}>
+      <Code className="breakable">{command}</Code>
+      <CopyButton value={command}>
+        {({ copied, copy }) => (
+          <ActionIcon variant="subtle" color="gray" onClick={copy} aria-label={`Copy ${command}`}>
+            {copied ? <IconCheck size={16} /> : <IconCopy size={16} />}
+          </ActionIcon>
+        )}
+      </CopyButton>
     </Group>
   )
 }

@@ -1,7 +1,8 @@
 import { Alert, Stack } from '@mantine/core'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
 import { IconClockPause } from '@tabler/icons-react'
-import type { ReactNode } from 'react'
+import { type ReactNode, use } from 'react'
+import { ConnectionContext } from '../api/live-updates.ts'
 import { useNow } from '../shell/time/use-now.ts'
 import { STALE_AFTER_MS } from './staleness.ts'
 
@@ -11,10 +12,10 @@ interface UnlessStaleProps {
   readonly children: ReactNode
 }
 
-/** Grays out a status that has not been refreshed, and says so, because it may no longer be true. */
+/** Grays out a status and shows its age if it has not been refreshed, or if the event stream is lost. */
 export function UnlessStale({ receivedAt, children }: UnlessStaleProps) {
-  const ageMs = useNow(5_000) - receivedAt
-  const isStale = ageMs > STALE_AFTER_MS
+  const ageMs = Math.max(0, useNow(5_000) - receivedAt)
+  const isStale = use(ConnectionContext) === 'lost' || ageMs > STALE_AFTER_MS
   return (
     <Stack gap="sm">
       {isStale && (
@@ -23,7 +24,7 @@ export function UnlessStale({ receivedAt, children }: UnlessStaleProps) {
           running without it.
         </Alert>
       )}
-      <Stack gap="sm" data-stale={isStale || undefined}>
+      <Stack gap="md" data-stale={isStale || undefined}>
         {children}
       </Stack>
     </Stack>

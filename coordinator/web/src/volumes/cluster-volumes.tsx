@@ -1,17 +1,22 @@
-import { Alert, Paper, Stack, Title } from '@mantine/core'
+import { Alert, Paper, Stack, Text, Title } from '@mantine/core'
 import { formatKeptVolumes, keptVolumes, volumesOfCluster } from '@muster/clusters/operations/volumes.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { VolumeTable } from './volume-table.tsx'
 
-/** Shows a cluster's volumes. Renders nothing if it has none. */
-export function ClusterVolumes({ deployment }: { readonly deployment: Deployment }) {
-  const volumes = volumesOfCluster(deployment)
-  if (volumes.length === 0) return null
+/** Shows a cluster's volumes. */
+export function ClusterVolumes({ deployment }: { readonly deployment: Deployment | null }) {
+  const volumes = volumesOfCluster(deployment ?? { clouds: [] })
   return (
     <Paper component="section" withBorder p="md" aria-label="Volumes">
       <Stack gap="sm">
         <Title order={2}>Volumes</Title>
-        <VolumeTable volumes={volumes} />
+        {volumes.length === 0 ? (
+          <Text size="sm">
+            This cluster has no volumes. Add one to its definition to keep files when machines are replaced.
+          </Text>
+        ) : (
+          <VolumeTable volumes={volumes} />
+        )}
       </Stack>
     </Paper>
   )

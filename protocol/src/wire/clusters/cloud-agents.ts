@@ -14,7 +14,7 @@ import { ClusterDayCosts } from './costs.ts'
 import { Failover, MAX_FAILOVERS, MAX_REPORTED_MACHINES, MachineReport, NeededMachines } from './deployments.ts'
 import { MachineName } from './labels.ts'
 import { CloudNetwork } from './network-report.ts'
-import { CloudPhase } from './scaling.ts'
+import { CloudPhase, ReportedQueue } from './scaling.ts'
 import { DeploymentRequest, Digest } from './signed-clusters.ts'
 import { CloudCondition, MAX_CONDITIONS } from './status.ts'
 import { ClusterUse } from './usage.ts'
@@ -173,6 +173,8 @@ export const ClusterReport = Type.Object({
   /** Set only in an overflow cloud. */
   phase: Type.Optional(CloudPhase),
   use: Type.Optional(ClusterUse),
+  /** Absent until the cluster's queue has reported. */
+  queue: Type.Optional(ReportedQueue),
   /** Absent if the cluster has no overlay network. */
   network: Type.Optional(CloudNetwork),
   /** Why the deployment is blocked, fully or in part. */

@@ -4,8 +4,9 @@ import { CatalogImage } from './clouds.ts'
 import { ClusterId, ClusterLabel, ClusterSlot, PeerId } from './clusters.ts'
 import { MachineName } from './labels.ts'
 import { CloudNetwork, ForwardedEndpoint } from './network-report.ts'
-import { CloudPhase, Reasons } from './scaling.ts'
+import { CloudPhase, Reasons, ReportedQueue } from './scaling.ts'
 import { CloudCondition, Condition, MAX_CONDITIONS } from './status.ts'
+import { ClusterUse } from './usage.ts'
 import { Roster } from './users.ts'
 import { VolumeReports } from './volumes.ts'
 
@@ -301,6 +302,9 @@ export const DeployedCloud = Type.Object({
   needed: Type.Optional(Type.Array(NeededMachines)),
   /** Set only in an overflow cloud. */
   phase: Type.Optional(CloudPhase),
+  use: Type.Optional(ClusterUse),
+  /** Absent until the cluster's queue has reported. */
+  queue: Type.Optional(ReportedQueue),
   problem: Type.Optional(Type.String()),
   conditions: Type.Optional(Type.Array(CloudCondition)),
   /** Absent if the cluster has no overlay network. */

@@ -1,5 +1,5 @@
 import { type Static, Type } from 'typebox'
-import { MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH } from '../common.ts'
+import { MAX_MESSAGE_LENGTH, MAX_REASON_LENGTH, Timestamp } from '../common.ts'
 import { ClusterLabel } from './clusters.ts'
 import { Gpus } from './gpus.ts'
 
@@ -83,6 +83,24 @@ export const QueueMembers = Type.Object({
 })
 export type QueueMembers = Static<typeof QueueMembers>
 
+const Jobs = Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER })
+
+/** The jobs of a whole cluster. `running` is absent if a custom queue does not report it. */
+export const JobCounts = Type.Object({ running: Type.Optional(Jobs), pending: Jobs })
+export type JobCounts = Static<typeof JobCounts>
+
+/** What a queue is doing. It is only displayed, and may lag by 30 seconds. */
+export const QueueActivity = Type.Object({
+  jobs: JobCounts,
+  /** The slots of the workers that run jobs, for each service with workers in the agent's cloud. */
+  workers: Type.Array(Type.Object({ service: ClusterLabel, busy: AllMachineNumbers }), { maxItems: 64 }),
+})
+export type QueueActivity = Static<typeof QueueActivity>
+
+/** The latest activity that an agent has received. Once it is outdated, `staleSince` says when that was. */
+export const ReportedQueue = Type.Object({ ...QueueActivity.properties, staleSince: Type.Optional(Timestamp) })
+export type ReportedQueue = Static<typeof ReportedQueue>
+
 const ResponseNumber = Type.Integer({ minimum: 0 })
 
 /** The head's upper bound on a service's machine count in one cloud. It may be too high, but never too low. */
@@ -109,6 +127,8 @@ export const ScaleRequest = Type.Object({
   loads: Type.Optional(Type.Array(ServiceLoad, { maxItems: 64 })),
   /** Sent like `loads`. Services without workers are omitted. */
   workers: Type.Optional(Type.Array(QueueMembers, { maxItems: 64 })),
+  /** Sent like `loads`. */
+  activity: Type.Optional(QueueActivity),
   /** Machines in the queue that the head cannot reach. The agent reports which of them are `gone`. */
   unreachable: Type.Optional(Addresses),
   /** Why the queue cannot be read. */

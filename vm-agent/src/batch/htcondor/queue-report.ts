@@ -51,7 +51,9 @@ export function decodeCondorQueue(
       else waiting.push({ ...requestsOf(job), jobs: count })
     }
   }
-  const report = { ...sumWaiting(waiting), machines: [...machines.values()], unfit }
+  const pending = jobs.filter(({ isRunning }) => !isRunning).length
+  const totals = { running: jobs.length - pending, pending }
+  const report = { ...sumWaiting(waiting), machines: [...machines.values()], unfit, totals }
   return { report, memory: { refusals, unexplained } }
 }
 

@@ -54,11 +54,20 @@ export function decodeSlurmQueue(
   const rows = linesOf(jobs).map((line) => line.split('|'))
   const listed = new Map(linesOf(nodes).flatMap(machineOf))
   const { machines, unexplained } = withUseOfJobs(listed, runningOf(rows, listed), before)
-  return { report: { ...pendingOf(rows), machines: [...machines.values()] }, unexplained }
+  return { report: { ...pendingOf(rows), machines: [...machines.values()], totals: totalsOf(rows) }, unexplained }
 }
 
 /** The columns of one job. */
 type Row = readonly string[]
+
+/** Every task of an array counts, even beyond the array's limit on simultaneous tasks. */
+function totalsOf(rows: readonly Row[]): NonNullable<QueueReport['totals']> {
+  const pending = rows.filter(([state]) => state === 'PD').map(([, , id = '']) => tasksOf(id.replace(/%\d+/, '')))
+  return {
+    running: rows.filter(([state]) => state === 'R').length,
+    pending: pending.reduce((sum, tasks) => sum + tasks, 0),
+  }
+}
 
 function pendingOf(rows: readonly Row[]): Pick<QueueReport, 'waiting' | 'unfit' | 'skipped'> {
   const waiting: WaitingJobs[] = []

@@ -8,15 +8,13 @@ import { lazy, Suspense } from 'react'
 import { FactList } from '../../shell/fact-list.tsx'
 import { Loading } from '../../shell/loading.tsx'
 import { AgeText } from '../../shell/time/age-text.tsx'
-import { DeleteCluster } from '../delete-cluster.tsx'
 import { UnsignedVersionNote } from '../members/unsigned-version.tsx'
-import { TerminateMachines } from '../terminate-machines.tsx'
 import { CompareDefinitionVersions } from './compare-definition-versions.tsx'
 
 /** Loaded lazily because it pulls in the planner, which viewing does not need. */
 const EditDefinition = lazy(async () => ({ default: (await import('./edit-definition.tsx')).EditDefinition }))
 
-/** The Definition tab: the cluster's services and clouds, with editing, version comparison and deletion. */
+/** The cluster's services and clouds, with editing and version comparison. */
 export function DefinitionView({ cluster, etag }: { readonly cluster: Cluster; readonly etag: string }) {
   const [isEditing, editing] = useDisclosure(false)
   if (isEditing)
@@ -41,13 +39,6 @@ export function DefinitionView({ cluster, etag }: { readonly cluster: Cluster; r
       {cluster.owner === undefined && <UnsignedVersionNote cluster={cluster} />}
       <DefinitionParts definition={cluster.definition} isOwn={cluster.owner === undefined} />
       <CompareDefinitionVersions cluster={cluster} title="Compare versions" />
-      {cluster.owner === undefined && (
-        <>
-          <Title order={2}>Delete</Title>
-          <TerminateMachines cluster={cluster} />
-          <DeleteCluster cluster={cluster} etag={etag} />
-        </>
-      )}
     </Stack>
   )
 }

@@ -1,24 +1,21 @@
 import { Button, Group, NativeSelect, NumberInput, SimpleGrid, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import type { UnsignedVersion } from '@muster/clusters/deploy/hand-joined.ts'
-import type { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import type { Cluster, ClusterDefinition, NewClusterMachine } from '@muster/protocol/wire/clusters/clusters.ts'
 import { IconPlus } from '@tabler/icons-react'
+import { useQuery } from '@tanstack/react-query'
 import { type FormEvent, useState } from 'react'
 import { useAuthorizeMachine, useUnsignedVersion } from '../../api/cluster-mutations.ts'
+import { meshQuery } from '../../api/queries.ts'
 import { Dialog } from '../../shell/dialog.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
 import { JoinSection } from './join-section.tsx'
 import { UnsignedChanges } from './unsigned-version.tsx'
 
-interface AuthorizeMachineProps {
-  readonly cluster: Cluster
-  readonly mesh: ClusterMesh | undefined
-}
-
 /** Button and dialog that authorize one machine to join. The token is discarded when the dialog closes. */
-export function AuthorizeMachine({ cluster, mesh }: AuthorizeMachineProps) {
+export function AuthorizeMachine({ cluster }: { readonly cluster: Cluster }) {
   const [isOpen, dialog] = useDisclosure(false)
+  const { data: mesh } = useQuery({ ...meshQuery(cluster.id), enabled: isOpen })
   const unsigned = useUnsignedVersion(cluster)
   const authorize = useAuthorizeMachine(cluster, unsigned.data)
   const close = () => {

@@ -2,12 +2,6 @@ import { compareStrings } from '@muster/protocol/compare-strings.ts'
 import type { ClusterMesh, MeshMember } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import { describeRole, STATUSES } from './format-member.ts'
 
-/** Whether any machine has joined or is authorized to join. The coordinator and cloud agents do not count. */
-export function hasMachines({ members, awaited }: Pick<ClusterMesh, 'members' | 'awaited'>): boolean {
-  const isMachine = ({ role }: MeshMember) => role !== 'coordinator' && role !== 'cloud-agent'
-  return awaited.length > 0 || members.some(isMachine)
-}
-
 /** Whether every search term occurs in one of the member's fields. */
 export function matchesMember(member: MeshMember, search: string): boolean {
   const { cloud, role, status, peer, address, program, connection } = member

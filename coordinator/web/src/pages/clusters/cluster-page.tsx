@@ -1,11 +1,11 @@
-import { Alert, Stack } from '@mantine/core'
+import { Alert } from '@mantine/core'
 import { includesRight } from '@muster/protocol/wire/accounts/sharing.ts'
-import type { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useParams } from '@tanstack/react-router'
+import { overviewQuery } from '../../api/deployment-queries.ts'
 import { presentData } from '../../api/gone.ts'
-import { clusterQuery, meshQuery } from '../../api/queries.ts'
+import { clusterQuery } from '../../api/queries.ts'
 import { ClusterNotices } from '../../clusters/cluster-notices.tsx'
 import { ClusterOrigin } from '../../clusters/cluster-origin.tsx'
 import { ClusterTabs } from '../../clusters/cluster-tabs.tsx'
@@ -17,6 +17,7 @@ import { DeprecationNote } from '../../market/deprecation-note.tsx'
 import { Page } from '../../shell/page.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
 import { ClusterStatusPanel } from '../../status/cluster-status-panel.tsx'
+import { UnlessStale } from '../../status/unless-stale.tsx'
 
 /** `/clusters/$id` */
 export function ClusterPage() {
@@ -25,32 +26,36 @@ export function ClusterPage() {
   const loaded = presentData(cluster)?.value
   const isOwn = loaded?.owner === undefined
   const hasTabs = isOwn || loaded.isAdministered === true
-  const mesh = useQuery({ ...meshQuery(id), enabled: loaded !== undefined && hasTabs })
+  const overview = useQuery({ ...overviewQuery(id), enabled: loaded !== undefined && hasTabs })
   return (
     <Page
       title={loaded?.name ?? 'Cluster'}
       lead={loaded?.definition.description}
       width={1200}
-      actions={loaded !== undefined && <Actions cluster={loaded} mesh={mesh.data} />}
+      actions={loaded !== undefined && <Actions cluster={loaded} />}
     >
       <QueryView query={cluster} what="cluster">
         {({ value, etag }) =>
           hasTabs ? (
-            <Stack>
-              <ClusterStatusPanel clusterId={id} />
-              {isOwn ? (
-                <ClusterOrigin clusterId={id} />
-              ) : (
-                <Alert color="blue" variant="light" title={`You co-administer ${value.owner}’s cluster`}>
-                  Its machines run at {value.owner}’s expense. Contexts and clouds without an owner in their name are{' '}
-                  {value.owner}’s.
-                </Alert>
+            <QueryView query={overview} what="status">
+              {(current) => (
+                <UnlessStale receivedAt={overview.dataUpdatedAt}>
+                  <ClusterStatusPanel status={current.status} />
+                  {isOwn ? (
+                    <ClusterOrigin clusterId={id} />
+                  ) : (
+                    <Alert color="blue" variant="light" title={`You co-administer ${value.owner}’s cluster`}>
+                      Its machines run at {value.owner}’s expense. Contexts and clouds without an owner in their name
+                      are {value.owner}’s.
+                    </Alert>
+                  )}
+                  <DeprecationNote deprecation={value.deprecation} />
+                  <ClusterNotices cluster={value} />
+                  {isOwn && <UnsignedVersionNotice cluster={value} />}
+                  <ClusterTabs cluster={value} etag={etag} overview={current} />
+                </UnlessStale>
               )}
-              <DeprecationNote deprecation={value.deprecation} />
-              <ClusterNotices cluster={value} />
-              {isOwn && <UnsignedVersionNotice cluster={value} />}
-              <ClusterTabs cluster={value} etag={etag} mesh={mesh} />
-            </Stack>
+            </QueryView>
           ) : (
             <SharedCluster cluster={value} etag={etag} />
           )
@@ -60,7 +65,7 @@ export function ClusterPage() {
   )
 }
 
-function Actions({ cluster, mesh }: { readonly cluster: Cluster; readonly mesh: ClusterMesh | undefined }) {
-  if (cluster.owner === undefined) return <AuthorizeMachine cluster={cluster} mesh={mesh} />
+function Actions({ cluster }: { readonly cluster: Cluster }) {
+  if (cluster.owner === undefined) return <AuthorizeMachine cluster={cluster} />
   return includesRight(cluster.right, 'use') && <CopyCluster cluster={cluster} />
 }

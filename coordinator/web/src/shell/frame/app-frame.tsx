@@ -4,7 +4,7 @@ import { IconPlugConnectedX } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { Link, Outlet, useLocation, useRouteContext } from '@tanstack/react-router'
 import { useEffect } from 'react'
-import { type ConnectionState, useLiveUpdates } from '../../api/live-updates.ts'
+import { ConnectionContext, type ConnectionState, useLiveUpdates } from '../../api/live-updates.ts'
 import { sessionQuery } from '../../api/queries.ts'
 import { AccountMenu } from './account-menu.tsx'
 import { ColorSchemeButton } from './color-scheme-button.tsx'
@@ -82,7 +82,9 @@ function SignedInFrame() {
       <AppShell.Main id="main" tabIndex={-1} style={{ outline: 'none' }}>
         <ConnectionNote state={connection} />
         <SignedOutNote />
-        <Outlet />
+        <ConnectionContext value={connection}>
+          <Outlet />
+        </ConnectionContext>
       </AppShell.Main>
     </AppShell>
   )

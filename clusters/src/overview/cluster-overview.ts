@@ -1,0 +1,180 @@
+import type { CatalogFlavor } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { ClusterMachine, ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DayCosts } from '@muster/protocol/wire/clusters/costs.ts'
+import type { DeployedCloud, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import type {
+  CloudOverview,
+  ClusterOverview,
+  ClusterSpending,
+  MachineActivity,
+} from '@muster/protocol/wire/clusters/overview.ts'
+import type { State } from '@muster/protocol/wire/clusters/status.ts'
+import type { UserAccount } from '@muster/protocol/wire/clusters/users.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { budgetUsed, firstDayOf } from '../costs/budget.ts'
+import { costCeiling, highestPrice } from '../costs/cost-ceiling.ts'
+import { sumCosts, sumMoney } from '../costs/cost-sums.ts'
+import { findQueueService } from '../definition/scalable-services.ts'
+import { volumesOfCluster } from '../operations/volumes.ts'
+import { userNameOf } from '../planning/plan-users.ts'
+import { findLogins, formatLogin } from '../status/logins.ts'
+import { formatLink, networkStatus } from '../status/network-status.ts'
+
+/** Everything that an overview is computed from. */
+export interface OverviewInput {
+  readonly clusterId: string
+  /** As commands accept it. */
+  readonly name: string
+  /** The definition that is deployed. */
+  readonly definition: ClusterDefinition
+  readonly deployment: Deployment | undefined
+  readonly status: ClusterStatus
+  /** The costs in all clouds, at least since the first of the month. */
+  readonly days: readonly DayCosts[]
+  /** The flavors of each cloud whose catalog is known, by its name in the definition. */
+  readonly flavors: ReadonlyMap<string, readonly CatalogFlavor[]>
+  /** The cluster's users. Undefined if they are not known. */
+  readonly users: readonly Pick<UserAccount, 'name' | 'admin'>[] | undefined
+  /** The Muster login of whoever is looking. */
+  readonly viewer: string | undefined
+  /** Epoch milliseconds. */
+  readonly now: number
+}
+
+/** The states in which a machine is known to be running. */
+const RESPONSIVE: readonly State[] = ['ready', 'degraded', 'draining']
+
+/** Summarizes a cluster. Its page, the dashboard and `muster cluster show` all display this result. */
+export function clusterOverview(input: OverviewInput): ClusterOverview {
+  const { clusterId, name, definition, deployment } = input
+  const { machines, services: _services, ...status } = input.status
+  const jobs = jobsOf(input)
+  const clouds = cloudsOf(input, jobs?.staleSince === undefined)
+  return {
+    clusterId,
+    name,
+    status,
+    isActive: machines.length > 0 || (deployment !== undefined && deployment.state !== 'ended'),
+    hasQueue: findQueueService(definition.services) !== undefined,
+    ...withoutUndefined({ login: loginOf(input), jobs }),
+    spending: spendingOf(input, clouds),
+    clouds,
+    paths: pathsOf(input, clouds),
+  }
+}
+
+function offlineSince({ isOnline, seenAt }: DeployedCloud, { changedAt }: Deployment): string | undefined {
+  return isOnline ? undefined : (seenAt ?? changedAt)
+}
+
+/** The head sends the same counts to every agent, so any current report will do. */
+function jobsOf({ definition, deployment, status }: OverviewInput): ClusterOverview['jobs'] {
+  if (deployment?.state !== 'running') return undefined
+  const heads = status.machines.filter(({ service }) => service === findQueueService(definition.services)?.name)
+  // Agents notice a silent queue only after two minutes.
+  const downSince = heads.some(({ state }) => RESPONSIVE.includes(state)) ? undefined : heads[0]?.since
+  const reports = deployment.clouds.flatMap((cloud) => {
+    if (cloud.queue === undefined) return []
+    const staleSince = cloud.queue.staleSince ?? offlineSince(cloud, deployment) ?? downSince
+    return [{ ...cloud.queue.jobs, ...withoutUndefined({ staleSince }) }]
+  })
+  const timeOf = (staleSince?: string) => (staleSince === undefined ? Number.MAX_SAFE_INTEGER : Date.parse(staleSince))
+  return reports.toSorted((left, right) => timeOf(right.staleSince) - timeOf(left.staleSince))[0]
+}
+
+function cloudsOf({ definition, deployment, status }: OverviewInput, isQueueCurrent: boolean): CloudOverview[] {
+  const byCloud = Map.groupBy(status.machines, ({ cloud }) => cloud)
+  const names = new Set([...definition.clouds.map(({ name }) => name), ...byCloud.keys()])
+  return Array.from(names, (name) => {
+    const cloud = deployment?.clouds.find((one) => one.name === name)
+    const staleSince = cloud && deployment && offlineSince(cloud, deployment)
+    const workers = isQueueCurrent && cloud?.queue?.staleSince === undefined ? cloud?.queue?.workers : undefined
+    const busySlots = new Map(workers?.map(({ service, busy }) => [service, new Set(busy)]))
+    const activityOf = ({ state, service, slot, isManual }: ClusterMachine): MachineActivity => {
+      if (staleSince !== undefined && !isManual) return 'unknown'
+      const busy = busySlots.get(service)
+      if (state !== 'ready' || busy === undefined) return state
+      return busy.has(slot) ? 'busy' : 'idle'
+    }
+    const machines = (byCloud.get(name) ?? []).map((machine) => ({
+      name: machine.name,
+      service: machine.service,
+      generation: machine.generation,
+      activity: activityOf(machine),
+    }))
+    const hourly = machines.length === 0 ? [] : (cloud?.use?.hourly ?? [])
+    return { name, ...withoutUndefined({ staleSince }), hourly, machines }
+  })
+}
+
+function spendingOf(
+  { definition, deployment, days, flavors, now }: OverviewInput,
+  clouds: readonly CloudOverview[],
+): ClusterSpending {
+  const isRunning = deployment?.state === 'running'
+  const priced = (deployment?.machines ?? []).map((entry) => {
+    const find = (id: string) => flavors.get(entry.cloud)?.find((flavor) => flavor.id === id)
+    const fallbacks = entry.fallbackFlavors?.flatMap((id) => find(id) ?? [])
+    return { ...entry, price: highestPrice(find(entry.flavor), fallbacks) }
+  })
+  const unpriced = (deployment?.clouds ?? []).flatMap(({ name, use, machines }) => {
+    const launched = machines.filter(({ phase }) => phase !== 'pending')
+    if (use === undefined || use.hourly.length === 0) return launched
+    const entries = priced.filter(({ cloud, price }) => cloud === name && flavors.has(name) && price === undefined)
+    return launched.filter(({ service }) => entries.some((entry) => entry.service === service))
+  })
+  const current = { prices: sumMoney(clouds.flatMap(({ hourly }) => hourly)), unpriced: unpriced.length }
+  const ceiling = isRunning ? costCeiling(definition, priced) : current
+  const firstDay = firstDayOf({ per: 'month' }, now)
+  const { money, seconds } = sumCosts(days.flatMap(({ day, services }) => (day >= firstDay ? services : [])))
+  const limit = isRunning ? definition.budget : undefined
+  const silences = clouds.flatMap(({ staleSince, machines }) => (machines.length === 0 ? [] : (staleSince ?? [])))
+  return {
+    now: current,
+    month: { money, seconds },
+    volumes: sumMoney(volumesOfCluster(deployment ?? { clouds: [] }).flatMap(({ price }) => price ?? [])),
+    ...withoutUndefined({
+      ceiling: ceiling && { ...ceiling, prices: [...ceiling.prices] },
+      budget: limit && { limit, used: budgetUsed(limit, days, now) },
+      staleSince: silences.toSorted()[0],
+    }),
+  }
+}
+
+function loginOf(input: OverviewInput): ClusterOverview['login'] {
+  const { definition, deployment, status, users } = input
+  const [login] = deployment === undefined ? [] : findLogins(definition, deployment)
+  if (login === undefined) return undefined
+  const { state = 'starting' } = status.machines.findLast(({ name }) => name === login.name) ?? {}
+  const caveats = [
+    !RESPONSIVE.includes(state) && `${login.name} ${state === 'failed' ? 'has' : 'is'} ${state}, so this may not work.`,
+    users?.length === 0 && 'The cluster has no users yet.',
+    !login.isPublic && 'This address is reachable only from inside its cloud.',
+  ]
+  const caveat = caveats.find((text) => text !== false)
+  return { command: formatLogin(login, userOf(input)), machine: login.name, ...withoutUndefined({ caveat }) }
+}
+
+/** The viewer's own user, or else the only admin, or else a placeholder. */
+function userOf({ users = [], viewer }: OverviewInput): string {
+  const own = users.find(({ name }) => viewer !== undefined && name === userNameOf(viewer))
+  const candidates = users.length === 1 ? users : users.filter(({ admin }) => admin)
+  return (own ?? (candidates.length === 1 ? candidates[0] : undefined))?.name ?? 'USER'
+}
+
+function pathsOf(
+  { definition, deployment }: OverviewInput,
+  clouds: readonly CloudOverview[],
+): ClusterOverview['paths'] {
+  const { links } = networkStatus(definition, deployment)
+  return clouds.flatMap(({ name: from }, index) =>
+    clouds.slice(index + 1).flatMap(({ name: to }) => {
+      // The links of one pair are sorted from best to worst.
+      const worst = links.findLast((link) => link.clouds.includes(from) && link.clouds.includes(to))
+      if (worst === undefined) return []
+      const { path, latency } = formatLink(worst)
+      return [{ from, to, path: worst.path, description: worst.latencyMs === undefined ? path : `${path}, ${latency}` }]
+    }),
+  )
+}

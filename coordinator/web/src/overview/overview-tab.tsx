@@ -1,0 +1,66 @@
+import { Anchor, SimpleGrid, Stack, Text } from '@mantine/core'
+import {
+  formatCeiling,
+  formatJobs,
+  formatMonth,
+  formatRate,
+  formatSums,
+} from '@muster/clusters/overview/format-overview.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
+import { Link } from '@tanstack/react-router'
+import { ClusterLog } from '../deployment/cluster-log.tsx'
+import { CommandLine } from '../status/status-view.tsx'
+import { UsageGraph } from '../usage/usage-graph.tsx'
+import { BudgetMeter } from './budget-meter.tsx'
+import { CloudPicture } from './cloud-picture.tsx'
+import { Detail, Figure, StatCard } from './stat-card.tsx'
+
+/** The Overview tab: how to log in, the jobs, the costs and the machines, followed by their history. */
+export function OverviewTab({ cluster, overview }: { readonly cluster: Cluster; readonly overview: ClusterOverview }) {
+  const { login, jobs, spending } = overview
+  return (
+    <Stack>
+      <div className="stat-cards" data-with-command>
+        <StatCard title="Connect">
+          {login === undefined ? (
+            <Text size="sm">No machine to log in to yet</Text>
+          ) : (
+            <>
+              <CommandLine command={login.command} />
+              <Detail>{login.caveat ?? `Logs in to ${login.machine}.`}</Detail>
+            </>
+          )}
+          <Anchor
+            size="xs"
+            renderRoot={(props) => <Link from="/clusters/$id" to="." search={{ tab: 'users' }} {...props} />}
+          >
+            Manage users and keys
+          </Anchor>
+        </StatCard>
+        <StatCard title="Jobs" staleSince={jobs?.staleSince}>
+          {jobs?.running !== undefined && <Figure value={jobs.running} unit="running" />}
+          {jobs === undefined ? (
+            <Text size="sm">{formatJobs(overview)}</Text>
+          ) : (
+            <Figure value={jobs.pending} unit="pending" />
+          )}
+        </StatCard>
+        <StatCard title="Cost now" staleSince={spending.staleSince}>
+          <Figure value={formatRate(spending.now)} />
+          <Text size="sm">{formatCeiling(spending)}</Text>
+          {spending.volumes.length > 0 && <Detail>Plus {formatSums(spending.volumes)} a month for volumes</Detail>}
+        </StatCard>
+        <StatCard title="This month" staleSince={spending.staleSince}>
+          <Figure value={formatMonth(spending)} />
+          <BudgetMeter spending={spending} />
+        </StatCard>
+      </div>
+      <CloudPicture clouds={overview.clouds} paths={overview.paths} />
+      <SimpleGrid cols={{ base: 1, lg: 2 }} style={{ alignItems: 'start' }}>
+        <UsageGraph cluster={cluster} />
+        <ClusterLog clusterId={cluster.id} title="Recent events" initialCount={6} />
+      </SimpleGrid>
+    </Stack>
+  )
+}
