@@ -25,10 +25,44 @@ const MASK = '••••••'
 const MAX_SHOWN = 60
 /** Maximum number of edits listed per file. */
 const MAX_EDITS_SHOWN = 12
+/** Separates the phrases of a description. */
+const PHRASE_END = /[,;:] | \(|\)/
 
 /** Describes a resource in one line, with secrets masked and control characters replaced. */
 export function describeResource(resource: Resource): string {
   return hideSecrets(printable(describe(resource)), resource.secrets ?? [])
+}
+
+/**
+ * Describes a resource that changes, followed by the part of its earlier description that differs.
+ *
+ * @param earlier - its description when it was last applied; undefined if no context has managed it
+ */
+export function describeUpdate(resource: Resource, earlier: string | undefined): string {
+  const current = describeResource(resource)
+  // A value that is secret now may have been stored in the clear.
+  const hasSecrets = current.includes(MASK) || (resource.secrets ?? []).length > 0
+  if (earlier === undefined || hasSecrets) return current
+  const kept = new Set(current.split(PHRASE_END))
+  const replaced = earlier.split(PHRASE_END).filter((phrase) => phrase !== '' && !kept.has(phrase))
+  return replaced.length === 0 ? current : `${current} (was: ${replaced.join(', ')})`
+}
+
+/**
+ * Describes a resource that is removed, without the state that it is about to lose, such as "enabled and started".
+ *
+ * @param summary - its description when it was last applied
+ */
+export function describeRemoval({
+  kind,
+  summary,
+}: {
+  readonly kind: Resource['kind']
+  readonly summary: string
+}): string {
+  if (kind === 'port') return `firewall rule for ${summary.replace(/ (?:open|trusted), .*/, '')}`
+  if (kind !== 'service' && kind !== 'repository') return summary
+  return summary.replace(/ enabled\b.*/, ' (returns to its earlier state)')
 }
 
 function describe(resource: Resource): string {
@@ -139,7 +173,7 @@ function describeFile(resource: FileResource): string {
 function describeAppend(resource: AppendResource): string {
   const { path, mode, owner } = resource
   const attributes = [...(mode === undefined ? [] : [octal(mode)]), ...(owner === undefined ? [] : [ownership(owner)])]
-  return `append to ${path} (${[...attributes, contentOf(resource)].join(', ')})`
+  return `text at the end of ${path} (${[...attributes, contentOf(resource)].join(', ')})`
 }
 
 function describeMount({ device, path, type, options }: MountResource): string {
@@ -151,7 +185,7 @@ function describeEditResource(resource: EditResource): string {
   const shown = resource.edits.slice(0, MAX_EDITS_SHOWN).map(describeTextEdit)
   if (resource.edits.length > shown.length) shown.push(`and ${resource.edits.length - shown.length} more`)
   const condition = resource.whenMissing === 'skip' || resource.whenMissing === 'warn' ? ' (if it exists)' : ''
-  return `edit ${resource.path}${condition}: ${shown.join(', ')}`
+  return `settings in ${resource.path}${condition}: ${shown.join(', ')}`
 }
 
 function describeUser(resource: UserResource): string {

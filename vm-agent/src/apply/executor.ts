@@ -1,6 +1,6 @@
 import type { Plan } from '@muster/contexts/plan/plan.ts'
 import { type Change, isChange } from '@muster/contexts/resources/change.ts'
-import { describeResource } from '@muster/contexts/resources/describe.ts'
+import { describeRemoval, describeResource, describeUpdate } from '@muster/contexts/resources/describe.ts'
 import { addressOf, type Resource, type ScriptResource, UNDO_BY_KIND } from '@muster/contexts/resources/resource.ts'
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import { findMissingShells } from './accounts/missing-shells.ts'
@@ -124,7 +124,7 @@ export async function executePlan(
   const removals = chooseRemovals(unnamed, options.incomplete, execution).map(
     (managed): Step => ({
       address: shownAddress(managed.address),
-      summary: `remove ${managed.summary}`,
+      summary: `remove ${describeRemoval(managed)}`,
       run: (target) => prune(managed, unnamed, target, planRun),
     }),
   )
@@ -214,7 +214,9 @@ async function executeResource(resource: Resource, machine: RecordingMachine, pl
   // Programs often run a package manager themselves.
   if (finding.action === 'run') await software.waitUntilIdle(machine)
   const title = { address: addressOf(resource), kind: resource.kind, summary: describeResource(resource) }
-  execution.changes.push(changeOf(title, finding))
+  const earlier = machine.inventory.resources.get(title.address)?.summary
+  const summary = finding.action === 'update' ? describeUpdate(resource, earlier) : title.summary
+  execution.changes.push(changeOf({ ...title, summary }, finding))
   note(execution, address, finding.notDone, finding.warnings)
   refuseWhenStrict(finding.notDone, finding.warnings, options)
   const { perform } = finding
@@ -303,7 +305,7 @@ async function prune(
     const finding = await (managed.kind === 'package'
       ? software.remove(managed, pruned, machine)
       : inspectPruned(managed, machine))
-    execution.changes.push(changeOf(managed, finding))
+    execution.changes.push(changeOf({ ...managed, summary: describeRemoval(managed) }, finding))
     note(execution, address, [], finding.warnings)
     note(execution, address, [], (await finding.perform?.(machine))?.warnings)
     if (finding.action !== 'none' && managed.address.startsWith(PATH))

@@ -4,7 +4,7 @@ import type { Resource } from '@muster/contexts/resources/resource.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { describe, expect, test } from 'vitest'
 import { rollbackApply } from '../../src/apply/rollback.ts'
-import { applyAs, applyResources, depsFor, ORIGIN } from './apply-fixture.ts'
+import { applyAs, applyResources, depsFor, ORIGIN, previewResources } from './apply-fixture.ts'
 import { fillTree, MINIMAL, makeTree, readTree, temporaryDirectory } from './tree-fixture.ts'
 
 /*
@@ -95,6 +95,14 @@ describe('a service on the running system', () => {
     expect((await applyLive(root, tools, [service('squid')])).actions).toEqual(['none'])
     expect(await applied.transaction.rollback()).toEqual({ problems: [], irreversible: [] })
     expect(tools.stateOf('squid.service')).toBe('inactive, disabled')
+  })
+
+  test('is in the plan when the same context writes its unit file', async () => {
+    const { path } = standIns()
+    const resources = [file('/etc/systemd/system/lab.service', '[Service]\n'), service('lab'), service('absent')]
+    const plan = await previewResources(depsFor(liveTree(), { path }), resources, { isLive: true, path })
+    expect(plan.actions).toEqual(['create', 'create', 'none'])
+    expect(plan.warnings).toMatchObject([{ code: 'unit-missing', message: expect.stringContaining('absent') }])
   })
 
   test('that was already running keeps running after a rollback, which reverts only what changed', async () => {

@@ -2,6 +2,7 @@ import { addressOf, type ServiceResource } from '@muster/contexts/resources/reso
 import { type Finding, type HandlerWarning, type Performed, UP_TO_DATE } from '../handlers/handler.ts'
 import type { Machine } from '../machine.ts'
 import { FAILED } from '../state/run-state.ts'
+import { findUnit } from './unit-files.ts'
 import { isRunning, journalHint, readUnitState, type UnitState } from './unit-state.ts'
 
 /** Timeout for starting a service. It exceeds systemd's default start timeout of 90 s. */
@@ -24,6 +25,7 @@ export async function inspectLiveService(machine: Machine, unit: string, desired
   if (state.load === 'masked') return warn('unit-masked', `${unit} is masked on this machine and was not started`)
   if (state.load === 'bad-setting' || state.load === 'error')
     return warn('service-failed', `systemd cannot load ${unit}; see "systemctl status ${unit}"`)
+  if (state.load !== 'loaded' && (await isPlannedUnit(machine, unit))) return { action: 'create', undo: 'best-effort' }
   if (state.load !== 'loaded' && desired.whenMissing === 'skip') return UP_TO_DATE
   if (state.load !== 'loaded') return warn('unit-missing', `the service ${unit} is not installed on this machine`)
   const isEnabled = state.enabled !== 'disabled'
@@ -36,6 +38,11 @@ export async function inspectLiveService(machine: Machine, unit: string, desired
     notes,
     perform: async (target) => (target.isPreview ? undefined : change(target, { unit, desired, state, verb })),
   }
+}
+
+/** Whether a dry run has the unit's file. It writes files only in memory, where systemd cannot see them. */
+async function isPlannedUnit({ isPreview, tree }: Machine, unit: string): Promise<boolean> {
+  return isPreview && (await findUnit(tree, unit)).found === 'unit'
 }
 
 type Verb = 'enable' | 'start' | 'restart' | typeof RELOAD

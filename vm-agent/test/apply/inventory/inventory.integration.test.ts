@@ -9,7 +9,7 @@ import { previewRollback, rollbackApply } from '../../../src/apply/rollback.ts'
 import { readApplyHistory } from '../../../src/apply/state/apply-history.ts'
 import { readApplyStatus } from '../../../src/apply/state/apply-status.ts'
 import { planProposal } from '../../../src/orders/plan-proposal.ts'
-import { applyAs, applyText, depsFor, ORIGIN, requestFor } from '../apply-fixture.ts'
+import { applyAs, applyText, depsFor, ORIGIN, previewResources, requestFor } from '../apply-fixture.ts'
 import { fillTree, isRoot, MINIMAL, makeTree, readTree, snapshot } from '../tree-fixture.ts'
 
 const HASH = '$6$saltsalt$qFmFH.bQmmtXzyBY0s9v7Oicd2z4XSIecDlB5KiA2/jctKu9YterLp8wwnSq.qc.eoxqOmSuNp2xS0ktL3nh/'
@@ -214,5 +214,27 @@ describe.runIf(isRoot)('an account that the next context does not list', () => {
     expect(snapshot(deps.root)).not.toEqual(before)
     await applyAs(deps, 'b', [])
     expect(snapshot(deps.root)).toEqual(before)
+  })
+})
+
+describe('plan lines', () => {
+  test('a changed setting shows its old value, unless it has become a secret', async () => {
+    const deps = depsFor(makeTree())
+    await applyAs(deps, 'first', [settings('/etc/site', { A: '1', B: 'old' })])
+    const changed = await previewResources(deps, [settings('/etc/site', { A: '1', B: 'new' })])
+    expect(changed.changes).toMatchObject([{ summary: 'settings in /etc/site: A=1, B=new (was: B=old)' }])
+    const edits = [{ edit: 'set', key: 'B', separator: '=', value: 'old', isSecret: true }] as const
+    const secret = await previewResources(deps, [
+      { kind: 'edit', path: '/etc/site', edits, whenMissing: 'create', mode: 0o644, ...common },
+    ])
+    expect(secret.changes).toMatchObject([{ action: 'update', summary: 'settings in /etc/site: B=••••••' }])
+  })
+
+  test('a removed service is not described as started', async () => {
+    const deps = depsFor(makeTree())
+    const unit = file('/etc/systemd/system/lab.service', '[Install]\nWantedBy=multi-user.target\n')
+    await applyAs(deps, 'first', [unit, { kind: 'service', unit: 'lab', restartOn: [], origin: ORIGIN }])
+    const { changes } = await previewResources(deps, [])
+    expect(changes[0]).toMatchObject({ action: 'remove', summary: 'service lab (returns to its earlier state)' })
   })
 })
