@@ -25,7 +25,18 @@ const as: PeopleHere['as'] = (...call) => people.as(...call)
 
 test('a context is published without the password in it, found, copied, and withdrawn', async () => {
   await as('alice', ['context', 'save', '-', '--name', 'desk'], TEXT)
-  const args = ['--summary', 'Desktop of ALICE', '--tag', 'alice']
+  const args = [
+    '--summary',
+    'Desktop of ALICE',
+    '--tag',
+    'alice',
+    '--title',
+    'My desk',
+    '--category',
+    'desktops',
+    '--icon',
+    'atom',
+  ]
   expect(await as('alice', ['market', 'publish', 'desk', ...args])).toMatchObject({ code: 64 })
   const refused = await as('alice', ['market', 'publish', 'desk', ...args, '--license', 'MIT'])
   expect(refused).toMatchObject({ code: 65 })
@@ -37,6 +48,8 @@ test('a context is published without the password in it, found, copied, and with
   expect((await as('bob', ['market', 'search', 'deskt', 'ali'])).stdout).toMatch(
     /alice\/desk +context +2 +Desktop of ALICE/,
   )
+  for (const filter of ['--kind=cluster', '--category=batch'])
+    expect((await as('bob', ['market', 'search', 'deskt', filter])).stdout).toContain('Nothing found.')
   const shown = await as('bob', ['market', 'show', 'alice/desk'])
   expect(shown.stdout).toMatch(/eve-password +yes/)
   expect(shown.stdout).toMatch(/^\+ .*eve/m)
@@ -68,7 +81,16 @@ test('a context is published without the password in it, found, copied, and with
 
   // Omitted fields keep their values.
   const again = await as('alice', ['market', 'publish', 'desk', '--description', '-', '--json'], '# Desk')
-  expect(JSON.parse(again.stdout)).toMatchObject({ entry: { license: 'MIT', tags: ['alice'], description: '# Desk' } })
+  expect(JSON.parse(again.stdout)).toMatchObject({
+    entry: {
+      title: 'My desk',
+      category: 'desktops',
+      icon: 'atom',
+      license: 'MIT',
+      tags: ['alice'],
+      description: '# Desk',
+    },
+  })
   const successor = ['--reason', 'Old.', '--successor', 'alice/desk']
   expect(await as('alice', ['market', 'deprecate', 'desk', ...successor])).toMatchObject({ code: 65 })
   expect(await as('alice', ['market', 'deprecate', 'desk', '--reason', 'Old.'])).toMatchObject({ code: 0 })

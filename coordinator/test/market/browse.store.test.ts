@@ -77,7 +77,13 @@ test('visitors of a public market can read listed entries and nothing else', asy
   const hidden = await publish('hidden')
   await testApp.store.write((tx) => appointOperator(tx, alice.id, { actor: alice.id, at: testApp.clock.now() }))
   await alice.call('PUT', `${API}/administration/market/${hidden}`, { body: { isHidden: true } })
-  for (const id of [withdrawn, hidden, await create('private')])
+  const shared = await create('shared')
+  await alice.call('POST', `${API}/groups`, { body: { name: 'lab' }, headers: { 'idempotency-key': 'lab' } })
+  const share = await alice.call('PUT', `${API}/contexts/${shared}/shares`, {
+    body: { with: 'alice/lab', right: 'use' },
+  })
+  expect(share.status).toBeLessThan(300)
+  for (const id of [shared, withdrawn, hidden, await create('private')])
     expect((await call('GET', `${API}/market/${id}`)).status).toBe(404)
   for (const query of ['', 'query=alice']) expect(await names(call, query)).toEqual(['listed'])
 

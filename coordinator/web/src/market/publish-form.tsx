@@ -1,4 +1,4 @@
-import { Button, Group, NativeSelect, Stack, TagsInput, Textarea, TextInput } from '@mantine/core'
+import { Button, Group, NativeSelect, Stack, TagsInput, Text, Textarea, TextInput } from '@mantine/core'
 import {
   Category,
   defaultAppearance,
@@ -6,7 +6,9 @@ import {
   MAX_TAGS,
   type MarketEntryDetails,
 } from '@muster/protocol/wire/contexts/market.ts'
+import { useQuery } from '@tanstack/react-query'
 import { type FormEvent, useState } from 'react'
+import { metaQuery } from '../api/queries.ts'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { CATEGORIES, ListingIcon } from './appearance.tsx'
 import { usePublish } from './market-queries.ts'
@@ -36,6 +38,7 @@ export function PublishForm({ thing, entry }: PublishFormProps) {
   const [tags, setTags] = useState<readonly string[]>(entry?.tags ?? [])
   const [description, setDescription] = useState(entry?.description ?? '')
   const publish = usePublish(thing.id)
+  const { data: meta } = useQuery(metaQuery)
   const { version } = thing
   const isComplete = title.trim() !== '' && summary.trim() !== '' && license.trim() !== ''
   const submit = (event: FormEvent) => {
@@ -114,6 +117,11 @@ export function PublishForm({ thing, entry }: PublishFormProps) {
           maxRows={20}
           onChange={(event) => setDescription(event.currentTarget.value)}
         />
+        {meta?.isMarketPublic && (
+          <Text size="sm">
+            This market is public: anyone can read this listing and your username without signing in.
+          </Text>
+        )}
         <Group>
           <Button type="submit" loading={publish.isPending} disabled={!isComplete}>
             {entry?.version === version ? 'Save listing' : `Publish version ${version}`}
