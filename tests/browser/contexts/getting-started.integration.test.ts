@@ -33,6 +33,7 @@ describe.runIf(hasChromium())('a new user with an empty account', () => {
 
   test('starts from a context that comes with Muster', async () => {
     await page.goto('/contexts/new')
+    await page.getByRole('button', { name: 'A template…' }).click()
     await page.getByRole('button', { name: /^Cache for CernVM-FS/ }).click()
     expect(await page.getByLabel('Name', { exact: true }).inputValue()).toBe('squid-cache')
     await expectFocusOn(page.getByRole('textbox', { name: 'Context text' }))

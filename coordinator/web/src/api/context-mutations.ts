@@ -26,7 +26,7 @@ interface SaveVersionInput {
 }
 
 /** Saves a new version. Fails with `precondition-failed` if someone else saved one in the meantime. */
-export function usePublishVersion(id: string) {
+export function useSaveVersion(id: string) {
   const client = useQueryClient()
   return useMutation({
     mutationFn: async ({ version, text, etag }: SaveVersionInput) => {

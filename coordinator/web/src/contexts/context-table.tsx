@@ -11,7 +11,7 @@ import { FormatBadge } from './versions/format-badge.tsx'
 const COLUMNS: readonly Column<Context>[] = [
   { label: 'Name', isPlain: true, cell: (context) => <ContextName context={context} /> },
   { label: 'Latest version', isPlain: true, cell: (context) => <LatestVersion context={context} /> },
-  { label: 'Used by', cell: (context) => <UsedBy context={context} /> },
+  { label: 'Your usage', cell: (context) => <UsedBy context={context} /> },
   { label: 'Updated', cell: (context) => <AgeText at={context.updatedAt} /> },
 ]
 
@@ -38,7 +38,7 @@ export function ContextName({ context }: { readonly context: Context }) {
 
 function UsedBy({ context }: { readonly context: Context }) {
   const { data: clusters = [] } = useQuery(clustersQuery)
-  return <span className="breakable">{formatUsedBy(context, clusters) || 'nothing yet'}</span>
+  return <span className="breakable">{formatUsedBy(context, clusters) || 'not used by you'}</span>
 }
 
 /** Shows the latest version number and whether it is sealed. */

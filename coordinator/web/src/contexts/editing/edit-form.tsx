@@ -5,7 +5,7 @@ import type { Context, ContextVersionInfo } from '@muster/protocol/wire/contexts
 import { IconLock } from '@tabler/icons-react'
 import { useNavigate } from '@tanstack/react-router'
 import { useEffect, useState } from 'react'
-import { usePublishVersion } from '../../api/context-mutations.ts'
+import { useSaveVersion } from '../../api/context-mutations.ts'
 import { DraftNote } from '../../drafts/draft-note.tsx'
 import { useDraft } from '../../drafts/use-draft.ts'
 import { ContextWorkspace } from '../../editor/context-workspace.tsx'
@@ -43,10 +43,10 @@ export function EditForm({ tagged, versions, text: loadedText, from }: EditFormP
   const [note, setNote] = useState(found?.['note'] ?? (from === undefined ? '' : `From version ${from}`))
   const [isSealing, setSealing] = useState(false)
   const [hasConflict, setConflict] = useState(false)
-  const publish = usePublishVersion(id)
+  const saveVersion = useSaveVersion(id)
   const navigate = useNavigate()
   const wasSealed = base.value.latest.format === 'age'
-  const isDirty = text !== loadedText && !publish.isSuccess
+  const isDirty = text !== loadedText && !saveVersion.isSuccess
   const isSame = text === loadedText && from === undefined
   const next = base.value.latest.version + 1
 
@@ -57,7 +57,7 @@ export function EditForm({ tagged, versions, text: loadedText, from }: EditFormP
 
   const save = async (body: string, format: 'plain' | 'age') => {
     try {
-      await publish.mutateAsync({ version: { body, format, note: note.trim() }, text, etag: base.etag })
+      await saveVersion.mutateAsync({ version: { body, format, note: note.trim() }, text, etag: base.etag })
     } catch (error) {
       if (error instanceof ApiError && error.code === 'precondition-failed') {
         setSealing(false)
@@ -76,7 +76,7 @@ export function EditForm({ tagged, versions, text: loadedText, from }: EditFormP
     setSealing(true)
   }
   useSaveKey(() => {
-    if (canSave && !publish.isPending && !isSealing && !hasConflict) (wasSealed ? seal : savePlain)()
+    if (canSave && !saveVersion.isPending && !isSealing && !hasConflict) (wasSealed ? seal : savePlain)()
   })
 
   const guard = <LeaveGuard isDirty={isDirty} onLeave={() => draft.keep(undefined)} />
@@ -91,7 +91,7 @@ export function EditForm({ tagged, versions, text: loadedText, from }: EditFormP
             setSecret(isSecret || current.value.latest.format === 'age')
             setText(resolved)
             setBase(current)
-            publish.reset()
+            saveVersion.reset()
             setConflict(false)
           }}
         />
@@ -116,9 +116,9 @@ export function EditForm({ tagged, versions, text: loadedText, from }: EditFormP
         note={note}
         onNote={setNote}
         wasSealed={wasSealed}
-        isPending={publish.isPending && !isSealing}
+        isPending={saveVersion.isPending && !isSealing}
         canSave={canSave}
-        error={isSealing ? null : publish.error}
+        error={isSealing ? null : saveVersion.error}
         onSave={savePlain}
         onSeal={seal}
       />

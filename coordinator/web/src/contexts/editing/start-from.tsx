@@ -2,7 +2,7 @@ import { Button, FileButton, Group, Paper, Stack, Text } from '@mantine/core'
 import type { ReadyContext } from '@muster/contexts/context/ready-context.ts'
 import { importAbstract } from '@muster/contexts/parameters/import-abstract.ts'
 import { MAX_CONTEXT_BYTES } from '@muster/contexts/userdata/document.ts'
-import { IconUpload } from '@tabler/icons-react'
+import { IconTemplate, IconUpload } from '@tabler/icons-react'
 import { useState } from 'react'
 import { Choices } from '../../shell/choices.tsx'
 import { READY_CONTEXTS } from './ready-contexts.ts'
@@ -18,6 +18,8 @@ interface StartFromProps {
 /** Lets the user start from a built-in template or a local file. */
 export function StartFrom({ onText, onReady }: StartFromProps) {
   const [problem, setProblem] = useState<string>()
+  // Collapsed at first, so that the editor is in view on a laptop.
+  const [showsTemplates, setShowsTemplates] = useState(false)
   const read = async (file: File) => {
     if (file.size > MAX_CONTEXT_BYTES) {
       setProblem(`${file.name} is too large for a context (at most 1 MiB).`)
@@ -46,11 +48,17 @@ export function StartFrom({ onText, onReady }: StartFromProps) {
               </Button>
             )}
           </FileButton>
-          <Text size="sm" fw={600}>
-            or a template:
-          </Text>
+          <Button
+            size="xs"
+            variant="default"
+            leftSection={<IconTemplate size={14} />}
+            aria-expanded={showsTemplates}
+            onClick={() => setShowsTemplates(!showsTemplates)}
+          >
+            A template…
+          </Button>
         </Group>
-        <Choices choices={READY_CONTEXTS} onChoose={onReady} />
+        {showsTemplates && <Choices choices={READY_CONTEXTS} onChoose={onReady} />}
       </Stack>
       {problem !== undefined && (
         <Text c="red" size="sm" mt="xs" role="alert">

@@ -3,7 +3,7 @@ import { useDisclosure } from '@mantine/hooks'
 import type { Context, ContextVersionInfo } from '@muster/protocol/wire/contexts/contexts.ts'
 import { IconLock } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
-import { usePublishVersion } from '../../api/context-mutations.ts'
+import { useSaveVersion } from '../../api/context-mutations.ts'
 import { versionQuery } from '../../api/queries.ts'
 import { SealDialog } from '../../sealing/seal-dialog.tsx'
 import { plainVersions } from './plain-versions.ts'
@@ -17,7 +17,7 @@ interface SealVersionProps {
 /** Button and dialog that save the latest text as a new sealed version. Renders nothing if it is already sealed. */
 export function SealVersion({ context, etag, versions }: SealVersionProps) {
   const [isOpen, dialog] = useDisclosure(false)
-  const publish = usePublishVersion(context.id)
+  const saveVersion = useSaveVersion(context.id)
   const { version, format } = context.latest
   const latest = useQuery({ ...versionQuery(context.id, version), enabled: format === 'plain' })
   if (format === 'age') return null
@@ -38,7 +38,7 @@ export function SealVersion({ context, etag, versions }: SealVersionProps) {
         version={version + 1}
         plainVersions={plainVersions(versions)}
         onSealed={(body) =>
-          publish.mutateAsync({
+          saveVersion.mutateAsync({
             version: { format: 'age', body, note: `Version ${version}, sealed` },
             text: latest.data?.body ?? '',
             etag,

@@ -133,11 +133,27 @@ function AboutCloud({ cloud, quota }: { readonly cloud: Cloud; readonly quota: s
         { label: 'Clusters', value: <ClustersInCloud peer={cloud.peer} /> },
         { label: 'Agent', value: report?.program },
         { label: 'Agent key', value: agentKeyOf(cloud) },
-        { label: 'Addresses', value: report?.addresses.map((address) => withPeer(address, peer)).join(', ') },
+        {
+          label: 'Addresses',
+          value: report && <AgentAddresses addresses={report.addresses.map((address) => withPeer(address, peer))} />,
+        },
         { label: 'Last seen', value: seenAt === undefined ? 'never' : <AgeText at={seenAt} /> },
         { label: 'Added', value: <AgeText at={cloud.createdAt} /> },
       ]}
     />
+  )
+}
+
+/** The agent's multiaddrs. They are collapsed, because few tasks need them. */
+function AgentAddresses({ addresses }: { readonly addresses: readonly string[] }) {
+  if (addresses.length === 0) return 'none'
+  return (
+    <details>
+      <summary>Mesh addresses ({addresses.length})</summary>
+      {addresses.map((address) => (
+        <div key={address}>{address}</div>
+      ))}
+    </details>
   )
 }
 
