@@ -19,12 +19,13 @@ export async function createTestFleet(options: TestAppOptions = {}) {
   await deploy(alice, cluster, { machines: [workers(2), workers(1, 'south')], bundle: BUNDLE })
 
   /** Reports a booting worker for each set of overrides. */
-  async function report(overrides: readonly object[], cloud = north): Promise<void> {
+  async function report(overrides: readonly object[], cloud = north, staleSince?: string): Promise<void> {
     const machines = machinesOf('worker', overrides.length).map((one, slot) => ({ ...one, ...overrides[slot] }))
     const use = { demand: 7, desired: machines.length, running: 0, draining: 0, hourly: euros(0.25) }
+    const queue = { jobs: { running: 3, pending: 28 }, workers: [], staleSince }
     const services = [{ service: 'worker', seconds: 3600, idleSeconds: 0, unpricedSeconds: 0, money: euros(20) }]
     const costs = ['2026-10-31', '2026-11-21'].map((day) => ({ cluster, day, services }))
-    const response = await sendReport(cloud, { clusters: [{ cluster, revision: 1, machines, use }], costs })
+    const response = await sendReport(cloud, { clusters: [{ cluster, revision: 1, machines, use, queue }], costs })
     expect(response.status, response.text).toBe(200)
   }
   const blocked = { type: 'launch-blocked', message: 'the quota is used up', since: '2026-11-22T12:00:00Z' }

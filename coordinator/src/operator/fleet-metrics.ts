@@ -1,5 +1,6 @@
 import { budgetUsed, firstDayOf } from '@muster/clusters/costs/budget.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { DeployedCloud } from '@muster/protocol/wire/clusters/deployments.ts'
 import { STATES } from '@muster/protocol/wire/clusters/status.ts'
 import { yieldToEventLoop } from '@muster/runtime/async/yield-to-event-loop.ts'
 import { Counter, Gauge, Registry } from 'prom-client'
@@ -8,7 +9,6 @@ import { presentAdminCloud, presentAdminMachine } from '../administration/presen
 import { readDeployment } from '../clusters/deployment/present.ts'
 import { readStatus } from '../clusters/read-status.ts'
 import type { Parts } from '../parts.ts'
-import type { ClusterCloudReport } from '../store/clusters/deployed-clouds.ts'
 import { eachRow } from '../store/each-row.ts'
 
 /** Maximum currencies per cluster and metric. Agents choose them, so they could otherwise add series without limit. */
@@ -40,6 +40,7 @@ function defineMetrics(registry: Registry) {
     machines: ofCluster('machines', 'Machines by state', 'state'),
     conditions: ofCluster('machine_conditions', 'Machines that have a condition, such as launch-failed', 'condition'),
     desired: ofCluster('desired_machines', 'Desired number of machines'),
+    jobs: ofCluster('queue_jobs', 'Running and pending jobs', 'state'),
     demand: ofCluster('queue_demand_machines', 'Machines that the pending jobs would fill'),
     hourlyCost: ofCluster('hourly_cost', 'Estimated hourly price of the existing machines', 'currency'),
     monthCost: ofCluster('month_cost', 'Estimated cost reported so far in this calendar month (UTC)', 'currency'),
@@ -113,16 +114,10 @@ async function collectCluster(parts: Parts, metrics: FleetMetrics, labels: Clust
     labels,
     status.services.reduce((sum, { desired }) => sum + desired, 0),
   )
-  const served = await read.deployedClouds.ofCluster(labels.cluster)
-  const current = served.filter((part) => active.some(({ cloudId }) => cloudId === part.cloudId))
-  collectReports(
-    metrics,
-    labels,
-    current.map(({ report }) => report),
-  )
+  collectReports(metrics, labels, active)
 }
 
-function collectReports(metrics: FleetMetrics, labels: ClusterLabels, reports: readonly ClusterCloudReport[]): void {
+function collectReports(metrics: FleetMetrics, labels: ClusterLabels, reports: readonly DeployedCloud[]): void {
   for (const { conditions = [] } of reports.flatMap(({ machines }) => machines)) {
     for (const condition of new Set(conditions.map(({ type }) => type)))
       metrics.conditions.inc({ ...labels, condition })
@@ -135,6 +130,10 @@ function collectReports(metrics: FleetMetrics, labels: ClusterLabels, reports: r
   // Each agent reports the queue of the whole cluster.
   const demands = reports.flatMap(({ use }) => use?.demand ?? [])
   if (demands.length > 0) metrics.demand.set(labels, Math.max(...demands))
+  const jobs = reports.flatMap(({ queue }) => queue ?? []).find(({ staleSince }) => staleSince === undefined)?.jobs
+  for (const state of ['running', 'pending'] as const) {
+    if (jobs?.[state] !== undefined) metrics.jobs.set({ ...labels, state }, jobs[state])
+  }
 }
 
 async function collectSpending(

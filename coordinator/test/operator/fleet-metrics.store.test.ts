@@ -49,6 +49,8 @@ test('costs add up across clouds, the queue counts once, and current values vani
   const spent = ['cluster_month_cost{currency="EUR"} 40', 'cluster_budget_used_ratio{} 0.4']
   expect(await samples(testApp, names)).toEqual([
     'cluster_stale{} 0',
+    'cluster_queue_jobs{state="running"} 3',
+    'cluster_queue_jobs{state="pending"} 28',
     'cluster_queue_demand_machines{} 7',
     'cluster_hourly_cost{currency="EUR"} 0.5',
     ...spent,
@@ -62,6 +64,12 @@ test('costs add up across clouds, the queue counts once, and current values vani
     'cloud_up{} 1',
     'paired_machines{state="offline"} 1',
   ])
+})
+
+test('job counts vanish when the queue stops reporting', async () => {
+  const { testApp, north, south, report } = await createTestFleet()
+  for (const cloud of [north, south]) await report([{}], cloud, '2026-11-22T11:50:00Z')
+  expect(await samples(testApp, 'cluster_queue_jobs')).toEqual([])
 })
 
 test('clusters and clouds beyond the limit are only counted', async () => {

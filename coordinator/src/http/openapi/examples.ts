@@ -181,6 +181,27 @@ export const EXAMPLES: Readonly<Record<string, unknown>> = {
   ClusterVersion: { version: 1, createdAt, definition },
   ClusterStatus: status,
   ClusterMachines: { clusterId: id('clu'), name: 'lab', status: summary, machines },
+  ClusterOverview: {
+    clusterId: id('clu'),
+    name: 'lab',
+    status: { ...summary, isSettled: true, otherProblems: [] },
+    isActive: true,
+    hasQueue: true,
+    jobs: { running: 4, pending: 12 },
+    spending: {
+      now: { prices: [euros(0.18)], unpriced: 0 },
+      month: { money: [euros(4.32)], seconds: 86_400 },
+      volumes: [],
+    },
+    clouds: [
+      {
+        name: 'campus',
+        hourly: [euros(0.18)],
+        machines: [{ name: worker.name, service: 'worker', generation: 0, activity: 'busy' }],
+      },
+    ],
+    paths: [],
+  },
   NewClusterMachine: workers,
   Deployment: deployment,
   DeploymentWithStatus: { ...deployment, status },
