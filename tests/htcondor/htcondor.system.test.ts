@@ -150,9 +150,14 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool built from the 
   })
 
   test('an empty pool reports its first job, and the new worker runs it', async () => {
-    expect(await read()).toEqual({ waiting: [], machines: [], unfit: 0 })
+    expect(await read()).toEqual({ waiting: [], machines: [], unfit: 0, totals: { running: 0, pending: 0 } })
     await head.submit(`${jobUntil('first')}queue 1`)
-    expect(await read()).toEqual({ waiting: [{ slots: 1, jobs: 1, memoryMiB: 10 }], machines: [], unfit: 0 })
+    expect(await read()).toEqual({
+      waiting: [{ slots: 1, jobs: 1, memoryMiB: 10 }],
+      machines: [],
+      unfit: 0,
+      totals: { running: 0, pending: 1 },
+    })
     near = start('north', 'near', 'condor-worker')
     const report = await untilReport('the job to run', ({ waiting }) => waiting.length === 0)
     expect(report.machines).toMatchObject([{ name: 'near', address: '10.77.1.11', usedSlots: 1 }])

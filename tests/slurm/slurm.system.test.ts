@@ -99,7 +99,7 @@ describe.skipIf(slurmMissing() !== undefined)('a Slurm cluster built from the re
     await reconcilePlaceholders(LARGE)
     expect(await submit('--constraint=south')).toContain('Submitted')
     const waiting = [{ slots: 1, jobs: 1, memoryMiB: 500, needs: [['south']] }]
-    expect(await read()).toEqual({ waiting, machines: [], unfit: 0, awaited: [] })
+    expect(await read()).toEqual({ waiting, machines: [], unfit: 0, awaited: [], totals: { running: 0, pending: 1 } })
     expect(await nodes()).toEqual([])
     await head.run('scancel --user=root')
   })

@@ -1,6 +1,6 @@
 import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { expect, test } from 'vitest'
-import { clusterUsage } from '../../src/coordinator-sync/cluster-usage.ts'
+import { clusterUsage, reportedQueue } from '../../src/coordinator-sync/cluster-usage.ts'
 import { terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { machines } from '../deployments/signed-deployment.ts'
 import { SAMPLE_SIZE, sampleRecord } from '../lifecycle/sample-record.ts'
@@ -31,4 +31,13 @@ test("reports a cluster's running and desired counts and its queue's demand", ()
   expect(clusterUsage(DEPLOYMENT, RECORDS, known, 600_000)).toEqual(use)
   expect(clusterUsage(DEPLOYMENT, RECORDS, undefined, 0).desired).toBe(1)
   expect(clusterUsage({ ...DEPLOYMENT, isTerminating: true }, RECORDS, known, 0).desired).toBe(0)
+})
+
+test('job counts are stale once the head is silent, or sends targets without them', () => {
+  const activity = { jobs: { running: 1, pending: 2 }, workers: [] }
+  const known = { generation: 1, at: 0, targets: [], queue: { at: 0, services: [], activity } }
+  const stale = { ...activity, staleSince: expect.stringMatching(/^1970-01-01T00:00:00/) }
+  expect(reportedQueue(known, 60_000)).toEqual(activity)
+  expect(reportedQueue(known, 600_000)).toEqual(stale)
+  expect(reportedQueue({ ...known, at: 5000 }, 5000)).toEqual(stale)
 })

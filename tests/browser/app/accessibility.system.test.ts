@@ -70,7 +70,7 @@ describe.runIf(hasChromium())('in both color schemes', () => {
     await page.getByRole('button', { name: 'Sign in' }).click()
     await page.waitForURL((url) => !url.pathname.startsWith('/signin'))
     const pages = [
-      ['/', 'atlas'],
+      ['/', 'New cluster'],
       ['/contexts', 'atlas'],
       [`/contexts/${contextId}`, 'setupATLAS'],
       [`/contexts/${contextId}?tab=versions`, 'Edit from here'],

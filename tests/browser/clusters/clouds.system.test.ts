@@ -77,7 +77,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await coordinator?.stop()
   })
 
-  const machines = () => page.getByRole('table', { name: 'Machines in here' }).getByRole('row')
+  const machines = () => page.getByRole('table', { name: 'Machines' }).getByRole('row')
 
   test('a cloud is added, and the page notices when its agent enrolls and when it starts', async () => {
     await page.getByRole('link', { name: 'Clouds' }).click()
@@ -140,7 +140,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await page.getByRole('button', { name: 'Unseal', exact: true }).click()
     await start.click()
     await page.getByText('1 machine ready').waitFor(LONG_TIMEOUT)
-    await machines().filter({ hasText: 'worker-here-0' }).getByText('worker@1, applied').waitFor()
+    await machines().filter({ hasText: 'worker-here-0' }).getByText('worker@1 applied').waitFor()
     expect(await unlabeledControls(page)).toEqual([])
   })
 
@@ -150,7 +150,11 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await page.getByText('1 worker in here: new').waitFor()
     await page.getByRole('button', { name: 'Launch 1 machine' }).click()
     await machines().filter({ hasText: 'worker-here-1' }).getByText('ready', { exact: true }).waitFor(LONG_TIMEOUT)
-    await page.getByRole('list', { name: 'Events' }).getByText('worker-here-1').first().waitFor()
+    await machines().getByRole('link', { name: 'worker-here-1' }).click()
+    const log = page.getByRole('region', { name: 'Log' })
+    await log.getByText('worker-here-1').first().waitFor()
+    expect(await log.getByText('worker-here-0').count()).toBe(0)
+    await page.keyboard.press('Escape')
   })
 
   test("a machine's console stays open when the window is resized", async () => {
@@ -174,7 +178,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     const views = [
       ['/clouds', 'here'],
       [`${path}?tab=machines`, '2 machines ready'],
-      [`${path}?tab=usage`, 'You requested 2.'],
+      [`${path}?tab=scaling`, 'You requested 2.'],
     ] as const
     for (const [address, text] of views) {
       await page.goto(address)
@@ -236,7 +240,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
   })
 
   test('the cluster is deleted once the cloud confirms that nothing is left, and then the cloud can be removed', async () => {
-    await page.goto(`${path}?tab=definition`)
+    await page.goto(`${path}?tab=delete`)
     await page.getByRole('button', { name: 'Delete this cluster' }).click()
     const dialog = page.getByRole('dialog')
     await dialog.getByRole('textbox').fill('farm')
@@ -267,7 +271,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await until('both clouds to report', async () => (await api.clusters.history(id, 1))[1])
     const { page } = await openPageOf({ login: 'dora', password: 'a long enough password' }, browser, coordinator.url)
     stack.defer(() => page.close())
-    await page.goto(`/clusters/${id}?tab=usage`)
+    await page.goto(`/clusters/${id}`)
 
     const graph = page.getByRole('region', { name: 'Machines over time' })
     const chart = graph.getByRole('img', { name: 'Currently 3 running, 5 desired, 1 draining.' })

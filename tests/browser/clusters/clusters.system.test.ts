@@ -117,6 +117,8 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await dialog.getByRole('button', { name: 'Done' }).click()
     await dialog.waitFor({ state: 'detached' })
     expect(await page.content()).not.toContain(section.split('token = ')[1]?.trim())
+    await page.getByRole('tab', { name: 'Diagnostics' }).click()
+    await page.getByRole('link', { name: 'Mesh' }).click()
     await box(/^squid-torino-0ready/).waitFor()
     expect(await page.getByText('Connections between other members are not shown').count()).toBe(1)
   })
@@ -143,6 +145,8 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await page.goto('/')
     await page.getByRole('region', { name: 'Clusters' }).getByText('1 ready', { exact: true }).waitFor()
     await page.getByRole('region', { name: 'Clusters' }).getByRole('link', { name: 'lab' }).click()
+    await page.getByRole('button', { name: 'squid-torino-0: ready' }).waitFor()
+    await page.goto(`${path}?tab=mesh`)
     await box(/^squid-torino-0ready/).waitFor()
   })
 
@@ -160,7 +164,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
   })
 
   test('the table lists the same members and can be searched and sorted', async () => {
-    await page.getByRole('tab', { name: 'Members' }).click()
+    await page.getByRole('link', { name: 'Members' }).click()
     const row = page.getByRole('table', { name: 'Members' }).getByRole('row')
     await row.filter({ hasText: 'squid-torino-0' }).waitFor()
     // The coordinator is a member, but not a machine.
@@ -174,7 +178,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
 
   test('the page is accessible in both color schemes, wide and narrow', async () => {
     const views = [
-      [`${path}?tab=picture`, 'Lines show the coordinator'],
+      [`${path}?tab=mesh`, 'Lines show the coordinator'],
       [`${path}?tab=members`, 'squid'],
       [`${path}?tab=services`, 'squid'],
       [`${path}?tab=definition`, 'squid'],
@@ -190,14 +194,14 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
   })
 
   test('a machine that is stopped is soon no longer ready', async () => {
-    await page.goto(path)
+    await page.goto(`${path}?tab=mesh`)
     await box(/^squid-torino-0ready/).waitFor()
     await agent?.stop()
     await box(/^squid-torino-0(stopped|unreachable|degraded)/).waitFor({ timeout: 120_000 })
   })
 
   test('the view is grayed out when the coordinator is unreachable', async () => {
-    await page.goto(path)
+    await page.goto(`${path}?tab=mesh`)
     await box(/^coordinator/).waitFor()
     await page.clock.install()
     await page.route('**/api/**', (route) => route.abort())
@@ -220,7 +224,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
   })
 
   test('the cluster is deleted after its name is typed', async () => {
-    await page.goto(`${path}?tab=definition`)
+    await page.goto(`${path}?tab=delete`)
     await page.getByRole('button', { name: 'Delete this cluster' }).click()
     const dialog = page.getByRole('dialog')
     await dialog.getByRole('textbox').fill('lab')

@@ -71,7 +71,7 @@ test.runIf(hasChromium())(
     await page.reload()
     await button('Replace head-0').waitFor(LONG)
 
-    await page.goto(`${path}?tab=definition`)
+    await page.goto(`${path}?tab=delete`)
     await button('Delete this cluster').click()
     await confirmLoss('lab', 'Terminate 1 machine and delete')
     await page.getByText('No clusters yet').waitFor(LONG)

@@ -64,10 +64,7 @@ test.runIf(hasChromium())(
     await page.goto(path)
     await expectEverywhere('failed')
     await header.getByText('muster cluster console lab head-0').waitFor()
-    await page
-      .getByRole('region', { name: 'Cluster map' })
-      .getByText(/^failed/)
-      .waitFor()
+    await page.getByRole('button', { name: 'head-0: failed' }).waitFor()
     expect(await findViolationsInEachLayout(page, [1280, 360])).toEqual({})
     await page.setViewportSize({ width: 1280, height: 900 })
 

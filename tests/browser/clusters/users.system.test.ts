@@ -65,7 +65,8 @@ test.runIf(hasChromium())(
     await button('Launch 1 machine').click()
     await page.getByText('1 machine ready').waitFor(LONG)
 
-    await page.getByRole('tab', { name: 'Users' }).click()
+    await page.getByRole('tab', { name: 'Settings' }).click()
+    await page.getByRole('link', { name: 'Users', exact: true }).click()
     await card('ann').getByRole('button', { name: 'Revoke sudo' }).click()
     await dialog.getByText('ann is the only admin').waitFor()
     await confirm('Cancel')

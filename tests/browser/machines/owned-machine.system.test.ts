@@ -95,8 +95,10 @@ describe.runIf(hasChromium() && canBuildTrees())('an owned machine, in a browser
     const update = await machines.getByRole('link', { name: /^Update .* to version 2$/ }).boundingBox()
     const present = await machines.getByRole('link', { name: 'lab, version 1' }).boundingBox()
     expect(update?.y).toBeGreaterThanOrEqual((present?.y ?? Number.NaN) + (present?.height ?? 0))
+    await page.goto('/contexts')
     const context = page.getByRole('table', { name: 'Contexts' }).getByRole('row', { name: /^lab/ })
     expect(await context.getByRole('cell').nth(2).textContent()).toBe('1 machine')
+    await page.goBack()
     await page.goBack()
   }
 

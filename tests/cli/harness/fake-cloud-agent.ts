@@ -72,6 +72,8 @@ export interface PlayedAgent extends AsyncDisposable {
   use: Partial<ClusterUse>
   /** The network that it reports, starting with the next deployment. @default none */
   network?: NonNullable<ClusterReport['network']>
+  /** Changes its reports, starting with the next deployment. */
+  editReport?: (report: ClusterReport) => ClusterReport
   /** The cluster costs that it reports, starting with the next deployment. */
   costs: readonly DayCosts[]
 }
@@ -114,7 +116,8 @@ export async function startFakeAgent(
       }))
     })
     const use = { desired: machines.length, running: machines.length, draining: 0, hourly: [], ...agent.use }
-    return { cluster, revision, isEnding, machines, use, ...(agent.network && { network: agent.network }) }
+    const report = { cluster, revision, isEnding, machines, use, ...(agent.network && { network: agent.network }) }
+    return agent.editReport?.(report) ?? report
   }
 
   function machineOf(service: string, slot: number, reference: string | undefined): Omit<MachineReport, 'name'> {

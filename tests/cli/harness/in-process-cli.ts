@@ -14,6 +14,8 @@ export interface HereOptions {
   readonly fetch?: typeof fetch
   /** @default the system clock */
   readonly clock?: Clock
+  /** Acts as Ctrl-C. */
+  readonly signal?: AbortSignal
 }
 
 /** The exit code and output. */
@@ -37,7 +39,7 @@ export async function runHere(args: readonly string[], options: HereOptions = {}
     fetch: options.fetch ?? ((url, init) => fetch(url, init)),
     clock: options.clock ?? systemClock,
     random: systemRandom,
-    signal: new AbortController().signal,
+    signal: options.signal ?? new AbortController().signal,
   })
   return { code, stdout: output.text(), stderr: errors.text() }
 }

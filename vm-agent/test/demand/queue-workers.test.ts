@@ -1,4 +1,5 @@
 import {
+  queueActivityIn,
   queueMembersIn,
   queueReading,
   unreachableMachines,
@@ -109,4 +110,14 @@ test('a predecessor that the batch system still lists under the same name does n
   ]) {
     expect(queueReading({ waiting: [], machines }, MEMBERS, 0).workers).toMatchObject([{ usedSlots: 0 }])
   }
+})
+
+test('each agent learns its busy workers, and running jobs are not guessed from job slots', () => {
+  const machines = [
+    { address: '10.0.0.2', slots: 4, usedSlots: 0 },
+    { address: '10.0.0.3', slots: 4, usedSlots: 3 },
+  ]
+  const reading = queueReading({ waiting: [{ slots: 2, jobs: 5 }], unfit: 1, machines }, MEMBERS, 0)
+  expect(queueActivityIn(reading, 'a')).toEqual({ jobs: { pending: 6 }, workers: [{ service: 'worker', busy: [1] }] })
+  expect(queueActivityIn(reading, 'b').workers).toEqual([])
 })

@@ -4,14 +4,17 @@ import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
 import { Link, useNavigate, useSearch } from '@tanstack/react-router'
 import { lazy, Suspense, useState } from 'react'
-import { MachinesTab } from '../deployment/machines-tab.tsx'
 import { NotDeployed } from '../deployment/not-deployed.tsx'
 import { OverviewTab } from '../overview/overview-tab.tsx'
 import { Loading } from '../shell/loading.tsx'
 import { ClusterCosts } from '../usage/cluster-costs.tsx'
 import { CLUSTER_TABS, type ClusterSection } from './cluster-search.ts'
 
-// These are loaded lazily because they pull in the editor and the graph library, which most visits do not need.
+// These are loaded lazily so that the Overview does not wait for the planner, the editor and the graph library.
+const MachinesTab = lazy(async () => ({ default: (await import('../deployment/machines-tab.tsx')).MachinesTab }))
+const MachinePanel = lazy(async () => ({
+  default: (await import('../deployment/machines/machine-panel.tsx')).MachinePanel,
+}))
 const SettingsTab = lazy(async () => ({ default: (await import('./settings-tab.tsx')).SettingsTab }))
 const DiagnosticsTab = lazy(async () => ({ default: (await import('./diagnostics-tab.tsx')).DiagnosticsTab }))
 
@@ -26,7 +29,7 @@ interface ClusterTabsProps {
 
 /** Tabs of the cluster page. The active section is kept in the URL. */
 export function ClusterTabs({ cluster, etag, overview }: ClusterTabsProps) {
-  const { tab: requested = 'overview' } = useSearch({ from: '/signed-in/clusters/$id' })
+  const { tab: requested = 'overview', machine } = useSearch({ from: '/signed-in/clusters/$id' })
   const navigate = useNavigate({ from: '/clusters/$id' })
   const isAllowed = (one: ClusterSection) => cluster.owner === undefined || !OWNER_ONLY.includes(one)
   const section = isAllowed(requested) ? requested : 'overview'
@@ -60,12 +63,23 @@ export function ClusterTabs({ cluster, etag, overview }: ClusterTabsProps) {
             ) : (
               <NotDeployed cluster={cluster} onPlan={plan} />
             ))}
-          {tab === 'Machines' && <MachinesTab cluster={cluster} planned={planned} onPlan={setPlanned} />}
+          {tab === 'Machines' && (
+            <MachinesTab cluster={cluster} clouds={overview.clouds} planned={planned} onPlan={setPlanned} />
+          )}
           {tab === 'Costs' && <ClusterCosts clusterId={cluster.id} />}
           {tab === 'Settings' && <SettingsTab cluster={cluster} etag={etag} section={section} />}
           {tab === 'Diagnostics' && <DiagnosticsTab cluster={cluster} section={section} />}
         </Suspense>
       </Tabs.Panel>
+      {machine !== undefined && (
+        <Suspense>
+          <MachinePanel
+            cluster={cluster}
+            reference={machine}
+            onClose={() => void navigate({ search: { tab: section }, replace: true, resetScroll: false })}
+          />
+        </Suspense>
+      )}
     </Tabs>
   )
 }

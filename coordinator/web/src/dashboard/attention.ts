@@ -22,16 +22,18 @@ const END_WARNING_MS = 3 * DAY_MS
 
 /** Lists a cluster's problems, a budget that is running out, and an end date that is near. @param now - epoch ms */
 export function clusterAttention(
-  { clusterId, name, status, spending: { budget } }: ClusterOverview,
+  { clusterId, name, status, isActive, jobs, spending: { budget } }: ClusterOverview,
   now: number,
 ): readonly AttentionItem[] {
   const items: AttentionItem[] = []
   const add = (text: string, isCritical = false) =>
     items.push({ to: '/clusters/$id', id: clusterId, name, text, isCritical })
   const { state, reason, counts, end } = status
-  const isDown = state === 'failed' || state === 'unreachable'
+  // A head that is up but whose queue does not respond only degrades its cluster, although no job can start.
+  const isQueueDown = state === 'degraded' && jobs?.staleSince !== undefined
+  const isDown = state === 'failed' || state === 'unreachable' || isQueueDown
   const hasStuckDeletion = state === 'deleting' && counts.failed !== undefined
-  if (isDown || hasStuckDeletion || state === 'degraded') add(reason, isDown)
+  if (isDown || hasStuckDeletion || state === 'degraded' || (state === 'stopped' && isActive)) add(reason, isDown)
   if (budget !== undefined && budgetLevel(budget.limit, budget.used) !== 'open') {
     add(formatBudgetStatusWithUsage(budget.limit, budget.used, now))
   }

@@ -7,9 +7,10 @@ import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-statu
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedCloud, Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { Link } from '@tanstack/react-router'
+import type { ReactNode } from 'react'
+import { CloudCard } from './cloud-card.tsx'
 import { EndingClouds } from './ending-clouds.tsx'
 import { LeaveCloud } from './leave-cloud.tsx'
-import { CloudMachines } from './machines/cloud-machines.tsx'
 import { SilentMachines } from './machines/silent-machines.tsx'
 import { silentMachines } from './machines/silent-singletons.ts'
 import { PauseCluster } from './pause-cluster.tsx'
@@ -21,10 +22,12 @@ interface DeploymentViewProps {
   readonly status: ClusterStatus
   /** Opens a plan with the given machine count overrides, which may be empty. */
   readonly onPlan: (counts: readonly CountOverride[]) => void
+  /** The list of machines. */
+  readonly children: ReactNode
 }
 
 /** Shows a deployed cluster's machines by service and by cloud. */
-export function DeploymentView({ cluster, deployment, status, onPlan }: DeploymentViewProps) {
+export function DeploymentView({ cluster, deployment, status, onPlan, children }: DeploymentViewProps) {
   const services = Map.groupBy(status.services, ({ service }) => service)
   const isRunning = deployment.state === 'running'
   const needed = neededMachines(deployment, cluster.definition.services)
@@ -88,21 +91,18 @@ export function DeploymentView({ cluster, deployment, status, onPlan }: Deployme
           ))}
         </SimpleGrid>
       )}
+      {children}
       {deployment.clouds
         .filter((cloud) => isMovable(cloud) || hasActivity(cloud) || !isSynced(cloud, deployment))
         .map((cloud) => (
-          <CloudMachines
+          <CloudCard
             key={cloud.name}
-            clusterId={isRunning ? cluster.id : undefined}
-            drained={deployment.drained ?? []}
             cloud={cloud}
             hasLink={cluster.owner === undefined}
-            services={isRunning ? cluster.definition.services : []}
             isSynced={isSynced(cloud, deployment)}
-            statuses={status.machines}
           >
             {isMovable(cloud) && <LeaveCloud cluster={cluster} deployment={deployment} cloud={cloud.name} />}
-          </CloudMachines>
+          </CloudCard>
         ))}
     </Stack>
   )

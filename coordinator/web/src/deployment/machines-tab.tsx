@@ -1,15 +1,16 @@
-import { Paper, Stack, Title } from '@mantine/core'
+import { Stack } from '@mantine/core'
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
-import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { CloudOverview } from '@muster/protocol/wire/clusters/overview.ts'
 import { useQuery } from '@tanstack/react-query'
 import { lazy, Suspense } from 'react'
 import { statusQuery } from '../api/deployment-queries.ts'
 import { LinkNotice } from '../orders/link-notice.tsx'
 import { Loading } from '../shell/loading.tsx'
 import { QueryView } from '../shell/query-view.tsx'
-import { MachineStatusTable } from '../status/machine-status-table.tsx'
 import { DeploymentView } from './deployment-view.tsx'
+import { MachineList } from './machines/machine-list.tsx'
+import { machineRows } from './machines/machine-rows.ts'
 import { NotDeployed } from './not-deployed.tsx'
 import { useDeployment } from './use-deployment.ts'
 
@@ -18,13 +19,14 @@ const DeployPlan = lazy(async () => ({ default: (await import('./plan/deploy-pla
 
 interface MachinesTabProps {
   readonly cluster: Cluster
+  readonly clouds: readonly CloudOverview[]
   /** Machine count overrides for the plan under review. Undefined when no plan is open. */
   readonly planned: readonly CountOverride[] | undefined
   readonly onPlan: (counts: readonly CountOverride[] | undefined) => void
 }
 
 /** The Machines tab: a cluster's cloud machines, or the plan for changing them. */
-export function MachinesTab({ cluster, planned, onPlan }: MachinesTabProps) {
+export function MachinesTab({ cluster, clouds, planned, onPlan }: MachinesTabProps) {
   const deployment = useDeployment(cluster)
   const status = useQuery(statusQuery(cluster.id))
   if (planned !== undefined) {
@@ -38,32 +40,25 @@ export function MachinesTab({ cluster, planned, onPlan }: MachinesTabProps) {
     <QueryView query={deployment} what="machines">
       {(data) => (
         <QueryView query={status} what="status">
-          {(current) => (
-            <Stack gap="lg">
-              {data !== null && <LinkNotice />}
-              <ManualMachines machines={current.machines} />
-              {data === null ? (
+          {(current) => {
+            const rows = machineRows(current.machines, data, clouds)
+            const list = <MachineList cluster={cluster} rows={rows} hasActions={data?.state === 'running'} />
+            return data === null ? (
+              <Stack gap="lg">
+                {list}
                 <NotDeployed cluster={cluster} onPlan={() => onPlan([])} />
-              ) : (
-                <DeploymentView cluster={cluster} deployment={data} status={current} onPlan={onPlan} />
-              )}
-            </Stack>
-          )}
+              </Stack>
+            ) : (
+              <Stack gap="lg">
+                <LinkNotice />
+                <DeploymentView cluster={cluster} deployment={data} status={current} onPlan={onPlan}>
+                  {list}
+                </DeploymentView>
+              </Stack>
+            )
+          }}
         </QueryView>
       )}
     </QueryView>
-  )
-}
-
-function ManualMachines({ machines }: Pick<ClusterStatus, 'machines'>) {
-  const manual = machines.filter(({ isManual }) => isManual)
-  if (manual.length === 0) return null
-  return (
-    <Paper component="section" withBorder p="md" aria-label="Joined manually">
-      <Stack gap="sm">
-        <Title order={2}>Joined manually</Title>
-        <MachineStatusTable label="Machines joined manually" machines={manual} />
-      </Stack>
-    </Paper>
   )
 }

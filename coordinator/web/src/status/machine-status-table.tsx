@@ -11,7 +11,7 @@ const COLUMNS: readonly Column<ClusterMachine>[] = [
 ]
 
 /** Identifies a machine within its cluster. */
-export function machineKey({ service, slot, cloud, generation }: ClusterSlot): string {
+function machineKey({ service, slot, cloud, generation }: ClusterSlot): string {
   return `${cloud}/${service}/${slot}/${generation}`
 }
 

@@ -43,6 +43,7 @@ test('jobs are counted by processors, factories include their future jobs, and l
       { name: 'w2', address: '10.99.0.3', slots: 4, usedSlots: 4, memoryMiB: 4000, usedMemoryMiB: 4000 },
     ],
     unfit: 0,
+    totals: { running: 6, pending: 9 },
   })
 })
 
@@ -51,8 +52,9 @@ test('the first job in an empty pool is detected, and an empty queue prints noth
     waiting: [{ slots: 1, jobs: 1, memoryMiB: 128 }],
     machines: [],
     unfit: 0,
+    totals: { running: 0, pending: 1 },
   })
-  expect(poll('').report).toEqual({ waiting: [], machines: [], unfit: 0 })
+  expect(poll('').report).toEqual({ waiting: [], machines: [], unfit: 0, totals: { running: 0, pending: 0 } })
 })
 
 test('jobs that are deferred, run on the head or belong to other queues launch no machines', () => {

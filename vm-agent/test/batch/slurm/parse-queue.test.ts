@@ -151,3 +151,8 @@ test.each([
 ])('with the constraint %s, a job for %i machines must stay in one cloud: %s', (constraint, machines, expected) => {
   expect(jobsOf(`1|2|${machines}|None|100M|cpu=2|${constraint}\n`)[0]?.inOneCloud).toBe(expected)
 })
+
+test('the totals count every pending task, whatever it waits for', () => {
+  const jobs = 'R|w1|1|4|1|None\nCG|w1|2|1|1|None\nPD||3|1|1|Dependency\nPD||4_[1-50%5]|1|1|Priority\n'
+  expect(decodeSlurmQueue(jobs, '').report.totals).toEqual({ running: 1, pending: 51 })
+})

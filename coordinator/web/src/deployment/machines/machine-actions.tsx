@@ -1,35 +1,30 @@
 import { Button, Group, Stack } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import { generationReference } from '@muster/clusters/operations/drain-machines.ts'
-import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
-import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { IconPlayerPause, IconPlayerPlay, IconTerminal2 } from '@tabler/icons-react'
 import { lazy, Suspense } from 'react'
 import { useDrainMachine } from '../../api/deployment-mutations.ts'
 import { Dialog } from '../../shell/dialog.tsx'
 import { Loading } from '../../shell/loading.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
+import type { MachineRow } from './machine-rows.ts'
 import { PowerActions } from './power-actions.tsx'
 
 /** Loaded lazily because it pulls in the decryption code. */
 const MachineConsole = lazy(async () => ({ default: (await import('./machine-console.tsx')).MachineConsole }))
 
 interface MachineActionsProps {
-  readonly clusterId: string
-  readonly cloud: string
-  readonly machine: MachineReport
-  /** Undefined if it was removed from the definition. */
-  readonly service: ClusterService | undefined
-  /** Whether the owner has drained the machine. */
-  readonly isDrained: boolean
+  readonly cluster: Cluster
+  readonly row: MachineRow
 }
 
 /** Actions for one cluster machine: drain, resume, restart, stop, start, replace, and view the console. */
-export function MachineActions({ clusterId, cloud, machine, service, isDrained }: MachineActionsProps) {
+export function MachineActions({ cluster: { id: clusterId, definition }, row }: MachineActionsProps) {
   const [isOpen, dialog] = useDisclosure(false)
-  const { name } = machine
-  const reference = generationReference(machine)
+  const { name, cloud, reference, isDrained, report: machine } = row
   const drain = useDrainMachine(clusterId, reference)
+  if (machine === undefined) return null
+  const service = definition.services.find((one) => one.name === row.service)
   const isLeaving = machine.phase === 'draining' || machine.phase === 'deleting'
   return (
     <Stack gap="xs" align="flex-start">

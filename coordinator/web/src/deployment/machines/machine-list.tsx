@@ -1,93 +1,142 @@
-import { Text } from '@mantine/core'
-import type { ClusterMachine } from '@muster/protocol/wire/clusters/cluster-status.ts'
-import type { ClusterService, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
-import type { DrainedMachines, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import { Button, Checkbox, Group, NativeSelect, Paper, Stack, Text, TextInput } from '@mantine/core'
+import { countActivities } from '@muster/clusters/overview/format-overview.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import { Link } from '@tanstack/react-router'
+import { type ChangeEvent, useState } from 'react'
+import { ActivityLabel } from '../../overview/activity.tsx'
 import { type Column, RowTable } from '../../shell/row-table.tsx'
-import { machineKey } from '../../status/machine-status-table.tsx'
-import { StatusView } from '../../status/status-view.tsx'
-import { describeContext } from './format-machine.ts'
+import { BulkActions } from './bulk-actions.tsx'
 import { MachineActions } from './machine-actions.tsx'
+import { type MachineFilter, type MachineRow, matchesFilter } from './machine-rows.ts'
+
+/** Number of rows shown initially and added by each "Show more". */
+const STEP = 25
 
 interface MachineListProps {
-  /** Undefined if machine actions are no longer available. */
-  readonly clusterId: string | undefined
-  readonly cloud: string
-  readonly drained: Readonly<DrainedMachines>
-  readonly machines: readonly MachineReport[]
-  readonly services: readonly ClusterService[]
-  /** The status of the cluster's machines in all clouds. */
-  readonly statuses: readonly ClusterMachine[]
+  readonly cluster: Cluster
+  readonly rows: readonly MachineRow[]
+  /** Whether the deployment is running, so that its machines can be changed. */
+  readonly hasActions: boolean
 }
 
-/** Table of a cluster's machines in one cloud. */
-export function MachineList({ clusterId, cloud, machines, drained, services, statuses }: MachineListProps) {
-  const statusByKey = new Map(statuses.map((status) => [machineKey(status), status]))
-  const serviceOf = (machine: MachineReport) => services.find(({ name }) => name === machine.service)
-  const facts: readonly Column<MachineReport>[] = [
-    { label: 'Machine', isPlain: true, cell: (machine) => <b className="nowrap">{machine.name}</b> },
+/** Table of a cluster's machines, with filters and bulk actions. */
+export function MachineList({ cluster, rows, hasActions }: MachineListProps) {
+  const [filter, setFilter] = useState<MachineFilter>({ search: '', cloud: '', activity: '' })
+  const [checked, setChecked] = useState<readonly string[]>([])
+  const [count, setCount] = useState(STEP)
+  if (rows.length === 0) return null
+  const found = rows.filter((row) => matchesFilter(row, filter))
+  // An action never applies to a machine that the filter hides.
+  const selected = found.filter(({ reference }) => checked.includes(reference))
+  const toggle = ({ reference }: MachineRow) =>
+    setChecked(checked.includes(reference) ? checked.filter((one) => one !== reference) : [...checked, reference])
+  const field = (key: keyof MachineFilter) => ({
+    value: filter[key],
+    onChange: (event: ChangeEvent<HTMLInputElement | HTMLSelectElement>) =>
+      setFilter({ ...filter, [key]: event.currentTarget.value }),
+  })
+  const columns: Column<MachineRow>[] = [
+    {
+      label: 'Machine',
+      isPlain: true,
+      cell: (row) => (
+        <Group gap="sm" wrap="nowrap">
+          {hasActions && (
+            <Checkbox
+              aria-label={`Select ${row.name}`}
+              checked={checked.includes(row.reference)}
+              onChange={() => toggle(row)}
+            />
+          )}
+          <div>
+            <Link
+              from="/clusters/$id"
+              to="."
+              search={{ tab: 'machines', machine: row.reference }}
+              resetScroll={false}
+              className="row-link"
+            >
+              {row.name}
+            </Link>
+            <Text size="xs" c="dimmed" className="breakable">
+              {[row.cloud, ...row.addresses.slice(-1)].join(' · ')}
+            </Text>
+          </div>
+        </Group>
+      ),
+    },
     {
       label: 'Status',
       isPlain: true,
-      cell(machine) {
-        const status = statusByKey.get(machineKey({ ...machine, cloud }))
-        return status && <StatusView status={status} showsNextSteps={status.state !== 'starting'} />
-      },
+      cell: ({ activity, reason }) => (
+        <>
+          <ActivityLabel activity={activity} />
+          <Text size="xs" c="dimmed" maw={320} className="breakable">
+            {reason}
+          </Text>
+        </>
+      ),
     },
-    {
-      label: 'Context',
-      cell: (machine) => <span className="breakable">{describeContext(machine, serviceOf(machine)?.context)}</span>,
-    },
-    { label: 'Address', isPlain: true, cell: (machine) => <Addresses machine={machine} /> },
   ]
-  const actions = (id: string): Column<MachineReport> => ({
-    label: 'Actions',
-    isPlain: true,
-    cell: (machine) => {
-      const isDrained = drained.some((one) => isSameMachine(one, cloud, machine))
-      return (
-        <MachineActions
-          clusterId={id}
-          cloud={cloud}
-          machine={machine}
-          service={serviceOf(machine)}
-          isDrained={isDrained}
-        />
-      )
-    },
-  })
+  if (hasActions)
+    columns.push({ label: 'Actions', isPlain: true, cell: (row) => <MachineActions cluster={cluster} row={row} /> })
+  const total = formatCount(found.length, 'machine')
   return (
-    <RowTable
-      label={`Machines in ${cloud}`}
-      columns={clusterId === undefined ? facts : [...facts, actions(clusterId)]}
-      rows={machines.toSorted(
-        (a, b) => a.service.localeCompare(b.service) || a.slot - b.slot || a.generation - b.generation,
-      )}
-      keyOf={(machine) => `${machine.name}-${machine.generation}`}
-      cardsBelow="md"
-      spacing="xs"
-    />
+    <Paper withBorder p="md">
+      <Stack gap="sm">
+        <Group gap="xs">
+          <TextInput
+            type="search"
+            aria-label="Search machines"
+            placeholder="Search by name or address"
+            flex="1 1 220px"
+            {...field('search')}
+          />
+          <NativeSelect
+            aria-label="Filter by status"
+            data={optionsOf('Any status', [...countActivities(rows).map(([activity]) => activity), filter.activity])}
+            {...field('activity')}
+          />
+          <NativeSelect
+            aria-label="Filter by cloud"
+            data={optionsOf('Any cloud', [...rows.map(({ cloud }) => cloud), filter.cloud])}
+            {...field('cloud')}
+          />
+        </Group>
+        {hasActions && (
+          <Group justify="space-between" pl="xs">
+            <Checkbox
+              label={selected.length === 0 ? `Select ${total}` : `${selected.length} of ${total} selected`}
+              checked={selected.length > 0}
+              indeterminate={selected.length > 0 && selected.length < found.length}
+              onChange={() => setChecked(selected.length > 0 ? [] : found.map(({ reference }) => reference))}
+            />
+            <BulkActions clusterId={cluster.id} selected={selected} onDone={() => setChecked([])} />
+          </Group>
+        )}
+        {found.length === 0 ? (
+          <Text size="sm">No machine matches these filters.</Text>
+        ) : (
+          <RowTable
+            label="Machines"
+            columns={columns}
+            rows={found.slice(0, count)}
+            keyOf={({ reference }) => reference}
+            cardsBelow="md"
+            spacing="xs"
+          />
+        )}
+        {found.length > count && (
+          <Button variant="default" onClick={() => setCount(count + STEP)}>
+            Show more ({found.length - count} left)
+          </Button>
+        )}
+      </Stack>
+    </Paper>
   )
 }
 
-function Addresses({ machine: { addresses, instance } }: { readonly machine: MachineReport }) {
-  return (
-    <div>
-      <Text size="sm" className="breakable">
-        {addresses.join(', ') || 'no address yet'}
-      </Text>
-      {instance !== undefined && (
-        <Text size="xs" c="dimmed" className="breakable">
-          {instance}
-        </Text>
-      )}
-    </div>
-  )
-}
-
-function isSameMachine(
-  { service, cloud, slot, generation }: ClusterSlot,
-  name: string,
-  machine: MachineReport,
-): boolean {
-  return cloud === name && service === machine.service && slot === machine.slot && generation === machine.generation
+function optionsOf(anyLabel: string, values: readonly string[]) {
+  return Array.from(new Set(['', ...values]), (value) => ({ value, label: value || anyLabel }))
 }

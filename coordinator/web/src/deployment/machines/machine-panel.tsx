@@ -1,0 +1,58 @@
+import { Stack, Text } from '@mantine/core'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import { useQuery } from '@tanstack/react-query'
+import { statusQuery } from '../../api/deployment-queries.ts'
+import { Dialog } from '../../shell/dialog.tsx'
+import { FactList } from '../../shell/fact-list.tsx'
+import { QueryView } from '../../shell/query-view.tsx'
+import { StatusView } from '../../status/status-view.tsx'
+import { UnlessStale } from '../../status/unless-stale.tsx'
+import { ClusterLog } from '../cluster-log.tsx'
+import { useDeployment } from '../use-deployment.ts'
+import { describeContext } from './format-machine.ts'
+import { MachineActions } from './machine-actions.tsx'
+import { machineRows } from './machine-rows.ts'
+
+interface MachinePanelProps {
+  readonly cluster: Cluster
+  /** A machine's name, or `NAME:GENERATION`. */
+  readonly reference: string
+  readonly onClose: () => void
+}
+
+/** Shows one machine's status, actions and log. The log outlives the machine. */
+export function MachinePanel({ cluster, reference, onClose }: MachinePanelProps) {
+  const { data: deployment = null } = useDeployment(cluster)
+  const status = useQuery(statusQuery(cluster.id))
+  const [name = ''] = reference.split(':')
+  return (
+    <Dialog isOpen onClose={onClose} title={name} size="xl">
+      <Stack>
+        <QueryView query={status} what="status">
+          {({ machines }) => {
+            const row = machineRows(machines, deployment, []).findLast((one) =>
+              [one.reference, one.name].includes(reference),
+            )
+            if (row === undefined) return <Text size="sm">This machine no longer exists.</Text>
+            const service = cluster.definition.services.find((one) => one.name === row.service)
+            return (
+              <UnlessStale receivedAt={status.dataUpdatedAt}>
+                <StatusView status={row} showsNextSteps />
+                {deployment?.state === 'running' && <MachineActions cluster={cluster} row={row} />}
+                <FactList
+                  facts={[
+                    { label: 'Cloud', value: row.cloud },
+                    { label: 'Addresses', value: row.addresses.join(', ') || 'none yet' },
+                    { label: 'Instance', value: row.report?.instance },
+                    { label: 'Context', value: row.report && describeContext(row.report, service?.context) },
+                  ]}
+                />
+              </UnlessStale>
+            )
+          }}
+        </QueryView>
+        <ClusterLog clusterId={cluster.id} title="Log" machine={name} />
+      </Stack>
+    </Dialog>
+  )
+}

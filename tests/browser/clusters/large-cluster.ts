@@ -1,0 +1,75 @@
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
+import type { ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import { createCommandLine } from '../../cli/harness/command-line.ts'
+import { FAKE_CATALOG, type PlayedAgent, startFakeAgent } from '../../cli/harness/fake-cloud-agent.ts'
+import { signUp } from '../../running/account.ts'
+import { startCoordinator } from '../../running/coordinator.ts'
+import { until } from '../../until.ts'
+import { launchChromium, openPageOf } from '../chromium.ts'
+
+const DEFINITION = `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: lab }
+budget: { amount: 100, currency: EUR, per: month }
+services:
+  - { name: head, type: fixed, access: public, demand: { source: command, command: [/bin/true] } }
+  - { name: worker, type: scalable, min: 499, max: 799 }
+clouds: [{ agent: north }, { agent: south }]
+`
+
+/** In each cloud, workers 0 to 199 are busy, 200 has failed, 201 to 205 are starting, and the others are idle. */
+function atWork(report: ClusterReport): ClusterReport {
+  const machines = report.machines.map((machine): MachineReport => {
+    if (machine.slot === 200) return { ...machine, condition: { type: 'error', since: machine.since } }
+    return machine.slot > 200 && machine.slot <= 205 ? { ...machine, phase: 'booting' } : machine
+  })
+  const count = machines.length
+  const busy = Array.from({ length: 200 }, (_, slot) => slot)
+  const link = { cloud: 'north', path: 'public', from: 'worker-south-0', to: 'head-0', count, latencyMs: 18 } as const
+  return {
+    ...report,
+    machines,
+    queue: { jobs: { running: 400, pending: 1250 }, workers: [{ service: 'worker', busy }] },
+    use: { desired: count, running: count, draining: 0, hourly: [{ amount: count * 0.01, currency: 'EUR' }] },
+    network: { range: '100.96.0.0/16', port: 51820, kernel: count, wireguardGo: 0, links: [link] },
+  }
+}
+
+/** Starts a coordinator and a browser, and deploys 500 machines at 0.01 EUR an hour to two fake cloud agents. */
+export async function startLargeCluster(stack: AsyncDisposableStack) {
+  const coordinator = await startCoordinator()
+  stack.defer(() => coordinator.stop())
+  const person = await signUp(coordinator.url, 'ann')
+  const { api } = person
+  const { token } = await api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })
+  const cli = stack.use(createCommandLine(coordinator.url))
+  const env = { MUSTER_TOKEN: token }
+  const muster = async (...args: readonly string[]) => {
+    const { code, stdout, stderr } = await cli.run(args, { env })
+    if (code !== 0) throw new Error(`muster ${args.join(' ')}: ${stderr}`)
+    return stdout.trim()
+  }
+  const agents: PlayedAgent[] = []
+  for (const name of ['north', 'south']) {
+    const agent = stack.use(
+      await startFakeAgent(coordinator.url, await muster('cloud', 'add', name), { ...FAKE_CATALOG, quota: {} }),
+    )
+    const costs = {
+      service: 'worker',
+      seconds: 3600,
+      idleSeconds: 0,
+      unpricedSeconds: 0,
+      money: [{ amount: 42, currency: 'EUR' }],
+    }
+    agent.costs = [{ day: new Date().toISOString().slice(0, 10), services: [costs] }]
+    agent.editReport = atWork
+    agents.push(agent)
+  }
+  await muster('cluster', 'deploy', cli.file('lab.yaml', DEFINITION), '--yes', '--no-wait')
+  const id = (await api.clusters.list()).items[0]?.id ?? ''
+  await until('500 machines', async () => (await api.clusters.status(id)).machines.length === 500 || undefined)
+  const browser = await launchChromium()
+  stack.defer(() => browser.close())
+  return { coordinator, api, cli, env, muster, agents, id, open: () => openPageOf(person, browser, coordinator.url) }
+}

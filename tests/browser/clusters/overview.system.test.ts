@@ -1,0 +1,112 @@
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import type { Page } from 'playwright-core'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { hasChromium } from '../../capabilities.ts'
+import { fallSilent } from '../../running/fall-silent.ts'
+import { findViolationsInEachLayout } from '../accessibility.ts'
+import { startLargeCluster } from './large-cluster.ts'
+
+describe.runIf(hasChromium())('a cluster of 500 machines', () => {
+  const stack = new AsyncDisposableStack()
+  let lab: Awaited<ReturnType<typeof startLargeCluster>>
+  let page: Page
+  const region = (name: string) => page.getByRole('region', { name, exact: true })
+  const press = (name: string) => page.getByRole('button', { name, exact: true }).click()
+  const expectAccessible = async () => expect(await findViolationsInEachLayout(page, [390, 1280])).toEqual({})
+  beforeAll(async () => {
+    lab = await startLargeCluster(stack)
+    page = (await lab.open()).page
+    await page.goto('/settings')
+    await page.getByLabel('Recovery key', { exact: true }).fill(await lab.muster('client', 'create', 'paper'))
+    await press('Use key')
+    await page.getByRole('list', { name: 'Authorized clients' }).waitFor()
+  })
+  afterAll(() => stack.disposeAsync())
+
+  test('the Overview shows the login, jobs, costs, machines and paths', async () => {
+    await page.goto(`/clusters/${lab.id}`)
+    expect(await region('Connect').textContent()).toContain('@192.0.2.1')
+    expect(await region('Jobs').textContent()).toMatch(/400 running.*1,250 pending/)
+    expect(await region('Cost now').textContent()).toMatch(/5.00 EUR\/h.*At most 8.00 EUR\/h/)
+    expect(await region('This month').textContent()).toContain('84.00 EUR of 100.00 EUR a month')
+    expect(await region('Cloud south').textContent()).toMatch(/200 busy4\d idle.*5 starting1 failed/)
+    await page.getByText('north ↔ south direct, public address, 18 ms').waitFor()
+    await expectAccessible()
+  })
+
+  test('a machine opens by keyboard, and can be restarted from there', async () => {
+    await page.getByTitle('worker-south-199: busy').press('ArrowRight')
+    await page.keyboard.press('Enter')
+    await page.getByRole('dialog', { name: 'worker-south-200' }).getByText('the cloud reports an error').waitFor()
+    await press('Restart worker-south-200')
+    await press('Restart')
+    await page.getByText('Its cloud reboots it').waitFor({ state: 'detached' })
+    expect((await lab.api.clusters.deployment(lab.id)).restarts).toMatchObject([{ cloud: 'south', slot: 200 }])
+  })
+
+  test('a bulk action applies only to the selected machines that pass the filter', async () => {
+    await page.goto(`/clusters/${lab.id}?tab=machines`)
+    await page.getByLabel('Select 500 machines').click()
+    await page.getByLabel('Filter by status').selectOption('failed')
+    await expectAccessible()
+    await press('Drain selected')
+    await press('Drain')
+    await page.getByRole('button', { name: 'Resume worker-north-200' }).waitFor()
+    expect((await lab.api.clusters.deployment(lab.id)).drained).toMatchObject([{ slot: 200 }, { slot: 200 }])
+  })
+
+  test('--watch shows the same numbers, and their age once requests hang', async () => {
+    const stop = new AbortController()
+    let skippedMs = 0
+    const sleep = async () => {
+      if (skippedMs > 0) stop.abort()
+      skippedMs += 60_000
+    }
+    const { code, stdout } = await lab.cli.run(['cluster', 'show', 'lab', '--watch'], {
+      env: lab.env,
+      signal: stop.signal,
+      clock: {
+        ...systemClock,
+        now: () => systemClock.now() + skippedMs,
+        sleep: (ms, signal) => (ms === 2000 ? sleep() : systemClock.sleep(ms, signal)),
+      },
+    })
+    expect(code).toBe(0)
+    expect(stdout).toMatch(
+      /400 running, 1,250 pending.*5.00 EUR\/h. At most 8.00 EUR\/h.*south +200 busy.*No response for/s,
+    )
+  })
+
+  test('the dashboard warns about the budget, and turns red when the head fails', async () => {
+    await page.goto('/')
+    await page.locator('[data-severity=warning]').getByText('84.00 EUR of 100.00 EUR').waitFor()
+    for (const agent of lab.agents) {
+      const { editReport } = agent
+      agent.editReport = (report) => {
+        for (const one of report.machines)
+          if (one.service === 'head') one.condition = { type: 'error', since: one.since }
+        return editReport?.(report) ?? report
+      }
+    }
+    // The fake agents report only after a change.
+    await lab.muster('cluster', 'pause', 'lab')
+    await page.locator('[data-severity=critical]').getByText('head-0').waitFor()
+    await region('Jobs').getByText('Last updated').waitFor()
+    await expectAccessible()
+  })
+
+  test('a silent agent and a lost event stream gray out what they affect', async () => {
+    for (const agent of lab.agents) await agent[Symbol.asyncDispose]()
+    const { items } = await lab.api.clouds.list()
+    await fallSilent(lab.coordinator, { clouds: items.map(({ id }) => id) })
+    await page.goto(`/clusters/${lab.id}`)
+    await region('Cloud south')
+      .getByText(/Agent offline, last seen \d+ minutes ago/)
+      .waitFor()
+    expect(await page.locator('[data-stale] button[data-activity=unknown]').count()).toBe(500)
+    await region('Cost now').getByText('Last updated').waitFor()
+    await page.route('**/api/v2/events*', (route) => route.abort())
+    await page.reload()
+    await page.locator('[data-stale]').getByRole('region', { name: 'Cluster status' }).waitFor()
+  })
+})
