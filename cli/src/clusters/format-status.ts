@@ -34,7 +34,11 @@ export function nextStepLines(nextSteps: readonly NextStep[]): readonly string[]
 }
 
 /** Formats a cluster's state with its age, reason and next steps, followed by its other problems. */
-export function statusText(output: Output, name: string, status: ClusterStatus): string {
+export function statusText(
+  output: Output,
+  name: string,
+  status: Status & Pick<ClusterStatus, 'otherProblems'>,
+): string {
   const state = output.terminal.paint(STYLES[status.state], status.state)
   return [
     `${name}: ${state} for ${statusAge(output, status)}`,

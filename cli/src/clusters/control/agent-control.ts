@@ -1,9 +1,11 @@
+import { firstDayOf } from '@muster/clusters/costs/budget.ts'
 import { userChangesOf } from '@muster/clusters/definition/user-changes.ts'
 import { verifyStatements } from '@muster/clusters/deploy/read-cluster.ts'
 import type { DeploymentPatch } from '@muster/clusters/deploy/revise-deployment.ts'
 import type { AgentClient } from '@muster/clusters/operations/agent-client.ts'
 import { dataLossOfChange } from '@muster/clusters/operations/data-loss.ts'
 import { requestConsole } from '@muster/clusters/operations/read-console.ts'
+import { clusterOverview } from '@muster/clusters/overview/cluster-overview.ts'
 import { deploymentSteps, isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import { amendMachines, recomputeMachineCounts } from '@muster/clusters/revisions/amend-machines.ts'
 import { networkStatus } from '@muster/clusters/status/network-status.ts'
@@ -63,6 +65,24 @@ export function createAgentControl(
       deleteDataAtEnd: deployment.deleteDataAtEnd === true,
       status: deployment.status,
     }),
+
+    async overview() {
+      const now = clock.now()
+      const current = await source.deployment()
+      const days = await client.costs(firstDayOf({ per: 'month' }, now))
+      return clusterOverview({
+        clusterId: id,
+        name,
+        definition,
+        deployment: current,
+        status: current.status,
+        days,
+        flavors: new Map(),
+        users: undefined,
+        viewer: undefined,
+        now,
+      })
+    },
 
     async costs(since) {
       return { budget: deployment.state === 'running' ? definition.budget : undefined, days: await client.costs(since) }

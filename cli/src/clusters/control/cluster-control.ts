@@ -9,6 +9,7 @@ import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-statu
 import type { Cluster, ClusterDefinition, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { CloudDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
 import type { Roster } from '@muster/protocol/wire/clusters/users.ts'
 import type { Origin } from '@muster/protocol/wire/contexts/contexts.ts'
 import type { ContextNotice } from '@muster/protocol/wire/contexts/market.ts'
@@ -38,6 +39,8 @@ export interface ClusterControl extends DeploymentSource {
   changeUsers(change: (roster: Roster | undefined) => Roster): Promise<ChangedUsers>
   /** Returns everything that `cluster show` prints besides the cluster itself. */
   describe(): Promise<ClusterDetails>
+  /** Returns the current overview. With `--via`, it lacks the user's name and the price of the cluster at full size. */
+  overview(): Promise<ClusterOverview>
   /** Returns the daily costs and the budget in force. @param since - a date in UTC */
   costs(since: string): Promise<{
     readonly budget: ClusterDefinition['budget']

@@ -51,6 +51,7 @@ export function createCoordinatorControl(deps: CliDeps, api: ApiClient, cluster:
     canRedeploy: true,
     findDeployment: () => findDeployment(api, id, call),
     deployed,
+    overview: () => api.clusters.overview(id, call),
 
     login,
 

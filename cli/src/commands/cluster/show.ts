@@ -19,6 +19,7 @@ import type { ClusterDetails, KnownCluster } from '../../clusters/control/cluste
 import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
 import { withClusterControl } from '../../clusters/control/select-control.ts'
 import { countsTable, MACHINE_HEAD, machineRow, statusText } from '../../clusters/format-status.ts'
+import { watchOverview } from '../../clusters/watch-overview.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { formatOrigin } from '../../sharing/origin.ts'
@@ -29,8 +30,13 @@ export function addClusterShow(parent: Command, host: CommandHost): void {
   const command = addVia(parent.command('show'))
     .description("Show a cluster's definition, machines and status")
     .argument('<cluster>', 'Cluster name or ID')
-  command.action((reference: string, { via }: { readonly via?: Via }) =>
-    host.run(command, (deps) => show(deps, reference, via)),
+    .option('-w, --watch', 'Show health, jobs, costs and machines live, until Ctrl-C')
+  command.action((reference: string, { via, watch }: { readonly via?: Via; readonly watch?: boolean }) =>
+    host.run(command, (deps) =>
+      watch
+        ? withClusterControl(deps, reference, via, (control) => watchOverview(deps, control))
+        : show(deps, reference, via),
+    ),
   )
 }
 
