@@ -14,6 +14,7 @@ import { clusterNetwork } from './cluster-network.ts'
 import { coordinatorRequests } from './coordinator/coordinator-requests.ts'
 import { idleCoordinator } from './coordinator/idle-coordinator.ts'
 import { idleMachines } from './coordinator/idle-machines.ts'
+import { overview } from './coordinator/overview.ts'
 import { pageSizes } from './coordinator/page-sizes.ts'
 import { search } from './coordinator/search.ts'
 import { signIn } from './coordinator/sign-in.ts'
@@ -41,6 +42,7 @@ const BENCHMARKS: readonly Benchmark[] = [
   signIn,
   search,
   pageSizes,
+  overview,
   idleCoordinator,
   idleMachines,
   meshSimulation,

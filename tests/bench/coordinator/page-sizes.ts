@@ -33,6 +33,16 @@ export const pageSizes: Benchmark = {
   },
 }
 
+/** The compressed size of the scripts and styles that the dashboard needs. */
+export function firstPageKilobytes(): number {
+  const files = readdirSync(FOLDER)
+  const scripts = [...withImports(files.filter((file) => /^(index|dashboard-page)-[\w-]{8}\.js$/.test(file)))]
+  // A style sheet has the name of its script, with another hash.
+  const chunks = new Set(scripts.map((file) => file.replace(/-[\w-]{8}\.js$/, '')))
+  const styles = files.filter((file) => chunks.has(file.replace(/-[\w-]{8}\.css$/, '')))
+  return [...scripts, ...styles].reduce((sum, file) => sum + kilobytes(file), 0)
+}
+
 /** Returns the files and all their static imports. */
 function withImports(files: readonly string[]): ReadonlySet<string> {
   const found = new Set(files)
