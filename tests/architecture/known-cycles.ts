@@ -42,7 +42,6 @@ export const KNOWN_CYCLES: Readonly<Record<string, Cycles>> = {
       'orders',
       'sealing',
       'shell',
-      'usage',
     ],
     pairs: [
       'accounts <-> api',

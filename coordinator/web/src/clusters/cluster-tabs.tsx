@@ -5,10 +5,10 @@ import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts
 import { Link, useNavigate, useSearch } from '@tanstack/react-router'
 import { lazy, Suspense, useState } from 'react'
 import { NotDeployed } from '../deployment/not-deployed.tsx'
-import { OverviewTab } from '../overview/overview-tab.tsx'
 import { Loading } from '../shell/loading.tsx'
 import { ClusterCosts } from '../usage/cluster-costs.tsx'
 import { CLUSTER_TABS, type ClusterSection } from './cluster-search.ts'
+import { OverviewTab } from './overview-tab.tsx'
 
 // These are loaded lazily so that the Overview does not wait for the planner, the editor and the graph library.
 const MachinesTab = lazy(async () => ({ default: (await import('../deployment/machines-tab.tsx')).MachinesTab }))

@@ -10,11 +10,11 @@ import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
 import { Link } from '@tanstack/react-router'
 import { ClusterLog } from '../deployment/cluster-log.tsx'
+import { BudgetMeter } from '../overview/budget-meter.tsx'
+import { CloudPicture } from '../overview/cloud-picture.tsx'
+import { Detail, Figure, StatCard } from '../overview/stat-card.tsx'
 import { CommandLine } from '../status/status-view.tsx'
 import { UsageGraph } from '../usage/usage-graph.tsx'
-import { BudgetMeter } from './budget-meter.tsx'
-import { CloudPicture } from './cloud-picture.tsx'
-import { Detail, Figure, StatCard } from './stat-card.tsx'
 
 /** The Overview tab: how to log in, the jobs, the costs and the machines, followed by their history. */
 export function OverviewTab({ cluster, overview }: { readonly cluster: Cluster; readonly overview: ClusterOverview }) {
