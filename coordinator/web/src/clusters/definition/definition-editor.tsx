@@ -44,7 +44,7 @@ export function DefinitionEditor(props: DefinitionEditorProps) {
   const target = useMemo(() => {
     if (decoded.cluster === undefined || obstacle !== undefined) return undefined
     const { name, ...definition } = decoded.cluster
-    return { id, owner, name, definition }
+    return { id, name, definition, ...(owner !== undefined && { owner }) }
   }, [decoded.cluster, obstacle, id, owner])
   const estimate = useEstimate(reviewed === undefined ? target : undefined)
   const goTo = (line: number, column: number) => {

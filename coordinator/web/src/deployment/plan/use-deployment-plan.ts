@@ -9,6 +9,7 @@ import {
 } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { isLatestRevision, readCluster, runningDefinition } from '@muster/clusters/deploy/read-cluster.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ContextVersion } from '@muster/protocol/wire/contexts/contexts.ts'
 import { queryOptions, skipToken, useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
@@ -18,7 +19,7 @@ import { ensureOwner, useOwner } from '../../orders/owner-query.ts'
 import { textOnceOpened } from '../../sealing/opened-texts.ts'
 
 /** A definition to plan, which need not be saved. A cluster that does not exist yet has no `id`. */
-export interface PlanTarget extends Pick<DeploymentInput, 'name' | 'owner' | 'definition'> {
+export interface PlanTarget extends Pick<Cluster, 'name' | 'owner' | 'isAdministered' | 'definition'> {
   readonly id: string | undefined
 }
 
@@ -34,9 +35,7 @@ export function draftQuery(target: PlanTarget | undefined, overrides: Omit<Deplo
             const { client } = await ensureOwner(queries)
             // Scaling starts from the deployed version, not from one that was only saved.
             const isScaling = id !== undefined && (overrides.counts ?? []).length > 0
-            const current = isScaling
-              ? await readCluster(client, { id, name, ...(owner !== undefined && { owner }) }, { signal })
-              : undefined
+            const current = isScaling ? await readCluster(client, { ...target, id }, { signal }) : undefined
             const definition = runningDefinition(current) ?? target.definition
             return await draftDeployment(client, { name, owner, definition, ...overrides }, { signal, now: Date.now() })
           },
