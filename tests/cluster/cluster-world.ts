@@ -10,6 +10,7 @@ import { privateNetworkOf } from '../clouds/lxd/private-networks.ts'
 import { type Ended, PROJECT_ROOT } from '../program.ts'
 import { signUp } from '../running/account.ts'
 import { type Coordinator, startCoordinator } from '../running/coordinator.ts'
+import { startRecorder } from '../secrets/recorder.ts'
 import { until } from '../until.ts'
 import type { Bed } from './bed.ts'
 
@@ -37,6 +38,14 @@ export interface ClusterWorld extends AsyncDisposable {
   readonly shell: string
 }
 
+/** Options of `startClusterWorld`. */
+export interface WorldOptions {
+  /** The coordinator's configuration. */
+  readonly configFile?: string
+  /** The price of a machine in each cloud, in EUR per hour. */
+  readonly prices?: readonly number[]
+}
+
 /** Machine flavors. Slurm gets one worker per CPU. Disks are in memory, so whatever a machine installs counts too. */
 const FLAVORS = 'small 1 1GiB'
 const FIRST_PORT = 4002
@@ -45,9 +54,9 @@ const SILENT_SECONDS = '30'
 const START_LIMIT = { timeoutMs: 120_000 }
 
 /** Starts everything, with clouds that can be used; in the control network of the clouds. */
-export async function startClusterWorld(bed: Bed, report: (line: string) => void): Promise<ClusterWorld> {
+export async function startClusterWorld(bed: Bed, report: (line: string) => void, { prices = [], ...options }: WorldOptions = {}): Promise<ClusterWorld> {
   await using stack = new AsyncDisposableStack()
-  const coordinator = await startCoordinator({ address: bed.control.address })
+  const coordinator = await startCoordinator({ ...options, address: bed.control.address })
   stack.defer(() => coordinator.stop())
   const person = await signUp(coordinator.url)
   const { api } = person
@@ -71,7 +80,7 @@ export async function startClusterWorld(bed: Bed, report: (line: string) => void
   const stateFolders: string[] = []
   await Promise.all(
     bed.clouds.map(async (cloud, index) => {
-      const agent = stack.use(configureFor(cloud, bed, FIRST_PORT + index))
+      const agent = stack.use(configureFor(cloud, bed, FIRST_PORT + index, prices[index]))
       const enrollment = agent.file('token', (await api.clouds.create({ name: cloud.name })).token)
       const enrolled = await agent.run('enroll', '--coordinator', coordinator.url, '--token-file', enrollment)
       if (enrolled.code !== 0) throw new Error(`the agent of ${cloud.name} cannot enroll:\n${enrolled.stderr}`)
@@ -89,7 +98,12 @@ export async function startClusterWorld(bed: Bed, report: (line: string) => void
   const started = stack.move()
   return {
     ...{ api, coordinator, muster, musterJson, file: cli.file, home: cli.folder, env, shell },
-    openPage: (browser) => openPageOf(person, browser, coordinator.url),
+    async openPage(browser) {
+      // Without TLS, browsers provide WebCrypto only to pages on the loopback address.
+      const proxy = started.adopt(await startRecorder(), (recorder) => recorder.close())
+      proxy.forwardTo(coordinator.url)
+      return await openPageOf(person, browser, proxy.url)
+    },
     lastCopyAt: () => Math.max(0, ...stateFolders.flatMap(copiesIn).map(({ takenAt }) => Date.parse(takenAt))),
     close: async (cloud) => await closing.get(cloud)?.(),
     [Symbol.asyncDispose]: () => started.disposeAsync(),
@@ -101,7 +115,7 @@ function resultsOf(args: readonly string[], { code, stdout, stderr }: Omit<Ended
   return stdout
 }
 
-function configureFor(cloud: LxdCloud, { control, image, isBehindNat }: Bed, port: number): ConfiguredAgent {
+function configureFor(cloud: LxdCloud, { control, image, isBehindNat }: Bed, port: number, price?: number): ConfiguredAgent {
   const { name, url, credentials, fingerprint } = cloud
   const networks = isBehindNat ? { network: privateNetworkOf(name), public_network: name } : {}
   return configureAgent(() => ({
@@ -113,7 +127,7 @@ function configureFor(cloud: LxdCloud, { control, image, isBehindNat }: Bed, por
       credentials,
       fingerprint,
       image_servers: 'none',
-      flavors: FLAVORS,
+      flavors: `${FLAVORS} ${price ?? ''}`,
       ...networks,
     },
   }))

@@ -11,6 +11,7 @@ import { batchCloudsMissing, startBatchClouds } from './batch-clouds.ts'
 const HELP = `npm run test:system -- cluster [autonomy | --open]
 npm run test:system -- working-day [--open]
 npm run test:system -- one-cloud
+npm run test:system -- pages
 npm run test:system -- restore
 npm run test:system -- autonomy
 npm run test:system -- outages
@@ -28,6 +29,8 @@ takes minutes. The image has neither Slurm nor the agent. Needs root.
             cluster and deploys it again
   one-cloud the ready-made cluster, whose machines share the home's volume, loses a user and
             its head, and is deleted and deployed again
+  pages     in Chromium, the form launches a cluster from the market, jobs make it grow, and a
+            broken head turns the dashboard red and sends a mail
   restore   a home is backed up to an S3 server and restored, also in the other cloud; a volume
             is removed, and users and the head are changed without the coordinator
   autonomy  runs without a coordinator: jobs launch workers, machines are killed, a cloud
@@ -37,7 +40,7 @@ takes minutes. The image has neither Slurm nor the agent. Needs root.
   --baked   uses an image that has the agent, Slurm and Squid
   --open    runs no tests: clouds, coordinator and agents stay up until Ctrl-C
 `
-const TESTS: readonly string[] = ['cluster', 'working-day', 'one-cloud', 'restore', 'autonomy', 'outages', 'launches']
+const TESTS: readonly string[] = ['cluster', 'working-day', 'one-cloud', 'pages', 'restore', 'autonomy', 'outages', 'launches']
 const started = performance.now()
 
 async function main(): Promise<number> {
@@ -66,7 +69,7 @@ async function main(): Promise<number> {
   }
   report('starting two clouds …')
   const clouds = await startBatchClouds(values.baked ? 'baked' : 'stock', {
-    isLikeSite: positionals.includes('working-day'),
+    isLikeSite: positionals.includes('working-day') || positionals.includes('pages'),
     packages: positionals.includes('restore') ? ['restic'] : [],
   })
   try {

@@ -25,6 +25,11 @@ export const SUITES: readonly Suite[] = [
     summary: 'the ready-made cluster on one LXD cloud shares its home volume, and keeps its files and host key',
   },
   {
+    name: 'pages',
+    command: ['tests/cluster/main.ts', 'pages'],
+    summary: 'in Chromium, from the market to a Slurm cluster on LXD that grows, breaks and sends a mail',
+  },
+  {
     name: 'restore',
     command: ['tests/cluster/main.ts', 'restore'],
     summary:
