@@ -137,6 +137,14 @@ export function explainError(error: unknown): ExplainedError {
       items: error instanceof ApiError ? error.errors.map((item) => describeItem(item.pointer, item.detail)) : [],
     }
   }
+  if (error instanceof TypeError && globalThis.isSecureContext === false) {
+    return {
+      title: 'This page needs HTTPS',
+      detail: 'Your browser provides no cryptography over plain HTTP, so it cannot sign changes.',
+      hint: 'Open the coordinator over HTTPS, or through an ssh tunnel to localhost.',
+      items: [],
+    }
+  }
   const isStale = error instanceof TypeError && /import|module|fetch/i.test(error.message)
   return {
     title: 'Something went wrong',
