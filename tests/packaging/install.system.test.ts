@@ -100,7 +100,7 @@ describe.skipIf(!canRun)('a release', { timeout: TIMEOUT_MS }, () => {
     const tool = (name: string) => join(folder, 'tools/bin', name)
     beforeAll(() => {
       const packages = ['actionlint', 'caddy', 'docker-compose']
-      installFromConda({ folder: '/tools', packages, links: {} }, folder, console.log)
+      installFromConda({ folder: '/tools', packages, links: {} }, folder, (line) => process.stderr.write(`${line}\n`))
     }, TIMEOUT_MS)
 
     test('actionlint accepts the workflows', async () => {
