@@ -54,7 +54,11 @@ const SILENT_SECONDS = '30'
 const START_LIMIT = { timeoutMs: 120_000 }
 
 /** Starts everything, with clouds that can be used; in the control network of the clouds. */
-export async function startClusterWorld(bed: Bed, report: (line: string) => void, { prices = [], ...options }: WorldOptions = {}): Promise<ClusterWorld> {
+export async function startClusterWorld(
+  bed: Bed,
+  report: (line: string) => void,
+  { prices = [], ...options }: WorldOptions = {},
+): Promise<ClusterWorld> {
   await using stack = new AsyncDisposableStack()
   const coordinator = await startCoordinator({ ...options, address: bed.control.address })
   stack.defer(() => coordinator.stop())
@@ -115,7 +119,12 @@ function resultsOf(args: readonly string[], { code, stdout, stderr }: Omit<Ended
   return stdout
 }
 
-function configureFor(cloud: LxdCloud, { control, image, isBehindNat }: Bed, port: number, price?: number): ConfiguredAgent {
+function configureFor(
+  cloud: LxdCloud,
+  { control, image, isBehindNat }: Bed,
+  port: number,
+  price?: number,
+): ConfiguredAgent {
   const { name, url, credentials, fingerprint } = cloud
   const networks = isBehindNat ? { network: privateNetworkOf(name), public_network: name } : {}
   return configureAgent(() => ({

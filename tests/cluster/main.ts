@@ -40,7 +40,16 @@ takes minutes. The image has neither Slurm nor the agent. Needs root.
   --baked   uses an image that has the agent, Slurm and Squid
   --open    runs no tests: clouds, coordinator and agents stay up until Ctrl-C
 `
-const TESTS: readonly string[] = ['cluster', 'working-day', 'one-cloud', 'pages', 'restore', 'autonomy', 'outages', 'launches']
+const TESTS: readonly string[] = [
+  'cluster',
+  'working-day',
+  'one-cloud',
+  'pages',
+  'restore',
+  'autonomy',
+  'outages',
+  'launches',
+]
 const started = performance.now()
 
 async function main(): Promise<number> {

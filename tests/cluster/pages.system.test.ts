@@ -18,6 +18,8 @@ import { lxc } from './machines.ts'
 /* A researcher with only a browser and ssh gets a Slurm cluster on two clouds behind NAT. */
 
 const LONG = { timeout: 900_000 }
+/** The head's probe and its poll of the queue fail at about the same time. */
+const REASON = /head-0|cannot read the queue/
 const WIDTHS = [390, 1280]
 
 const bed = readBed()
@@ -46,7 +48,7 @@ beforeAll(async () => {
 afterAll(() => stack.disposeAsync())
 
 beforeEach(({ onTestFailed }) => {
-  onTestFailed(async () => void process.stdout.write(`${await page.getByRole('main').innerText()}\n`))
+  onTestFailed(async () => void process.stdout.write(`${await page.getByRole('main').ariaSnapshot()}\n`))
 })
 
 test('she confirms her address for notifications', async () => {
@@ -76,7 +78,9 @@ test('she gets from the market to a running cluster by the form alone, and its s
   await press('Review plan')
   await press('Launch 1 machine')
   await region('Cluster status').getByText('ready', { exact: true }).first().waitFor(LONG)
-  login = (await region('Connect').getByText(/^ssh /).innerText()).split(/\s+/).slice(1)
+  login = String(await region('Connect').getByText(/^ssh /).textContent())
+    .split(/\s+/)
+    .slice(1)
   expect(await ssh('hostname')).toBe('head-0')
 })
 
@@ -89,7 +93,7 @@ test('jobs make it grow, and the open Overview shows them with their cost', asyn
   const nodes = (await ssh('squeue --noheader --states=running --format=%N')).split('\n')
   for (const node of nodes) await page.getByLabel(`${node}: busy`).waitFor()
   const price = nodes.reduce((sum, node) => sum + (node.includes('cloud-a') ? 0.12 : 0.3), 0.12)
-  expect.soft(await region('Cost now').innerText()).toContain(price.toFixed(2))
+  expect.soft(await region('Cost now').textContent()).toContain(price.toFixed(2))
   await saveScreenshot(page, 'overview', 672)
   expect.soft(await findViolationsInEachLayout(page, WIDTHS)).toEqual({})
 })
@@ -102,11 +106,11 @@ test('a broken head turns the open dashboard red, and a mail arrives', async () 
   expect(mail.mails).toHaveLength(1)
 
   await ssh('sudo chmod -x /usr/sbin/slurmctld; sudo systemctl stop slurmctld')
-  await page.locator('[data-severity=critical]').getByText('head-0').waitFor(LONG)
+  await page.locator('[data-severity=critical]').getByText(REASON).waitFor(LONG)
   expect.soft(await findViolationsInEachLayout(page, WIDTHS)).toEqual({})
   const alert = await until('a mail', () => mail.mails[1], { timeoutMs: LONG.timeout })
   expect(alert).toMatchObject({ to: ['alice@example.org'], subject: expect.stringContaining('Cluster lab') })
-  expect(alert.text).toContain('head-0')
+  expect(alert.text).toMatch(REASON)
   expect(alert.text).toContain(cluster)
 })
 
