@@ -38,8 +38,13 @@ export function formatRate({ prices, unpriced }: HourlyCost): string {
 }
 
 /** Formats the most that a cluster can cost, such as `At most 3.60 EUR/h`. */
-export function formatCeiling({ ceiling }: ClusterSpending): string {
+export function formatCeiling({ ceiling, now }: ClusterSpending): string {
   if (ceiling === undefined) return 'No upper limit: the workers have no maximum'
+  // After the maximum was lowered, busy workers stay. The margin absorbs rounding errors.
+  const isExceeded = ceiling.prices.some((most) =>
+    now.prices.some(({ amount, currency }) => currency === most.currency && amount > most.amount * 1.001),
+  )
+  if (isExceeded) return `At most ${formatRate(ceiling)} once the surplus machines are gone`
   return `At most ${ceiling.prices.length === 0 ? formatCount(ceiling.unpriced, 'machine') : formatRate(ceiling)}`
 }
 

@@ -80,11 +80,14 @@ function withAutoscaledWorkers(
   after: NextCluster,
   reports: readonly Pick<DeployedCloud, 'name' | 'machines'>[],
 ): readonly [old: readonly DeployedMachines[], next: NextCluster] {
-  const isAutoscaled = (name: string, { services = [] }: Partial<ClusterDefinition> = {}) =>
-    isSelfScaling(services) && services.some((service) => service.name === name && service.kind === 'scalable')
+  // An overflow cloud's per-cloud services are deployed with no machines, and start when it opens.
+  const isAutoscaled = ({ service, count }: DeployedMachines, { services = [] }: Partial<ClusterDefinition> = {}) => {
+    const kind = services.find(({ name }) => name === service)?.kind
+    return isSelfScaling(services) && (kind === 'scalable' || (kind === 'per-cloud' && count === 0))
+  }
   const deployed = before?.machines ?? []
   const additional = (entry: DeployedMachines) => {
-    if (!isAutoscaled(entry.service, before?.definition)) return 0
+    if (!isAutoscaled(entry, before?.definition)) return 0
     const running = (reports.find(({ name }) => name === entry.cloud)?.machines ?? []).filter(
       ({ service, phase }) => service === entry.service && phase !== 'draining' && phase !== 'deleting',
     )
@@ -93,7 +96,7 @@ function withAutoscaledWorkers(
   const machines = after.machines.map((next) => {
     const entry = deployed.find((one) => isSameServiceAndCloud(one, next))
     const isCloudUsed = after.definition.clouds.some(({ name, max }) => name === next.cloud && max !== 0)
-    if (entry === undefined || !isCloudUsed || !isAutoscaled(next.service, after.definition)) return next
+    if (entry === undefined || !isCloudUsed || !isAutoscaled(next, after.definition)) return next
     return { ...next, count: Math.max(next.count, Math.min(next.count, entry.count) + additional(entry)) }
   })
   return [deployed.map((entry) => ({ ...entry, count: entry.count + additional(entry) })), { ...after, machines }]

@@ -61,6 +61,26 @@ test('lowering the maximum counts the autoscaled workers, and shows the old and 
   ])
 })
 
+test('the services of an open overflow cloud count too', () => {
+  const definition: ClusterDefinition = {
+    services: [...running.definition.services, { name: 'cache', kind: 'per-cloud' }],
+    clouds: [{ name: 'here' }, { name: 'there' }],
+  }
+  const cache = { service: 'cache', cloud: 'there', count: 0, flavor: 'c1', image: 'image' }
+  const cluster = { definition, machines: [...machines, cache] }
+  const report: MachineReport = {
+    name: 'cache-there-0',
+    service: 'cache',
+    slot: 0,
+    generation: 1,
+    phase: 'joined',
+    since: '2026-01-01T00:00:00Z',
+    addresses: [],
+  }
+  const steps = deploymentSteps(cluster, cluster, [{ name: 'there', machines: [report] }])
+  expect(steps.at(-1)).toMatchObject({ kind: 'keep', service: 'cache', count: 1 })
+})
+
 test.each<[string, boolean, CatalogResult, Partial<ClusterDefinition>]>([
   [
     "the cloud owner's limit cannot count",
