@@ -23,7 +23,7 @@ test('the packaged settings are valid, including the commented-out ones', async 
       store: { kind: 'sqlite', folder: '/var/lib/muster-coordinator' },
       publicUrl: 'https://muster.example.org',
       trustedProxies: ['127.0.0.1'],
-      releases: { folder: '/srv/muster/releases' },
+      releases: { folder: '/usr/share/muster-coordinator/releases' },
     })
   } finally {
     rmSync(folder, { recursive: true, force: true })

@@ -31,6 +31,7 @@ describe('a Nova server', () => {
     expect(instanceOf(SERVER)).toEqual({
       id: 'f9a1',
       status: 'ACTIVE',
+      rootVolumes: [],
       tags: TAGS,
       state: 'running',
       failure: undefined,
