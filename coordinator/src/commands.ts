@@ -85,9 +85,11 @@ async function runServe(world: CommandEnvironment, options: CommandOptions): Pro
       signal: world.signal,
       onListening: (origin, setupToken) => {
         const url = config.publicUrl ?? origin
-        world.print(`listening on ${url}`)
+        const lines = [`listening on ${url}`]
         if (setupToken !== undefined)
-          world.print(`Create the operator's account: ${new URL(`/setup#${setupToken}`, url)}`)
+          lines.push(`Create the operator's account: ${new URL(`/setup#${setupToken}`, url)}`)
+        // One write, because a script may close the pipe after the first line.
+        world.print(lines.join('\n'))
       },
     })
   } finally {
