@@ -25,7 +25,6 @@ const VISIBLE_DETAILS = new Set([
   'isOperator',
   'with',
   'right',
-  'from',
   'to',
   'member',
   'change',
@@ -54,7 +53,9 @@ export async function* exportAuditLog(
 }
 
 function formatEvent({ data, ...event }: AuditEvent, format: AuditLogQuery['format']): string {
-  const details = Object.fromEntries(Object.entries(data).filter(([key]) => VISIBLE_DETAILS.has(key)))
+  // `from` is a login only in a transfer, which also has `to`. In a rename, it is a private name.
+  const isVisible = (key: string) => VISIBLE_DETAILS.has(key) || (key === 'from' && 'to' in data)
+  const details = Object.fromEntries(Object.entries(data).filter(([key]) => isVisible(key)))
   const entry = { ...event, at: wireTime(event.at), details }
   if (format === 'jsonl') return `${JSON.stringify(entry)}\n`
   // Spreadsheets in some locales split at semicolons, which would start a new cell in the middle of the JSON.

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { appointOperator } from '../../../src/administration/operators.ts'
 import { VERSION } from '../../../src/version.ts'
-import { listAt, START_MS } from '../../test-app.ts'
+import { listAt, START_MS, textAt } from '../../test-app.ts'
 import { REPORT, sendReport } from '../../test-cloud.ts'
 import { createTestFleet } from '../../test-fleet.ts'
 
@@ -32,7 +32,10 @@ test('operators see versions and the state of clouds, but no names, messages or 
 })
 
 test('the audit log says who did what, without names or status reports', async () => {
-  const { cluster, get } = await start()
+  const { alice, cluster, get } = await start()
+  const path = `/api/v2/machines/${textAt(await alice.call('GET', '/api/v2/machines'), 'items.0.id')}`
+  for (const name of ['hush-1', 'hush-2'])
+    expect((await alice.call('PATCH', path, { body: { name }, headers: { 'if-match': '*' } })).status).toBe(200)
   const { text } = await get('audit-log?format=jsonl')
   const events = text
     .trimEnd()
@@ -42,7 +45,7 @@ test('the audit log says who did what, without names or status reports', async (
   expect(events.filter(({ type }) => type === 'deployment-changed')).toMatchObject([
     { actorLogin: 'alice', subject: cluster },
   ])
-  expect(text).not.toMatch(/"lab"|north/)
+  expect(text).not.toMatch(/"lab"|north|hush/)
 })
 
 test('a long CSV export starts at the given day, has each event once, and contains no formula', async () => {
