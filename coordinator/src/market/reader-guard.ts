@@ -1,14 +1,17 @@
+import type { Clock } from '@muster/runtime/time/clock.ts'
 import { hostOf } from '../address.ts'
 import type { Guard } from '../http/auth/guard.ts'
-import { ApiError } from '../http/errors/api-error.ts'
+import { ApiError, slowDown } from '../http/errors/api-error.ts'
+import type { Limit } from '../limits.ts'
 import type { Parts } from '../parts.ts'
 
 const TOO_MANY = 'Too many market requests from this address. Sign in to continue without waiting.'
 
 /** Admits users who can read contexts. A public market also admits anonymous visitors, with a rate limit per host. */
-export function createReaderGuard({ guards, isMarketPublic, limits, rateLimits, store }: Parts): Guard {
+export function createReaderGuard({ guards, isMarketPublic, limits, clock }: Parts): Guard {
   const account = guards.account('contexts:read')
   if (!isMarketPublic) return account
+  const countVisit = createVisitLimit(clock, limits.marketReadsPerHost)
   return async (request) => {
     try {
       await account(request)
@@ -16,11 +19,26 @@ export function createReaderGuard({ guards, isMarketPublic, limits, rateLimits, 
       // A browser with an expired cookie is a visitor, but a script must learn that its token is invalid.
       const isSignedOut = error instanceof ApiError && error.code === 'not-signed-in'
       if (!isSignedOut || request.headers.authorization !== undefined) throw error
-      const buckets = [{ name: `market:${hostOf(request.ip)}`, limit: limits.marketReadsPerHost, reason: TOO_MANY }]
-      await store.write(async (tx) => {
-        await rateLimits.check(tx, buckets)
-        await rateLimits.count(tx, buckets)
-      })
+      countVisit(hostOf(request.ip))
     }
+  }
+}
+
+/**
+ * Limits requests per host in fixed windows. Unlike other limits, it counts in memory, so that anonymous reads can
+ * neither fill the store nor hold its write lock.
+ */
+function createVisitLimit(clock: Clock, { count, windowMs }: Limit): (host: string) => void {
+  const visits = new Map<string, number>()
+  let windowStart = clock.now()
+  return (host) => {
+    const now = clock.now()
+    if (Math.abs(now - windowStart) >= windowMs) {
+      visits.clear()
+      windowStart = now
+    }
+    const earlier = visits.get(host) ?? 0
+    if (earlier >= count) throw slowDown(windowStart + windowMs - now, TOO_MANY)
+    visits.set(host, earlier + 1)
   }
 }

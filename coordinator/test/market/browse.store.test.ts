@@ -102,6 +102,7 @@ test('visitors are rate limited, and users at the same address are not', async (
   })
   const visit = async () => (await testApp.call('GET', `${API}/market`)).status
   expect([await visit(), await visit(), await visit()]).toEqual([200, 200, 429])
+  expect((await testApp.call('GET', `${API}/market`, { from: '192.0.2.77' })).status).toBe(200)
   expect((await alice.call('GET', `${API}/market`)).status).toBe(200)
   await testApp.clock.advance(61_000)
   expect(await visit()).toBe(200)
