@@ -2,7 +2,7 @@ import { runServices } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { ensureSetupToken } from './administration/setup-token.ts'
+import { ensureSetupToken, revokeSetupToken } from './administration/setup-token.ts'
 import { buildApp } from './app.ts'
 import { openKeyFile } from './clusters/mesh/key-file.ts'
 import { openMeshes } from './clusters/mesh/open-meshes.ts'
@@ -63,6 +63,8 @@ export async function serve(config: CoordinatorConfig, deps: ServeDeps): Promise
       limits: { storedBytesPerAccount: config.accountQuotaBytes, tokenProofMs: config.providerTokenMs },
     },
   )
+  // An earlier start may have printed a link.
+  if (!config.hasSetupLink) await store.write(revokeSetupToken)
   const setupToken = config.hasSetupLink ? await store.write((tx) => ensureSetupToken(tx, random)) : undefined
   const services = [
     createStoreService(store),

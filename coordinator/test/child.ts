@@ -51,6 +51,8 @@ export async function runCommand(args: readonly string[], input = ''): Promise<C
 /** A coordinator running in a child process. */
 export interface ServingChild {
   readonly origin: string
+  /** What it printed when it began to listen. */
+  readonly output: string
   readonly child: ChildProcess
   /** What it has logged so far. */
   log(): string
@@ -59,9 +61,13 @@ export interface ServingChild {
 }
 
 /** Starts `serve` on a free port and waits until it listens. @param before - command prefix that runs the launcher */
-export async function startServing(folder: string, before: readonly string[] = []): Promise<ServingChild> {
+export async function startServing(
+  folder: string,
+  before: readonly string[] = [],
+  options: readonly string[] = [],
+): Promise<ServingChild> {
   const mesh = ['--mesh-listen', '/ip4/127.0.0.1/tcp/0']
-  const args = ['serve', '--registration', 'open', '--listen', '127.0.0.1:0', '--data', folder, ...mesh]
+  const args = ['serve', '--registration', 'open', '--listen', '127.0.0.1:0', '--data', folder, ...mesh, ...options]
   const command = [...ENDS_WITH_TEST, ...before, LAUNCHER, ...args]
   const child = spawn('setpriv', command, { stdio: ['ignore', 'pipe', 'pipe'], env: ENVIRONMENT })
   onTestFinished(() => void child.kill('SIGKILL'))
@@ -70,9 +76,10 @@ export async function startServing(folder: string, before: readonly string[] = [
     log += chunk
   })
   const closed = once(child, 'close')
-  const origin = await listeningOrigin(child)
+  const { origin, output } = await untilListening(child)
   return {
     origin,
+    output,
     child,
     log: () => log,
     async end(signal) {
@@ -83,12 +90,12 @@ export async function startServing(folder: string, before: readonly string[] = [
   }
 }
 
-async function listeningOrigin(child: ChildProcess): Promise<string> {
+async function untilListening(child: ChildProcess): Promise<Pick<ServingChild, 'origin' | 'output'>> {
   let output = ''
   for await (const chunk of child.stdout?.setEncoding('utf8') ?? []) {
     output += chunk
     const origin = /^listening on (\S+)$/m.exec(output)?.[1]
-    if (origin !== undefined) return origin
+    if (origin !== undefined) return { origin, output }
   }
   throw new Error('the coordinator ended before it listened')
 }

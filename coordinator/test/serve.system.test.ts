@@ -31,6 +31,18 @@ const signIn = (server: ServingChild, path = '/api/v2/sessions') =>
   call(server, path, { login: 'alice', password: PASSWORD })
 
 describe('serve', () => {
+  test('with "setup-link = off" refuses the link of an earlier start', async () => {
+    const [folder, config] = [await testFolder(), join(await testFolder(), 'coordinator.ini')]
+    const first = await startServing(folder)
+    const setupToken = /setup#(\S+)/.exec(first.output)?.[1]
+    expect(setupToken).toHaveLength(43)
+    await first.end('SIGTERM')
+    await writeFile(config, 'setup-link = off\n')
+    const second = await startServing(folder, [], ['--config', config])
+    const { body } = await call(second, '/api/v2/accounts', { login: 'eve', password: PASSWORD, setupToken })
+    expect(body['code']).toBe('registration-closed')
+  })
+
   test('loses no acknowledged write and duplicates none when killed in the middle of writes', async () => {
     const folder = await testFolder()
     const acknowledged: string[] = []
