@@ -1,6 +1,7 @@
 import { firstDayOf } from '@muster/clusters/costs/budget.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import { yieldToEventLoop } from '@muster/runtime/async/yield-to-event-loop.ts'
 import { presentCloud } from '../clouds/present.ts'
 import { readDeployment } from '../clusters/deployment/present.ts'
 import { readStatus } from '../clusters/read-status.ts'
@@ -55,7 +56,7 @@ async function observeAccount(parts: Parts, accountId: string): Promise<Observat
   for (const cluster of await read.clusters.listAdministered(accountId, { limit: MAX_CLUSTERS })) {
     all.push(await readClusterAlerts(parts, cluster, accountId))
     // SQLite's reads are synchronous, so requests would otherwise wait for the whole round.
-    await new Promise((resolve) => setImmediate(resolve))
+    await yieldToEventLoop()
   }
   return { alerts: all.flatMap(({ alerts }) => alerts), undecided: all.flatMap(({ undecided }) => undecided) }
 }

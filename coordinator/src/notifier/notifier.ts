@@ -1,4 +1,5 @@
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
+import { yieldToEventLoop } from '@muster/runtime/async/yield-to-event-loop.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import { repeat } from '@muster/runtime/time/repeat.ts'
 import type { Parts } from '../parts.ts'
@@ -39,6 +40,7 @@ export function createNotifier(parts: Parts): Notifier {
     for (const accountId of await store.read.notificationChannels.activeAccounts()) {
       if (parts.stopping.aborted) return
       await evaluateAccount(parts, accountId).catch(logFailure)
+      await yieldToEventLoop()
     }
     for (const id of await store.read.notificationChannels.due(clock.now(), MAX_SENDING - sending.size)) {
       const channel = await claim(parts, id)
