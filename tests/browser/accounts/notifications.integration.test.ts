@@ -51,4 +51,9 @@ test.runIf(hasChromium())('a user confirms her address, gets a test, and sees wh
 
   await press('Remove alice@example.org')
   await page.getByText('alice@example.org').waitFor({ state: 'detached' })
+
+  await page.route('**/api/**', (route) => (route.request().method() === 'GET' ? route.abort() : route.continue()))
+  await press('Send a test')
+  await page.getByText('Could not refresh').waitFor()
+  expect(await page.getByRole('list', { name: 'Channels' }).getAttribute('data-stale')).toBe('true')
 })

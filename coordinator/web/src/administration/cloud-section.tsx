@@ -3,11 +3,11 @@ import type { AdministeredCloud } from '@muster/protocol/wire/coordinator/admini
 import { IconAlertTriangle, IconCheck, IconClock, IconPlayerPause, IconPlugOff } from '@tabler/icons-react'
 import { useInfiniteQuery } from '@tanstack/react-query'
 import type { Column } from '../shell/row-table.tsx'
+import { isStale, StaleNote, UNKNOWN } from '../shell/stale-note.tsx'
 import { StateBadge, type StatusStyle } from '../shell/state-badge.tsx'
 import { AgeText } from '../shell/time/age-text.tsx'
 import { cloudPages } from './administration-queries.ts'
 import { PagedTable } from './paged-table.tsx'
-import { isStale, StaleNote, UNKNOWN } from './stale-note.tsx'
 
 const STYLES: Readonly<Record<AdministeredCloud['state'], StatusStyle>> = {
   online: { label: 'Online', color: 'green', icon: IconCheck },

@@ -4,9 +4,9 @@ import { IconAlertTriangle, IconCheck } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import type { ReactNode } from 'react'
 import { QueryView } from '../shell/query-view.tsx'
+import { isStale, StaleNote, UNKNOWN } from '../shell/stale-note.tsx'
 import { StateBadge, type StatusStyle } from '../shell/state-badge.tsx'
 import { systemStatusQuery } from './administration-queries.ts'
-import { isStale, StaleNote, UNKNOWN } from './stale-note.tsx'
 
 const HEALTHY: StatusStyle = { label: 'Healthy', color: 'green', icon: IconCheck }
 const FAILING: StatusStyle = { label: 'Failing', color: 'red', icon: IconAlertTriangle }

@@ -5,6 +5,7 @@ import { useQuery } from '@tanstack/react-query'
 import { Dialog } from '../shell/dialog.tsx'
 import { HelpLink } from '../shell/help-link.tsx'
 import { QueryView } from '../shell/query-view.tsx'
+import { isStale, StaleNote } from '../shell/stale-note.tsx'
 import { ChannelCard } from './channel-card.tsx'
 import { channelsQuery } from './channel-queries.ts'
 import { NewChannelForm } from './new-channel-form.tsx'
@@ -28,12 +29,21 @@ export function NotificationSection() {
             Add channel
           </Button>
         </Group>
+        <StaleNote query={channels} />
         <QueryView query={channels} what="notification channels">
           {({ items }) =>
             items.length === 0 ? (
               <Text c="dimmed">You get no notifications yet.</Text>
             ) : (
-              <Stack gap="xs" component="ul" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Channels">
+              <Stack
+                gap="xs"
+                component="ul"
+                p={0}
+                m={0}
+                style={{ listStyle: 'none' }}
+                aria-label="Channels"
+                data-stale={isStale(channels) || undefined}
+              >
                 {items.map((channel) => (
                   <ChannelCard key={channel.id} channel={channel} />
                 ))}

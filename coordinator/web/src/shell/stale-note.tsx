@@ -1,8 +1,8 @@
 import { Text } from '@mantine/core'
 import { IconQuestionMark } from '@tabler/icons-react'
 import type { UseQueryResult } from '@tanstack/react-query'
-import type { StatusStyle } from '../shell/state-badge.tsx'
-import { AgeText } from '../shell/time/age-text.tsx'
+import type { StatusStyle } from './state-badge.tsx'
+import { AgeText } from './time/age-text.tsx'
 
 type Refreshed = Pick<UseQueryResult, 'failureCount' | 'isError' | 'isPaused' | 'dataUpdatedAt'>
 
