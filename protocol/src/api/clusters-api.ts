@@ -104,8 +104,12 @@ export interface ClustersApi {
   costs(clusterId: string, since: string, options?: CallOptions): Promise<readonly CloudDayCosts[]>
   /** Machine counts over time in each cloud. @param hours - at most a week */
   history(clusterId: string, hours: number, options?: CallOptions): Promise<readonly CloudHistory[]>
-  /** The agents' events after a given number, oldest first. */
-  log(clusterId: string, after: number, options?: CallOptions): Promise<readonly ClusterLogEntry[]>
+  /** The agents' events after a given number, oldest first. With `last` (at most 200), only that many of the newest. */
+  log(
+    clusterId: string,
+    after: number,
+    options?: CallOptions & { readonly last?: number },
+  ): Promise<readonly ClusterLogEntry[]>
 }
 
 const PATH = `${API_BASE}/clusters`
@@ -222,8 +226,8 @@ export function createClustersApi(requester: Requester): ClustersApi {
       const path = pathOf(clusterId, '/history')
       return (await send({ ...options, method: 'GET', path, query: { hours }, response: ClusterHistory })).value.items
     },
-    async log(clusterId, after, options) {
-      const query = { after }
+    async log(clusterId, after, { last, ...options } = {}) {
+      const query = { after, last }
       const path = pathOf(clusterId, '/log')
       return (await send({ ...options, method: 'GET', path, query, response: ClusterLog })).value.items
     },

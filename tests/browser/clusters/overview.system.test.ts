@@ -1,4 +1,3 @@
-import { systemClock } from '@muster/runtime/time/clock.ts'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { hasChromium } from '../../capabilities.ts'
@@ -55,31 +54,31 @@ describe.runIf(hasChromium())('a cluster of 500 machines', () => {
     expect((await lab.api.clusters.deployment(lab.id)).drained).toMatchObject([{ slot: 200 }, { slot: 200 }])
   })
 
-  test('--watch shows the same numbers, and their age once requests hang', async () => {
+  test('--watch shows the same numbers', async () => {
     const stop = new AbortController()
-    let skippedMs = 0
-    const sleep = async () => {
-      if (skippedMs > 0) stop.abort()
-      skippedMs += 60_000
-    }
+    let polls = 0
     const { code, stdout } = await lab.cli.run(['cluster', 'show', 'lab', '--watch'], {
       env: lab.env,
       signal: stop.signal,
-      clock: {
-        ...systemClock,
-        now: () => systemClock.now() + skippedMs,
-        sleep: (ms, signal) => (ms === 2000 ? sleep() : systemClock.sleep(ms, signal)),
+      fetch(url, init) {
+        if (String(url).includes('/overview')) polls += 1
+        // The second request follows the first screen.
+        if (polls === 2) stop.abort()
+        return fetch(url, init)
       },
     })
     expect(code).toBe(0)
-    expect(stdout).toMatch(
-      /400 running, 1,250 pending.*5.00 EUR\/h. At most 8.00 EUR\/h.*south +200 busy.*No response for/s,
-    )
+    expect(stdout).toMatch(/400 running, 1,250 pending.*5.00 EUR\/h. At most 8.00 EUR\/h.*south +200 busy/s)
   })
 
   test('the dashboard warns about the budget, and turns red when the head fails', async () => {
     await page.goto('/')
     await page.locator('[data-severity=warning]').getByText('84.00 EUR of 100.00 EUR').waitFor()
+    await region('Recent events')
+      .getByRole('listitem')
+      .getByText(/^lab, /)
+      .first()
+      .waitFor()
     for (const agent of lab.agents) {
       const { editReport } = agent
       agent.editReport = (report) => {

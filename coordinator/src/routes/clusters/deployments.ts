@@ -42,6 +42,9 @@ const Forgotten = Type.Object({
   }),
 })
 const LogQuery = Type.Object({
+  last: Type.Optional(
+    Type.Integer({ minimum: 1, maximum: LOG_ENTRIES, description: 'Returns only this many of the newest entries.' }),
+  ),
   after: Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, default: 0 }),
 })
 const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
@@ -86,7 +89,9 @@ export function registerDeploymentRoutes(app: App, parts: Parts): void {
     },
     handler: async (request) => {
       const { id } = await findAdministered(read, accountOf(request), request.params.id)
-      return { items: [...(await read.clusterLog.after(id, request.query.after, LOG_ENTRIES))] }
+      const { after, last } = request.query
+      const start = last === undefined ? after : Math.max(after, (await read.clusterLog.lastNumber(id)) - last)
+      return { items: [...(await read.clusterLog.after(id, start, LOG_ENTRIES))] }
     },
   })
 

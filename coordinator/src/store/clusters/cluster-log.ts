@@ -12,19 +12,24 @@ export interface ClusterLogStore {
   append(clusterId: string, entries: readonly Omit<ClusterLogEntry, 'number'>[]): Promise<void>
   /** Returns the entries after `number`, oldest first. */
   after(clusterId: string, number: number, limit: number): Promise<readonly ClusterLogEntry[]>
+  /** Returns the number of the newest entry, or 0 if there is none. */
+  lastNumber(clusterId: string): Promise<number>
 }
 
 /** Creates the queries. */
 export function createClusterLogStore(db: Db): ClusterLogStore {
+  const lastRow = (clusterId: string) =>
+    db
+      .selectFrom('cluster_log')
+      .select(['number', 'through_bytes'])
+      .where('cluster_id', '=', clusterId)
+      .orderBy('number', 'desc')
+      .limit(1)
+      .executeTakeFirst()
   return {
+    lastNumber: async (clusterId) => (await lastRow(clusterId))?.number ?? 0,
     async append(clusterId, entries) {
-      const last = await db
-        .selectFrom('cluster_log')
-        .select(['number', 'through_bytes'])
-        .where('cluster_id', '=', clusterId)
-        .orderBy('number', 'desc')
-        .limit(1)
-        .executeTakeFirst()
+      const last = await lastRow(clusterId)
       let [number, bytes] = [last?.number ?? 0, last?.through_bytes ?? 0]
       const rows = entries.map((reported) => {
         const entry = JSON.stringify(reported)

@@ -149,6 +149,8 @@ describe('a deployment', () => {
     ])
     expect(log[1]).toMatchObject({ cloud: 'north', machine: 'worker-north-0', details: 'No quota', isProblem: true })
     expect(listAt(await alice.call('GET', pathOf(cluster, '/log?after=2')), 'items')).toHaveLength(1)
+    expect(listAt(await alice.call('GET', pathOf(cluster, '/log?last=2')), 'items')).toEqual(log.slice(1))
+    expect(listAt(await alice.call('GET', pathOf(cluster, '/log?last=9')), 'items')).toEqual(log)
   })
 
   test('that does not match the definition is rejected, with the location of each machine entry', async () => {

@@ -2,7 +2,7 @@ import { Button, Code, Group, Paper, Stack, Switch, Text, Title } from '@mantine
 import { sortByTime } from '@muster/clusters/status/sort-events.ts'
 import type { ClusterLogEntry } from '@muster/protocol/wire/clusters/deployments.ts'
 import { IconAlertTriangle, IconPoint } from '@tabler/icons-react'
-import { useQuery } from '@tanstack/react-query'
+import { type UseQueryResult, useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { clusterLogQuery } from '../api/deployment-queries.ts'
 import { QueryView } from '../shell/query-view.tsx'
@@ -23,7 +23,26 @@ interface ClusterLogProps {
 
 /** A cluster's event log, newest first. */
 export function ClusterLog({ clusterId, title = 'Events', machine, initialCount = STEP }: ClusterLogProps) {
-  const log = useQuery(clusterLogQuery(clusterId))
+  const log = useQuery({
+    ...clusterLogQuery(clusterId),
+    select: (all) => all.filter((entry) => machine === undefined || entry.machine === machine),
+  })
+  return <EventList log={log} title={title} initialCount={initialCount} />
+}
+
+interface ListedEvent extends ClusterLogEntry {
+  /** The cluster's name, in a list that covers several clusters. */
+  readonly cluster?: string
+}
+
+interface EventListProps {
+  readonly log: UseQueryResult<readonly ListedEvent[]>
+  readonly title: string
+  readonly initialCount: number
+}
+
+/** A card with events, newest first, that can be narrowed down to problems. */
+export function EventList({ log, title, initialCount }: EventListProps) {
   const [showsProblemsOnly, setProblemsOnly] = useState(false)
   const [count, setCount] = useState(initialCount)
   return (
@@ -39,12 +58,11 @@ export function ClusterLog({ clusterId, title = 'Events', machine, initialCount 
         </Group>
         <QueryView query={log} what="events">
           {(all) => {
-            const own = all.filter((entry) => machine === undefined || entry.machine === machine)
-            const found = sortByTime(own.filter(({ isProblem }) => isProblem || !showsProblemsOnly)).toReversed()
+            const found = sortByTime(all.filter(({ isProblem }) => isProblem || !showsProblemsOnly)).toReversed()
             if (found.length === 0) {
               return (
                 <Text size="sm" c="dimmed">
-                  {showsProblemsOnly ? 'No problems so far.' : 'No events yet.'}
+                  {showsProblemsOnly ? 'No problems among these events.' : 'No events yet.'}
                 </Text>
               )
             }
@@ -53,7 +71,7 @@ export function ClusterLog({ clusterId, title = 'Events', machine, initialCount 
               <>
                 <Stack gap="xs" component="ol" p={0} m={0} style={{ listStyle: 'none' }} aria-label="Events">
                   {found.slice(0, count).map((entry) => (
-                    <li key={entry.number}>
+                    <li key={`${entry.cluster} ${entry.number}`}>
                       <LogEntry entry={entry} isOpen={entry === lastProblem} />
                     </li>
                   ))}
@@ -78,13 +96,13 @@ export function ClusterLog({ clusterId, title = 'Events', machine, initialCount 
 }
 
 interface LogEntryProps {
-  readonly entry: ClusterLogEntry
+  readonly entry: ListedEvent
   /** Whether the details start expanded. */
   readonly isOpen: boolean
 }
 
 function LogEntry({ entry, isOpen }: LogEntryProps) {
-  const { at, cloud, machine, text, details, isProblem } = entry
+  const { at, cluster, cloud, machine, text, details, isProblem } = entry
   return (
     <Group gap={8} wrap="nowrap" align="flex-start">
       {isProblem ? (
@@ -97,6 +115,7 @@ function LogEntry({ entry, isOpen }: LogEntryProps) {
           <b>{machine ?? `${cloud}:`}</b> {text}
         </Text>
         <Text size="xs" c="dimmed" component="div">
+          {cluster === undefined ? '' : `${cluster}, `}
           {machine === undefined ? '' : `${cloud}, `}
           <AgeText at={at} />
         </Text>

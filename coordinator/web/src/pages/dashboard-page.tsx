@@ -4,8 +4,10 @@ import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { IconPlugConnected, IconPlus } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
+import { lazy, Suspense, use } from 'react'
 import { cloudsQuery } from '../api/cloud-queries.ts'
 import { overviewsQuery } from '../api/deployment-queries.ts'
+import { ConnectionContext } from '../api/live-updates.ts'
 import { machinesQuery, usableContextsQuery } from '../api/queries.ts'
 import { cloudAttention, clusterAttention, machineAttention } from '../dashboard/attention.ts'
 import { AttentionList } from '../dashboard/attention-list.tsx'
@@ -18,6 +20,9 @@ import { SharedMachines } from '../machines/shared-machine-table.tsx'
 import { Page } from '../shell/page.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 import { UnlessStale } from '../status/unless-stale.tsx'
+
+/** Loaded lazily to keep the first page small. */
+const RecentEvents = lazy(async () => ({ default: (await import('../dashboard/recent-events.tsx')).RecentEvents }))
 
 /** Number of rows in each dashboard card. */
 const SHOWN = 5
@@ -37,6 +42,8 @@ export function DashboardPage() {
   const machines = useQuery(machinesQuery)
   const clusters = useQuery(overviewsQuery)
   const { data: clouds = [] } = useQuery(cloudsQuery)
+  const shownClusters = (clusters.data ?? []).toSorted((left, right) => rankOf(left) - rankOf(right)).slice(0, SHOWN)
+  const isDisconnected = use(ConnectionContext) === 'lost'
   const hasNoMachines = machines.data?.length === 0 && clusters.data?.length === 0
   // Shared and market contexts also count for a first machine.
   const usable = useQuery(usableContextsQuery)
@@ -75,12 +82,9 @@ export function DashboardPage() {
             <UnlessStale receivedAt={clusters.dataUpdatedAt}>
               <ClusterTotals clusters={all} />
               <DashboardSection title="Clusters" to="/clusters">
-                {all
-                  .toSorted((left, right) => rankOf(left) - rankOf(right))
-                  .slice(0, SHOWN)
-                  .map((cluster) => (
-                    <ClusterRow key={cluster.clusterId} cluster={cluster} />
-                  ))}
+                {shownClusters.map((cluster) => (
+                  <ClusterRow key={cluster.clusterId} cluster={cluster} />
+                ))}
               </DashboardSection>
             </UnlessStale>
           )
@@ -91,12 +95,15 @@ export function DashboardPage() {
         {(all) =>
           all.length > 0 && (
             <DashboardSection title="Machines" to="/machines">
-              <MachineTable machines={all.toSorted(byAttention).slice(0, SHOWN)} />
+              <div data-stale={isDisconnected || undefined}>
+                <MachineTable machines={all.toSorted(byAttention).slice(0, SHOWN)} />
+              </div>
             </DashboardSection>
           )
         }
       </QueryView>
       <SharedMachines />
+      <Suspense>{shownClusters.length > 0 && <RecentEvents clusters={shownClusters} />}</Suspense>
     </Page>
   )
 }
