@@ -81,7 +81,6 @@ export function EditDefinition({ cluster, etag, onDone }: EditDefinitionProps) {
         }
         buttons={
           <>
-            {' '}
             <Button variant="default" onClick={leave}>
               Cancel
             </Button>

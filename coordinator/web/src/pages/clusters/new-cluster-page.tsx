@@ -113,7 +113,6 @@ function NewCluster({ creator, source }: { readonly creator: Creator; readonly s
   const header =
     source === undefined ? (
       <>
-        {' '}
         <Group gap="xs">
           <Text size="sm">Pick a template, or start from</Text>
           <FileButton onChange={(file) => file !== null && void read(file)}>
@@ -148,7 +147,7 @@ function NewCluster({ creator, source }: { readonly creator: Creator; readonly s
         text={text}
         decoded={isOld ? { cluster, diagnostics: [] } : decoded}
         onChange={setText}
-        onDeployed={({ id }) => void recordFileOrigin(api, id, origin, {}).then(() => open(id))}
+        onDeployed={({ id }) => void recordFileOrigin(api, id, origin, {}).finally(() => void open(id))}
         header={header}
         notice={error !== null && <ProblemAlert error={error} />}
         buttons={

@@ -1,32 +1,37 @@
 import { NativeSelect, SimpleGrid } from '@mantine/core'
-import { useState } from 'react'
+import { useEffect, useState } from 'react'
 import { type EditableForm, FormSection, NumberField } from './fields.tsx'
 
 const MACHINE_HOURS = 'machine hours'
 
 interface BudgetSectionProps {
   readonly form: EditableForm
-  /** Those of the chosen clouds' prices. A budget in any other currency could not be enforced. */
-  readonly currencies: readonly string[]
+  /** Those of the chosen clouds' prices, because no other could be enforced. Undefined until they are known. */
+  readonly currencies: readonly string[] | undefined
 }
 
 /** A spending limit in money or machine hours. */
 export function BudgetSection({ form, currencies }: BudgetSectionProps) {
   const { budget } = form.values
   // The file has no place for the unit and the period while the limit is empty.
-  const [chosen, setChosen] = useState(budget && { unit: budget.currency ?? MACHINE_HOURS, per: String(budget.per) })
+  const [chosenUnit, setUnit] = useState(budget && (budget.currency ?? MACHINE_HOURS))
+  const [period, setPeriod] = useState<string>(budget?.per ?? 'month')
   const shown = {
     limit: budget?.machineHours ?? budget?.amount,
-    unit: currencies[0] ?? MACHINE_HOURS,
-    per: 'month',
-    ...chosen,
+    unit: chosenUnit ?? currencies?.[0] ?? MACHINE_HOURS,
+    per: period,
   }
   const change = (changes: Partial<typeof shown>) => {
     const { limit, unit, per } = { ...shown, ...changes }
-    setChosen({ unit, per })
+    if (changes.unit !== undefined || currencies !== undefined) setUnit(unit)
+    setPeriod(per)
     const next = unit === MACHINE_HOURS ? { machineHours: limit, per } : { amount: limit, currency: unit, per }
     form.set(['budget'], limit === undefined ? undefined : next)
   }
+  // A limit that was typed before the prices were known gets their currency, once.
+  useEffect(() => {
+    if (budget !== undefined && chosenUnit === undefined && currencies !== undefined) change({ unit: shown.unit })
+  })
   return (
     <FormSection title="Budget" lead="Once it is spent, no more workers are launched. Running machines keep running.">
       <SimpleGrid cols={{ base: 2, sm: 3 }} spacing="xs">
@@ -40,7 +45,7 @@ export function BudgetSection({ form, currencies }: BudgetSectionProps) {
         />
         <NativeSelect
           label="Unit"
-          data={[...new Set([...currencies, shown.unit, MACHINE_HOURS])]}
+          data={[...new Set([...(currencies ?? []), shown.unit, MACHINE_HOURS])]}
           value={shown.unit}
           onChange={({ currentTarget }) => change({ unit: currentTarget.value })}
         />

@@ -35,6 +35,8 @@ export function ClusterForm({ text, onChange, diagnostics, isNew, clouds, planne
   }
   const form: EditableForm = { ...read, set: (path, value) => onChange(setInClusterFile(text, path, value)) }
   const { name = '', description = '' } = form.values.metadata
+  const flavors = planned.flatMap(({ flavor }) => flavor ?? [])
+  const currencies = flavors.length === 0 ? undefined : flavors.flatMap(({ price }) => price?.currency ?? [])
   const otherKeys = [...form.otherKeys, ...(clouds === undefined ? ['clouds'] : [])]
   return (
     <Stack>
@@ -58,7 +60,7 @@ export function ClusterForm({ text, onChange, diagnostics, isNew, clouds, planne
       {clouds !== undefined && <CloudSection form={form} clouds={clouds} />}
       <MachineSection form={form} planned={planned} />
       {(isNew || form.values.users !== undefined) && <UserSection form={form} />}
-      <BudgetSection form={form} currencies={planned.flatMap(({ flavor }) => flavor?.price?.currency ?? [])} />
+      <BudgetSection form={form} currencies={currencies} />
       {otherKeys.length > 0 && (
         <Text size="sm" c="dimmed" className="breakable">
           These settings are only in the YAML, and are kept as they are: {otherKeys.join(', ')}.
