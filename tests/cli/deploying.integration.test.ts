@@ -105,7 +105,7 @@ describe('muster cloud', () => {
     const shown = await muster('cloud', 'show', cloud())
     expect(shown.stdout).toMatch(/state +ready/)
     expect(shown.stdout).toMatch(/quota left +10 machines/)
-    expect(shown.stdout).toMatch(/large +8 +16384 +0\.1000 EUR/)
+    expect(shown.stdout).toMatch(/large +8 +16384 +0\.10 EUR/)
     expect(await muster('cloud', 'disable', cloud())).toMatchObject({ code: 0 })
     expect((await muster('cloud', 'list')).stdout).toMatch(new RegExp(`${cloud()} +disabled`))
     expect((await muster('cluster', 'plan', definition())).stdout).toContain('it is turned off')
@@ -121,9 +121,9 @@ describe('muster cluster', () => {
     await using agent = await addCloud()
     const planned = await muster('cluster', 'plan', definition())
     expect(planned.code, planned.stderr).toBe(2)
-    expect(planned.stdout).toMatch(/head +cloud-\d+ +1 +small +Debian 13 +0\.0100 EUR/)
+    expect(planned.stdout).toMatch(/head +cloud-\d+ +1 +small +Debian 13 +0\.01 EUR/)
     expect(planned.stdout).toMatch(/Quota left in cloud-\d+: 7 machines\./)
-    expect(planned.stdout).toMatch(/^Cost now: 0\.0300 EUR per hour.*\nCost at most: 0\.0600 EUR per hour/)
+    expect(planned.stdout).toMatch(/^Cost now: 0\.03 EUR per hour.*\nCost at most: 0\.06 EUR per hour/)
     expect(await muster('cluster', 'deploy', definition(), ...passphrase())).toMatchObject({
       code: 64,
       stderr: expect.stringContaining(`Launch 3 machines for ${clusterFile()}?`),

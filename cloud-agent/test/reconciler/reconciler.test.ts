@@ -266,7 +266,7 @@ test.each([
   // About once every five minutes.
   expect(attempts).toBeGreaterThan(30)
   expect(attempts).toBeLessThan(50)
-  const text = expect.stringMatching(new RegExp(`${cause}.*still costs 0.2500 EUR per hour`))
+  const text = expect.stringMatching(new RegExp(`${cause}.*still costs 0.25 EUR per hour`))
   expect(problems).toEqual([text])
   expect(cloudProblems(reconciler.state(), undefined, clock.now())).toMatchObject([
     { code: 'delete-failing', message: text },

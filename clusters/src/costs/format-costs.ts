@@ -49,9 +49,10 @@ export function formatMoney({ money, unpricedSeconds }: CostSum): string {
   return unpricedSeconds === 0 ? priced : `${priced}, and ${formatHours(unpricedSeconds)} without a known price`
 }
 
-/** Formats an amount with its currency, using four decimals for amounts below 1. */
+/** Formats an amount with its currency, such as `0.41 EUR`. An amount below 1 has up to four decimals. */
 export function formatPrice({ amount, currency }: Price): string {
-  return `${amount.toFixed(amount > 0 && amount < 1 ? 4 : 2)} ${currency}`
+  const digits = amount > 0 && amount < 1 ? amount.toFixed(4).replace(/0{1,2}$/, '') : amount.toFixed(2)
+  return `${digits} ${currency}`
 }
 
 /**

@@ -127,12 +127,14 @@ function spendingOf(
   const current = { prices: sumMoney(clouds.flatMap(({ hourly }) => hourly)), unpriced: unpriced.length }
   const ceiling = isRunning ? costCeiling(definition, priced) : current
   const firstDay = firstDayOf({ per: 'month' }, now)
-  const { money, seconds } = sumCosts(days.flatMap(({ day, services }) => (day >= firstDay ? services : [])))
+  const { money, seconds, unpricedSeconds } = sumCosts(
+    days.flatMap(({ day, services }) => (day >= firstDay ? services : [])),
+  )
   const limit = isRunning ? definition.budget : undefined
   const silences = clouds.flatMap(({ staleSince, machines }) => (machines.length === 0 ? [] : (staleSince ?? [])))
   return {
     now: current,
-    month: { money, seconds },
+    month: { money, seconds, unpricedSeconds },
     volumes: sumMoney(volumesOfCluster(deployment ?? { clouds: [] }).flatMap(({ price }) => price ?? [])),
     ...withoutUndefined({
       ceiling: ceiling && { ...ceiling, prices: [...ceiling.prices] },

@@ -24,7 +24,7 @@ export function formatJobs({ jobs, hasQueue }: Pick<ClusterOverview, 'jobs' | 'h
   return jobs.running === undefined ? pending : `${jobs.running.toLocaleString('en')} running, ${pending}`
 }
 
-/** Formats sums as `0.36 EUR + 2.00 USD`. Only amounts below 0.1 keep four decimals. */
+/** Formats sums as `0.36 EUR + 2.00 USD`. Only amounts below 0.1 keep up to four decimals. */
 export function formatSums(prices: readonly Price[]): string {
   const format = (price: Price) =>
     price.amount < 0.1 ? formatPrice(price) : `${price.amount.toFixed(2)} ${price.currency}`
@@ -51,5 +51,6 @@ export function formatCeiling({ ceiling, now }: ClusterSpending): string {
 /** Formats this month's costs, as machine hours if no price is known. */
 export function formatMonth({ month, now }: Pick<ClusterSpending, 'month' | 'now'>): string {
   const money = month.seconds === 0 ? now.prices.map((price) => ({ ...price, amount: 0 })) : month.money
-  return money.length === 0 ? formatHours(month.seconds) : formatSums(money)
+  const unpriced = month.unpricedSeconds === 0 ? '' : ` + ${formatHours(month.unpricedSeconds)} unpriced`
+  return money.length === 0 ? formatHours(month.seconds) : formatSums(money) + unpriced
 }

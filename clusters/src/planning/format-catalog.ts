@@ -54,7 +54,7 @@ export function formatSize({
   ].join(', ')
 }
 
-/** Formats a flavor with its size and price: `m1 · 2 CPUs, 4 GiB · 0.1000 EUR per hour each`. */
+/** Formats a flavor with its size and price: `m1 · 2 CPUs, 4 GiB · 0.10 EUR per hour each`. */
 export function formatPricedFlavor(flavor: CatalogFlavor): string {
   const price = flavor.price === undefined ? 'price unknown' : `${formatPrice(flavor.price)} per hour each`
   // The size is unknown for running machines whose flavor is no longer in the catalog.

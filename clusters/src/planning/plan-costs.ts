@@ -1,4 +1,4 @@
-import type { Budget, ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Budget, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { budgetForecast, budgetMismatch, formatBudget } from '../costs/budget.ts'
 import { costCeiling, type HourlyCost, highestPrice, hourlyCost } from '../costs/cost-ceiling.ts'
 import type { DeploymentPlan, PlannedMachines } from './plan-deployment.ts'
@@ -7,10 +7,10 @@ import { sumOf } from './spread-machines.ts'
 /** Describes how a budget affects a planned cluster, including workers that would only be launched later. */
 export function planBudget(
   budget: Budget,
-  services: readonly ClusterService[],
+  definition: ClusterDefinition,
   { machines, prices, ceiling }: Pick<DeploymentPlan, 'machines' | 'prices' | 'ceiling'>,
 ): string {
-  const scalableNames = services.filter(({ kind }) => kind === 'scalable').map(({ name }) => name)
+  const scalableNames = definition.services.filter(({ kind }) => kind === 'scalable').map(({ name }) => name)
   const workers = machines.filter(({ service, flavor }) => scalableNames.includes(service) && flavor !== undefined)
   // Check the reason as well as the price. Otherwise an unreachable cloud, whose prices are merely unknown to the plan,
   // would be reported as having no prices.
@@ -25,9 +25,12 @@ export function planBudget(
   const areAllUnpriced =
     plannedEntries.length > 0 &&
     plannedEntries.every(({ flavor }) => budgetMismatch(budget, flavor?.price) !== undefined)
-  const fullCount = sumOf(
-    services.map(({ name, max }) => ({ count: max ?? sumOf(machines.filter(({ service }) => service === name)) })),
-  )
+  // Planned machines carry no price of their own, so their ceiling is a plain count.
+  const fullCount =
+    costCeiling(
+      definition,
+      machines.filter(({ flavor }) => flavor !== undefined),
+    )?.unpriced ?? 0
   const forecast = areAllUnpriced
     ? `${formatBudget(budget)}, which cannot be applied to these machines: ${noPriceReason} for them`
     : budgetForecast(

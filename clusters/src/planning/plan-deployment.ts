@@ -246,7 +246,7 @@ export function planDeployment(
     ...costsOf(definition, machines),
     ...(endsAt === undefined ? {} : { endsAt }),
   }
-  return withVolumes(budget === undefined ? plan : { ...plan, budget: planBudget(budget, services, plan) }, volumes)
+  return withVolumes(budget === undefined ? plan : { ...plan, budget: planBudget(budget, definition, plan) }, volumes)
 }
 
 function withVolumes(plan: DeploymentPlan, planner: VolumePlanner | undefined): DeploymentPlan {

@@ -25,7 +25,7 @@ export function withRunningWorkers(
   definition: ClusterDefinition,
   inputs: ChangeInputs,
 ): DeploymentPlan {
-  const { budget, services } = definition
+  const { budget } = definition
   const machines = plan.machines.map((one) => recount(one, definition, inputs, 'remove'))
   const costs = costsOf(definition, machines)
   return {
@@ -33,7 +33,7 @@ export function withRunningWorkers(
     ...costs,
     machines,
     problems: [...plan.problems, ...surplusWarnings(definition, machines)],
-    ...(budget && { budget: planBudget(budget, services, { ...costs, machines }) }),
+    ...(budget && { budget: planBudget(budget, definition, { ...costs, machines }) }),
   }
 }
 

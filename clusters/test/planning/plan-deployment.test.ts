@@ -123,7 +123,7 @@ describe('a deployment plan', () => {
     ])
     const plan = planDeployment({ services, clouds }, catalogs)
     expect(plan.machines.map(formatSpot)).toEqual([
-      '2 of 3 on spot, 0.0040 EUR an hour each',
+      '2 of 3 on spot, 0.004 EUR an hour each',
       'this cloud has no spot machines: all are on-demand',
     ])
     expect(plan.prices).toEqual([{ currency: 'EUR', amount: expect.closeTo(2 * 0.004 + 4 * 0.01) }])

@@ -94,3 +94,12 @@ test.each<[string, boolean, CatalogResult, Partial<ClusterDefinition>]>([
   const plan = planDeployment({ ...definitionOf(4), ...settings }, new Map([['here', result]]), { running })
   expect([plan.missing, isDeployable(plan)]).toEqual([[], expected])
 })
+
+test("a forecast in machine hours respects the cloud's maximum", () => {
+  const definition: ClusterDefinition = {
+    ...definitionOf(199),
+    clouds: [{ name: 'here', max: 9 }],
+    budget: { machineHours: 1000, per: 'month' },
+  }
+  expect(planDeployment(definition, new Map([['here', { catalog }]])).budget).toContain('lasts 100 h at full size')
+})

@@ -66,7 +66,7 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
     await field('worker', 'Memory (GiB)').clear()
     await field('worker', 'Memory (GiB)').pressSequentially('7.5')
     await field('worker', 'Maximum machines').fill('4')
-    await shows('Estimate', '0.4100 EUR per hour')
+    await shows('Estimate', '0.41 EUR per hour')
     await page.getByLabel('Home size (GiB)').fill('200')
     await shows('Estimate', '10.00 EUR a month')
   })
@@ -76,7 +76,9 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
     await shows('Users', 'This is a private key')
     expect(await findViolationsInEachLayout(page)).toEqual({})
     expect(await button('Review plan').isDisabled()).toBe(true)
-    expect(await page.evaluate('JSON.stringify(sessionStorage)')).not.toContain('hunter2')
+    const stored = await page.evaluate('JSON.stringify(sessionStorage)')
+    expect(stored).toContain('invalid key')
+    expect(stored).not.toContain('hunter2')
   })
 
   test('launches what was entered', async () => {
@@ -89,7 +91,7 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
     await shows('Estimate', '100.05 EUR a month, which lasts 244 h at full size')
     expect(await findViolationsInEachLayout(page, WIDTHS)).toEqual({})
     await button('Review plan').click()
-    await shows('Summary', '0.4100 EUR per hour')
+    await shows('Summary', '0.41 EUR per hour')
     await button('Launch 1 machine').click({ trial: true })
     expect(await findViolationsInEachLayout(page, WIDTHS)).toEqual({})
     expect(await saved('lab')).toBeUndefined()
@@ -112,7 +114,7 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
   })
 
   test('shows a change as the CLI does, and both can change the cluster without new secrets', async () => {
-    const ceiling = '0.4100 EUR per hour (299.30 EUR a month) → 0.2100 EUR per hour (153.30 EUR a month)'
+    const ceiling = '0.41 EUR per hour (299.30 EUR a month) → 0.21 EUR per hour (153.30 EUR a month)'
     const edit = async () => {
       await page.goto(`/clusters/${(await saved('lab'))?.id}?tab=definition`)
       await button('Edit definition').click()
@@ -162,6 +164,20 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
     await yaml().fill('services: [')
     await showEditorView(page, 'Form')
     await page.getByText('The form cannot show this definition').waitFor()
+    await page.getByRole('link', { name: 'Clusters', exact: true }).click()
+    await button('Leave').click()
+  })
+
+  test('gives a limit that is typed before the estimate the currency of the prices', async () => {
+    // The estimate starts by looking up the cluster's name.
+    const gate = Promise.withResolvers<void>()
+    await page.route('**/api/v2/clusters?*', (route) => gate.promise.then(() => route.continue()))
+    await page.goto('/clusters/new')
+    await page.getByLabel('Spending limit').fill('500')
+    await shows('Estimate', 'Calculating…')
+    gate.resolve()
+    await shows('Estimate', '500.00 EUR a month')
+    await page.unrouteAll({ behavior: 'wait' })
     await page.getByRole('link', { name: 'Clusters', exact: true }).click()
     await button('Leave').click()
   })

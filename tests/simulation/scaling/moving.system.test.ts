@@ -76,7 +76,7 @@ describe('workers in an expensive cloud', () => {
     expect(madeIn(cluster, 'torino')).toBe(before)
     const [first] = cluster.moved.values()
     expect(first?.termination?.message).toBe(
-      'it is moving for price: an hour costs 0.2000 EUR in torino and 0.1000 EUR in cern, 50 % less',
+      'it is moving for price: an hour costs 0.20 EUR in torino and 0.10 EUR in cern, 50 % less',
     )
     expectGentle(cluster)
   })

@@ -190,7 +190,7 @@ export const EXAMPLES: Readonly<Record<string, unknown>> = {
     jobs: { running: 4, pending: 12 },
     spending: {
       now: { prices: [euros(0.18)], unpriced: 0 },
-      month: { money: [euros(4.32)], seconds: 86_400 },
+      month: { money: [euros(4.32)], seconds: 86_400, unpricedSeconds: 0 },
       volumes: [],
     },
     clouds: [

@@ -29,6 +29,7 @@ export function ClusterTotals({ clusters }: { readonly clusters: readonly Cluste
   const month = {
     money: sumMoney(clusters.flatMap(({ spending }) => spending.month.money)),
     seconds: sum(({ spending }) => spending.month.seconds),
+    unpricedSeconds: sum(({ spending }) => spending.month.unpricedSeconds),
   }
   const volumes = sumMoney(clusters.flatMap(({ spending }) => spending.volumes))
   return (

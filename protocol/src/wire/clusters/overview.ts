@@ -38,7 +38,7 @@ export const ClusterSpending = Type.Object({
   /** At its full size. Absent if the workers have no maximum. */
   ceiling: Type.Optional(Hourly),
   /** Since the first of the month in UTC. Agents report it every ten minutes. */
-  month: Type.Object({ money: Type.Array(Price), seconds: Count }),
+  month: Type.Object({ money: Type.Array(Price), seconds: Count, unpricedSeconds: Count }),
   /** `used` is in the budget's own unit, for its current period. */
   budget: Type.Optional(Type.Object({ limit: Budget, used: Type.Number() })),
   /** What its volumes cost per month, as far as their prices are known. */
