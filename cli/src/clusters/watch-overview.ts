@@ -30,7 +30,7 @@ const TRANSIENT: readonly ExitCode[] = [EXIT.unavailable, EXIT.tryAgain]
 
 /** Redraws a cluster's overview until Ctrl-C. If the output is not a terminal, it is printed whenever it changes. */
 export async function watchOverview(
-  deps: CliDeps,
+  deps: Output & Pick<CliDeps, 'signal'>,
   source: Pick<ClusterControl, 'overview' | 'newEvents'>,
 ): Promise<ExitCode> {
   const { terminal, clock, signal } = deps

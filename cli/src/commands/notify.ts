@@ -164,7 +164,7 @@ async function openChannel(deps: CliDeps, reference: string) {
   const { notifications } = await openServer(deps)
   const { items } = await notifications.list({ signal: deps.signal })
   const [first, second] = items.filter(
-    ({ id, kind, label }) => [kind, label].includes(reference.toLowerCase()) || matchesId(id, reference),
+    ({ id, kind, label }) => [kind, label.toLowerCase()].includes(reference.toLowerCase()) || matchesId(id, reference),
   )
   const hint = 'Run "muster notify list", and specify the channel by its ID.'
   // Do not echo the argument: it may be the secret URL.
