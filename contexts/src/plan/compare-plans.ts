@@ -1,3 +1,4 @@
+import { describeRemoval, describeResource, describeUpdate } from '../resources/describe.ts'
 import { isEqualResource } from '../resources/equal-resource.ts'
 import { addressOf, type Resource } from '../resources/resource.ts'
 
@@ -7,6 +8,8 @@ export interface PlanDifference {
   readonly change: 'added' | 'removed' | 'changed'
   /** The resource from the second plan, or from the first if it was removed. */
   readonly resource: Resource
+  /** One line with secrets masked. For a changed resource, it ends with the old values. */
+  readonly summary: string
 }
 
 /**
@@ -20,8 +23,13 @@ export function comparePlans(first: readonly Resource[], second: readonly Resour
     const address = addressOf(resource)
     const former = before.get(address)
     before.delete(address)
-    if (former === undefined) differences.push({ change: 'added', resource })
-    else if (!isEqualResource(former, resource)) differences.push({ change: 'changed', resource })
+    if (former === undefined) differences.push({ change: 'added', resource, summary: describeResource(resource) })
+    else if (!isEqualResource(former, resource))
+      differences.push({ change: 'changed', resource, summary: describeUpdate(resource, describeResource(former)) })
   }
-  return [...differences, ...[...before.values()].map((resource) => ({ change: 'removed' as const, resource }))]
+  for (const resource of before.values()) {
+    const summary = describeRemoval({ kind: resource.kind, summary: describeResource(resource) })
+    differences.push({ change: 'removed', resource, summary })
+  }
+  return differences
 }

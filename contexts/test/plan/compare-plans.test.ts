@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { comparePlans } from '../../src/plan/compare-plans.ts'
 import { planContext } from '../../src/plan/plan-context.ts'
-import { describeResource } from '../../src/resources/describe.ts'
 import { decodeContext } from '../../src/userdata/decode.ts'
 import { FACTS } from '../example-facts.ts'
 
@@ -13,8 +12,13 @@ test('two versions are compared by desired state, not by how they are written', 
   expect(comparePlans(resourcesOf(first), resourcesOf(same))).toEqual([])
   const second = '[cernvm]\nenvironment=A=1,B=3\nusers=eve:eve:secret\n'
   const differences = comparePlans(resourcesOf(first), resourcesOf(second))
-  const tokens = differences.map(({ change, resource }) => `${change} ${describeResource(resource)}`)
+  const tokens = differences.map(({ change, summary }) => `${change} ${summary}`)
   expect(tokens.join('\n')).toMatch(/^added .*user eve/m)
-  expect(tokens.join('\n')).toMatch(/^changed .*B=3/m)
+  expect(tokens.join('\n')).toMatch(/^changed .*B=3.*was: .*B=2/m)
   expect(tokens.join('\n')).not.toContain('secret')
+})
+
+test('a removed service is not described as started', () => {
+  const removed = comparePlans(resourcesOf('[cernvm]\nservices=squid\n'), [])
+  expect(removed.map(({ summary }) => summary)).toContain('service squid (returns to its earlier state)')
 })

@@ -1,6 +1,5 @@
 import { comparePlans } from '@muster/contexts/plan/compare-plans.ts'
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
-import { describeResource } from '@muster/contexts/resources/describe.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
@@ -102,8 +101,8 @@ function comparePlanned(deps: CliDeps, from: Side, to: Side): ExitCode {
     ({ text }) => planContext(decodeContext(text), DEFAULT_FACTS).plan?.resources ?? [],
   )
   const differences = comparePlans(first, second)
-  for (const { change, resource } of differences) {
-    deps.terminal.print(paintLine(deps, `${SIGNS[change]} ${describeResource(resource)}`))
+  for (const { change, summary } of differences) {
+    deps.terminal.print(paintLine(deps, `${SIGNS[change]} ${summary}`))
   }
   const isEqual = differences.length === 0
   if (isEqual) deps.terminal.note(`${from.label} and ${to.label} have the same effect on a machine.`)

@@ -1,6 +1,5 @@
 import { Badge, Code, Group, Stack, Text } from '@mantine/core'
 import { comparePlans, type PlanDifference as Difference } from '@muster/contexts/plan/compare-plans.ts'
-import { describeResource } from '@muster/contexts/resources/describe.ts'
 import { addressOf } from '@muster/contexts/resources/resource.ts'
 import { useMemo } from 'react'
 import { analyzeContext } from '../../editor/analyze-context.ts'
@@ -25,12 +24,12 @@ export function PlanDifference({ before, after }: PlanDifferenceProps) {
   if (differences.length === 0) return <Text size="sm">Both versions have the same effect on a machine.</Text>
   return (
     <Stack gap={6} component="ul" m={0} p={0} style={{ listStyle: 'none' }} aria-label="Differences">
-      {differences.map(({ change, resource }) => (
+      {differences.map(({ change, resource, summary }) => (
         <Group key={`${change} ${addressOf(resource)}`} gap="xs" component="li">
           <Badge size="sm" variant="light" tt="none" color={CHANGE_STYLES[change].color}>
             {CHANGE_STYLES[change].label}
           </Badge>
-          <Code className="breakable plan-line">{describeResource(resource)}</Code>
+          <Code className="breakable plan-line">{summary}</Code>
         </Group>
       ))}
     </Stack>
