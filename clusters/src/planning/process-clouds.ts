@@ -3,10 +3,7 @@ import type { HomeInputs } from './plan-home.ts'
 import type { PlanProblem } from './plan-problem.ts'
 import type { ServiceSoftware } from './service-software.ts'
 
-/**
- * Warns about services that need packages in a cloud of the process driver, such as the demo's. It is no error, because
- * such a cloud's `agent_program` can start a whole container.
- */
+/** Refuses services that need packages in a cloud of the process driver, such as the demo's. */
 export function findProcessCloudProblems(
   { clouds }: Pick<ClusterDefinition, 'clouds'>,
   software: ServiceSoftware,
@@ -19,11 +16,5 @@ export function findProcessCloudProblems(
     .map(({ name }) => name)
   if (needed.length === 0) return []
   const message = `The machines in ${names.join(', ')} are only processes, and cannot install ${[...new Set(needed)].join(', ')}`
-  return [
-    {
-      severity: 'warning',
-      message,
-      hint: 'Expect their setup to fail. Choose a cloud with real machines, such as Incus on your own computer.',
-    },
-  ]
+  return [{ severity: 'error', message, hint: 'Choose a cloud with real machines.' }]
 }

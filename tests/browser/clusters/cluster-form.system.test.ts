@@ -204,6 +204,7 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
 
     await useEntry('muster/slurm')
     await shows('Estimate', 'The machines in here are only processes, and cannot install')
+    expect(await button('Review plan').isDisabled()).toBe(true)
     await useEntry('bob/farm')
     await shows('Machines', 'here: process')
     await page.getByLabel('Spending limit').fill('10')

@@ -70,6 +70,6 @@ function octal(mode: number): string {
 
 function unknown(kind: 'user' | 'group', name: string): ApplyError {
   return new ApplyError('unknown-account', `${kind} ${name} does not exist on this machine`, {
-    hint: `Define the ${kind} ${name} in the context before anything that belongs to it.`,
+    hint: `If a package creates the ${kind} ${name}, check that it is installed. Otherwise, define ${name} earlier in the context.`,
   })
 }
