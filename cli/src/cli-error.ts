@@ -1,4 +1,5 @@
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
+import { VmError } from '@muster/clouds/hypervisors/hypervisor.ts'
 import { CloudOrderError } from '@muster/clusters/operations/cloud-machines.ts'
 import { ConsoleError } from '@muster/clusters/operations/read-console.ts'
 import { DeployError, type DeployErrorCode } from '@muster/clusters/planning/deploy-error.ts'
@@ -168,6 +169,7 @@ export function exitCodeOf(error: unknown): ExitCode {
   if (error instanceof CloudOrderError) return EXIT_BY_CLOUD_ORDER[error.code]
   if (error instanceof ConsoleError) return EXIT_BY_CONSOLE[error.code]
   if (error instanceof DeployError) return EXIT_BY_DEPLOY[error.code]
+  if (error instanceof VmError) return EXIT.failed
   if (error instanceof GatewayError) return EXIT.unavailable
   if (error instanceof CloudError)
     return error.code === 'auth' || error.code === 'denied' ? EXIT.notPermitted : EXIT.unavailable

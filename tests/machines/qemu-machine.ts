@@ -1,6 +1,6 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { openQmp, type Qmp } from '@muster/cli/vm/qmp.ts'
+import { openQmp, type Qmp } from '@muster/clouds/hypervisors/qmp.ts'
 import { hasProgram, hasRoot } from '../capabilities.ts'
 import { runTool } from '../image/run-tool.ts'
 import { testImage } from '../image/test-image.ts'

@@ -1,4 +1,4 @@
-import { createConsoleFilter, lastPin } from '@muster/cli/vm/console-text.ts'
+import { createConsoleFilter, lastPin } from '@muster/clouds/hypervisors/console-text.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 
 /** Default timeout for console output. It is generous because machines may be emulated and busy. */

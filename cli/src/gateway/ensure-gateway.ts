@@ -16,6 +16,7 @@ import {
   type Site,
 } from '@muster/clouds/cloud/infrastructure.ts'
 import type { Volume } from '@muster/clouds/cloud/volumes.ts'
+import { createConsoleFilter } from '@muster/clouds/hypervisors/console-text.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { openServer } from '../auth/server.ts'
@@ -26,7 +27,6 @@ import { backupPaths, type GatewayRecord, readGatewayRecord } from '../gateway-a
 import { isLoginDenied } from '../gateway-access/gateway-ssh.ts'
 import { GatewayError } from '../gateway-error.ts'
 import { version } from '../version.ts'
-import { createConsoleFilter } from '../vm/console-text.ts'
 import {
   enrollAgent,
   findEnrollment,

@@ -1,11 +1,11 @@
 import { stat, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
+import { createSeedImage } from '@muster/clouds/hypervisors/seed-image.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { Type } from 'typebox'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { readBytes } from '../files/text-file.ts'
-import { createSeedImage } from './seed-image.ts'
 import type { Vm } from './vm-folder.ts'
 import { runVmProgram } from './vm-programs.ts'
 

@@ -1,8 +1,8 @@
 import { join } from 'node:path'
+import { createConsoleFilter, lastPin } from '@muster/clouds/hypervisors/console-text.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { createConsoleFilter, lastPin } from './console-text.ts'
 import { isOn, readConsoleLog } from './run-vm.ts'
 import type { Vm } from './vm-folder.ts'
 

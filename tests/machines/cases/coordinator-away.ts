@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { lastPin } from '@muster/cli/vm/console-text.ts'
+import { lastPin } from '@muster/clouds/hypervisors/console-text.ts'
 import { startBaked } from '../scenes.ts'
 import type { MachineCase } from './case.ts'
 

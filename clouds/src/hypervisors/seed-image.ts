@@ -9,18 +9,18 @@ const ROOT = 20
 const FIRST_FILE = 21
 
 /**
- * Builds an ISO 9660 image with a few small text files, for use as a cloud-init seed. Linux shows the file names in
+ * Builds an ISO 9660 image with a few files, for use as a cloud-init seed. Linux shows the file names in
  * lowercase.
  *
  * @param label - up to 32 characters
  * @param files - contents by name; all directory entries must fit into one sector
  * @see ECMA-119
  */
-export function createSeedImage(label: string, files: Readonly<Record<string, string>>): Uint8Array {
+export function createSeedImage(label: string, files: Readonly<Record<string, string | Uint8Array>>): Uint8Array {
   const sorted = Object.entries(files).sort(([left], [right]) => (left < right ? -1 : 1))
   let sector = FIRST_FILE
-  const placed = sorted.map(([name, text]) => {
-    const content = new TextEncoder().encode(text)
+  const placed = sorted.map(([name, data]) => {
+    const content = typeof data === 'string' ? new TextEncoder().encode(data) : data
     const start = sector
     sector += Math.max(1, Math.ceil(content.length / SECTOR))
     return { identifier: `${name.toUpperCase()}.;1`, content, start }
