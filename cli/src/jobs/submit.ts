@@ -1,11 +1,12 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatBytes } from '@muster/protocol/format/bytes.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { type Connection, reconnecting } from './connection.ts'
 import { projectOf, removeUpload, saveUpload, withFolderLock } from './local-state.ts'
-import { formatBytes, IGNORE_HINT, listProjectFiles, type ProjectFiles } from './project-files.ts'
+import { IGNORE_HINT, listProjectFiles, type ProjectFiles } from './project-files.ts'
 import {
   fits,
   formatWorkerSizes,
