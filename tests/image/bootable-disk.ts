@@ -10,6 +10,7 @@ import {
   writeSync,
 } from 'node:fs'
 import { join } from 'node:path'
+import { takeStateLock } from '@muster/runtime/lifecycle/state-lock.ts'
 import { cachedEntry, cacheFolder } from '../machine-cache.ts'
 import { digestOf } from './recipe.ts'
 import { runTool, runWithMounts } from './run-tool.ts'
@@ -21,41 +22,71 @@ const DISK_BYTES = 2 * 2 ** 30
 const SECTOR = 512
 const GRUB = '/usr/lib/grub/i386-pc'
 const LINUX = 0x83
+/** Kernel options that save time under emulation, and tolerate a busy host. */
+const EMULATION = 'mitigations=off nowatchdog no_timer_check cryptomgr.notests'
 /** Boot loader configuration: loads the kernel and initrd from the first partition. */
-const MENU = `linux (hd0,msdos1)/vmlinuz root=LABEL=muster-root rw quiet console=tty0 console=ttyS0
+const MENU = `linux (hd0,msdos1)/vmlinuz root=LABEL=muster-root rw quiet ${EMULATION} console=tty0 console=ttyS0
 initrd (hd0,msdos1)/initrd.img
 boot
 `
 
+/** What Debian's cloud images have beyond the test image. The first lets cloud-init grow the root partition. */
+const PACKAGES = ['cloud-guest-utils', 'sudo']
+
 /**
- * Builds a stock image like a real cloud image, with a partition, a BIOS boot loader and an initrd.
+ * Fills the partition. The initrd has only disk drivers, because unpacking is slow under emulation. As in Debian's
+ * images, a locale is set, so that cloud-init generates none.
+ */
+const MAKE_FILE_SYSTEM = `mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/upper,workdir=$2/work" "$2/merged"
+cd "$2/merged"
+version=$(ls usr/lib/modules)
+echo MODULES=list > etc/initramfs-tools/conf.d/modules
+echo RESUME=none > etc/initramfs-tools/conf.d/resume
+printf '%s\\n' virtio_pci virtio_blk virtio_scsi ata_piix sd_mod > etc/initramfs-tools/modules
+echo LANG=C.UTF-8 > etc/default/locale
+mount -t proc proc proc
+chroot . update-initramfs -c -k "$version"
+umount proc
+rm -f vmlinuz initrd.img
+mv "boot/vmlinuz-$version" vmlinuz
+mv "boot/initrd.img-$version" initrd.img
+mkfs.ext4 -q -L muster-root -E offset=${START_BYTES} -d . "$3" ${(DISK_BYTES - START_BYTES) / 1024}k`
+
+/**
+ * Builds Debian 12 like a real cloud image: a qcow2 file with a BIOS boot loader, an initrd, and a partition that
+ * grows with the disk. It has no name server, so lookups fail at once.
  *
  * @returns its path in the cache; do not modify the file
  */
 export async function bootableDisk(): Promise<string> {
-  const { layers } = await testImage('stock')
-  const [tree = ''] = layers
-  const name = { kind: 'bootable', digest: digestOf(tree, MENU) }
-  const entry = await cachedEntry(cacheFolder(process.env, 'images'), name, async (draft) => {
-    for (const folder of ['upper', 'work', 'merged']) mkdirSync(join(draft, folder))
-    const disk = join(draft, 'disk.raw')
-    writeFileSync(disk, '')
-    truncateSync(disk, DISK_BYTES)
-    const script = `mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/upper,workdir=$2/work" "$2/merged"
-      version=$(ls "$2/merged/usr/lib/modules")
-      mount -t proc proc "$2/merged/proc"
-      chroot "$2/merged" update-initramfs -c -k "$version"
-      umount "$2/merged/proc"
-      cp "$2/merged/boot/vmlinuz-$version" "$2/merged/vmlinuz.new"
-      rm -f "$2/merged/vmlinuz" "$2/merged/initrd.img"
-      mv "$2/merged/vmlinuz.new" "$2/merged/vmlinuz"
-      mv "$2/merged/boot/initrd.img-$version" "$2/merged/initrd.img"
-      mkfs.ext4 -q -L muster-root -E offset=${START_BYTES} -d "$2/merged" "$3" ${(DISK_BYTES - START_BYTES) / 1024}k`
-    await runWithMounts(script, [tree, draft, disk])
-    await writeBootLoader(draft, disk)
-    for (const folder of ['upper', 'work', 'merged']) rmSync(join(draft, folder), { recursive: true })
+  const { layers } = await testImage('stock', { installed: PACKAGES })
+  const cache = cacheFolder(process.env, 'images')
+  const name = { kind: 'bootable', digest: digestOf(...layers, MENU, MAKE_FILE_SYSTEM) }
+  const lock = await takeStateLock(cache, {
+    file: 'lock',
+    waitSeconds: 3600,
+    command: 'bootable-disk',
+    now: Date.now(),
+    path: process.env['PATH'] ?? '',
+    lockedError: (holder) => new Error(`the image cache is locked by ${holder}`),
   })
-  return join(entry, 'disk.raw')
+  try {
+    return join(await cachedEntry(cache, name, (draft) => buildDisk(layers, draft)), 'disk.qcow2')
+  } finally {
+    await lock.release()
+  }
+}
+
+async function buildDisk(layers: readonly string[], draft: string): Promise<void> {
+  const scratch = join(draft, 'scratch')
+  for (const folder of ['upper', 'work', 'merged']) mkdirSync(join(scratch, folder), { recursive: true })
+  const disk = join(scratch, 'disk.raw')
+  writeFileSync(disk, '')
+  truncateSync(disk, DISK_BYTES)
+  await runWithMounts(MAKE_FILE_SYSTEM, [layers.join(':'), scratch, disk])
+  await writeBootLoader(scratch, disk)
+  await runTool('qemu-img', ['convert', '-f', 'raw', '-O', 'qcow2', disk, join(draft, 'disk.qcow2')])
+  rmSync(scratch, { recursive: true })
 }
 
 /** Writes the boot loader before the partition. The firmware loads the first sector, which loads the rest. */

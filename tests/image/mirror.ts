@@ -18,7 +18,7 @@ export interface Mirror {
   readonly url: string
   /** The folder that is served at `url`. Tests may add repositories of their own. */
   readonly folder: string
-  /** The requests since the last start, each as `CLIENT-ADDRESS PATH`. */
+  /** The requests since the last start, each as `CLIENT-ADDRESS PATH`, followed by `from OFFSET` for a range. */
   requests(): readonly string[]
   start(): Promise<void>
   stop(): Promise<void>

@@ -21,8 +21,18 @@ net.createServer((near) => {
   far.on('error', () => near.destroy())
 }).listen(path, () => console.log('open'))`
 
-/** Opens a tunnel to a host whose network this process cannot reach. @param path - where to create the socket */
-export async function openWindow(host: RigHost, port: number, path: string): Promise<Window> {
+/**
+ * Opens a tunnel to a host whose network this process cannot reach.
+ *
+ * @param path - where to create the socket
+ * @param localPort - the port of this process; any free one by default
+ */
+export async function openWindow(
+  host: Pick<RigHost, 'start'>,
+  port: number,
+  path: string,
+  localPort = 0,
+): Promise<Window> {
   const program = host.start(process.execPath, ['-e', PASS_ON, path, `${port}`])
   await until('a window into a host', () => (program.stdout().includes('open') ? true : undefined))
   const server = createServer((near) => {
@@ -31,7 +41,7 @@ export async function openWindow(host: RigHost, port: number, path: string): Pro
     near.on('error', () => far.destroy())
     far.on('error', () => near.destroy())
   })
-  server.listen(0, '127.0.0.1')
+  server.listen(localPort, '127.0.0.1')
   await once(server, 'listening')
   const address = server.address()
   if (typeof address !== 'object' || address === null) throw new Error('no port was given')

@@ -111,7 +111,7 @@ const MACHINE_PROGRAMS: readonly NeededProgram[] = [
 /** The programs for both `npm test` and the system tests. */
 export const NEEDED_PROGRAMS: readonly NeededProgram[] = [...EVERYDAY_PROGRAMS, ...MACHINE_PROGRAMS]
 
-/** Additional programs for the system tests `vm` and `real-kernel`. */
+/** Additional programs for the system tests `vm`, `real-kernel` and `own-computer`. */
 export const VM_PROGRAMS: readonly NeededProgram[] = [
   { program: 'qemu-system-x86_64', debianPackage: 'qemu-system-x86', neededFor: 'machines under QEMU' },
   { program: 'qemu-img', debianPackage: 'qemu-utils', neededFor: 'disks for local VMs' },

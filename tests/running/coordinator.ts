@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type RunningProgram, startMuster } from '../program.ts'
+import { PROJECT_ROOT, type RunningProgram, startProgram } from '../program.ts'
 import { until } from '../until.ts'
 import { freePort } from './free-port.ts'
 
@@ -26,6 +26,10 @@ export interface Coordinator {
 export interface CoordinatorOptions {
   /** Listen address for the web app and the mesh. @default the loopback address */
   readonly address?: string
+  /** @default a free one */
+  readonly port?: number
+  /** Starts its process, for example in another network namespace. */
+  readonly start?: typeof startProgram
   /** The URL that it advertises when it is behind a proxy. */
   readonly publicUrl?: string
   /** @default 'open' */
@@ -49,8 +53,8 @@ export interface CoordinatorOptions {
 /** Starts `bin/muster-coordinator serve` on a free port and waits until it is ready. */
 export async function startCoordinator(options: CoordinatorOptions = {}): Promise<Coordinator> {
   const dataFolder = mkdtempSync(join(tmpdir(), 'muster-coordinator-'))
-  const { address = '127.0.0.1' } = options
-  const port = await freePort()
+  const { address = '127.0.0.1', start = startProgram } = options
+  const port = options.port ?? (await freePort())
   const url = `http://${address}:${port}`
   const args = [
     'serve',
@@ -88,7 +92,7 @@ export async function startCoordinator(options: CoordinatorOptions = {}): Promis
     async start() {
       // A timed-out test keeps running in the background and must not leave anything behind.
       if (isOver) throw new Error('the coordinator was stopped for good')
-      program = startMuster('muster-coordinator', args, { env })
+      program = start(join(PROJECT_ROOT, 'bin/muster-coordinator'), args, { env })
       await waitUntilReady(url, program)
     },
     async stop() {
