@@ -23,15 +23,30 @@ export interface Hypervisor {
   /** Returns why VMs would be emulated, and how to change that, or undefined if they are accelerated. */
   checkAcceleration(signal: AbortSignal): Promise<{ readonly message: string; readonly hint: string } | undefined>
   /** Creates a stopped VM. The image is never modified, and must stay where it is. */
-  create(folder: string, disk: { readonly image: string; readonly sizeGiB: number }, signal: AbortSignal): Promise<void>
+  create(folder: string, disk: DiskSpec, signal: AbortSignal): Promise<void>
   /** Starts a VM, which keeps running after this process exits. */
   start(folder: string, spec: VmSpec, signal: AbortSignal): Promise<void>
   /** False also for a VM that was never created. */
   isRunning(folder: string, signal: AbortSignal): Promise<boolean>
+  /**
+   * Resumes a VM if it is paused, as it is when this computer's disk fills up. A paused VM counts as running, so call
+   * this while waiting for one. `start` and a clean `stop` do so too.
+   *
+   * @throws {VmError} disk-full
+   */
+  resume(folder: string, signal: AbortSignal): Promise<void>
   /** Resolves once the VM is off. A clean shutdown that times out is followed by a power-off. */
   stop(folder: string, mode: 'shutdown' | 'power-off', signal: AbortSignal): Promise<void>
   /** Powers a VM off, and removes whatever the hypervisor stores about it outside its folder. */
   delete(folder: string, signal: AbortSignal): Promise<void>
+}
+
+/** The disk of a new VM. */
+export interface DiskSpec {
+  /** An absolute path. */
+  readonly image: string
+  /** The disk is never smaller than the image. */
+  readonly sizeGiB: number
 }
 
 /** The hardware of a VM, which may differ from one start to the next. The VM reaches the network through NAT. */

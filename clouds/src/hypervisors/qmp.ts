@@ -1,11 +1,11 @@
 import { once } from 'node:events'
-import { connect } from 'node:net'
+import { connect, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 
 /** A connection to a QEMU control socket. It closes when QEMU exits. */
 export interface Qmp {
-  /** Runs a command and waits for the response. @throws if QEMU rejects it */
-  execute(command: string, args?: Readonly<Record<string, unknown>>): Promise<void>
+  /** Runs a command and returns its result. @throws if QEMU rejects it */
+  execute(command: string, args?: Readonly<Record<string, unknown>>): Promise<unknown>
   /** Resolves when QEMU exits or `close` is called. */
   readonly closed: Promise<void>
   close(): void
@@ -25,12 +25,19 @@ interface QmpResponse {
 export async function openQmp(path: string): Promise<Qmp> {
   const socket = connect(path)
   await once(socket, 'connect')
+  return await startQmp(socket)
+}
+
+/** Starts a QMP session on a connected socket. */
+export async function startQmp(socket: Socket): Promise<Qmp> {
   const waiting: ((response: QmpResponse) => void)[] = []
-  createInterface({ input: socket }).on('line', (line) => {
+  const lines = createInterface({ input: socket })
+  lines.on('line', (line) => {
     const response = JSON.parse(line) as QmpResponse
     if ('return' in response || 'error' in response) waiting.shift()?.(response)
   })
   // The socket is reset when the VM powers off. The close handler fails any pending commands.
+  lines.on('error', () => undefined)
   socket.on('error', () => undefined)
   const { promise: closed, resolve: resolveClosed } = Promise.withResolvers<void>()
   socket.on('close', () => {
@@ -38,11 +45,13 @@ export async function openQmp(path: string): Promise<Qmp> {
     resolveClosed()
   })
   const execute = async (command: string, args: Readonly<Record<string, unknown>> = {}) => {
+    if (socket.destroyed) throw new Error(`QEMU rejected ${command}: the machine is off`)
     const { promise, resolve } = Promise.withResolvers<QmpResponse>()
     waiting.push(resolve)
     socket.write(`${JSON.stringify({ execute: command, arguments: args })}\n`)
-    const { error } = await promise
+    const { error, return: result } = await promise
     if (error !== undefined) throw new Error(`QEMU rejected ${command}: ${error.desc}`)
+    return result
   }
   await execute('qmp_capabilities')
   return { execute, closed, close: () => void socket.destroy() }
