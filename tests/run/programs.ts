@@ -28,6 +28,8 @@ export const EVERYDAY_PROGRAMS: readonly NeededProgram[] = [
   { program: 'xz', debianPackage: 'xz-utils', neededFor: 'tarballs of the executables' },
   { program: 'shellcheck', debianPackage: 'shellcheck', neededFor: 'linting scripts that run on machines' },
   { program: 'promtool', debianPackage: 'prometheus', neededFor: 'checking the metrics and alert rules' },
+  { program: 'qemu-img', debianPackage: 'qemu-utils', neededFor: 'disks for local VMs' },
+  { program: 'sfdisk', debianPackage: 'fdisk', neededFor: 'partitioning disk images', folders: () => ['/usr/sbin'] },
   { program: 'zsh', debianPackage: 'zsh', neededFor: 'shell completion tests' },
   { program: 'fish', debianPackage: 'fish', neededFor: 'shell completion tests' },
   { program: 'busybox', debianPackage: 'busybox', neededFor: 'running the bootstrap in a minimal shell' },
@@ -114,7 +116,6 @@ export const NEEDED_PROGRAMS: readonly NeededProgram[] = [...EVERYDAY_PROGRAMS, 
 /** Additional programs for the system tests `vm`, `real-kernel` and `own-computer`. */
 export const VM_PROGRAMS: readonly NeededProgram[] = [
   { program: 'qemu-system-x86_64', debianPackage: 'qemu-system-x86', neededFor: 'machines under QEMU' },
-  { program: 'qemu-img', debianPackage: 'qemu-utils', neededFor: 'disks for local VMs' },
   { program: 'grub-mkimage', debianPackage: 'grub-pc-bin', neededFor: 'bootable disks' },
   { program: 'xorriso', debianPackage: 'xorriso', neededFor: 'cloud-init seeds for QEMU machines' },
 ]

@@ -1,3 +1,6 @@
+import { writeFileSync } from 'node:fs'
+import { systemCode } from './system-error.ts'
+
 const SQLITE_BUSY = 5
 
 /**
@@ -6,9 +9,15 @@ const SQLITE_BUSY = 5
  * Node's only portable way to the system's file locks.
  *
  * @returns the lock, or undefined if it is taken, whether by this process or another
- * @throws if the file cannot be created
+ * @throws system errors, if the file cannot be created
  */
 export function tryFileLock(path: string): Disposable | undefined {
+  try {
+    // SQLite would hide the reason for a failure. An existing file is not opened, because closing it drops its locks.
+    writeFileSync(path, '', { flag: 'wx', mode: 0o600 })
+  } catch (error) {
+    if (systemCode(error) !== 'EEXIST') throw error
+  }
   // Loaded on demand, since most runs take no lock.
   const database = new (process.getBuiltinModule('node:sqlite').DatabaseSync)(path)
   try {
