@@ -8,7 +8,7 @@ import { findServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { requirePosix } from '../platform/platform.ts'
-import { includeClusters, readIfPresent, removeSshFiles, sshFilesOf, updateFile } from '../ssh/config-files.ts'
+import { definesHost, includeClusters, removeSshFiles, sshFilesOf, updateFile } from '../ssh/config-files.ts'
 import { formatHosts, formatKnownHosts, formatRefreshing, isQuotable, type SshTarget } from '../ssh/format-config.ts'
 import type { Via } from './control/connect-agent.ts'
 import { withClusterControl } from './control/select-control.ts'
@@ -120,8 +120,7 @@ async function install(deps: CliDeps, reference: string, settings: Settings): Pr
   const files = sshFilesOf(config, host)
   await updateFile(files.entry, formatRefreshing(host, files, refresh))
   if (await includeClusters(config)) terminal.note(`Added an Include line to ${config}.`)
-  const lines = (await readIfPresent(config)).split('\n').map((line) => line.trim().split(/[\s=]+/))
-  if (lines.some(([keyword, ...patterns]) => keyword?.toLowerCase() === 'host' && patterns.includes(host))) {
+  if (await definesHost(config, host)) {
     terminal.warn(
       `This overrides "Host ${host}" in ${config}. To keep that, run this with --remove, and then with --host NAME.`,
     )

@@ -145,7 +145,7 @@ export async function filledContext(
 }
 
 /** Whether the argument is a file path. `OWNER/NAME` counts as one only if such a file exists. */
-function isFile(reference: string): boolean {
+export function isFile(reference: string): boolean {
   if (reference === STANDARD_INPUT || /\.(?:context|ya?ml)$/.test(reference)) return true
   return reference.includes('/') && (readContextName(reference)?.owner === undefined || existsSync(reference))
 }

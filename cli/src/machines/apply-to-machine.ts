@@ -15,12 +15,18 @@ import type { CliDeps } from '../deps.ts'
 import { extraReportLines, showPlan, showRefusal, showSteps, summarizeApply } from './format-apply.ts'
 import { type ContextProposal, nameOf } from './proposal.ts'
 
+const BUSY_RETRY_MS = 15_000
+/** An hour, which is how long a context's script may run. */
+const MAX_BUSY_RETRIES = 240
+
 /** A context to apply to one machine. */
 export interface ApplyWork {
   readonly machine: Pick<Machine, 'id' | 'name'>
   readonly proposal: ContextProposal
   /** Whether to prompt for confirmation before applying. */
   readonly needsConfirmation: boolean
+  /** Whether the user has already accepted the context, so that the plan is not shown. */
+  readonly isReviewed?: boolean
 }
 
 /**
@@ -39,9 +45,11 @@ export async function applyToMachine(deps: CliDeps, owned: OwnedMachine, work: A
       hint: `Fix the context and save a new version, then run: muster machine apply ${name} ${work.proposal.context.name}`,
     })
   }
-  showParameters(deps, plan.parameters ?? [])
-  showPlan(terminal, plan)
-  if (plan.changes.length > 0) showReview(deps, work.proposal)
+  if (work.isReviewed !== true) {
+    showParameters(deps, plan.parameters ?? [])
+    showPlan(terminal, plan)
+    if (plan.changes.length > 0) showReview(deps, work.proposal)
+  }
   // Apply even an empty plan: a new version may differ only in comments, and the machine must still record it.
   // A check may run a command, so it needs a confirmation too.
   if (
@@ -56,8 +64,8 @@ export async function applyToMachine(deps: CliDeps, owned: OwnedMachine, work: A
   return await owned.apply(plan.ticket, showSteps(terminal, countPlanned(plan)))
 }
 
-/** A machine's plan has one line per change, so the code itself comes from the text that was sent to it. */
-function showReview({ terminal }: CliDeps, { text, parameters = {}, isSealed }: ContextProposal): void {
+/** Prints the code that a context runs, which a machine's plan, with its one line per change, does not show. */
+export function showReview({ terminal }: CliDeps, { text, parameters = {}, isSealed }: ContextProposal): void {
   const { items } = reviewContext(decodeContext(text), {
     facts: DEFAULT_FACTS,
     values: new Map(Object.entries(parameters)),
@@ -66,9 +74,14 @@ function showReview({ terminal }: CliDeps, { text, parameters = {}, isSealed }: 
   if (code !== undefined) terminal.note(code)
 }
 
-/** Fetches the machine's plan, prompting for any missing parameter values. */
+/** Fetches the machine's plan once it is idle, prompting for any missing parameter values. */
 async function planFilledIn(deps: CliDeps, owned: OwnedMachine, proposal: Proposal): Promise<Planned | Refused> {
-  const plan = await owned.plan(proposal)
+  let plan = await owned.plan(proposal)
+  for (let attempt = 0; plan.type === 'refused' && plan.code === 'busy' && attempt < MAX_BUSY_RETRIES; attempt++) {
+    if (attempt === 0) deps.terminal.note('Waiting for the machine to finish another apply …')
+    await deps.clock.sleep(BUSY_RETRY_MS, deps.signal)
+    plan = await owned.plan(proposal)
+  }
   if (plan.type !== 'refused') return plan
   const filledIn = await fillInMissing(deps, proposal, plan)
   return filledIn === undefined ? plan : await owned.plan(filledIn)

@@ -1,5 +1,5 @@
 import { mkdir, readdir, readFile, realpath, rm, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { dirname, join, sep } from 'node:path'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
@@ -30,6 +30,12 @@ export async function listSshHosts(config: string): Promise<readonly string[]> {
   return names.flatMap((name) => /^([a-z0-9][a-z0-9_-]*)\.conf$/.exec(name)?.[1] ?? []).toSorted()
 }
 
+/** Whether the user's ssh configuration has a `Host` line with this name. */
+export async function definesHost(config: string, host: string): Promise<boolean> {
+  const lines = (await readIfPresent(config)).split('\n').map((line) => line.trim().split(/[\s=]+/))
+  return lines.some(([keyword, ...patterns]) => keyword?.toLowerCase() === 'host' && patterns.includes(host))
+}
+
 /** Reads a file; empty if it does not exist. */
 export async function readIfPresent(path: string): Promise<string> {
   return await readFile(path, 'utf8').catch((error: unknown) => {
@@ -44,14 +50,14 @@ export async function updateFile(path: string, text: string): Promise<void> {
 }
 
 /**
- * Makes the user's ssh configuration include the files of all clusters. The line comes first, because after a `Host` line
+ * Makes the user's ssh configuration include the files of all clusters and VMs. The line comes first, because after a `Host` line
  * it would apply to that host only.
  *
  * @returns whether the line was added
  * @throws {CliError} bad-file
  */
 export async function includeClusters(config: string): Promise<boolean> {
-  const line = `Include "${sshFilesOf(config, '*').entry}"`
+  const line = `Include "${sshFilesOf(config, '*').entry.replaceAll(sep, '/')}"`
   try {
     const text = await readIfPresent(config)
     if (text.split('\n').some((one) => one.trim() === line)) return false

@@ -102,8 +102,8 @@ export function isQuotable(text: string): boolean {
   return !/["'\\\p{Cc}]|\$\{/u.test(text)
 }
 
-/** ssh expands tokens that start with a percent sign. */
-function quote(text: string): string {
+/** Quotes a path for ssh, which expands tokens that start with a percent sign. */
+export function quote(text: string): string {
   return `"${text.replaceAll('%', '%%')}"`
 }
 

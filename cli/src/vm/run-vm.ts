@@ -1,153 +1,172 @@
-import { once } from 'node:events'
-import { readFile, writeFile } from 'node:fs/promises'
-import { connect, createServer } from 'node:net'
-import { join } from 'node:path'
-import { openQmp, type Qmp } from '@muster/clouds/hypervisors/qmp.ts'
-import { messageOf } from '@muster/protocol/errors/message-of.ts'
-import { aborted } from '@muster/runtime/async/aborted.ts'
+import { mkdir } from 'node:fs/promises'
+import { isDeepStrictEqual } from 'node:util'
+import { VmError } from '@muster/clouds/hypervisors/hypervisor.ts'
+import { ensureImage } from '@muster/clouds/hypervisors/images/stock-images.ts'
+import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
-import { timeoutSignal } from '@muster/runtime/time/clock.ts'
-import { CliError } from '../cli-error.ts'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { openOwnerClient } from '../auth/owner-client.ts'
+import { isAbort } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import type { Vm } from './vm-folder.ts'
-import { runVmProgram } from './vm-programs.ts'
+import { type ContextProposal, nameOf } from '../machines/proposal.ts'
+import { asStep, startSteps } from '../up/steps.ts'
+import { findAgentProgram } from './agent-program.ts'
+import { bootVm } from './boot.ts'
+import { applyByOrder, applyOverSsh, authorizeUser, installAgent, pairVm } from './configure.ts'
+import { needsForwarder, stopForwarder } from './forwarder.ts'
+import { hostOf } from './host.ts'
+import { connectVm, removeVm } from './lifecycle.ts'
+import { readUsage } from './local-usage.ts'
+import { planVm, type VmPlan, type VmRequest } from './plan-vm.ts'
+import { createSeed, readLoginKey } from './seed.ts'
+import { readVm, saveVm, type Vm, withVmLock } from './vm-folder.ts'
+import { writeSshEntry } from './vm-ssh.ts'
 
-/** The host's address inside a VM. It maps to the host's loopback. */
-export const HOST_ADDRESS = '10.0.2.2'
-/** Timeout for a clean shutdown. */
-const SHUTDOWN_TIMEOUT_MS = 90_000
-/** Error codes that mean nothing is listening on a socket. */
-const OFF: ReadonlySet<string> = new Set(['ENOENT', 'ECONNREFUSED'])
-const KERNEL_LINE = 'console=ttyS0 root=/dev/nvme0n1 rw'
+const DISK_CHECK_MS = 5000
 
-/** Starts a VM, which keeps running after the CLI exits. @throws {CliError} vm-failed */
-export async function startVm(deps: CliDeps, vm: Vm): Promise<void> {
-  const port = await freePort()
-  await writeFile(sshConfigOf(vm), sshConfig(vm, port), { mode: 0o600 })
-  await runVmProgram(deps, 'qemu-system-x86_64', qemuArguments(vm, port))
-}
-
-/** Whether the VM is running. @throws if that cannot be determined */
-export async function isOn(vm: Vm): Promise<boolean> {
-  // Only test the connection. QMP serves one client at a time, so it may be busy with another command's shutdown.
-  const socket = connect(monitorOf(vm))
-  try {
-    await once(socket, 'connect')
-    return true
-  } catch (error) {
-    if (OFF.has(systemCode(error) ?? '')) return false
-    throw error
-  } finally {
-    socket.destroy()
-  }
+interface Run extends VmPlan {
+  readonly deps: CliDeps
+  /** Set if the VM is to be paired. */
+  readonly client: OwnerClient | undefined
+  step(text: string): void
 }
 
 /**
- * Shuts down a VM, powering it off after a timeout. Does nothing if it is already off.
+ * Reconciles a VM with a request: creates, boots and pairs it, applies the context, and connects its ports and folders,
+ * skipping what is already done. After a failure, a VM that never booted is removed, and any other is kept for the
+ * next call.
  *
- * @param isHard - power off immediately
+ * @returns the VM, and `EXIT.partial` if a part of the context could not be applied
+ * @throws {CliError}, {VmError}, and the errors of pairing and of orders
  */
-export async function stopVm({ clock, signal }: CliDeps, vm: Vm, isHard: boolean): Promise<void> {
-  const monitor = await openMonitor(vm)
-  if (monitor === undefined) return
+export async function runVm(deps: CliDeps, request: VmRequest): Promise<{ vm: Vm; exitCode: ExitCode }> {
   try {
-    if (!isHard) await monitor.execute('system_powerdown')
-    const limit = timeoutSignal(clock, isHard ? 0 : SHUTDOWN_TIMEOUT_MS, signal)
-    const isOff = await Promise.race([monitor.closed.then(() => true), aborted(limit.signal).then(() => false)])
-    limit.cancel()
-    signal.throwIfAborted()
-    if (isOff) return
-    // The socket may close before the response arrives.
-    await monitor.execute('quit').catch(() => undefined)
-    await monitor.closed
-  } finally {
-    monitor.close()
-  }
-}
-
-/** Reads everything that the VM has written to its serial console. */
-export async function readConsoleLog({ folder }: Vm): Promise<string> {
-  return await readFile(join(folder, 'console.log'), 'utf8').catch(() => '')
-}
-
-/** Path of the `ssh -F` config for logging in as root. */
-export function sshConfigOf({ folder }: Vm): string {
-  return join(folder, 'ssh')
-}
-
-function sshConfig({ folder, record }: Vm, port: number): string {
-  const quoted = (file: string) => `"${join(folder, file)}"`
-  return [
-    `Host ${record.name}`,
-    '  HostName 127.0.0.1',
-    `  Port ${port}`,
-    '  User root',
-    `  IdentityFile ${quoted('key')}`,
-    `  UserKnownHostsFile ${quoted('known_hosts')}`,
-    '  HostKeyAlias vm',
-    '  StrictHostKeyChecking accept-new',
-    '  LogLevel ERROR\n',
-  ].join('\n')
-}
-
-/** Returns undefined if the VM is off. */
-async function openMonitor(vm: Vm): Promise<Qmp | undefined> {
-  try {
-    return await openQmp(monitorOf(vm))
-  } catch (error) {
-    if (await isOn(vm)) throw error
-    return undefined
-  }
-}
-
-/** Path of the VM's QMP socket. */
-function monitorOf({ folder }: Vm): string {
-  return join(folder, 'monitor')
-}
-
-function qemuArguments({ folder, record }: Vm, port: number): readonly string[] {
-  const { name, cpus, memoryMiB, isEmulated, kernel } = record
-  const disk = (file: string, format: string) => `file=${escaped(join(folder, file))},format=${format},if=none`
-  const serial = `socket,id=serial,path=${escaped(join(folder, 'serial'))},server=on,wait=off`
-  return [
-    ...['-name', `muster-${name}`, '-nodefaults', '-no-user-config', '-display', 'none', '-daemonize'],
-    // Prefer KVM, and fall back to TCG.
-    ...(isEmulated ? [] : ['-accel', 'kvm']),
-    ...['-machine', 'q35', '-accel', 'tcg', '-cpu', 'max', '-smp', `${cpus}`, '-m', `${memoryMiB}`],
-    ...['-drive', `${disk('disk.qcow2', 'qcow2')},id=disk,discard=unmap`],
-    ...['-drive', `${disk('seed.iso', 'raw')},id=seed,readonly=on`],
-    // A kernel without an initrd only has NVMe drivers.
-    ...(kernel === undefined
-      ? ['-device', 'virtio-blk-pci,drive=disk,bootindex=0', '-device', 'virtio-blk-pci,drive=seed']
-      : [
-          ...['-kernel', kernel, '-append', KERNEL_LINE, '-device', 'nvme,id=nvme,serial=muster'],
-          ...['-device', 'nvme-ns,drive=disk,bus=nvme,nsid=1', '-device', 'nvme-ns,drive=seed,bus=nvme,nsid=2'],
-        ]),
-    ...['-device', 'VGA'],
-    ...['-netdev', `user,id=net,hostfwd=tcp:127.0.0.1:${port}-:22`],
-    ...['-device', 'virtio-net-pci,netdev=net,romfile=', '-device', 'virtio-rng-pci'],
-    ...['-chardev', `${serial},logfile=${escaped(join(folder, 'console.log'))},logappend=on`],
-    ...['-serial', 'chardev:serial'],
-    ...['-qmp', `unix:${escaped(join(folder, 'monitor'))},server=on,wait=off`],
-  ]
-}
-
-/** QEMU options escape a comma by doubling it. */
-function escaped(path: string): string {
-  return path.replaceAll(',', ',,')
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer()
-  server.listen(0, '127.0.0.1')
-  try {
-    await once(server, 'listening')
-    const address = server.address()
-    if (address === null || typeof address === 'string') throw new Error('no port was assigned')
-    return address.port
+    const vm = await withVmLock(deps, request.name, () => planAndRun(deps, request))
+    return { vm, exitCode: vm.record.stage === 'ready' ? EXIT.done : EXIT.partial }
   } catch (cause) {
-    throw new CliError('vm-failed', `Cannot find a free local port: ${messageOf(cause)}`, { cause })
-  } finally {
-    server.close()
+    if (!['ENOSPC', 'EDQUOT'].includes(systemCode(cause) ?? '')) throw cause
+    throw new VmError('disk-full', `The disk that has ${deps.environment.stateFolder} is full`, {
+      cause,
+      hint: 'Free some space, or set XDG_STATE_HOME to a folder on another disk.',
+    })
   }
+}
+
+async function planAndRun(deps: CliDeps, request: VmRequest): Promise<Vm> {
+  const plan = await planVm(deps, request)
+  const api = plan.vm.record.server === undefined ? undefined : request.api
+  const client = api && (await openOwnerClient(deps, api))
+  const printStep = startSteps(deps)
+  let current = ''
+  const step = (text: string) => {
+    current = text
+    printStep(text)
+    request.onStep?.(text)
+  }
+  try {
+    return await reconcile({ ...plan, deps: asStep(deps), client, step })
+  } catch (error) {
+    // A fresh signal, so that the cleanup also runs after Ctrl-C.
+    const rest = await cleanUp({ ...deps, signal: new AbortController().signal }, plan.vm)
+    deps.terminal.report(`\n${isAbort(error) ? 'Interrupted' : 'Failed'} at this step: ${current}. ${rest}`, {
+      step: current,
+    })
+    throw error
+  }
+}
+
+/** @returns what is left, for the user */
+async function cleanUp(deps: CliDeps, planned: Vm): Promise<string> {
+  const { name } = planned.record
+  const vm = (await readVm(deps, name)) ?? planned
+  if (vm.record.stage !== 'new') return `The same command carries on, and "muster vm delete ${name}" removes the VM.`
+  await removeVm(deps, vm)
+  return 'No VM is left. The same command carries on with what was downloaded.'
+}
+
+async function reconcile(run: Run): Promise<Vm> {
+  const { deps, step, proposal } = run
+  let vm = run.vm.record.stage === 'new' ? await create(run) : await resume(run)
+  if (proposal !== undefined) vm = await untilDiskIsFull(run, (watched) => configure(watched, vm, proposal))
+  step(needsForwarder(vm) ? 'Connecting ports and folders' : `Checking "ssh ${vm.record.name}"`)
+  return await connectVm(deps, vm)
+}
+
+/** A hypervisor pauses its VM when this computer's disk is full, which `work` would only notice as a timeout. */
+async function untilDiskIsFull(run: Run, work: (run: Run) => Promise<Vm>): Promise<Vm> {
+  const { deps, hypervisor, vm } = run
+  const stop = new AbortController()
+  const signal = AbortSignal.any([deps.signal, stop.signal])
+  const watch = async () => {
+    for (;;) {
+      await deps.clock.sleep(DISK_CHECK_MS, signal)
+      await hypervisor.resume(vm.folder, signal)
+    }
+  }
+  watch().catch((error: unknown) => stop.abort(error))
+  return await work({ ...run, deps: { ...deps, signal } }).finally(() => stop.abort())
+}
+
+async function create({ deps, step, hypervisor, vm, existing }: Run): Promise<Vm> {
+  const { terminal, signal } = deps
+  const { folder, record } = vm
+  step(`Getting the image ${record.image}`)
+  await removeVm(deps, existing ?? vm)
+  const agent = await findAgentProgram(deps, record.server)
+  const image = await ensureImage(hostOf(deps), record.image, { report: terminal.note, signal })
+  step('Creating the VM')
+  await mkdir(folder, { recursive: true, mode: 0o700 })
+  await saveVm(vm)
+  await createSeed(deps, vm, agent)
+  await hypervisor.create(folder, { image, sizeGiB: record.diskGiB }, signal)
+  step('Booting')
+  return await saveVm(await bootVm(deps, hypervisor, vm), { stage: 'booted' })
+}
+
+async function resume({ deps, step, hypervisor, vm, existing = vm }: Run): Promise<Vm> {
+  const { name, cpus, memoryMiB } = vm.record
+  const isRunning = await hypervisor.isRunning(vm.folder, deps.signal)
+  step(isRunning ? 'Logging in to the running VM' : 'Booting')
+  if (isRunning && (cpus !== existing.record.cpus || memoryMiB !== existing.record.memoryMiB))
+    deps.terminal.warn(`The new size takes effect after "muster vm stop ${name}" and "muster vm start ${name}".`)
+  return await bootVm(deps, hypervisor, await update(deps, existing, vm.record))
+}
+
+async function configure(run: Run, booted: Vm, proposal: ContextProposal): Promise<Vm> {
+  const { deps, step, client } = run
+  let vm = booted
+  if (vm.record.appliedDigest === undefined && vm.record.machineId === undefined) {
+    step('Installing the agent')
+    await installAgent(deps, vm)
+  }
+  if (client !== undefined && vm.record.machineId === undefined) {
+    step('Pairing')
+    vm = await saveVm(vm, { machineId: await pairVm(deps, vm, client, run.vm.record.stage !== 'new') })
+  }
+  step(`Applying ${nameOf(proposal)}`)
+  const key = await readLoginKey(vm)
+  const keys = Object.fromEntries(run.keyParameters.map((name) => [name, key]))
+  const filled = { ...proposal, parameters: { ...proposal.parameters, ...keys } }
+  // An interrupted apply may still finish, so the next run must not rely on the earlier one.
+  vm = await saveVm(vm, { stage: 'booted' })
+  const { isPartial, usage } = await (client === undefined
+    ? applyOverSsh(deps, vm, filled)
+    : applyByOrder(deps, vm, client, filled))
+  const { user = 'root' } = readUsage(usage)
+  vm = await update(deps, vm, {
+    ...vm.record,
+    stage: isPartial ? 'booted' : 'ready',
+    appliedDigest: proposal.context.digest,
+    usage: [...usage],
+    user: user !== 'root' && (await authorizeUser(deps, vm, user)) ? user : 'root',
+  })
+  await writeSshEntry(deps, vm)
+  return vm
+}
+
+/** Saves a record. The forwarder is stopped only if its work changes, because that breaks open files and notebooks. */
+async function update(deps: CliDeps, vm: Vm, record: Vm['record']): Promise<Vm> {
+  const forwarded = ({ folders, ports, user, usage }: Vm['record']) => [folders, ports, user, readUsage(usage).ports]
+  if (!isDeepStrictEqual(forwarded(vm.record), forwarded(record))) await stopForwarder(deps, vm)
+  return await saveVm(vm, record)
 }

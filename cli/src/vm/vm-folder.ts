@@ -1,43 +1,71 @@
-import { mkdir, readdir, rename, rm } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { HYPERVISOR_NAMES } from '@muster/clouds/hypervisors/hypervisor.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
+import { Usage } from '@muster/protocol/wire/machines/usage.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { type Static, Type } from 'typebox'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { isLocked, withFileLock } from '../files/file-lock.ts'
 import { readPrivateFile, writePrivateFile } from '../files/private-file.ts'
+
+/** A port on this computer's 127.0.0.1 that leads into a VM. */
+export const PortForward = Type.Object({
+  hostPort: Type.Integer(),
+  /** `HOST:PORT` or the path of a socket, as seen from inside the VM. */
+  target: Type.String(),
+})
+export type PortForward = Static<typeof PortForward>
 
 /** Stored metadata of a local VM. */
 export const VmRecord = Type.Object({
   version: Type.Literal(1),
   name: Type.String(),
-  /** The context that the VM was created with, as the user typed it. */
+  /** `new`: nobody has logged in yet, so it has no data. `booted`: its context is not fully applied. */
+  stage: Type.Enum(['new', 'booted', 'ready']),
+  /** The name of its context. */
   context: Type.String(),
+  /** Tells contexts of the same name apart: the ID of a stored one, or the path of a file. */
+  source: Type.String(),
+  /** SHA-256 of the text that was last applied, fully or in part. */
+  appliedDigest: Type.Optional(Type.String()),
+  hypervisor: Type.Enum(HYPERVISOR_NAMES),
+  /** The name of a stock image, or a file. */
+  image: Type.String(),
   cpus: Type.Integer(),
   memoryMiB: Type.Integer(),
-  /** Whether KVM is disabled. */
-  isEmulated: Type.Boolean(),
-  /** Kernel path, for images without a boot loader. */
-  kernel: Type.Optional(Type.String()),
-  /** Coordinator URL. It is set together with `machineId` once the VM is paired. */
+  diskGiB: Type.Integer(),
+  hasWindow: Type.Boolean(),
+  /** Set from its first start on. */
+  sshPort: Type.Optional(Type.Integer()),
+  /** The account that `ssh NAME` logs in to. */
+  user: Type.String(),
+  /** Real paths of the shared folders. */
+  folders: Type.Array(Type.String()),
+  /** The ports that the user chose. */
+  ports: Type.Array(PortForward),
+  /** As the VM reported it, and therefore untrusted. */
+  usage: Usage,
+  /** The ports that `usage` needs. They move if another program has them. */
+  usagePorts: Type.Array(PortForward),
+  /** URL of the coordinator that it is paired with, or will be. */
   server: Type.Optional(Type.String()),
   machineId: Type.Optional(Type.String()),
 })
 export type VmRecord = Static<typeof VmRecord>
 
-/** A local VM. All its files are in its folder. */
+/** A local VM. All its files are in its folder, except for its entry in the user's ssh configuration. */
 export interface Vm {
   readonly folder: string
   readonly record: VmRecord
 }
 
+type Deps = Pick<CliDeps, 'environment'>
+
 const NAME = /^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$/
-/** Error codes for renaming onto a non-empty folder. */
-const TAKEN: ReadonlySet<string> = new Set(['EEXIST', 'ENOTEMPTY'])
 const RECORD = 'vm.json'
 const REMEDY = "Delete the VM's folder and create a new VM."
-/** Maximum length of a Unix socket path. */
-const MAX_SOCKET_PATH = 107
 
 /** Derives a VM name from a context reference. */
 export function vmNameFor(context: string): string {
@@ -48,73 +76,54 @@ export function vmNameFor(context: string): string {
   return plain.slice(0, 32).replace(/^-+|-+$/g, '') || 'vm'
 }
 
-/**
- * Creates the private folder for a new VM.
- *
- * @throws {CliError} usage - the name is invalid or taken
- */
-export async function createVmFolder(deps: CliDeps, record: VmRecord): Promise<Vm> {
-  const { name } = record
-  if (!NAME.test(name)) {
-    const hint =
-      'Use up to 32 lowercase letters, digits and dashes, with no dash at the start or end. Set the name with --name.'
-    throw new CliError('usage', `"${name}" is not a valid VM name`, { hint })
-  }
-  const folder = join(vmsFolder(deps), name)
-  if (Buffer.byteLength(join(folder, 'monitor')) > MAX_SOCKET_PATH) {
-    throw new CliError('usage', `The path ${folder} is too long for a socket`, {
-      hint: 'Set XDG_STATE_HOME to a shorter path.',
-    })
-  }
-  // Build the folder under a temporary name, so that an interruption does not reserve the real one.
-  const unfinished = join(vmsFolder(deps), `.${name}`)
-  await rm(unfinished, { recursive: true, force: true })
-  await mkdir(unfinished, { recursive: true, mode: 0o700 })
-  await writeVm({ folder: unfinished, record })
-  await rename(unfinished, folder).catch(async (error: unknown) => {
-    await rm(unfinished, { recursive: true, force: true })
-    if (!TAKEN.has(systemCode(error) ?? '')) throw error
-    throw new CliError('usage', `A VM named "${name}" already exists`, {
-      hint: `Choose another name with --name, or delete the existing VM: muster vm delete ${name}`,
-    })
+/** The folder of a VM, which need not exist. @throws {CliError} usage - the name is invalid */
+export function vmFolderOf(deps: Deps, name: string): string {
+  if (NAME.test(name)) return join(vmsFolder(deps), name)
+  throw new CliError('usage', `"${name}" is not a valid VM name`, {
+    hint: 'Use up to 32 lowercase letters, digits and dashes, with no dash at the start or end.',
   })
-  return { folder, record }
 }
 
-/** Saves a VM's metadata. */
-export async function writeVm({ folder, record }: Vm): Promise<void> {
-  await writePrivateFile(join(folder, RECORD), record)
+/** Runs `work` while no other command changes the VM. */
+export async function withVmLock<T>(deps: CliDeps, name: string, work: () => Promise<T>): Promise<T> {
+  const folder = vmFolderOf(deps, name)
+  if (isLocked(folder)) deps.terminal.note(`Waiting for another command that is working on ${name} …`)
+  return await withFileLock(folder, work, deps.signal)
+}
+
+/** Saves a VM's metadata with some changes. */
+export async function saveVm({ folder, record }: Vm, changes: Partial<VmRecord> = {}): Promise<Vm> {
+  const changed = { ...record, ...changes }
+  await writePrivateFile(join(folder, RECORD), changed)
+  return { folder, record: changed }
+}
+
+/** Reads a VM's metadata; undefined if there is no such VM. */
+export async function readVm(deps: Deps, name: string): Promise<Vm | undefined> {
+  const folder = vmFolderOf(deps, name)
+  const record = await readPrivateFile(join(folder, RECORD), VmRecord, REMEDY)
+  return record && { folder, record }
 }
 
 /** Lists all local VMs, sorted by name. */
-export async function listVms(deps: CliDeps): Promise<readonly Vm[]> {
+export async function listVms(deps: Deps): Promise<readonly Vm[]> {
   const names = await readdir(vmsFolder(deps)).catch((error: unknown) => {
     if (systemCode(error) === 'ENOENT') return []
     throw error
   })
-  const read = async (name: string): Promise<readonly Vm[]> => {
-    const folder = join(vmsFolder(deps), name)
-    const record = await readPrivateFile(join(folder, RECORD), VmRecord, REMEDY)
-    return record === undefined ? [] : [{ folder, record }]
-  }
   const own = names.filter((name) => NAME.test(name)).sort(compareStrings)
-  return (await Promise.all(own.map(read))).flat()
+  return (await Promise.all(own.map((name) => readVm(deps, name)))).filter((vm) => vm !== undefined)
 }
 
 /** @throws {CliError} not-found */
-export async function findVm(deps: CliDeps, name: string): Promise<Vm> {
-  const found = (await listVms(deps)).find(({ record }) => record.name === name)
+export async function findVm(deps: Deps, name: string): Promise<Vm> {
+  const found = await readVm(deps, name)
   if (found !== undefined) return found
   throw new CliError('not-found', `There is no VM named "${name}" on this computer`, {
     hint: 'Run "muster vm list" to see local VMs.',
   })
 }
 
-/** Deletes all files of a stopped VM. */
-export async function removeVm({ folder }: Vm): Promise<void> {
-  await rm(folder, { recursive: true, force: true })
-}
-
-function vmsFolder({ environment }: CliDeps): string {
+function vmsFolder({ environment }: Deps): string {
   return join(environment.stateFolder, 'vms')
 }

@@ -33,11 +33,12 @@ export function gatewayCoordinatorCommand(args: readonly string[]): [string, ...
   return gatewayUserCommand('muster-coordinator', [...args, '--config', GATEWAY_COORDINATOR_CONFIG])
 }
 
-/** A command that a gateway may lack, and its package for apt and for dnf. */
+/** A command that a gateway or a local VM may lack, and its package for apt and for dnf. */
 const PACKAGES = {
   sshd: ['openssh-server', 'openssh-server'],
   nft: ['nftables', 'nftables'],
   conntrack: ['conntrack', 'conntrack-tools'],
+  sshfs: ['sshfs', 'fuse-sshfs'],
 } as const
 
 /** A shell script that installs those of the commands that are missing. It waits for another run of itself. */

@@ -92,6 +92,7 @@ export const CALLS: Readonly<Record<string, readonly string[]>> = {
   'vm list': [],
   'vm start': ['desk'],
   'vm stop': ['desk'],
+  'vm ssh': ['desk'],
   'vm delete': ['desk'],
   'cluster new': ['--from', 'slurm', '--out', 'FOLDER'],
   'cluster validate': ['YAML'],

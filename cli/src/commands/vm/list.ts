@@ -3,8 +3,7 @@ import type { Command } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { formatTable } from '../../terminal/table.ts'
-import { sshCommand } from '../../vm/format-vm.ts'
-import { isOn } from '../../vm/run-vm.ts'
+import { describeVm } from '../../vm/lifecycle.ts'
 import { listVms } from '../../vm/vm-folder.ts'
 
 /** `muster vm list` */
@@ -14,17 +13,25 @@ export function addVmList(parent: Command, host: CommandHost): void {
 }
 
 async function list(deps: CliDeps): Promise<ExitCode> {
-  const vms = await Promise.all(
-    (await listVms(deps)).map(async (vm) => {
-      const { name, context, cpus, memoryMiB } = vm.record
-      return { name, context, cpus, memoryMiB, isOn: await isOn(vm), ssh: sshCommand(vm) }
-    }),
-  )
   const { terminal } = deps
-  const rows = vms.map((vm) => [vm.name, vm.isOn ? 'on' : 'off', vm.context, `${vm.cpus}`, `${vm.memoryMiB} MiB`])
-  const table = formatTable(terminal, ['NAME', 'POWER', 'CONTEXT', 'CPUS', 'MEMORY'], rows)
-  terminal.print(rows.length === 0 ? 'No virtual machines.' : table)
-  for (const { ssh } of vms.filter((vm) => vm.isOn)) terminal.note(`Log in: ${ssh}`)
+  const vms = await Promise.all((await listVms(deps)).map((vm) => describeVm(deps, vm)))
+  const rows = vms.map((vm) => [
+    vm.name,
+    vm.state,
+    vm.context,
+    vm.image,
+    `${vm.cpus}`,
+    `${vm.memoryMiB} MiB`,
+    vm.folders.join(', '),
+  ])
+  const table = formatTable(terminal, ['NAME', 'STATE', 'CONTEXT', 'IMAGE', 'CPUS', 'MEMORY', 'FOLDERS'], rows)
+  terminal.print(rows.length === 0 ? 'No virtual machines. Try "muster vm run muster/jupyter".' : table)
+  for (const { name, state } of vms) {
+    if (state === 'unfinished')
+      terminal.note(`${name} is not fully set up. If its "muster vm run" has ended, repeat it.`)
+    if (state === 'disconnected')
+      terminal.note(`To connect the ports and folders of ${name}, run "muster vm start ${name}".`)
+  }
   terminal.printJson({ vms })
   return EXIT.done
 }

@@ -1,144 +1,90 @@
-import { cpus as processors } from 'node:os'
-import { resolve } from 'node:path'
-import { renderUserData } from '@muster/contexts/bootstrap/user-data.ts'
-import type { ApiClient } from '@muster/protocol/api/client.ts'
-import { type ClaimedMachine, claimMachine } from '@muster/protocol/pairing/claimant.ts'
-import { type Pin, parsePin } from '@muster/protocol/pairing/pin.ts'
-import { DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest.ts'
+import { HYPERVISOR_NAMES, type HypervisorName } from '@muster/clouds/hypervisors/hypervisor.ts'
+import { DEFAULT_IMAGE, STOCK_IMAGE_NAMES } from '@muster/clouds/hypervisors/images/stock-images.ts'
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import type { Command } from 'commander'
-import { openOwnerClient } from '../../auth/owner-client.ts'
-import { openServer } from '../../auth/server.ts'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
-import { fillInRequired, type ParameterOptions, withParameterOptions } from '../../contexts/parameters.ts'
-import { chooseRelease, isLoopback } from '../../contexts/user-data.ts'
+import { type ParameterOptions, withParameterOptions } from '../../contexts/parameters.ts'
 import type { CliDeps } from '../../deps.ts'
-import { applyToMachine, reportApply } from '../../machines/apply-to-machine.ts'
-import { readProposal } from '../../machines/proposal.ts'
 import { integerOption } from '../../option-parsers.ts'
-import { type BaseImage, createDisk, createSeed, openImage } from '../../vm/disks.ts'
-import { formatUsageHints } from '../../vm/format-vm.ts'
-import { HOST_ADDRESS, startVm, stopVm } from '../../vm/run-vm.ts'
-import { createVmFolder, removeVm, type Vm, type VmRecord, vmNameFor, writeVm } from '../../vm/vm-folder.ts'
-import { waitForPin } from '../../vm/wait-for-pin.ts'
+import { findVmContext } from '../../vm/find-context.ts'
+import { presentVm } from '../../vm/open-usage.ts'
+import { DEFAULT_SIZE } from '../../vm/plan-vm.ts'
+import { runVm } from '../../vm/run-vm.ts'
+import { type PortForward, vmNameFor } from '../../vm/vm-folder.ts'
 
 interface RunOptions extends ParameterOptions {
-  readonly image: string
-  readonly kernel?: string
-  readonly emulate?: boolean
   readonly name?: string
-  readonly cpus: number
-  readonly memory: number
-  readonly disk: number
-  readonly channel: string
-  readonly coordinator?: string
+  readonly folder?: readonly string[] | false
+  readonly port?: readonly PortForward[] | false
+  readonly image?: string
+  readonly hypervisor?: HypervisorName
+  readonly cpus?: number
+  readonly memory?: number
+  readonly disk?: number
   readonly passphraseFile?: string
+  readonly open: boolean
   readonly yes?: boolean
 }
 
 const EXAMPLES = `
 Examples:
-  muster vm run muster/jupyter --image debian-13-genericcloud-amd64.qcow2
-  muster vm run atlas@2 --image jammy.img --name desk --memory 8192 --set keyboard=de
+  muster vm run muster/jupyter --folder ~/thesis   # Open a notebook that can read and write this folder
+  muster vm run muster/desktop --memory 4096       # Open a desktop
+  muster vm run web.context --port 8080:80         # Try a file, with no account and no coordinator
 
-Any x86-64 cloud image with cloud-init works, and the image file is not modified. The VM installs the agent from the
-coordinator and is paired with your account. It keeps running after this command exits; see "muster vm list".`
+The VM keeps running after this command exits. Run the command again to continue after an interruption, to apply a
+changed context, or to change folders and ports. Exit codes: 0 ready, 3 partly applied.`
 
 /** `muster vm run` */
 export function addVmRun(parent: Command, host: CommandHost): void {
   const command = withParameterOptions(parent.command('run'))
-    .description('Create a local VM and apply a context to it')
-    .argument('<context>', 'NAME or NAME@VERSION; OWNER/NAME for a shared or market context')
-    .requiredOption('--image <file>', 'Disk image to boot from')
-    .option('--name <name>', 'VM name (default: the context name)')
-    .option('--cpus <number>', 'Number of CPUs', integerOption(1, 256), Math.min(2, processors().length))
-    .option('--memory <MiB>', 'Memory size', integerOption(256, 1_048_576), 2048)
-    .option('--disk <GiB>', 'Disk size (thin-provisioned)', integerOption(1, 65_536), 20)
-    .option('--emulate', 'Use software emulation, for hosts where KVM does not work')
-    .option('--kernel <file>', 'Kernel for an image without a boot loader')
-    .option('--channel <name>', 'Release channel to install the agent from', DEFAULT_CHANNEL)
-    .option('--coordinator <url>', 'Coordinator URL for the machine (default: its public URL)')
+    .description('Run a context in a VM on this computer')
+    .argument('<context>', 'A market entry (OWNER/NAME), your own context (NAME or NAME@VERSION), or a file')
+    .option('--name <name>', 'VM name, also for ssh (default: the context name)')
+    .option('--folder <dir>', 'Share a folder, which appears under /mnt (repeatable)', addFolder)
+    .option('--no-folder', 'Stop sharing folders')
+    .option('--port <[host:]vm>', 'Forward a TCP port of 127.0.0.1 to the VM (repeatable)', addPort)
+    .option('--no-port', 'Remove the ports that were added with --port')
+    .option('--image <name>', `${STOCK_IMAGE_NAMES.join(', ')}, or a file (default: ${DEFAULT_IMAGE})`)
+    .option('--cpus <number>', `Number of CPUs (default: ${DEFAULT_SIZE.cpus})`, integerOption(1, 256))
+    .option('--memory <MiB>', `Memory size (default: ${DEFAULT_SIZE.memoryMiB})`, integerOption(512, 1_048_576))
+    .option('--disk <GiB>', `Maximum disk size (default: ${DEFAULT_SIZE.diskGiB})`, integerOption(1, 65_536))
+    .addOption(new Option('--hypervisor <name>', 'Hypervisor, if both are installed').choices(HYPERVISOR_NAMES))
     .option('--passphrase-file <file>', 'Read the passphrase for a sealed context from the first line of a file')
-    .option('-y, --yes', 'Apply the plan without prompting')
+    .option('--no-open', 'Do not open a browser')
+    .option('-y, --yes', 'Skip the confirmation prompt')
     .addHelpText('after', EXAMPLES)
   command.action((context: string, options: RunOptions) => host.run(command, (deps) => run(deps, context, options)))
 }
 
 async function run(deps: CliDeps, context: string, options: RunOptions): Promise<ExitCode> {
-  // Do everything that can fail early before creating the VM.
-  const api = await openServer(deps)
-  const proposal = await fillInRequired(deps, await readProposal(deps, api, { ...options, context }))
-  const client = await openOwnerClient(deps, api)
-  const userData = await makeUserData(deps, options)
-  const image = await openImage(deps, options.image)
-  const vm = await createVmFolder(deps, newRecord(context, options))
-  const claimed = await deleteVmOnFailure(deps, vm, async () => {
-    await boot(deps, vm, { image, diskGiB: options.disk, userData })
-    return await connect(deps, api, parsePin(await waitForPin(deps, vm)))
+  const found = await findVmContext(deps, { ...options, context })
+  const { vm, exitCode } = await runVm(deps, {
+    ...found,
+    name: options.name ?? vmNameFor(found.proposal.context.name),
+    image: options.image,
+    hypervisor: options.hypervisor,
+    cpus: options.cpus,
+    memoryMiB: options.memory,
+    diskGiB: options.disk,
+    folders: options.folder === false ? [] : options.folder,
+    ports: options.port === false ? [] : options.port,
+    // A file or a built-in context is already on this computer, while a stored one may be a stranger's.
+    needsConfirmation: found.api !== undefined && options.yes !== true,
   })
-  const { terminal } = deps
-  try {
-    const owned = await claimed.introduce(client)
-    const { name } = vm.record
-    await writeVm({ ...vm, record: { ...vm.record, server: api.baseUrl, machineId: owned.machineId } })
-    terminal.note(`Paired. ${name} is now one of your machines.\n${formatUsageHints(vm)}\n`)
-    const work = { machine: { id: owned.machineId, name }, proposal, needsConfirmation: options.yes !== true }
-    return reportApply(deps, work, await applyToMachine(deps, owned, work))
-  } finally {
-    await claimed.close()
-  }
+  await presentVm(deps, vm, options)
+  return exitCode
 }
 
-/** Builds user-data that installs the agent. The VM reaches the host's loopback at `HOST_ADDRESS`. */
-async function makeUserData(deps: CliDeps, { channel, coordinator }: RunOptions): Promise<string> {
-  const request = { channel, ...(coordinator === undefined ? {} : { coordinator }) }
-  const { release, releaseKeys, coordinatorUrl } = await chooseRelease(deps, request)
-  const url = new URL(coordinatorUrl)
-  if (isLoopback(coordinatorUrl)) url.hostname = HOST_ADDRESS
-  return renderUserData({ coordinatorUrl: url.href, release, releaseKeys, format: 'cloud-config' }).text
+function addFolder(path: string, previous: RunOptions['folder']): readonly string[] {
+  return [...(previous || []), path]
 }
 
-function newRecord(context: string, { cpus, memory, name, emulate = false, kernel }: RunOptions): VmRecord {
-  return {
-    ...{ version: 1, name: name ?? vmNameFor(context), context },
-    ...{ cpus, memoryMiB: memory, isEmulated: emulate },
-    // Store an absolute path, since the VM may be restarted from another directory.
-    ...(kernel === undefined ? {} : { kernel: resolve(kernel) }),
-  }
-}
-
-interface BootOptions {
-  readonly image: BaseImage
-  readonly diskGiB: number
-  readonly userData: string
-}
-
-async function boot(deps: CliDeps, vm: Vm, { image, diskGiB, userData }: BootOptions): Promise<void> {
-  await createDisk(deps, vm, image, diskGiB)
-  await createSeed(deps, vm, { userData })
-  await startVm(deps, vm)
-}
-
-/** Claims the machine that shows the PIN and completes the mutual PIN proof. */
-async function connect({ random, clock, signal }: CliDeps, api: ApiClient, pin: Pin): Promise<ClaimedMachine> {
-  const claimed = await claimMachine({ api, pin, random, clock, signal })
-  try {
-    await claimed.connect()
-    return claimed
-  } catch (error) {
-    await claimed.close()
-    throw error
-  }
-}
-
-/** Runs `task` and deletes the VM if it fails, since an unpaired VM is useless. */
-async function deleteVmOnFailure<T>(deps: CliDeps, vm: Vm, task: () => Promise<T>): Promise<T> {
-  try {
-    return await task()
-  } catch (error) {
-    // Use a fresh signal so that cleanup also runs after Ctrl-C.
-    await stopVm({ ...deps, signal: new AbortController().signal }, vm, true)
-    await removeVm(vm)
-    throw error
-  }
+function addPort(text: string, previous: RunOptions['port']): readonly PortForward[] {
+  const [hostPort, vmPort = hostPort, extra] = text.split(':').map(integerOption(1, 65_535))
+  if (hostPort === undefined || extra !== undefined)
+    throw new InvalidArgumentError('Expected a form such as 8888 or 8080:80.')
+  const earlier = previous || []
+  if (earlier.some((one) => one.hostPort === hostPort)) throw new InvalidArgumentError('This port is given twice.')
+  return [...earlier, { hostPort, target: `localhost:${vmPort}` }]
 }

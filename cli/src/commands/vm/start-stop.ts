@@ -1,16 +1,23 @@
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
-import { CliError } from '../../cli-error.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
-import { sshCommand } from '../../vm/format-vm.ts'
-import { isOn, startVm, stopVm } from '../../vm/run-vm.ts'
+import { describeVm, startVm, stopVm } from '../../vm/lifecycle.ts'
+import { presentVm } from '../../vm/open-usage.ts'
 import { findVm } from '../../vm/vm-folder.ts'
+
+interface StartOptions {
+  readonly open: boolean
+}
 
 /** `muster vm start` and `muster vm stop` */
 export function addVmStartAndStop(parent: Command, host: CommandHost): void {
-  const on = parent.command('start').description('Start a stopped VM').argument('<name>', 'VM name')
-  on.action((name: string) => host.run(on, (deps) => start(deps, name)))
+  const on = parent
+    .command('start')
+    .description('Start a VM unless it is running, and show how to use it')
+    .argument('<name>', 'VM name')
+    .option('--no-open', 'Do not open a browser')
+  on.action((name: string, options: StartOptions) => host.run(on, (deps) => start(deps, name, options)))
   const off = parent
     .command('stop')
     .description('Shut down a VM and keep its disk')
@@ -21,20 +28,18 @@ export function addVmStartAndStop(parent: Command, host: CommandHost): void {
   )
 }
 
-async function start(deps: CliDeps, name: string): Promise<ExitCode> {
+async function start(deps: CliDeps, name: string, options: StartOptions): Promise<ExitCode> {
   const vm = await findVm(deps, name)
-  if (await isOn(vm)) throw new CliError('usage', `${name} is already running`, { hint: `Log in: ${sshCommand(vm)}` })
-  await startVm(deps, vm)
-  deps.terminal.print(`Started ${name}. Once it has booted, log in with: ${sshCommand(vm)}`)
-  deps.terminal.printJson({ name, isOn: true, ssh: sshCommand(vm) })
+  deps.terminal.note(`Starting ${name} …`)
+  await presentVm(deps, await startVm(deps, vm), options)
   return EXIT.done
 }
 
 async function stop(deps: CliDeps, name: string, isHard: boolean): Promise<ExitCode> {
   const vm = await findVm(deps, name)
   if (!isHard) deps.terminal.note(`Shutting down ${name} …`)
-  await stopVm(deps, vm, isHard)
+  await stopVm(deps, vm, isHard ? 'power-off' : 'shutdown')
   deps.terminal.print(`Stopped ${name}.`)
-  deps.terminal.printJson({ name, isOn: false })
+  deps.terminal.printJson(await describeVm(deps, vm))
   return EXIT.done
 }

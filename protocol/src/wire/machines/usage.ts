@@ -25,10 +25,23 @@ export function linkOf({ text }: UsageEntry): string | undefined {
   return URL.canParse(text) ? text : undefined
 }
 
+/** The first line of `usageLines`. */
+export const USAGE_HEADING = 'How to use it:'
+
 /** Formats usage entries for a terminal. Returns no lines if there are none. */
 export function usageLines(usage: readonly UsageEntry[] = []): readonly string[] {
   if (usage.length === 0) return []
-  return ['How to use it:', ...usage.flatMap(({ label, text }) => [`  ${printable(label)}`, `    ${printable(text)}`])]
+  return [USAGE_HEADING, ...usage.flatMap(({ label, text }) => [`  ${printable(label)}`, `    ${printable(text)}`])]
+}
+
+/** Reads the entries back from the result of `usageLines`, within the limits of `Usage`. */
+export function parseUsageLines(lines: readonly string[]): readonly UsageEntry[] {
+  return [...lines.join('\n').matchAll(/^ {2}(\S.*)\n {4}(.+)/gm)]
+    .slice(0, MAX_USAGE_ENTRIES)
+    .map(([, label = '', text = '']) => ({
+      label: shorten(label, MAX_USAGE_LABEL),
+      text: shorten(text, MAX_USAGE_TEXT),
+    }))
 }
 
 /** Stays in a plan's usage entries, because a machine's address may change long after an apply. */

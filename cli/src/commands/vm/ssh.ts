@@ -1,0 +1,46 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import type { Command } from 'commander'
+import { CliError } from '../../cli-error.ts'
+import type { CommandHost } from '../../command-host.ts'
+import type { CliDeps } from '../../deps.ts'
+import { runForwarder } from '../../vm/forwarder.ts'
+import { describeVm, hypervisorOf } from '../../vm/lifecycle.ts'
+import { findVm } from '../../vm/vm-folder.ts'
+import { sshEntryOf } from '../../vm/vm-ssh.ts'
+
+/** `muster vm ssh`, and the hidden `muster vm forward`, which is a VM's background process. */
+export function addVmSsh(parent: Command, host: CommandHost): void {
+  const ssh = parent
+    .command('ssh')
+    .description('Log in to a local VM, or run a command in it')
+    .argument('<name>', 'VM name')
+    .argument('[command...]', 'Command to run; put -- before one that has options')
+    .option('--root', 'Log in as root')
+  ssh.action((name: string, command: readonly string[], { root = false }: { readonly root?: boolean }) =>
+    host.run(ssh, (deps) => logIn(deps, name, command, root)),
+  )
+  const forward = parent.command('forward', { hidden: true }).argument('<name>').argument('<id>')
+  forward.action((name: string, id: string) =>
+    host.run(forward, async (deps) => {
+      const vm = await findVm(deps, name)
+      await runForwarder(deps, await hypervisorOf(deps, vm), vm, id, () => deps.terminal.print('connected'))
+      return EXIT.done
+    }),
+  )
+}
+
+async function logIn(deps: CliDeps, name: string, command: readonly string[], isRoot: boolean): Promise<ExitCode> {
+  const { childEnv, variables } = deps.environment
+  if ((await describeVm(deps, await findVm(deps, name))).state === 'stopped')
+    throw new CliError('vm-failed', `${name} is stopped`, { hint: `Start it with "muster vm start ${name}".` })
+  const args = ['-F', sshEntryOf(deps, name), '--', isRoot ? `root@${name}` : name, ...command]
+  const child = spawn('ssh', args, {
+    env: { ...childEnv, TERM: variables['TERM'] },
+    stdio: 'inherit',
+    signal: deps.signal,
+  })
+  const [exitCode] = await once(child, 'exit')
+  return exitCode ?? EXIT.failed
+}

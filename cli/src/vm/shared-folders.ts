@@ -1,0 +1,39 @@
+import { realpath, stat } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { mountPointOf } from './local-usage.ts'
+import { isInside } from './sftp/serve-folder.ts'
+
+/** Each folder takes one ssh connection, and sshd drops some when more than ten start at once. */
+const MAX_FOLDERS = 8
+
+/** Checks that folders can be shared with a VM. @returns their real paths @throws {CliError} bad-file, usage */
+export async function resolveSharedFolders({ environment }: CliDeps, paths: readonly string[]): Promise<string[]> {
+  const { home, configFolder, stateFolder, workingFolder } = environment
+  if (paths.length > MAX_FOLDERS)
+    throw new CliError('usage', `A VM can have at most ${MAX_FOLDERS} shared folders`, {
+      hint: 'Share a folder that contains several of them.',
+    })
+  const real = (path: string) => realpath(path).catch(() => path)
+  const withKeys = await Promise.all([join(await real(home), '.ssh'), configFolder, stateFolder].map(real))
+  const folders: string[] = []
+  for (const path of paths) {
+    const folder = await real(resolve(workingFolder, path))
+    if ((await stat(folder).catch(() => undefined))?.isDirectory() !== true)
+      throw new CliError('bad-file', `${path} is not a folder`, {
+        hint: 'Create it, or run "muster vm run" with another --folder or with --no-folder.',
+      })
+    const exposed = withKeys.find((one) => isInside(folder, one) || isInside(one, folder))
+    if (exposed !== undefined)
+      throw new CliError('usage', `Sharing ${folder} would give the VM your keys in ${exposed}`, {
+        hint: 'Share only the folder that you work in.',
+      })
+    if (folders.some((other) => mountPointOf(other) === mountPointOf(folder)))
+      throw new CliError('usage', `Two folders would appear as ${mountPointOf(folder)}`, {
+        hint: 'Share the parent of one of them.',
+      })
+    folders.push(folder)
+  }
+  return folders
+}
