@@ -7,6 +7,8 @@ import { runTool } from '../image/run-tool.ts'
 export interface DebianContents {
   /** Name of a Debian release. @default the host's release */
   readonly release?: string
+  /** Parts of that release's archive in addition to `main`. */
+  readonly components?: readonly string[]
   /** Debian packages in addition to the required ones. */
   readonly packages: readonly string[]
   /** Paths to exclude because nothing reads them. */
@@ -84,7 +86,8 @@ async function debootstrap(contents: DebianContents, tree: string, report: Repor
   // leftovers would break every later build.
   const command = ['--mount', 'mmdebstrap', '--mode=root', '--variant=minbase', ...options, '', tree, '-']
   const child = spawn('unshare', command, { stdio: ['pipe', 'ignore', 'pipe'] })
-  child.stdin.end(hostSources(report, contents.release))
+  const components = ['main', ...(contents.components ?? [])].join(' ')
+  child.stdin.end(hostSources(report, contents.release).replaceAll(/ main$/gm, ` ${components}`))
   // Report only mmdebstrap's own lines ("I: …"), because apt's would reveal the mirror.
   const lines: string[] = []
   child.stderr.setEncoding('utf8').on('data', (text: string) => {

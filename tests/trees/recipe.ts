@@ -9,6 +9,8 @@ export interface TreeRecipe {
   readonly name: string
   /** Name of a Debian release. @default the host's release */
   readonly release?: string
+  /** Parts of that release's archive in addition to `main`. */
+  readonly components?: readonly string[]
   /** Debian packages in addition to the required ones. */
   readonly packages: readonly string[]
   /** Programs that Debian does not have. */
@@ -134,11 +136,21 @@ export const SLURM_CLIENTS: TreeRecipe = {
   conda: { folder: '/opt/clients', packages: ['submitit=1.5.4', 'dask-jobqueue=0.9.0'], links: {} },
 }
 
+/** VirtualBox, which only Debian unstable has. Without its kernel module, it does everything but start VMs. */
+export const VIRTUALBOX: TreeRecipe = {
+  ...NO_FIXTURES,
+  name: 'virtualbox',
+  release: 'sid',
+  components: ['contrib'],
+  // The module's source satisfies the dependency on the module without compiling it.
+  packages: ['virtualbox', 'virtualbox-source', 'systemd-standalone-sysusers'],
+}
+
 /** The recipes that are built ahead, in the order in which a test run needs them. */
 export const RECIPES: readonly TreeRecipe[] = [MINIMAL, WITH_HTCONDOR, WITH_SERVICES, WITH_CLOUD_INIT, WITH_APPTAINER]
 
 /** The recipes that only one test needs, and builds when it runs. */
-export const ON_DEMAND_RECIPES: readonly TreeRecipe[] = [INCUS, MOTO, SLURM_CLIENTS]
+export const ON_DEMAND_RECIPES: readonly TreeRecipe[] = [INCUS, MOTO, SLURM_CLIENTS, VIRTUALBOX]
 
 /** Text of a fixture. */
 export function readFixture(name: string): Buffer {
