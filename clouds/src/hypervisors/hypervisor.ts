@@ -20,7 +20,7 @@ export interface Hypervisor {
   readonly name: HypervisorName
   /** Such as `QEMU 9.2.0`. */
   readonly title: string
-  /** Returns why VMs would be emulated, and how to change that, or undefined if they are accelerated. */
+  /** Returns why VMs are not accelerated, and how to change that. QEMU then emulates them; VirtualBox cannot start any. */
   checkAcceleration(signal: AbortSignal): Promise<{ readonly message: string; readonly hint: string } | undefined>
   /** Creates a stopped VM. The image is never modified, and must stay where it is. */
   create(folder: string, disk: DiskSpec, signal: AbortSignal): Promise<void>

@@ -1,6 +1,8 @@
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { VmError } from './hypervisor.ts'
 
+/** Time for a resumed VM to retry the write that paused it. */
+export const RETRY_WRITE_MS = 500
 const POLL_MS = 200
 /** A guest ignores the power button while it boots, so the button is pressed repeatedly, for two minutes in all. */
 const BUTTON_PRESSES = 12

@@ -5,7 +5,7 @@ import { type Host, VmError } from './hypervisor.ts'
 
 /** Long enough to copy an image on a slow disk. */
 const TIMEOUT_MS = 15 * 60_000
-const MAX_SHOWN_CHARS = 600
+const MAX_SHOWN_CHARS = 1000
 
 /**
  * Returns the absolute path of an installed program.
@@ -43,7 +43,7 @@ export async function runTool(host: Host, argv: readonly [string, ...string[]], 
 
 /** Turns the output of a failed program into an error. */
 export function programError(program: string, output: string): VmError {
-  if (/No space left on device|Disk quota exceeded|VERR_DISK_FULL/.test(output)) {
+  if (/No space left on device|Disk quota exceeded|VERR_DISK_FULL/i.test(output)) {
     return new VmError('disk-full', "This computer's disk is full", { hint: 'Free some space, and try again.' })
   }
   const reason = output.trim().slice(-MAX_SHOWN_CHARS) || 'no error message'

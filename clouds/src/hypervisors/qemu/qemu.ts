@@ -5,7 +5,7 @@ import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { Type } from 'typebox'
 import { requireFreePort } from '../free-port.ts'
 import { type DiskSpec, type Host, type Hypervisor, VmError, type VmSpec } from '../hypervisor.ts'
-import { pausedByFullDisk, turnOff } from '../power.ts'
+import { pausedByFullDisk, RETRY_WRITE_MS, turnOff } from '../power.ts'
 import { firstAccessible, hasDesktop, programError, runTool } from '../programs.ts'
 import { type Acceleration, chooseAcceleration } from './acceleration.ts'
 import { DISK_FILE, deviceArguments, machineArguments, screenArguments } from './arguments.ts'
@@ -16,8 +16,6 @@ import { execute, isListening, prepareMonitor } from './monitor.ts'
 const LOG_FILE = 'qemu.log'
 const START_TIMEOUT_MS = 60_000
 const START_POLL_MS = 50
-/** Time for a resumed VM to retry the write that paused it. */
-const RETRY_WRITE_MS = 500
 
 /** Output of `qemu-img info`. */
 const ImageInfo = Type.Object({ format: Type.String(), 'virtual-size': Type.Integer() })
