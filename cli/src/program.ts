@@ -91,6 +91,7 @@ import { addSessionCommands } from './commands/session.ts'
 import { addTokenCommands } from './commands/token.ts'
 import { addDown, addUp } from './commands/up.ts'
 import { addVmDelete } from './commands/vm/delete.ts'
+import { addVmDoctor } from './commands/vm/doctor.ts'
 import { addVmList } from './commands/vm/list.ts'
 import { addVmRun } from './commands/vm/run.ts'
 import { addVmSsh } from './commands/vm/ssh.ts'
@@ -138,7 +139,7 @@ export function createProgram(host: CommandHost): Command {
   const machine = program.command('machine').description('Manage paired machines')
   for (const add of MACHINE_COMMANDS) add(machine, host)
   const vm = program.command('vm').description('Run virtual machines on this computer')
-  for (const add of [addVmRun, addVmList, addVmStartAndStop, addVmSsh, addVmDelete]) add(vm, host)
+  for (const add of [addVmRun, addVmList, addVmStartAndStop, addVmSsh, addVmDelete, addVmDoctor]) add(vm, host)
   addClientCommands(
     program.command('client').description('Manage the browsers and CLIs that your machines trust'),
     host,

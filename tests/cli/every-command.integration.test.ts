@@ -42,7 +42,7 @@ clouds: [{ agent: CLOUD }]
  * instance or volume, no identity provider, no webhook receiver, and no second computer.
  */
 const FAILING = new Set([
-  ...['vm run', 'vm start', 'vm stop', 'vm ssh', 'vm delete'],
+  ...['vm run', 'vm start', 'vm stop', 'vm ssh', 'vm delete', 'vm doctor'],
   ...['context user-data', 'cluster revoke', 'cluster replace', 'cluster stop', 'cluster move'],
   ...['cloud stop', 'cloud start', 'cloud terminate', 'volume delete', 'volume restore'],
   ...['account link', 'account unlink', 'client import', 'notify test'],
@@ -127,6 +127,7 @@ async function call(commandName: string, options: Partial<HereOptions>, ...more:
   const password = `${person.password}\n${person.password}\n`
   const run = (stdin: string) =>
     cli.run(args, { ...options, env, stdin: args.includes('--password-stdin') ? password : stdin })
+  if (commandName === 'vm doctor') return await cli.run(args, { ...options, env: { PATH: '/nonexistent' } })
   if (commandName === 'notify add') return await run('https://example.org/hook\n')
   if (commandName === 'pair') {
     const machine = await issueMachine(coordinator.url)

@@ -14,7 +14,11 @@ export function testConformance(subject: () => { readonly hypervisor: Hypervisor
 
   test('keeps the disk across shutdowns and power-offs, and every call can be repeated', async () => {
     const vm = await newVm()
-    for (const [mode, booted, stopped] of [['shutdown', '1', '1!'], ['power-off', '2', '2'], ['shutdown', '3', '3!']] as const) {
+    for (const [mode, booted, stopped] of [
+      ['shutdown', '1', '1!'],
+      ['power-off', '2', '2'],
+      ['shutdown', '3', '3!'],
+    ] as const) {
       await vm.create()
       await vm.start()
       await expect.poll(vm.console).toBe(booted)
@@ -34,21 +38,24 @@ export function testConformance(subject: () => { readonly hypervisor: Hypervisor
     expect(await vm.isRunning()).toBe(false)
   })
 
-  test.each(['qcow2', 'raw'] as const)('runs two VMs of the same name on larger copies of a %s image', async (format) => {
-    const image = writeTinyImage(subject().root, format)
-    const original = readFileSync(image)
-    const [first, second] = [await newVm(), await newVm()]
-    await Promise.all([first.create(image), second.create(image)])
-    const [disk = ''] = globSync(join(first.folder, '**/disk.*'))
-    expect(execFileSync('qemu-img', ['info', disk], { encoding: 'utf8' })).toContain('virtual size: 2 GiB')
-    for (const vm of [first, second]) {
-      await vm.start()
-      await expect.poll(vm.console).toBe('1')
-    }
-    await first.delete()
-    expect([await first.isRunning(), await second.isRunning()]).toEqual([false, true])
-    expect(readFileSync(image).equals(original)).toBe(true)
-  })
+  test.each(['qcow2', 'raw'] as const)(
+    'runs two VMs of the same name on larger copies of a %s image',
+    async (format) => {
+      const image = writeTinyImage(subject().root, format)
+      const original = readFileSync(image)
+      const [first, second] = [await newVm(), await newVm()]
+      await Promise.all([first.create(image), second.create(image)])
+      const [disk = ''] = globSync(join(first.folder, '**/disk.*'))
+      expect(execFileSync('qemu-img', ['info', disk], { encoding: 'utf8' })).toContain('virtual size: 2 GiB')
+      for (const vm of [first, second]) {
+        await vm.start()
+        await expect.poll(vm.console).toBe('1')
+      }
+      await first.delete()
+      expect([await first.isRunning(), await second.isRunning()]).toEqual([false, true])
+      expect(readFileSync(image).equals(original)).toBe(true)
+    },
+  )
 
   test('reports a port that is taken, and forwards another one on loopback only', async () => {
     const vm = await newVm()

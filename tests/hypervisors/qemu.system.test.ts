@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -9,7 +10,6 @@ import { findInstallation } from '@muster/clouds/hypervisors/qemu/installation.t
 import { createQemu } from '@muster/clouds/hypervisors/qemu/qemu.ts'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { hasProgram, hasRoot } from '../capabilities.ts'
-import { startProgram } from '../program.ts'
 import { testConformance } from './conformance.ts'
 import { prepareVm, signal, testHost, writeTinyImage } from './tiny-guest.ts'
 
@@ -39,13 +39,16 @@ describe.skipIf(!hasQemu)('QEMU', () => {
 
   test('starts again after it was killed, also if its process ID was reused', async () => {
     const vm = await bootedVm()
+    // A restart flushes the disk.
+    await vm.stop('shutdown')
+    await vm.start()
+    await expect.poll(vm.console).toBe('2')
     const pidFile = join(vm.folder, 'qemu.pid')
     process.kill(Number(readFileSync(pidFile, 'utf8')), 'SIGKILL')
     await expect.poll(vm.isRunning).toBe(false)
     writeFileSync(pidFile, `${process.pid}\n`)
     await vm.start()
-    await expect.poll(vm.console).toMatch(/^\d$/)
-    expect(await vm.isRunning()).toBe(true)
+    await expect.poll(vm.console).toBe('3')
   })
 
   test('serves many commands at once', async () => {
@@ -64,11 +67,9 @@ describe.skipIf(!hasQemu)('QEMU', () => {
   })
 
   test.skipIf(!hasRoot())('pauses on a full disk, and continues once there is space', async () => {
-    const script = 'mount -t tmpfs -o size=2m small /mnt; echo ready; exec cat'
-    const holder = startProgram('unshare', ['--mount', 'sh', '-ec', script], { isStdinOpen: true })
-    onTestFinished(() => void holder.stop('SIGKILL'))
-    await expect.poll(holder.stdout).toContain('ready')
-    const small = `/proc/${holder.pid}/root/mnt`
+    const small = mkdtempSync(join(root, 'small-'))
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=2m', 'small', small])
+    onTestFinished(() => void execFileSync('umount', ['--lazy', small]))
     const vm = await prepareVm(hypervisor, small)
     const image = writeTinyImage(root)
     const filler = join(small, 'filler')
@@ -92,7 +93,10 @@ describe.skipIf(!hasQemu)('QEMU', () => {
     await expect.poll(vm.console).toBe('1')
   })
 
-  test.each([['macos', 'HVF'], ['windows', 'WHPX']] as const)('falls back to emulation on %s when %s fails', async (platform, name) => {
+  test.each([
+    ['macos', 'HVF'],
+    ['windows', 'WHPX'],
+  ] as const)('falls back to emulation on %s when %s fails', async (platform, name) => {
     const qemu = await createQemu(testHost(`${windowsPrograms()}:/usr/bin`, { platform, variables: {} }), signal)
     expect((await qemu.checkAcceleration(signal))?.message).toContain(`${name} failed`)
     const vm = await prepareVm(qemu, root)
@@ -121,10 +125,13 @@ describe.skipIf(!hasQemu)('QEMU, controlled as on Windows', () => {
 })
 
 describe.skipIf(!hasQemu || !hasProgram('qemu-system-aarch64'))('firmware', () => {
-  test.each(['x64', 'arm64'] as const)('passes the probe on %s with an accelerator that works', async (architecture) => {
-    const host = testHost('/usr/bin', { architecture })
-    expect(await probeAccelerator(host, await findInstallation(host, signal), 'tcg', signal)).toBeUndefined()
-  })
+  test.each(['x64', 'arm64'] as const)(
+    'passes the probe on %s with an accelerator that works',
+    async (architecture) => {
+      const host = testHost('/usr/bin', { architecture })
+      expect(await probeAccelerator(host, await findInstallation(host, signal), 'tcg', signal)).toBeUndefined()
+    },
+  )
 
   test('tries to boot the disk on arm64', async () => {
     const vm = await prepareVm(await createQemu(testHost('/usr/bin', { architecture: 'arm64' }), signal), root)

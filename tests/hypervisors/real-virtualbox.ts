@@ -22,7 +22,8 @@ mount --rbind /dev "$0/dev"
 mkdir -p "$0$1"
 mount --bind "$1" "$0$1"
 echo ready
-exec cat`
+cat # Not exec, because process 1 must reap the daemons.
+exit`
 
 /** Runs Debian's VirtualBox in its tree. @param folder - the only folder that it sees, below /tmp; it runs as the owner */
 export async function startRealVirtualBox(folder: string): Promise<VBox> {
@@ -35,12 +36,12 @@ export async function startRealVirtualBox(folder: string): Promise<VBox> {
   const enter = [
     [`--mount=${ns}/mnt`, `--net=${ns}/net`, `--pid=${ns}/pid_for_children`],
     ['/usr/sbin/chroot', `--userspec=${uid}:${gid}`, tree],
-    ['env', '-i', 'HOME=/tmp', 'USER=ada', 'LC_ALL=C.UTF-8'],
+    ['env', '-i', 'HOME=/tmp', 'VBOX_USER_HOME=/tmp/registry', 'USER=ada', 'LC_ALL=C.UTF-8'],
   ].flat()
   return {
     async run(...args) {
-      // Debian's wrapper adds the warning about the kernel module, but works only for users of the tree.
-      const program = uid === 0 ? '/usr/bin/VBoxManage' : '/usr/lib/virtualbox/VBoxManage'
+      // Debian's wrapper adds the warning about the kernel module, but is slow, and works only for users of the tree.
+      const program = uid === 0 && args[0] === '--version' ? '/usr/bin/VBoxManage' : '/usr/lib/virtualbox/VBoxManage'
       const { code, stdout, stderr } = await startProgram('nsenter', [...enter, program, ...args]).ended
       return { isOk: code === 0, output: stdout + stderr }
     },

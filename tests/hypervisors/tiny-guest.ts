@@ -2,7 +2,13 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { findFreePort } from '@muster/clouds/hypervisors/free-port.ts'
-import { CONSOLE_FILE, type Host, type Hypervisor, SEED_FILE, type VmSpec } from '@muster/clouds/hypervisors/hypervisor.ts'
+import {
+  CONSOLE_FILE,
+  type Host,
+  type Hypervisor,
+  SEED_FILE,
+  type VmSpec,
+} from '@muster/clouds/hypervisors/hypervisor.ts'
 import { createSeedImage } from '@muster/clouds/hypervisors/seed-image.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { onTestFinished } from 'vitest'

@@ -20,7 +20,8 @@ const NEED_LOCK = ['startvm', 'modifyvm', 'storagectl', 'storageattach', 'unregi
 const OK: VBoxResult = { isOk: true, output: '' }
 const LOCKED: VBoxResult = {
   isOk: false,
-  output: 'VBoxManage: error: The machine is already locked\nVBoxManage: error: Details: code VBOX_E_INVALID_OBJECT_STATE',
+  output:
+    'VBoxManage: error: The machine is already locked\nVBoxManage: error: Details: code VBOX_E_INVALID_OBJECT_STATE',
 }
 
 /**
@@ -51,7 +52,9 @@ export function withQemuEngine(real: VBox, folder: string, runAs = 'env'): VBox 
 
   async function forward(args: readonly string[], qmp: Qmp | undefined): Promise<VBoxResult> {
     const result = await real.run(...args)
-    const output = result.output.replace(/^WARNING.*?fixed\.\n/s, '').replace('supports HW virtualization: no', 'supports HW virtualization: yes')
+    const output = result.output
+      .replace(/^WARNING.*?fixed\.\n/s, '')
+      .replace('supports HW virtualization: no', 'supports HW virtualization: yes')
     if (qmp === undefined) return { ...result, output }
     const state = await qmp.execute('query-status').then(
       (status) => ((status as { running: boolean }).running ? 'running' : 'paused'),
@@ -97,7 +100,8 @@ function qemuArguments(settings: Readonly<Record<string, string>>): readonly str
   const { cpus = '', memory = '', nic1, nictype1, uart1, uartmode1 = '', localhostReachable, firmware } = settings
   const hardware = [firmware, settings['storagecontrollertype0'], nic1, nictype1, uart1].join(' ')
   if (hardware !== 'BIOS VirtioSCSI nat virtio 0x03f8,4') throw new Error(`the stand-in cannot run ${hardware}`)
-  const valuesOf = (pattern: RegExp) => Object.entries(settings).flatMap(([key, value]) => (pattern.test(key) && value !== 'none' ? value : []))
+  const valuesOf = (pattern: RegExp) =>
+    Object.entries(settings).flatMap(([key, value]) => (pattern.test(key) && value !== 'none' ? value : []))
   const forwardings = valuesOf(/^Forwarding/).map((rule) => {
     const [, protocol, hostAddress, hostPort, guestAddress, guestPort] = rule.split(',')
     return `,hostfwd=${protocol}:${hostAddress}:${hostPort}-${guestAddress}:${guestPort}`

@@ -38,18 +38,26 @@ describe.skipIf(!canBuildTrees() || !hasProgram('qemu-system-x86_64'))('VirtualB
   test.each([
     ['x64', { platformArchitecture: 'x86', longmode: 'on', ioapic: 'on' }],
     ['arm64', { platformArchitecture: 'ARM', firmware: 'EFI' }],
-  ] as const)('without the stand-in, sets up an %s VM and reports the missing module', async (architecture, expected) => {
-    const vm = await prepareVm(await driverOf(real.run, { architecture }), root)
-    const { uuid, home } = machineOf(vm.folder)
-    // It ends in the middle of one of VirtualBox's blocks.
-    writeFileSync(join(vm.folder, SEED_FILE), Buffer.alloc(3 * 2 ** 20 + 2048, 'seed'))
-    await vm.create()
-    execFileSync('qemu-img', ['compare', join(vm.folder, SEED_FILE), join(home, 'seed.vdi')])
-    await expect(vm.start({ cpus: 2, memoryMiB: 512 })).rejects.toThrow('kernel module is not loaded')
-    expect(await settingsOf(real, uuid)).toMatchObject({ ...expected, cpus: '2', memory: '512', localhostReachable: '1' })
-    await vm.delete()
-    expect(await registry()).toBe('')
-  })
+  ] as const)(
+    'without the stand-in, sets up an %s VM and reports the missing module',
+    async (architecture, expected) => {
+      const vm = await prepareVm(await driverOf(real.run, { architecture }), root)
+      const { uuid, home } = machineOf(vm.folder)
+      // It ends in the middle of one of VirtualBox's blocks.
+      writeFileSync(join(vm.folder, SEED_FILE), Buffer.alloc(3 * 2 ** 20 + 2048, 'seed'))
+      await vm.create()
+      execFileSync('qemu-img', ['compare', join(vm.folder, SEED_FILE), join(home, 'seed.vdi')])
+      await expect(vm.start({ cpus: 2, memoryMiB: 512 })).rejects.toThrow('kernel module is not loaded')
+      expect(await settingsOf(real, uuid)).toMatchObject({
+        ...expected,
+        cpus: '2',
+        memory: '512',
+        localhostReachable: '1',
+      })
+      await vm.delete()
+      expect(await registry()).toBe('')
+    },
+  )
 
   test('has the controls that the stand-in has', async () => {
     const { output } = await real.run('controlvm')
@@ -100,6 +108,9 @@ describe.skipIf(!canBuildTrees() || !hasProgram('qemu-system-x86_64'))('VirtualB
     const { VMState, memory } = await settingsOf(real, uuid)
     expect([VMState, await vm.isRunning()]).toEqual(['saved', false])
     await vm.start()
-    expect(await settingsOf(real, uuid)).toMatchObject({ memory, 'Forwarding(0)': `ssh,tcp,127.0.0.1,${vm.spec.sshPort},,22` })
+    expect(await settingsOf(real, uuid)).toMatchObject({
+      memory,
+      'Forwarding(0)': `ssh,tcp,127.0.0.1,${vm.spec.sshPort},,22`,
+    })
   })
 })

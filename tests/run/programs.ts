@@ -28,6 +28,13 @@ export const EVERYDAY_PROGRAMS: readonly NeededProgram[] = [
   { program: 'xz', debianPackage: 'xz-utils', neededFor: 'tarballs of the executables' },
   { program: 'shellcheck', debianPackage: 'shellcheck', neededFor: 'linting scripts that run on machines' },
   { program: 'promtool', debianPackage: 'prometheus', neededFor: 'checking the metrics and alert rules' },
+  { program: 'qemu-system-aarch64', debianPackage: 'qemu-system-arm', neededFor: 'local VMs on arm64' },
+  {
+    program: 'qemu-efi-aarch64',
+    debianPackage: 'qemu-efi-aarch64',
+    neededFor: 'local VMs on arm64',
+    onlyIn: '/usr/share',
+  },
   { program: 'qemu-img', debianPackage: 'qemu-utils', neededFor: 'disks for local VMs' },
   { program: 'sfdisk', debianPackage: 'fdisk', neededFor: 'partitioning disk images', folders: () => ['/usr/sbin'] },
   { program: 'zsh', debianPackage: 'zsh', neededFor: 'shell completion tests' },

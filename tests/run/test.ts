@@ -84,7 +84,8 @@ async function prepare(tier: string, args: readonly string[], programs: string, 
   if (tier === 'unit') return { missing: [], built: {} }
   const path = process.env['PATH'] ?? ''
   const isSystem = tier === 'system'
-  const bootsGuests = !hasFilter(args) || args.some((arg) => /^tests\/(real-kernel|own-computer)\//.test(arg))
+  const bootsGuests =
+    !hasFilter(args) || args.some((arg) => /^tests\/(real-kernel|hypervisors|own-computer)\//.test(arg))
   const needed = isSystem ? [...NEEDED_PROGRAMS, ...(bootsGuests ? VM_PROGRAMS : [])] : EVERYDAY_PROGRAMS
   const installing = installMissingPrograms(path, (line) => console.log(line), needed)
   // System tests always use the built programs, so that one behaves the same alone as in a full run.

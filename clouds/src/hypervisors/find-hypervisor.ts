@@ -8,7 +8,11 @@ import { createVirtualBox } from './virtualbox/virtualbox.ts'
  *
  * @throws {VmError} no-hypervisor, hypervisor-failed
  */
-export async function findHypervisor(host: Host, signal: AbortSignal, name = configuredName(host)): Promise<Hypervisor> {
+export async function findHypervisor(
+  host: Host,
+  signal: AbortSignal,
+  name = configuredName(host),
+): Promise<Hypervisor> {
   if (name === 'qemu') return await createQemu(host, signal)
   if (name === 'virtualbox') return await createVirtualBox(host, signal)
   const [qemu, virtualBox] = await Promise.all([

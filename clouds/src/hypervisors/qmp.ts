@@ -1,6 +1,7 @@
 import { once } from 'node:events'
-import { connect, type Socket } from 'node:net'
+import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
+import type { Duplex } from 'node:stream'
 
 /** A connection to a QEMU control socket. It closes when QEMU exits. */
 export interface Qmp {
@@ -29,7 +30,7 @@ export async function openQmp(path: string): Promise<Qmp> {
 }
 
 /** Starts a QMP session on a connected socket. */
-export async function startQmp(socket: Socket): Promise<Qmp> {
+export async function startQmp(socket: Duplex): Promise<Qmp> {
   const waiting: ((response: QmpResponse) => void)[] = []
   const lines = createInterface({ input: socket })
   lines.on('line', (line) => {

@@ -89,6 +89,7 @@ export const CALLS: Readonly<Record<string, readonly string[]>> = {
   'machine rename': ['testbed', 'a-machine-with-a-name-that-nobody-would-like-to-type-twice-in-a-day'],
   'machine forget': ['a-machine-with-a-name-that-nobody-would-like-to-type-twice-in-a-day', '--yes'],
   'vm run': ['desk', '--image', 'FILE'],
+  'vm doctor': [],
   'vm list': [],
   'vm start': ['desk'],
   'vm stop': ['desk'],

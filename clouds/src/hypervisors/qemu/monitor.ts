@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { connect, type Socket } from 'node:net'
 import { join, resolve } from 'node:path'
+import { Duplex, Writable } from 'node:stream'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
@@ -66,7 +67,7 @@ export async function execute(host: Host, folder: string, command: string, signa
     if (host.platform === 'windows') socket = await authenticate(socket, folder)
     deadline.signal.throwIfAborted()
     deadline.signal.addEventListener('abort', () => socket?.destroy())
-    const qmp = await startQmp(socket)
+    const qmp = await startQmp(host.platform === 'windows' ? writingBytewise(socket) : socket)
     return await qmp.execute(command)
   } catch (error) {
     signal.throwIfAborted()
@@ -134,6 +135,19 @@ async function authenticate(socket: Socket, folder: string): Promise<Socket> {
     // The key authenticates both sides. There is no certificate.
     checkServerIdentity: () => undefined,
   })
+}
+
+/** The monitor reads one byte at a time, and QEMU 7.2 then overlooks the rest of a TLS record. */
+function writingBytewise(socket: Socket): Duplex {
+  const writable = new Writable({
+    async write(chunk: Buffer, _encoding, done) {
+      for (const byte of chunk) await new Promise((written) => socket.write(Buffer.of(byte), written))
+      done()
+    },
+  })
+  const duplex = Duplex.from({ readable: socket, writable })
+  socket.once('close', () => duplex.destroy())
+  return duplex
 }
 
 function monitorError(cause: unknown): VmError {

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { open, readFile, rename, rm } from 'node:fs/promises'
+import { open, readFile, rename, rm, statfs } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { Type } from 'typebox'
@@ -73,6 +73,8 @@ class Qemu implements Hypervisor {
     for (const display of [...(spec.hasWindow ? displaysOf(this.#host) : []), undefined]) {
       if (await this.#launch(folder, [...args, ...screenArguments(architecture, display)], signal)) return
     }
+    // QEMU cannot log that the disk is full.
+    if ((await statfs(folder)).bavail === 0) throw programError('QEMU', 'No space left on device')
     throw programError('QEMU', await readFile(join(folder, LOG_FILE), 'utf8'))
   }
 

@@ -27,21 +27,32 @@ export interface Machine {
 /** Derives a VM's identity from its folder, so that its registration can be found even if the folder is gone. */
 export function machineOf(folder: string): Machine {
   const hash = createHash('sha256').update(resolve(folder)).digest('hex')
-  const name = `muster-${basename(folder).replaceAll(/[^\w-]/g, '-').slice(0, 40)}-${hash.slice(0, 8)}`
+  const name = `muster-${basename(folder)
+    .replaceAll(/[^\w-]/g, '-')
+    .slice(0, 40)}-${hash.slice(0, 8)}`
   const uuid = hash.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, '$1-$2-8$3-8$4-$5')
   return { uuid, name, home: resolve(folder, name) }
 }
 
 /** Returns the machine's `VMState`, or `unregistered`, or `inaccessible` if its settings file is gone. */
 export async function stateOf(run: RunVBoxManage, { uuid }: Machine): Promise<string> {
-  const machines = await run('list', 'vms')
-  if (!machines.includes(`{${uuid}}`)) return 'unregistered'
-  if (machines.includes(`>" {${uuid}}`)) return 'inaccessible'
-  return /^VMState="(.*)"/m.exec(await run('showvminfo', uuid, '--machinereadable'))?.[1] ?? 'unknown'
+  try {
+    return /^VMState="(.*)"/m.exec(await run('showvminfo', uuid, '--machinereadable'))?.[1] ?? 'unknown'
+  } catch (error) {
+    const machines = await run('list', 'vms')
+    if (!machines.includes(`{${uuid}}`)) return 'unregistered'
+    if (machines.includes(`>" {${uuid}}`)) return 'inaccessible'
+    throw error
+  }
 }
 
 /** Creates and registers a machine with its disks. */
-export async function createMachine(run: RunVBoxManage, machine: Machine, architecture: Host['architecture'], disk: DiskSpec): Promise<void> {
+export async function createMachine(
+  run: RunVBoxManage,
+  machine: Machine,
+  architecture: Host['architecture'],
+  disk: DiskSpec,
+): Promise<void> {
   const { uuid, name, home } = machine
   const folder = dirname(home)
   const platform = PLATFORMS[architecture]

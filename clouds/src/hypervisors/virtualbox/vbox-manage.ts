@@ -37,7 +37,10 @@ export async function findVBoxManage(host: Host, signal: AbortSignal): Promise<V
   return {
     version: version ?? '(unknown version)',
     hasDriver: !output.includes('vboxdrv'),
-    withSignal: (callSignal) => (...args) => runWhenUnlocked(toolHost, [program, ...args], callSignal),
+    withSignal:
+      (callSignal) =>
+      (...args) =>
+        runWhenUnlocked(toolHost, [program, ...args], callSignal),
   }
 }
 

@@ -76,7 +76,8 @@ class VirtualBox implements Hypervisor {
     await requireFreePort(spec.sshPort)
     if (state === 'unregistered') await run('registervm', join(machine.home, `${machine.name}.vbox`))
     // The hardware of a saved VM cannot change, but its forwardings can.
-    if (!SAVED_STATES.includes(state)) await run('modifyvm', uuid, '--cpus', `${spec.cpus}`, '--memory', `${spec.memoryMiB}`)
+    if (!SAVED_STATES.includes(state))
+      await run('modifyvm', uuid, '--cpus', `${spec.cpus}`, '--memory', `${spec.memoryMiB}`)
     await forwardSsh(run, uuid, spec.sshPort)
     if (spec.hasWindow && hasDesktop(this.#host)) {
       // If more than the window is broken, the start without one reports it.
