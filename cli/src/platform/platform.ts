@@ -50,7 +50,7 @@ const FOR_PROGRAMS_ON: Readonly<Record<Platform, readonly string[]>> = {
     'DBUS_SESSION_BUS_ADDRESS',
     'BROWSER',
   ],
-  wsl: ['WSL_DISTRO_NAME', 'WSL_INTEROP', 'BROWSER'],
+  wsl: ['WSL_DISTRO_NAME', 'WSL_INTEROP', 'BROWSER', 'DISPLAY'],
   macos: ['BROWSER'],
   windows: ['SystemRoot', 'ProgramData', 'USERPROFILE', 'PATHEXT', 'TEMP'],
 }
