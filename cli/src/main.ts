@@ -2,8 +2,6 @@ import { homedir, hostname } from 'node:os'
 import { isSea } from 'node:sea'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
-import { readEnvironment } from './environment.ts'
-import { runCli } from './run-cli.ts'
 
 const interrupted = new AbortController()
 process.once('SIGINT', () => interrupted.abort(new DOMException('stopped by Ctrl-C', 'AbortError')))
@@ -23,20 +21,33 @@ function workingFolder(): string {
   }
 }
 
-// No top-level await: the single executable is bundled as CommonJS.
-void runCli({
-  args: process.argv.slice(2),
-  environment: readEnvironment(process.env, {
+async function main(args: readonly string[]): Promise<number> {
+  const command = [process.execPath, ...(isSea() ? [] : process.argv.slice(1, 2))]
+  const deps = { clock: systemClock, random: systemRandom, signal: interrupted.signal }
+  // The listener runs all day, so it must not load the other commands.
+  if (args[0] === 'vm' && args[1] === 'listen' && args[2] !== undefined) {
+    const { listen } = await import('./computer/listener.ts')
+    await listen(args[2], command, deps)
+    return 0
+  }
+  const { readEnvironment } = await import('./environment.ts')
+  const environment = readEnvironment(process.env, {
     home: homedir(),
     hostname: hostname(),
     workingFolder: workingFolder(),
-    command: [process.execPath, ...(isSea() ? [] : process.argv.slice(1, 2))],
-  }),
-  streams: { input: process.stdin, output: process.stdout, errors: process.stderr },
-  fetch: (url, init) => fetch(url, init),
-  clock: systemClock,
-  random: systemRandom,
-  signal: interrupted.signal,
-}).then((exitCode) => {
+    command,
+  })
+  const { runCli } = await import('./run-cli.ts')
+  return await runCli({
+    ...deps,
+    args,
+    environment,
+    streams: { input: process.stdin, output: process.stdout, errors: process.stderr },
+    fetch: (url, init) => fetch(url, init),
+  })
+}
+
+// No top-level await: the single executable is bundled as CommonJS.
+void main(process.argv.slice(2)).then((exitCode) => {
   process.exitCode = exitCode
 })

@@ -93,6 +93,7 @@ import { addDown, addUp } from './commands/up.ts'
 import { addVmDelete } from './commands/vm/delete.ts'
 import { addVmDoctor } from './commands/vm/doctor.ts'
 import { addVmList } from './commands/vm/list.ts'
+import { addVmRegister } from './commands/vm/register.ts'
 import { addVmRun } from './commands/vm/run.ts'
 import { addVmSsh } from './commands/vm/ssh.ts'
 import { addVmStartAndStop } from './commands/vm/start-stop.ts'
@@ -140,6 +141,7 @@ export function createProgram(host: CommandHost): Command {
   for (const add of MACHINE_COMMANDS) add(machine, host)
   const vm = program.command('vm').description('Run virtual machines on this computer')
   for (const add of [addVmRun, addVmList, addVmStartAndStop, addVmSsh, addVmDelete, addVmDoctor]) add(vm, host)
+  addVmRegister(vm, host)
   addClientCommands(
     program.command('client').description('Manage the browsers and CLIs that your machines trust'),
     host,

@@ -25,14 +25,13 @@ export interface Bundle extends SplitBundle {
 const INSIDE = join(import.meta.dirname, 'inside/unpacked-assets.ts')
 
 /**
- * Bundles a program into one script, or several if it is split. Dynamic imports stay lazy, so an agent without a mesh
+ * Bundles a program into a main script and its chunks. Dynamic imports stay lazy, so an agent without a mesh
  * never evaluates libp2p.
  */
 export async function bundleProgram(input: BundleInput): Promise<Bundle> {
-  const { program } = input
   const version = input.version ?? versionOf(input)
   const options = optionsOf(input, version)
-  const bundle = program.isInParts ? await bundleLean(options, input) : await bundleWhole(options, input)
+  const bundle = await bundleInParts({ ...options, plugins: [...(options.plugins ?? []), ...leanPackages] }, input)
   return { ...bundle, version }
 }
 
@@ -70,21 +69,6 @@ function optionsOf({ root, program }: Omit<BundleInput, 'outfile'>, version: str
       define: { 'import.meta.url': 'bundleUrl', __dirname: 'bundleFolder' },
     }),
   }
-}
-
-async function bundleLean(options: BuildOptions, input: BundleInput): Promise<SplitBundle> {
-  return bundleInParts({ ...options, plugins: [...(options.plugins ?? []), ...leanPackages] }, input)
-}
-
-async function bundleWhole(options: BuildOptions, { program, outfile }: BundleInput): Promise<SplitBundle> {
-  const { metafile } = await build({
-    ...options,
-    entryPoints: [program.entry],
-    outfile,
-    format: 'cjs',
-    metafile: true,
-  })
-  return { inputs: Object.keys(metafile.inputs).sort(), parts: [] }
 }
 
 /** Returns the manifest version with the commit as semver build metadata, which comparisons ignore. */

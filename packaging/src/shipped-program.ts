@@ -13,9 +13,7 @@ export interface ShippedProgram {
   readonly unpacksAssets: boolean
   /** Whether the gzipped VM agent is attached to it, so that it can serve it to new machines. */
   readonly carriesAgent?: true
-  /** Whether dynamic imports are split into separate chunks; see `split-bundle.ts`. */
-  readonly isInParts: boolean
-  /** Dynamic imports that a normal start needs. They are inlined into the main file. */
+  /** Dynamic imports that a normal start needs. They are inlined, and all others become chunks; see `split-bundle.ts`. */
   readonly startsWith: readonly string[]
   /** Highest glibc version that it may require. */
   readonly glibc: string
@@ -55,7 +53,6 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     // Files that it installs on a machine; see image-hooks/src/shipped-files.ts.
     assets: ['image-hooks/files'],
     unpacksAssets: false,
-    isInParts: true,
     startsWith: ['vm-agent/src/commands/run.ts'],
     glibc: GLIBC_OF_NODE,
     flags: FLAGS_OF_AGENT,
@@ -74,7 +71,6 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     unpacksAssets: false,
     carriesAgent: true,
     // Only one driver is used at a time, and the EC2 driver is as large as everything else combined.
-    isInParts: true,
     startsWith: ['cloud-agent/src/agent/run-agent.ts'],
     glibc: GLIBC_OF_NODE,
     flags: ['--max-semi-space-size=1', '--memory-saver-mode'],
@@ -89,7 +85,7 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     // Built-in templates; see cli/src/files/templates.ts.
     assets: ['contexts/library', 'clusters/library'],
     unpacksAssets: false,
-    isInParts: false,
+    // Inlining the commands would start them faster, but cost `vm listen` 9 MB all day.
     startsWith: [],
     glibc: GLIBC_OF_NODE,
     flags: [],
@@ -110,7 +106,6 @@ export const SHIPPED_PROGRAMS: readonly ShippedProgram[] = [
     ],
     unpacksAssets: true,
     // A coordinator without clusters never loads libp2p.
-    isInParts: true,
     startsWith: ['coordinator/src/serve.ts'],
     glibc: GLIBC_OF_DATABASE,
     // Otherwise the young generation grows by 20 MiB during startup and never shrinks while idle.

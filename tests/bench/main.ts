@@ -31,6 +31,7 @@ import { scaling } from './scaling.ts'
 import { dayApart, meshScenarios, scenarios } from './scenarios.ts'
 import { stockWorker } from './stock-worker.ts'
 import { up } from './up.ts'
+import { waitingComputer } from './waiting-computer.ts'
 
 const BENCHMARKS: readonly Benchmark[] = [
   decodeAndPlan,
@@ -45,6 +46,7 @@ const BENCHMARKS: readonly Benchmark[] = [
   overview,
   idleCoordinator,
   idleMachines,
+  waitingComputer,
   meshSimulation,
   meshBesideSerf,
   meshSoak,

@@ -42,7 +42,7 @@ clouds: [{ agent: CLOUD }]
  * instance or volume, no identity provider, no webhook receiver, and no second computer.
  */
 const FAILING = new Set([
-  ...['vm run', 'vm start', 'vm stop', 'vm ssh', 'vm delete', 'vm doctor'],
+  ...['vm run', 'vm start', 'vm stop', 'vm ssh', 'vm delete', 'vm doctor', 'vm register'],
   ...['context user-data', 'cluster revoke', 'cluster replace', 'cluster stop', 'cluster move'],
   ...['cloud stop', 'cloud start', 'cloud terminate', 'volume delete', 'volume restore'],
   ...['account link', 'account unlink', 'client import', 'notify test'],

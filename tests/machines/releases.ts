@@ -25,16 +25,16 @@ export interface SiteRelease {
 
 const RELEASE = join(PROJECT_ROOT, 'packaging/src/release/main.ts')
 
-/** Generates a key and publishes this checkout's agent as the first release, as an operator would. */
-export async function createReleases(folder: string): Promise<SiteReleases> {
+/** Generates a key and publishes this checkout's agent as the first release, as an operator would. @param others - more programs for it */
+export async function createReleases(folder: string, others: readonly string[] = []): Promise<SiteReleases> {
   const key = join(folder, 'release.key')
   const publicKey = (await runRelease(['keygen', '--out', key])).trim()
-  const publish = async ({ channel = DEFAULT_CHANNEL, version, file }: SiteRelease) => {
+  const publish = async ({ channel = DEFAULT_CHANNEL, version, file }: SiteRelease, more: readonly string[] = []) => {
     // Test builds do not report a commit.
     const output = ['--release-version', version, '--commit', '000000000000', '--channel', channel]
-    await runRelease(['publish', '--key', key, '--dist', join(folder, 'dist'), ...output, file])
+    await runRelease(['publish', '--key', key, '--dist', join(folder, 'dist'), ...output, file, ...more])
   }
-  await publish({ version: '0.2.0', file: (await cachedBuild()).file })
+  await publish({ version: '0.2.0', file: (await cachedBuild()).file }, others)
   return {
     publicKey,
     publish,

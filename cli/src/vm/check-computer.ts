@@ -6,11 +6,11 @@ import { asVmError, findHypervisor } from '@muster/clouds/hypervisors/find-hyper
 import { type Host, HYPERVISOR_NAMES, type Hypervisor, VmError } from '@muster/clouds/hypervisors/hypervisor.ts'
 import { findProgram } from '@muster/clouds/hypervisors/programs.ts'
 import { formatBytes } from '@muster/protocol/format/bytes.ts'
+import { DEFAULT_VM_SIZE } from '@muster/protocol/wire/machines/computers.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
 import type { CliDeps } from '../deps.ts'
 import { installHint } from '../platform/platform.ts'
 import { hostOf } from './host.ts'
-import { DEFAULT_SIZE } from './plan-vm.ts'
 
 /** Space for a stock image and a first boot, and for a VM with a desktop or a notebook. */
 const MIN_DISK_BYTES = 2 ** 30
@@ -89,8 +89,8 @@ function checkMemory({ platform }: Host): Check {
   // macOS counts its caches as used, so it always has little free memory.
   if (platform === 'macos') return { name: 'memory', status: 'info', message: `${total} installed` }
   const message = `${formatBytes(freemem())} of ${total} available`
-  if (freemem() >= DEFAULT_SIZE.memoryMiB * 2 ** 20) return { name: 'memory', status: 'ok', message }
-  const hint = `A VM gets ${DEFAULT_SIZE.memoryMiB} MiB by default. Close other programs, or use --memory.`
+  if (freemem() >= DEFAULT_VM_SIZE.memoryMiB * 2 ** 20) return { name: 'memory', status: 'ok', message }
+  const hint = `A VM gets ${DEFAULT_VM_SIZE.memoryMiB} MiB by default. Close other programs, or use --memory.`
   return { name: 'memory', status: 'warning', message, hint }
 }
 

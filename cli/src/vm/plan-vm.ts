@@ -7,6 +7,7 @@ import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
+import { DEFAULT_VM_SIZE } from '@muster/protocol/wire/machines/computers.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { CliError } from '../cli-error.ts'
 import { fillInRequired } from '../contexts/parameters.ts'
@@ -56,9 +57,6 @@ export interface VmPlan {
   readonly keyParameters: readonly string[]
 }
 
-/** The size of a VM for which none is requested. */
-export const DEFAULT_SIZE = { cpus: 2, memoryMiB: 2048, diskGiB: 20 } as const
-
 /**
  * Checks everything that can fail early, and does all the prompting, so that the long steps need no attention. Changes
  * nothing.
@@ -106,9 +104,9 @@ function newRecord(request: VmRequest, hypervisor: Hypervisor): VmRecord {
     source: sourceOf(request),
     hypervisor: hypervisor.name,
     image: request.image ?? DEFAULT_IMAGE,
-    cpus: Math.min(DEFAULT_SIZE.cpus, availableParallelism()),
-    memoryMiB: DEFAULT_SIZE.memoryMiB,
-    diskGiB: request.diskGiB ?? DEFAULT_SIZE.diskGiB,
+    cpus: Math.min(DEFAULT_VM_SIZE.cpus, availableParallelism()),
+    memoryMiB: DEFAULT_VM_SIZE.memoryMiB,
+    diskGiB: request.diskGiB ?? DEFAULT_VM_SIZE.diskGiB,
     hasWindow: false,
     user: 'root',
     folders: [],

@@ -2,6 +2,7 @@ import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { HYPERVISOR_NAMES } from '@muster/clouds/hypervisors/hypervisor.ts'
 import { compareStrings } from '@muster/protocol/compare-strings.ts'
+import { VM_NAME } from '@muster/protocol/wire/machines/computers.ts'
 import { Usage } from '@muster/protocol/wire/machines/usage.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { type Static, Type } from 'typebox'
@@ -63,22 +64,12 @@ export interface Vm {
 
 type Deps = Pick<CliDeps, 'environment'>
 
-const NAME = /^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$/
 const RECORD = 'vm.json'
 const REMEDY = "Delete the VM's folder and create a new VM."
 
-/** Derives a VM name from a context reference. */
-export function vmNameFor(context: string): string {
-  const plain = context
-    .replace(/^.*\/|@.*$/g, '')
-    .toLowerCase()
-    .replace(/[^a-z0-9]+/g, '-')
-  return plain.slice(0, 32).replace(/^-+|-+$/g, '') || 'vm'
-}
-
 /** The folder of a VM, which need not exist. @throws {CliError} usage - the name is invalid */
 export function vmFolderOf(deps: Deps, name: string): string {
-  if (NAME.test(name)) return join(vmsFolder(deps), name)
+  if (VM_NAME.test(name)) return join(vmsFolder(deps), name)
   throw new CliError('usage', `"${name}" is not a valid VM name`, {
     hint: 'Use up to 32 lowercase letters, digits and dashes, with no dash at the start or end.',
   })
@@ -111,7 +102,7 @@ export async function listVms(deps: Deps): Promise<readonly Vm[]> {
     if (systemCode(error) === 'ENOENT') return []
     throw error
   })
-  const own = names.filter((name) => NAME.test(name)).sort(compareStrings)
+  const own = names.filter((name) => VM_NAME.test(name)).sort(compareStrings)
   return (await Promise.all(own.map((name) => readVm(deps, name)))).filter((vm) => vm !== undefined)
 }
 

@@ -1,4 +1,5 @@
 import type { MachineFacts } from '@muster/protocol/wire/machines/pairings.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { accessOf } from '../access.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
@@ -60,8 +61,8 @@ export async function adoptMachine(
   return { machineId, machineToken }
 }
 
-function firstStatus({ hostname, addresses, agentVersion }: MachineFacts) {
-  return { state: 'paired' as const, hostname, addresses, agentVersion }
+function firstStatus({ hostname, addresses, agentVersion, isComputer }: MachineFacts) {
+  return { state: 'paired' as const, hostname, addresses, agentVersion, ...withoutUndefined({ isComputer }) }
 }
 
 /** Derives a display name from the hostname. */

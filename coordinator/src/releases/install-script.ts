@@ -28,7 +28,7 @@ ${FUNCTIONS}
 install_program() {
 ${steps}
 }
-install_program
+install_program "$@"
 `
 }
 
@@ -68,7 +68,10 @@ download_program() {
 }
 `
 
-/** `muster up` uploads the cloud agent to gateways, which are usually x64 whatever the laptop is. */
+/**
+ * `muster up` uploads the cloud agent to gateways, which are usually x64 whatever the laptop is. The script's arguments
+ * are a command to run afterward, as in `sh -s vm register`.
+ */
 const CLI_STEPS = `  folder=$HOME/.local/lib/muster bin=$HOME/.local/bin
   stage_in "$folder"
   if [ "$(uname -s)" = Linux ]; then
@@ -95,12 +98,16 @@ END
   mv -f "$stage"/* "$folder"
   mkdir -p "$bin"
   mv -f "$folder/launcher" "$bin/muster"
-  echo "Installed $bin/muster. Next:"
+  echo "Installed $bin/muster."
   case :$PATH: in
   *:"$bin":*) ;;
-  *) echo "  export PATH=\\"$bin:\\$PATH\\"" ;;
+  *) echo "To use it in this terminal: export PATH=\\"$bin:\\$PATH\\"" ;;
   esac
-  echo "  muster login --server $origin"`
+  if [ $# = 0 ]; then
+    echo "Next: muster login --server $origin"
+  else
+    "$bin/muster" --server "$origin" "$@" </dev/null
+  fi`
 
 const CLOUD_AGENT_STEPS = `  require_linux_root
   umask 022

@@ -99,6 +99,7 @@ export const RULES: Readonly<Record<string, Rule>> = {
   'GET /machines/{id}/shares': 'manage',
   'PUT /machines/{id}/shares': 'manage',
   'DELETE /machines/{id}/shares': 'manage',
+  'DELETE /machines/self': 'program',
   'POST /machines/self/exchange': 'program',
   'POST /orders': 'account',
   'GET /orders/{id}': 'owner',

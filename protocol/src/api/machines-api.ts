@@ -13,6 +13,8 @@ export interface MachinesApi {
   change(machineId: string, change: MachineChange, etag: string, options?: CallOptions): Promise<Tagged<Machine>>
   /** Removes the machine and revokes its token. */
   forget(machineId: string, options?: CallOptions): Promise<void>
+  /** The same for the machine whose token this client has. */
+  forgetSelf(options?: CallOptions): Promise<void>
   /** Stores the machine's signed keys for the account's other clients. */
   setKeys(machineId: string, statement: string, options?: CallOptions): Promise<void>
   /** Fetches the machine's access list. Owner only. */
@@ -58,6 +60,9 @@ export function createMachinesApi(requester: Requester): MachinesApi {
       send({ ...options, method: 'PATCH', path: pathOf(machineId), body, ifMatch, response: Machine }),
     async forget(machineId, options) {
       await run({ ...options, method: 'DELETE', path: pathOf(machineId) })
+    },
+    async forgetSelf(options) {
+      await run({ ...options, method: 'DELETE', path: `${PATH}/self` })
     },
     async setKeys(machineId, statement, options) {
       await run({ ...options, method: 'PUT', path: `${pathOf(machineId)}/keys`, body: { statement } })

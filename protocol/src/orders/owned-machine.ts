@@ -105,7 +105,7 @@ export function openMachine(client: OwnerClient, keys: MachineKeys, options: Mac
 }
 
 /** Converts a reply of the wrong type, usually a rejection, into an error. */
-function unexpectedResponse(reply: { readonly type: string } | Refused): OrderError {
+export function unexpectedResponse(reply: { readonly type: string } | Refused): OrderError {
   if ('code' in reply) {
     const { code, message, hint } = reply
     return new OrderError('refused', message, { ...(hint === undefined ? {} : { hint }), details: { reason: code } })
@@ -115,7 +115,8 @@ function unexpectedResponse(reply: { readonly type: string } | Refused): OrderEr
   })
 }
 
-function cutShort(): OrderError {
+/** The error for an order whose replies ended too early. */
+export function cutShort(): OrderError {
   return new OrderError('protocol', "The machine's response is incomplete", {
     hint: 'Check the machine, then try again.',
   })

@@ -2,12 +2,13 @@ import { withRetries } from '../api/with-retries.ts'
 import { encodeBase64url } from '../encoding/bytes.ts'
 import type { PollClock } from '../ports.ts'
 import type { MachineKeys } from '../wire/accounts/keyring.ts'
-import { type MachineReply, type Order, type OrderRequest, SignedReply } from '../wire/machines/order-messages.ts'
+import type { AnyOrder } from '../wire/machines/computers.ts'
+import { type MachineReply, type OrderRequest, SignedReply } from '../wire/machines/order-messages.ts'
 import { type DeliveryState, type NewOrder, type OrderView, UNKNOWN_CLIENT_RESPONSE } from '../wire/machines/orders.ts'
 import type { OwnerClient } from './client.ts'
 import { OrderError } from './order-error.ts'
 import { openSealed, sealFor } from './sealed.ts'
-import { readStatement, signStatement } from './statement.ts'
+import { readStatement, type Statement, signStatement } from './statement.ts'
 
 /** The timeout for an order, and its clock. */
 export interface SendOrderOptions {
@@ -25,11 +26,11 @@ const EMPTY_PAUSE_MS = 250
 export async function sealOrder(
   client: OwnerClient,
   machines: readonly MachineKeys[],
-  request: OrderRequest,
+  request: AnyOrder['request'],
 ): Promise<{ readonly nonce: string; readonly body: string }> {
   const nonce = encodeBase64url(client.random.bytes(16))
   const { accountId } = client
-  const order: Order = { accountId, machines: machines.map(({ machineId }) => machineId), nonce, request }
+  const order: AnyOrder = { accountId, machines: machines.map(({ machineId }) => machineId), nonce, request }
   const recipients = machines.map(({ sealing }) => sealing)
   return { nonce, body: await sealFor(recipients, signStatement('order', order, client.party.signer)) }
 }
@@ -39,12 +40,26 @@ export async function sealOrder(
  *
  * @throws {OrderError} machine-silent, forged, protocol, too-large
  */
-export async function* sendOrder(
+export function sendOrder(
   client: OwnerClient,
   machine: MachineKeys,
   request: OrderRequest,
   options: SendOrderOptions,
 ): AsyncGenerator<MachineReply, void> {
+  return exchangeOrder(client, machine, request, (bytes) => readStatement('reply', SignedReply, bytes), options)
+}
+
+/** Verifies the signature and the shape of a decrypted reply. */
+type ReadReply<Reply> = (bytes: Uint8Array) => Statement<Omit<SignedReply, 'reply'> & { readonly reply: Reply }>
+
+/** `sendOrder` for any kind of recipient. */
+export async function* exchangeOrder<Reply>(
+  client: OwnerClient,
+  machine: MachineKeys,
+  request: AnyOrder['request'],
+  read: ReadReply<Reply>,
+  options: SendOrderOptions,
+): AsyncGenerator<Reply, void> {
   const { clock, signal, silenceMs } = options
   const { nonce, body } = await sealOrder(client, [machine], request)
   const order: NewOrder = { machines: [machine.machineId], body, delivery: 'now' }
@@ -65,7 +80,8 @@ export async function* sendOrder(
     )
     state = view.state
     for (const response of view.responses) {
-      const { reply, isLast } = await openReply(client, machine, { nonce, number: after + 1, body: response.body })
+      const due = { nonce, number: after + 1, body: response.body }
+      const { reply, isLast } = await openReply(client, machine, due, read)
       after += 1
       lastSeenAt = clock.monotonic()
       yield reply
@@ -85,9 +101,9 @@ interface Due {
 }
 
 /** Decrypts and verifies the next expected reply. Any other reply was replayed, dropped or swapped in transit. */
-async function openReply(client: OwnerClient, machine: MachineKeys, due: Due): Promise<SignedReply> {
+async function openReply<Reply>(client: OwnerClient, machine: MachineKeys, due: Due, read: ReadReply<Reply>) {
   if (due.body === UNKNOWN_CLIENT_RESPONSE && machine.accountId !== client.accountId) throw notAdmitted()
-  const { by, value } = readStatement('reply', SignedReply, await openSealed(client.party.identity, due.body))
+  const { by, value } = read(await openSealed(client.party.identity, due.body))
   const isDue = value.nonce === due.nonce && value.number === due.number && value.machineId === machine.machineId
   if (by === machine.signing && isDue) return value
   throw new OrderError('forged', 'A response does not match this order and machine', {

@@ -90,6 +90,8 @@ export const CALLS: Readonly<Record<string, readonly string[]>> = {
   'machine forget': ['a-machine-with-a-name-that-nobody-would-like-to-type-twice-in-a-day', '--yes'],
   'vm run': ['desk', '--image', 'FILE'],
   'vm doctor': [],
+  'vm register': ['--folder', 'FILE'],
+  'vm unregister': [],
   'vm list': [],
   'vm start': ['desk'],
   'vm stop': ['desk'],

@@ -1,9 +1,9 @@
+import { type ClaimSession, createClaimSession, type SessionOutput } from '@muster/protocol/pairing/claim-session.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
 import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import type { MachineMessage } from '@muster/protocol/wire/machines/pairing-messages.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { type ClaimSession, createClaimSession, type SessionOutput } from './claim-session.ts'
 import type { Outbox } from './outbox.ts'
 import type { Claimant } from './pairing-state.ts'
 

@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto'
 import { decodeBase64url, encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { createClaimantChannel } from '@muster/protocol/pairing/channel.ts'
+import { type ClaimSession, createClaimSession, type SessionOutput } from '@muster/protocol/pairing/claim-session.ts'
 import { confirmMachine, finishClaimant, startClaimant } from '@muster/protocol/pairing/handshake.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { describe, expect, test } from 'vitest'
-import { type ClaimSession, createClaimSession, type SessionOutput } from '../../src/pairing/claim-session.ts'
 
 const binding = {
   pairingId: 'pair_1',

@@ -80,6 +80,7 @@ function formatContext(machine: Machine, contexts: readonly Context[]): string {
 
 function formatState({ isOnline, status }: Machine): string {
   if (!isOnline) return 'offline'
+  if (status.isComputer === true) return 'runs VMs'
   return status.state !== 'applying' && waitsForValues(status.lastApply) ? 'needs input' : formatOutcome(status.state)
 }
 

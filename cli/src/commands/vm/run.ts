@@ -1,5 +1,6 @@
 import { HYPERVISOR_NAMES, type HypervisorName } from '@muster/clouds/hypervisors/hypervisor.ts'
 import { DEFAULT_IMAGE, STOCK_IMAGE_NAMES } from '@muster/clouds/hypervisors/images/stock-images.ts'
+import { DEFAULT_VM_SIZE, vmNameFor } from '@muster/protocol/wire/machines/computers.ts'
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
@@ -8,9 +9,8 @@ import type { CliDeps } from '../../deps.ts'
 import { integerOption } from '../../option-parsers.ts'
 import { findVmContext } from '../../vm/find-context.ts'
 import { presentVm } from '../../vm/open-usage.ts'
-import { DEFAULT_SIZE } from '../../vm/plan-vm.ts'
 import { runVm } from '../../vm/run-vm.ts'
-import { type PortForward, vmNameFor } from '../../vm/vm-folder.ts'
+import type { PortForward } from '../../vm/vm-folder.ts'
 
 interface RunOptions extends ParameterOptions {
   readonly name?: string
@@ -46,9 +46,9 @@ export function addVmRun(parent: Command, host: CommandHost): void {
     .option('--port <[host:]vm>', 'Forward a TCP port of 127.0.0.1 to the VM (repeatable)', addPort)
     .option('--no-port', 'Remove the ports that were added with --port')
     .option('--image <name>', `${STOCK_IMAGE_NAMES.join(', ')}, or a file (default: ${DEFAULT_IMAGE})`)
-    .option('--cpus <number>', `Number of CPUs (default: ${DEFAULT_SIZE.cpus})`, integerOption(1, 256))
-    .option('--memory <MiB>', `Memory size (default: ${DEFAULT_SIZE.memoryMiB})`, integerOption(512, 1_048_576))
-    .option('--disk <GiB>', `Maximum disk size (default: ${DEFAULT_SIZE.diskGiB})`, integerOption(1, 65_536))
+    .option('--cpus <number>', `Number of CPUs (default: ${DEFAULT_VM_SIZE.cpus})`, integerOption(1, 256))
+    .option('--memory <MiB>', `Memory size (default: ${DEFAULT_VM_SIZE.memoryMiB})`, integerOption(512, 1_048_576))
+    .option('--disk <GiB>', `Maximum disk size (default: ${DEFAULT_VM_SIZE.diskGiB})`, integerOption(1, 65_536))
     .addOption(new Option('--hypervisor <name>', 'Hypervisor, if both are installed').choices(HYPERVISOR_NAMES))
     .option('--passphrase-file <file>', 'Read the passphrase for a sealed context from the first line of a file')
     .option('--no-open', 'Do not open a browser')

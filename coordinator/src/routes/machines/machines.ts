@@ -18,6 +18,7 @@ import { readPerson } from '../../sharing/person.ts'
 import { requireRight } from '../../sharing/require-right.ts'
 import type { StoredMachine } from '../../store/machines/machines.ts'
 import type { Repositories } from '../../store/repositories.ts'
+import type { Transaction } from '../../store/store.ts'
 import { machineTopic } from '../../topics.ts'
 
 const SMALL_BODY = 16_384
@@ -36,6 +37,19 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
   const { store, clock } = parts
   const { read } = parts.store
   const exchange = createExchange(parts)
+
+  async function forget(tx: Transaction, machine: StoredMachine, actor: string): Promise<void> {
+    // Emit first, while the other users still have access.
+    await emitResourceEvent(tx, machine, {
+      at: clock.now(),
+      type: 'machine-forgotten',
+      actor,
+      data: { name: machine.name },
+    })
+    await tx.shares.endAll(machine.id)
+    await tx.machines.remove(machine.id)
+    tx.notify(machineTopic(machine.id))
+  }
 
   app.get('/machines', {
     onRequest: parts.guards.account('machines:read'),
@@ -129,16 +143,25 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
       await store.write(async (tx) => {
         const found = await findMachine(tx, request, request.params.id, 'manage')
         allowMatch(request, etagOf(found.id, found.revision))
-        // Emit first, while the other users still have access.
-        await emitResourceEvent(tx, found, {
-          at: clock.now(),
-          type: 'machine-forgotten',
-          actor: accountOf(request).accountId,
-          data: { name: found.name },
-        })
-        await tx.shares.endAll(found.id)
-        await tx.machines.remove(found.id)
-        tx.notify(machineTopic(found.id))
+        await forget(tx, found, accountOf(request).accountId)
+      })
+      return reply.code(204).send(null)
+    },
+  })
+
+  app.delete('/machines/self', {
+    onRequest: parts.guards.machine,
+    schema: {
+      tags,
+      operationId: 'forgetOwnMachine',
+      summary: 'Forget the calling machine and revoke its token',
+      ...needsMachine,
+      response: { 204: noContent, ...problems('not-signed-in') },
+    },
+    handler: async (request, reply) => {
+      await store.write(async (tx) => {
+        const machine = await tx.machines.byToken(callingMachine(request).tokenHash)
+        if (machine !== undefined) await forget(tx, machine, machine.id)
       })
       return reply.code(204).send(null)
     },

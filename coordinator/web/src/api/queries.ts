@@ -99,13 +99,15 @@ export function versionQuery(id: string, version: number) {
   })
 }
 
-/** All of the account's machines, most recently paired first. */
+/** The account's machines without its registered computers, most recently paired first. */
 export const machinesQuery = queryOptions({
   queryKey: ['machines', 'list'],
   queryFn: async ({ signal }) => {
     const items = await allItems((page) => api.machines.list(page), { signal })
     // Sort by pairing time so that rows do not move as reports arrive.
-    return items.toSorted((a, b) => b.pairedAt.localeCompare(a.pairedAt))
+    return items
+      .filter(({ status }) => status.isComputer !== true)
+      .toSorted((a, b) => b.pairedAt.localeCompare(a.pairedAt))
   },
   // Poll, because no event is emitted when a machine goes offline.
   refetchInterval: 30_000,

@@ -68,7 +68,7 @@ export function ParameterForm({ state, onFilledIn, onBack }: ParameterFormProps)
   const prompted = parameters.filter((one) => !isKnown(one))
   const known = parameters.filter(isKnown)
   const fieldsOf = (some: readonly Parameter[]) => (
-    <Fields
+    <ParameterFields
       parameters={some}
       problemOf={(one) => (isTried || values[one.key] !== undefined ? problemOf(one) : undefined)}
       valueFor={(one) => values[one.key] ?? stateOf(one)?.value ?? one.default}
@@ -124,7 +124,7 @@ interface FieldsProps {
 }
 
 /** Renders the fields under their group headings. */
-function Fields({ parameters, problemOf, valueFor, isKept, onChange }: FieldsProps) {
+export function ParameterFields({ parameters, problemOf, valueFor, isKept, onChange }: FieldsProps) {
   const groups = Map.groupBy(parameters, ({ group }) => group ?? '')
   return Array.from(groups, ([group, members]) => (
     <Stack key={group}>

@@ -36,7 +36,7 @@ export function StepLine({ phase, text, detail }: StepLineProps) {
 }
 
 function StepIcon({ phase }: { readonly phase: ProgressStep['phase'] }) {
-  if (phase === 'started') return <Loader size={16} aria-label={LABELS.started} />
+  if (phase === 'started') return <Loader size={16} role="img" aria-label={LABELS.started} />
   if (phase === 'done') return <IconCheck size={17} color="var(--mantine-color-teal-text)" aria-label={LABELS.done} />
   if (phase === 'skipped')
     return <IconMinus size={17} color="var(--mantine-color-dimmed)" aria-label={LABELS.skipped} />

@@ -1,7 +1,6 @@
 import { Alert, Button, Stack, Text, Title } from '@mantine/core'
 import { type Parameter, readParameters } from '@muster/contexts/parameters/declarations.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
-import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { MarketEntry } from '@muster/protocol/wire/contexts/market.ts'
 import { IconFileText, IconLink, IconPlugConnected } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
@@ -15,7 +14,6 @@ import { VersionText } from '../contexts/versions/version-text.tsx'
 import { type Column, RowTable } from '../shell/row-table.tsx'
 import { ApplyToMachine } from './apply-to-machine.tsx'
 import { linkedValues } from './linked-values.ts'
-import { RunLocally } from './run-locally.tsx'
 
 /** Actions for a context listing. */
 export function ContextActions({ entry }: { readonly entry: MarketEntry }) {
@@ -31,7 +29,6 @@ export function ContextActions({ entry }: { readonly entry: MarketEntry }) {
         Text and versions
       </Button>
       {context !== undefined && <CopyContext context={context.value} />}
-      <RunLocally context={referenceOf(entry)} />
       <ApplyToMachine contextId={id} version={version} />
       <Button
         leftSection={<IconPlugConnected size={16} />}

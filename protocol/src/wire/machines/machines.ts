@@ -89,6 +89,8 @@ export const MachineStatus = Type.Object({
   hostname: Type.String({ maxLength: 253 }),
   addresses: Type.Array(Type.String({ maxLength: 64 }), { maxItems: 16 }),
   agentVersion: Type.String({ maxLength: 50 }),
+  /** True for a registered computer, which runs VMs for its owner and never applies a context to itself. */
+  isComputer: Type.Optional(Type.Boolean()),
   context: Type.Optional(ReportedContext),
   /** True if it applies new versions of this context automatically. */
   isFollowing: Type.Optional(Type.Boolean()),

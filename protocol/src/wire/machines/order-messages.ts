@@ -16,13 +16,14 @@ import { Usage } from './usage.ts'
  */
 
 /** 16 random bytes as base64url. Links a reply to its order, and an order to its plan. */
-const Nonce = Type.String({ pattern: '^[A-Za-z0-9_-]{22}$' })
+export const Nonce = Type.String({ pattern: '^[A-Za-z0-9_-]{22}$' })
 
 /** Optional parts of a view, which take extra work to collect. */
 export const ViewPart = Type.Union([Type.Literal('history'), Type.Literal('undo'), Type.Literal('hardware')])
 export type ViewPart = Static<typeof ViewPart>
 
-const Proposed = {
+/** The fields of a request that carries a context. */
+export const Proposed = {
   context: ContextReference,
   /** The plain text, decrypted if it was sealed. */
   text: Type.String({ maxLength: 1_048_576 }),

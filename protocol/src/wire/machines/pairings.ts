@@ -34,6 +34,8 @@ export const MachineFacts = Type.Object({
   image: Type.Optional(Type.String({ maxLength: 200 })),
   agentVersion: Type.String({ maxLength: 50 }),
   bootedAt: Timestamp,
+  /** See `MachineStatus`. */
+  isComputer: Type.Optional(Type.Boolean()),
 })
 export type MachineFacts = Static<typeof MachineFacts>
 

@@ -2,9 +2,10 @@ import { Button, Stack } from '@mantine/core'
 import { includesRight, type Right } from '@muster/protocol/wire/accounts/sharing.ts'
 import { IconPencil, IconPlugConnected } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
-import { Link, useNavigate, useParams } from '@tanstack/react-router'
+import { Link, useNavigate, useParams, useSearch } from '@tanstack/react-router'
 import { presentData } from '../../api/gone.ts'
 import { contextQuery, versionsQuery } from '../../api/queries.ts'
+import { RunOnComputer } from '../../computers/run-on-computer.tsx'
 import { SHARED_CONTEXTS } from '../../contexts/context-sharing.ts'
 import { ContextTabs } from '../../contexts/context-tabs.tsx'
 import { CopyContext } from '../../contexts/copy-context.tsx'
@@ -20,6 +21,7 @@ import { QueryView } from '../../shell/query-view.tsx'
 /** `/contexts/$id` */
 export function ContextPage() {
   const { id } = useParams({ from: '/signed-in/contexts/$id' })
+  const { version } = useSearch({ from: '/signed-in/contexts/$id' })
   const context = useQuery(contextQuery(id))
   const versions = useQuery(versionsQuery(id))
   const loaded = presentData(context)
@@ -33,6 +35,9 @@ export function ContextPage() {
       actions={
         loaded !== undefined && (
           <>
+            {may('use') && (
+              <RunOnComputer context={{ ...loaded.value, version: version ?? loaded.value.latest.version }} />
+            )}
             {may('use') && (
               <Button
                 variant="default"

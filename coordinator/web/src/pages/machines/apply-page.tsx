@@ -1,6 +1,6 @@
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { useQuery } from '@tanstack/react-query'
-import { useNavigate, useParams, useSearch } from '@tanstack/react-router'
+import { Navigate, useNavigate, useParams, useSearch } from '@tanstack/react-router'
 import { machineQuery } from '../../api/queries.ts'
 import { ApplyFlow } from '../../applying/apply-flow.tsx'
 import { MachineAccess } from '../../machines/machine-access.tsx'
@@ -15,6 +15,7 @@ export function ApplyPage() {
   const navigate = useNavigate()
   const machine = useQuery(machineQuery(id))
   const owner = useOwner()
+  if (machine.data?.value.status.isComputer === true) return <Navigate to="/machines" replace />
   const name = machine.data?.value.name
   return (
     <Page title={name === undefined ? 'Choose a context' : `Choose a context for ${name}`} width={820} hasOwnFocus>

@@ -2,7 +2,7 @@ import { Paper, Stack, Text, Title } from '@mantine/core'
 import { includesRight } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { useQuery } from '@tanstack/react-query'
-import { useNavigate, useParams } from '@tanstack/react-router'
+import { Navigate, useNavigate, useParams } from '@tanstack/react-router'
 import { presentData } from '../../api/gone.ts'
 import { machineQuery } from '../../api/queries.ts'
 import { ContextSection } from '../../machines/context-section.tsx'
@@ -29,6 +29,7 @@ export function MachinePage() {
   const { id } = useParams({ from: '/signed-in/machines/$id' })
   const machine = useQuery(machineQuery(id))
   const loaded = presentData(machine)
+  if (loaded?.value.status.isComputer === true) return <Navigate to="/machines" replace />
   return (
     <Page
       title={loaded?.value.name ?? 'Machine'}

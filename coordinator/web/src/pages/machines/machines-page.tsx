@@ -5,6 +5,8 @@ import { Link } from '@tanstack/react-router'
 import { clusterMachinesQuery } from '../../api/deployment-queries.ts'
 import { machinesQuery } from '../../api/queries.ts'
 import { BootSection } from '../../bootstrap/boot-section.tsx'
+import { computersQuery } from '../../computers/computer-queries.ts'
+import { ComputerSection } from '../../computers/computer-section.tsx'
 import { MachineLists } from '../../machines/machine-lists.tsx'
 import { NoMachines } from '../../machines/no-machines.tsx'
 import { SharedMachines } from '../../machines/shared-machine-table.tsx'
@@ -15,6 +17,7 @@ import { QueryView } from '../../shell/query-view.tsx'
 export function MachinesPage() {
   const machines = useQuery(machinesQuery)
   const clusters = useQuery(clusterMachinesQuery)
+  const { data: computers = [] } = useQuery(computersQuery)
   return (
     <Page
       title="Machines"
@@ -25,12 +28,13 @@ export function MachinesPage() {
         </Button>
       }
     >
+      <ComputerSection computers={computers} />
       <QueryView query={machines} what="machines">
         {(paired) => (
           <QueryView query={clusters} what="cluster machines">
             {(inClusters) =>
               paired.length + inClusters.length === 0 ? (
-                <NoMachines />
+                computers.length === 0 && <NoMachines />
               ) : (
                 <MachineLists receivedAt={clusters.dataUpdatedAt} paired={paired} clusters={inClusters} />
               )

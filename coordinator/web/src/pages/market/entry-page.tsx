@@ -5,6 +5,7 @@ import { isCluster, type MarketEntry } from '@muster/protocol/wire/contexts/mark
 import { useQuery } from '@tanstack/react-query'
 import { useParams, useRouteContext } from '@tanstack/react-router'
 import { useMemo } from 'react'
+import { RunOnComputer } from '../../computers/run-on-computer.tsx'
 import { ListingIcon } from '../../market/appearance.tsx'
 import { ClusterActions, ClusterContents } from '../../market/cluster-entry.tsx'
 import { ContextActions, ContextContents } from '../../market/context-entry.tsx'
@@ -70,7 +71,13 @@ export function EntryPage() {
 }
 
 function Actions({ entry }: { readonly entry: MarketEntry }) {
-  return isCluster(entry) ? <ClusterActions id={entry.id} /> : <ContextActions entry={entry} />
+  if (isCluster(entry)) return <ClusterActions id={entry.id} />
+  return (
+    <>
+      <RunOnComputer context={entry} />
+      <ContextActions entry={entry} />
+    </>
+  )
 }
 
 function Contents({ entry }: { readonly entry: MarketEntry }) {

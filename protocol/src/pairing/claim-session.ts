@@ -1,14 +1,9 @@
-import { decodeBase64url, encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
-import { PairingError } from '@muster/protocol/errors/coded-error.ts'
-import { createMachineChannel, type SealedChannel } from '@muster/protocol/pairing/channel.ts'
-import {
-  type AwaitingClaimantTag,
-  checkClaimant,
-  type HandshakeOptions,
-  respondToClaimant,
-} from '@muster/protocol/pairing/handshake.ts'
-import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
-import type { ClaimantMessage, MachineMessage } from '@muster/protocol/wire/machines/pairing-messages.ts'
+import { decodeBase64url, encodeBase64url } from '../encoding/bytes.ts'
+import { PairingError } from '../errors/coded-error.ts'
+import type { Keyring } from '../wire/accounts/keyring.ts'
+import type { ClaimantMessage, MachineMessage } from '../wire/machines/pairing-messages.ts'
+import { createMachineChannel, type SealedChannel } from './channel.ts'
+import { type AwaitingClaimantTag, checkClaimant, type HandshakeOptions, respondToClaimant } from './handshake.ts'
 
 /** Result of one message of the claimant. */
 export type SessionOutput =

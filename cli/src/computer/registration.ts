@@ -1,0 +1,57 @@
+import { join } from 'node:path'
+import type { MachinesApi } from '@muster/protocol/api/machines-api.ts'
+import { ClientRecord } from '@muster/protocol/orders/client.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import { ComputerPolicy } from '@muster/protocol/wire/machines/computers.ts'
+import { MachineId, MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
+import { type Static, Type } from 'typebox'
+import { connect } from '../auth/server.ts'
+import type { CliDeps } from '../deps.ts'
+import { readPrivateFile, writePrivateFile } from '../files/private-file.ts'
+import { REGISTRATION_FILE } from './listener.ts'
+
+/** The result of pairing this computer. Contains secrets, but none that gives access to the owner's account. */
+const Registration = Type.Object({
+  server: Type.String(),
+  /** The owner's username, according to the coordinator. */
+  login: Type.String(),
+  machineId: MachineId,
+  token: Type.String(),
+  party: ClientRecord.properties.party,
+  status: MachineStatus,
+  /** The clients whose orders this computer accepts. */
+  keyring: Keyring,
+  /** The highest keyring version that has arrived, verified or not. The listener starts no worker for it again. */
+  keyringSeen: Type.Integer(),
+})
+export type Registration = Static<typeof Registration>
+
+/** A file of its own, because the worker rewrites the registration. */
+export const POLICY_FILE = 'policy.json'
+const REMEDY = 'Delete the file, and run "muster vm register" again.'
+
+/** The folder with everything about this computer's registration, or a path in it. */
+export function computerPath({ environment }: CliDeps, ...names: readonly string[]): string {
+  return join(environment.stateFolder, 'computer', ...names)
+}
+
+/** Undefined if this computer is not registered. @throws {CliError} bad-credentials-file */
+export function readRegistration(deps: CliDeps): Promise<Registration | undefined> {
+  return readPrivateFile(computerPath(deps, REGISTRATION_FILE), Registration, REMEDY)
+}
+
+/** Replaces the registration atomically. */
+export function writeRegistration(deps: CliDeps, registration: Registration): Promise<void> {
+  return writePrivateFile(computerPath(deps, REGISTRATION_FILE), registration)
+}
+
+/** Undefined if the owner has allowed nothing. @throws {CliError} bad-credentials-file */
+export function readPolicy(deps: CliDeps): Promise<ComputerPolicy | undefined> {
+  return readPrivateFile(computerPath(deps, POLICY_FILE), ComputerPolicy, REMEDY)
+}
+
+/** The API that this computer's token gives access to. */
+export function machinesApiOf(deps: CliDeps, { server, token }: Registration): MachinesApi {
+  return connect(deps, server, new Secret(token)).machines
+}
