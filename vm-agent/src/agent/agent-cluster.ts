@@ -160,7 +160,7 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   })
   assignments.onChange(drainChanged.notify)
   // Start order matters: replanning may need the secrets of the assignment.
-  const demand = createDemandService({ clock, log, root, membership })
+  const demand = createDemandService({ clock, log, root, membership, isApplying: gate.isApplying })
   const lease = openLease(deps, gate, membership)
   const services = [
     membership,

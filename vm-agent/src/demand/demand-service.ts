@@ -15,6 +15,8 @@ export interface DemandDeps {
   readonly log: Log
   readonly root: string
   readonly membership: Pick<Membership, 'session' | 'onChange'>
+  /** Whether a context is being applied. */
+  readonly isApplying: () => boolean
 }
 
 /** Interval at which a machine of a fixed service polls a queue that has no `demand`, or checks whether it has one. */
@@ -24,10 +26,10 @@ const UNSCALED_INTERVAL_MS = 5_000
  * Runs the autoscaler if this machine is the head. Other machines never load its code. A head without `demand` only
  * polls its queue; see `BatchSystem.isHead`.
  */
-export function createDemandService({ clock, log, root, membership }: DemandDeps): Service {
+export function createDemandService({ clock, log, root, membership, isApplying }: DemandDeps): Service {
   const loadFollower = async (): Promise<FollowQueue> => {
     const { openQueueFollower } = await import('./open-queue-follower.ts')
-    return openQueueFollower(clock, log)
+    return openQueueFollower(clock, log, isApplying)
   }
   let pollUnscaled: ReturnType<typeof import('./open-queue-follower.ts').openUnscaledQueue> | undefined
   const pollOwnQueues = async (signal: AbortSignal) => {

@@ -7,11 +7,12 @@ import { createQueueFollower, type FollowQueue } from './queue-follower.ts'
 import { createDefinitionReader } from './read-definition.ts'
 
 /** Creates the queue follower that uses this machine's batch system and mesh. */
-export function openQueueFollower(clock: Clock, log: Log): FollowQueue {
+export function openQueueFollower(clock: Clock, log: Log, isApplying: () => boolean): FollowQueue {
   const run = createQueueProgramRunner(clock)
   return createQueueFollower({
     clock,
     log,
+    isApplying,
     readDefinition: createDefinitionReader(clock),
     sendScaleRequest: createScaleRequestSender(clock),
     ...createQueueClient({ clock, log, run }),

@@ -38,6 +38,8 @@ export interface QueueFollowerDeps {
   readonly removeMachines: QueueClient['removeMachines']
   /** Omitted in simulations. */
   readonly reconcilePlaceholders?: QueueClient['reconcilePlaceholders']
+  /** Whether a context is being applied, which may be installing the batch system. */
+  readonly isApplying?: () => boolean
 }
 
 /** When to poll the queue next. */
@@ -64,7 +66,7 @@ const MAX_PAUSE_MS = 15_000
  * down.
  */
 const POLL_PAUSE_FACTOR = 5
-/** Startup grace period in which an unreadable queue is not reported, because a new head is still being configured. */
+/** Time after the start, and after an apply, in which a queue that has never responded is not reported. */
 const STARTUP_GRACE_MS = 180_000
 /** Retry delay while the definition or a cloud's first response is missing. */
 const RETRY_MS = 5_000
@@ -84,6 +86,7 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
   /** From the last poll; see `unreachableMachines`. */
   let unreachable: readonly string[] = []
   const startedMs = clock.monotonic()
+  let graceEndsMs = startedMs + STARTUP_GRACE_MS
   /** Inputs of the last decision. */
   let basis: { readonly definition: ClusterDefinition; readonly queue: QueueSnapshot | undefined } | undefined
   let decideAt = startedMs
@@ -121,7 +124,8 @@ export function createQueueFollower(deps: QueueFollowerDeps): FollowQueue {
       return reading
     } catch (error) {
       if (!(error instanceof QueueError)) throw error
-      if (!hasResponded && clock.monotonic() - startedMs < STARTUP_GRACE_MS) return undefined
+      if (deps.isApplying?.() === true) graceEndsMs = clock.monotonic() + STARTUP_GRACE_MS
+      if (!hasResponded && clock.monotonic() < graceEndsMs) return undefined
       if (problem !== error.message) log.warn({ error }, 'cannot read the queue; not scaling up')
       problem = error.message
       return undefined

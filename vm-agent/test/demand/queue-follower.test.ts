@@ -62,8 +62,10 @@ function startHead(definition = DEFINITION) {
       },
     },
   } as unknown as ClusterSession
+  const context = { isApplying: false }
   const follow = createQueueFollower({
     ...{ clock, log: silentLog, removeMachines: async () => undefined },
+    isApplying: () => context.isApplying,
     readDefinition: createDefinitionReader(clock),
     sendScaleRequest: createScaleRequestSender(clock),
     reconcilePlaceholders: async ({ source }, shapes) => {
@@ -85,7 +87,7 @@ function startHead(definition = DEFINITION) {
     }
     return agent.requests.slice(before)
   }
-  return { queue, agent, placeholders, run }
+  return { queue, agent, context, placeholders, run }
 }
 
 test('the head of an idle cluster reports just often enough for agents to trust its data', async () => {
@@ -173,4 +175,14 @@ test("a queue that has never responded is not a problem in the head's first thre
   const problemsIn = async (ms: number) => new Set(messagesIn(await run(ms)).map(({ problem }) => problem))
   expect(await problemsIn(3 * MINUTE)).toEqual(new Set([undefined]))
   expect(await problemsIn(MINUTE)).toEqual(new Set([SILENT.message]))
+})
+
+test('those three minutes begin once a slow installation has ended', async () => {
+  const { queue, context, run } = startHead()
+  queue.fault = SILENT
+  context.isApplying = true
+  const early = await run(20 * MINUTE)
+  context.isApplying = false
+  expect([...early, ...(await run(2 * MINUTE))].filter(({ problem }) => problem !== undefined)).toEqual([])
+  expect(messagesIn(await run(2 * MINUTE)).at(-1)?.problem).toBe(SILENT.message)
 })
