@@ -72,6 +72,7 @@ function checkDrivers(file: string): readonly string[] {
 
 const DRIVER_SETTINGS = {
   process: '',
+  local: '',
   openstack: 'credentials = /nonexistent\n',
   ec2: 'region = eu-west-1\nflavors = t3.small\ncredentials = /nonexistent\n',
   opennebula: 'endpoint = http://127.0.0.1:1\ncredentials = /nonexistent\n',

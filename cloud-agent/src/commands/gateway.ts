@@ -12,7 +12,7 @@ import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import type { Command } from 'commander'
 import type { Static, TSchema } from 'typebox'
-import { loadAgentSettings, requireDriver } from '../config/agent-settings.ts'
+import { type AgentFlags, loadAgentSettings, requireDriver } from '../config/agent-settings.ts'
 import { AgentError } from '../enrollment/agent-error.ts'
 import { requireEnrollment, writeEnrollment } from '../enrollment/enrollment.ts'
 import { readGatewayStatus } from '../gateway/gateway-status.ts'
@@ -30,13 +30,13 @@ export function registerGateway(program: Command, io: AgentIo): void {
   const gateway = program
     .command('gateway')
     .description('set up this machine as a gateway; "muster up" runs these commands, with JSON on standard input')
-  const add = (name: string, description: string, work: () => Promise<object>) =>
+  const add = (name: string, description: string, work: (flags: AgentFlags) => Promise<object>) =>
     gateway
       .command(name)
       .description(description)
-      .action(() =>
+      .action((flags: AgentFlags) =>
         runCommand(io, true, async () => {
-          print(io, JSON.stringify(await work()))
+          print(io, JSON.stringify(await work(flags)))
           return EXIT.done
         }),
       )
@@ -61,9 +61,9 @@ export function registerGateway(program: Command, io: AgentIo): void {
     return await readGatewayStatus()
   })
   add('check', "test the cloud credential; run it as the agent's user", () => check(io))
-  add('connect', "set the enrolled coordinator's URL and show the agent's keys; run it as the agent's user", () =>
-    connect(io),
-  )
+  add('connect', "set the enrolled coordinator's URL and show the agent's keys; run it as the agent's user", (flags) =>
+    connect(io, flags),
+  ).option('--config <file>', 'configuration file')
 }
 
 async function check({ environment, signal }: AgentIo): Promise<object> {
@@ -83,9 +83,9 @@ async function check({ environment, signal }: AgentIo): Promise<object> {
   }
 }
 
-async function connect(io: AgentIo): Promise<object> {
+async function connect(io: AgentIo, flags: AgentFlags): Promise<object> {
   const { coordinatorUrl } = await readRequest(io, ConnectRequest)
-  const { stateFolder } = await loadAgentSettings({})
+  const { stateFolder } = await loadAgentSettings(flags)
   const enrollment = await requireEnrollment(stateFolder)
   if (enrollment.coordinatorUrl !== coordinatorUrl)
     await writeEnrollment(stateFolder, { ...enrollment, coordinatorUrl })

@@ -227,7 +227,8 @@ export function buildClusterReport(
     conditionOf: (record) => conditionOf(record, state.unreachableSince.get(record.name), sources.now()),
     unchangedSince: ({ name, since }, summary) => observation.since(`${name} ${summary}`, since),
     whyPending: (record) => whyPending(state, usage, record, { limits, now: sources.now() }),
-    forwardedOf: (record) => sources.forwarding?.endpointOf(record),
+    forwardedOf: (record) =>
+      sources.forwarding?.endpointOf(record) ?? instanceCache.instance(record.instance ?? '')?.ssh,
     conditionsOf: (record) => [
       ...forwardingConditions(record),
       ...conditionsOf(record),

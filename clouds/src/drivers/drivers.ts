@@ -3,6 +3,7 @@ import { CLOUDSTACK_FIELDS } from './cloudstack/cloudstack-settings.ts'
 import { type Driver, driverOf } from './driver.ts'
 import { EC2_FIELDS } from './ec2/ec2-settings.ts'
 import { INCUS_FIELDS } from './incus/incus-settings.ts'
+import { LOCAL_FIELDS, localGuestNotice } from './local/local-settings.ts'
 import { OPENNEBULA_FIELDS, opennebulaGuestNotice } from './opennebula/opennebula-settings.ts'
 import { OPENSTACK_FIELDS } from './openstack/openstack-settings.ts'
 import { PROCESS_FIELDS, processGuestNotice } from './process/process-settings.ts'
@@ -24,6 +25,17 @@ export const DRIVERS: ReadonlyMap<string, Driver> = new Map([
         )
       },
       processGuestNotice,
+    ),
+  ],
+  [
+    'local',
+    driverOf(
+      LOCAL_FIELDS,
+      async (settings, context) => {
+        const { openLocalCloud } = await import('./local/local-cloud.ts')
+        return openLocalCloud(settings, context)
+      },
+      localGuestNotice,
     ),
   ],
   [

@@ -59,7 +59,13 @@ export async function isListening(host: Host, folder: string): Promise<boolean> 
 }
 
 /** Runs one QMP command. @returns its result @throws {VmError} hypervisor-failed */
-export async function execute(host: Host, folder: string, command: string, signal: AbortSignal): Promise<unknown> {
+export async function execute(
+  host: Host,
+  folder: string,
+  command: string,
+  signal: AbortSignal,
+  args: Readonly<Record<string, unknown>> = {},
+): Promise<unknown> {
   const deadline = timeoutSignal(host.clock, TIMEOUT_MS, signal)
   let socket: Socket | undefined
   try {
@@ -68,7 +74,7 @@ export async function execute(host: Host, folder: string, command: string, signa
     deadline.signal.throwIfAborted()
     deadline.signal.addEventListener('abort', () => socket?.destroy())
     const qmp = await startQmp(host.platform === 'windows' ? writingBytewise(socket) : socket)
-    return await qmp.execute(command)
+    return await qmp.execute(command, args)
   } catch (error) {
     signal.throwIfAborted()
     throw monitorError(deadline.signal.reason ?? error)

@@ -4,11 +4,11 @@ import { basename, join } from 'node:path'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { Type } from 'typebox'
 import { requireFreePort } from '../free-port.ts'
-import { type DiskSpec, type Host, type Hypervisor, VmError, type VmSpec } from '../hypervisor.ts'
+import { type DiskSpec, type Host, type Hypervisor, VmError } from '../hypervisor.ts'
 import { pausedByFullDisk, RETRY_WRITE_MS, turnOff } from '../power.ts'
 import { firstAccessible, hasDesktop, programError, runTool } from '../programs.ts'
 import { type Acceleration, chooseAcceleration } from './acceleration.ts'
-import { DISK_FILE, deviceArguments, machineArguments, screenArguments } from './arguments.ts'
+import { DISK_FILE, deviceArguments, machineArguments, type QemuSpec, screenArguments } from './arguments.ts'
 import { findInstallation, type Installation } from './installation.ts'
 import { execute, isListening, prepareMonitor } from './monitor.ts'
 
@@ -21,11 +21,12 @@ const START_POLL_MS = 50
 const ImageInfo = Type.Object({ format: Type.String(), 'virtual-size': Type.Integer() })
 
 /** Returns the installed QEMU. @throws {VmError} no-hypervisor, hypervisor-failed */
-export async function createQemu(host: Host, signal: AbortSignal): Promise<Hypervisor> {
+export async function createQemu(host: Host, signal: AbortSignal): Promise<Qemu> {
   return new Qemu(host, await findInstallation(host, signal))
 }
 
-class Qemu implements Hypervisor {
+/** Runs VMs with QEMU. */
+export class Qemu implements Hypervisor {
   readonly name = 'qemu'
   readonly title: string
   readonly #host: Host
@@ -58,7 +59,7 @@ class Qemu implements Hypervisor {
     }
   }
 
-  async start(folder: string, spec: VmSpec, signal: AbortSignal) {
+  async start(folder: string, spec: QemuSpec, signal: AbortSignal) {
     if (await this.isRunning(folder)) return await this.resume(folder, signal)
     const { architecture } = this.#host
     const { accelerator } = await this.#chooseAcceleration(signal)
@@ -78,16 +79,25 @@ class Qemu implements Hypervisor {
     throw programError('QEMU', await readFile(join(folder, LOG_FILE), 'utf8'))
   }
 
+  /** Starts a QEMU that has only backends, such as a network hub. It is stopped like a VM. */
+  async startWithoutGuest(folder: string, backends: readonly string[], signal: AbortSignal) {
+    if (await this.isRunning(folder)) return
+    const machine = ['-nodefaults', '-no-user-config', '-machine', 'none', '-display', 'none']
+    if (await this.#launch(folder, [...machine, ...backends, ...(await prepareMonitor(this.#host, folder))], signal))
+      return
+    throw programError('QEMU', await readFile(join(folder, LOG_FILE), 'utf8'))
+  }
+
   async isRunning(folder: string) {
     return await isListening(this.#host, folder)
   }
 
   async resume(folder: string, signal: AbortSignal) {
-    const status = await this.#status(folder, signal)
+    const status = await this.status(folder, signal)
     if (status !== 'io-error' && status !== 'paused') return
     await execute(this.#host, folder, 'cont', signal)
     await this.#host.clock.sleep(RETRY_WRITE_MS, signal)
-    if ((await this.#status(folder, signal)) === 'io-error') throw pausedByFullDisk()
+    if ((await this.status(folder, signal)) === 'io-error') throw pausedByFullDisk()
   }
 
   async stop(folder: string, mode: 'shutdown' | 'power-off', signal: AbortSignal) {
@@ -110,7 +120,7 @@ class Qemu implements Hypervisor {
   }
 
   /** Returns QEMU's run state, or undefined if it does not respond. */
-  async #status(folder: string, signal: AbortSignal): Promise<string | undefined> {
+  async status(folder: string, signal: AbortSignal): Promise<string | undefined> {
     const result = await execute(this.#host, folder, 'query-status', signal).catch(() => undefined)
     signal.throwIfAborted()
     return (result as { readonly status: string } | undefined)?.status
@@ -133,7 +143,7 @@ class Qemu implements Hypervisor {
     const deadline = clock.monotonic() + START_TIMEOUT_MS
     try {
       // The monitor responds only after all devices are set up.
-      while ((await this.#status(folder, signal)) === undefined) {
+      while ((await this.status(folder, signal)) === undefined) {
         if (child.exitCode !== null || child.signalCode !== null) return false
         if (clock.monotonic() > deadline) throw programError('QEMU', 'timed out while starting')
         await clock.sleep(START_POLL_MS, signal)
