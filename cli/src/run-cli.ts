@@ -8,6 +8,7 @@ import { exitCodeOf } from './cli-error.ts'
 import type { CommandHost, GlobalOptions } from './command-host.ts'
 import type { CliDeps } from './deps.ts'
 import { refreshBackups } from './gateway/gateway-backups.ts'
+import { noteStoppedProcesses } from './local/processes.ts'
 import { createProgram } from './program.ts'
 import { reportError } from './terminal/report-error.ts'
 import { createTerminal, type Terminal, type TerminalStreams } from './terminal/terminal.ts'
@@ -34,6 +35,7 @@ export async function runCli(inputs: CliInputs): Promise<ExitCode> {
         exitCode = await work(deps)
       } catch (error) {
         reportError(terminal, error)
+        if (exitCodeOf(error) === EXIT.unavailable) await noteStoppedProcesses(deps)
         exitCode = exitCodeOf(error)
       }
       // Any command may have signed or seen a change, even one that failed.

@@ -12,6 +12,7 @@ const UP_HELP = `
 Examples:
   muster up                                  # A Slurm cluster named "lab" in the only cloud that you have credentials for
   muster up --cloud site --cpus 8 --dry-run  # Show the plan and its cost, and change nothing
+  muster up --cloud local                    # A cluster of VMs on this computer, without a cloud account
   muster up lab.yaml                         # Apply your edits
   muster up muster/htcondor --name pool      # Start from a market entry
   muster up --add-cloud aws                  # Extend the cluster to another cloud
@@ -33,7 +34,7 @@ export function addUp(parent: Command, host: CommandHost): void {
     .command('up')
     .description('Create a cluster from your cloud credentials, or update it')
     .argument('[cluster]', 'A name (default: "lab"), a definition file, or a market entry as OWNER/NAME')
-    .option('--cloud <name>', 'An entry of clouds.yaml, an AWS profile, an Incus remote, or a connected cloud')
+    .option('--cloud <name>', 'An entry of clouds.yaml, an AWS profile, an Incus remote, a connected cloud, or "local"')
     .option('--add-cloud <name>', 'Extend the cluster to this cloud; the other options then apply to it')
   addAccountFlags(command)
   command

@@ -84,13 +84,10 @@ export async function signInToGateway(run: GatewayRun, login: string): Promise<A
   const { deps } = run
   const { addresses, server: earlier } = run.record()
   const origin = `https://${addresses?.public}:${(addresses?.ports ?? GATEWAY_PORTS).coordinator}`
-  const { signIns } = await loadCredentials(deps.environment.configFolder)
-  const stored = earlier === undefined ? undefined : signIns[earlier]
-  const isLasting = stored !== undefined && Date.parse(stored.expiresAt) - deps.clock.now() > RENEW_WITHIN_MS
   try {
-    if (earlier !== undefined && isLasting && splitPinnedUrl(earlier)?.url === new URL(origin).origin) {
-      const api = connect(deps, earlier, new Secret(stored.token))
-      if (await isSignedIn(deps, api)) return api
+    if (earlier !== undefined && splitPinnedUrl(earlier)?.url === new URL(origin).origin) {
+      const api = await reuseSignIn(deps, earlier)
+      if (api !== undefined) return api
     }
     run.step("Signing in to the gateway's coordinator")
     const { pin, token } = await bootstrapOwner(deps, run.record(), login)
@@ -120,12 +117,17 @@ export async function bootstrapOwner(deps: CliDeps, gateway: SshTarget, login = 
   return await callGateway(deps, gateway, gatewayCoordinatorCommand(args), Bootstrapped)
 }
 
-async function isSignedIn({ signal }: CliDeps, api: ApiClient): Promise<boolean> {
+/** Returns a client with the stored token, unless that is missing, is rejected or expires soon. */
+export async function reuseSignIn(deps: CliDeps, server: string): Promise<ApiClient | undefined> {
+  const stored = (await loadCredentials(deps.environment.configFolder)).signIns[server]
+  const isLasting = stored !== undefined && Date.parse(stored.expiresAt) - deps.clock.now() > RENEW_WITHIN_MS
+  if (!isLasting) return undefined
+  const api = connect(deps, server, new Secret(stored.token))
   try {
-    await api.accounts.session({ signal })
-    return true
+    await api.accounts.session({ signal: deps.signal })
+    return api
   } catch (error) {
-    if (error instanceof ApiError && error.status === 401) return false
+    if (error instanceof ApiError && error.status === 401) return undefined
     throw error
   }
 }
@@ -166,7 +168,6 @@ export async function enrollAgent(
   coordinatorUrl: string,
 ): Promise<Cloud> {
   const { deps, job } = run
-  const call = { signal: deps.signal }
   const decision = await findEnrollment(run, api, status)
   if (decision.action === 'refuse') {
     throw new CliError('usage', `You already have a cloud named ${job.cloudName}, and its agent is online`, {
@@ -185,13 +186,12 @@ export async function enrollAgent(
   if (decision.action === 'keep') cloud = decision.cloud
   else {
     run.step(`Enrolling the cloud ${job.cloudName}`)
-    const purpose = `replace the agent for the cloud ${job.cloudName}`
-    const issued =
-      decision.action === 'create'
-        ? await api.clouds.create({ name: job.cloudName }, call)
-        : await inConfirmedSession({ ...deps, server: api.baseUrl }, {}, purpose, ({ clouds }) =>
-            clouds.renewToken(decision.cloud.id, call),
-          )
+    const issued = await issueEnrollmentToken(
+      deps,
+      api,
+      job.cloudName,
+      decision.action === 'create' ? undefined : decision.cloud,
+    )
     const token = joinEnrollmentToken(issued.token, client.keyring())
     const enroll = gatewayUserCommand('muster-cloud-agent', ['enroll', '--coordinator', coordinatorUrl])
     requireSuccess(await runOnGateway(deps, run.record(), exclusively(enroll), token))
@@ -203,6 +203,16 @@ export async function enrollAgent(
     await restartAgent(deps, run.record())
   }
   return cloud
+}
+
+/** Issues the token for the agent of a new cloud, or for one that replaces the agent of `existing`. */
+export async function issueEnrollmentToken(deps: CliDeps, api: ApiClient, name: string, existing: Cloud | undefined) {
+  const call = { signal: deps.signal }
+  if (existing === undefined) return await api.clouds.create({ name }, call)
+  const purpose = `replace the agent for the cloud ${name}`
+  return await inConfirmedSession({ ...deps, server: api.baseUrl }, {}, purpose, ({ clouds }) =>
+    clouds.renewToken(existing.id, call),
+  )
 }
 
 function connectAgent(deps: CliDeps, target: SshTarget, coordinatorUrl: string) {

@@ -16,8 +16,8 @@ import { reportSync, signingOptions } from '../auth/report-sync.ts'
 import { openServer } from '../auth/server.ts'
 import type { CliDeps } from '../deps.ts'
 import { gatewaysFolder } from '../gateway-access/gateway-records.ts'
-import { approveOverSsh } from '../gateway-access/gateway-session.ts'
-import { openTunnel, type SshTarget } from '../gateway-access/gateway-ssh.ts'
+import { approveOnGateway, type CoordinatorGateway } from '../gateway-access/gateway-session.ts'
+import { openTunnel } from '../gateway-access/gateway-ssh.ts'
 import { openSecretUrl } from '../platform/platform.ts'
 import { refreshBackups } from './gateway-backups.ts'
 
@@ -31,20 +31,21 @@ export interface PagesOptions {
 const LOCAL_PORTS = { first: 20_000, count: 10_000 } as const
 
 /**
- * Shows the pages of a gateway's coordinator through an ssh tunnel, until `deps.signal` aborts.
+ * Shows the pages of a gateway's coordinator through an ssh tunnel, until `deps.signal` aborts. A coordinator on this
+ * computer needs no tunnel, so then it returns once the browser is signed in.
  *
  * The browser gets an approved device code, which signs it in. It then redirects to a loopback port of this process
  * with its public keys, so that no secret key is ever in a URL.
  *
  * @throws the signal's reason; {GatewayError} the tunnel has ended; {CliError} usage - the port is in use
  */
-export async function servePages(deps: CliDeps, gateway: SshTarget, options: PagesOptions): Promise<void> {
+export async function servePages(deps: CliDeps, gateway: CoordinatorGateway, options: PagesOptions): Promise<void> {
   const { terminal } = deps
   const api = await openServer(deps)
   const client = await openOwnerClient(deps, api)
   client.requireAdmitted()
   const { account } = await api.accounts.session({ signal: deps.signal })
-  const port = options.port ?? defaultPort(api.baseUrl)
+  const port = 'local' in gateway ? gateway.local.ports.pages : (options.port ?? defaultPort(api.baseUrl))
   // Not 127.0.0.1: cookies ignore ports, so the session would also be sent to `muster notebook`.
   const origin = `http://localhost:${port}`
   const page = join(gatewaysFolder(deps), `open-${port}.html`)
@@ -53,11 +54,11 @@ export async function servePages(deps: CliDeps, gateway: SshTarget, options: Pag
   const callback = createServer()
 
   async function signInBrowser(): Promise<void> {
-    const code = await approveOverSsh(scoped, gateway, api, account.login)
+    const code = await approveOnGateway(scoped, gateway, api, account.login)
     await once(callback.listen(0, '127.0.0.1'), 'listening')
     const url = `${origin}/signin/cli#code=${encodeURIComponent(code.reveal())}&port=${(callback.address() as AddressInfo).port}`
     terminal.report(`This link signs you in, once: ${url}`, { url })
-    terminal.note(`The pages stay at ${origin} until you press Ctrl-C.`)
+    terminal.note(`The pages stay at ${origin} until you ${'local' in gateway ? 'run "muster down"' : 'press Ctrl-C'}.`)
     await Promise.all([
       linkBrowser(scoped, client, callback, code, origin),
       options.browser && openSecretUrl(deps.environment, url, page),
@@ -66,6 +67,7 @@ export async function servePages(deps: CliDeps, gateway: SshTarget, options: Pag
   }
 
   try {
+    if ('local' in gateway) return await signInBrowser()
     const { closed } = await openTunnel(scoped, gateway, port, GATEWAY_COORDINATOR_PORT)
     await Promise.all([closed, signInBrowser()])
   } finally {
@@ -98,6 +100,7 @@ async function linkBrowser(deps: CliDeps, client: OwnerClient, callback: Server,
       deps.terminal.note(`Linked "${printable(browser.name)}" to your account.`)
     }
     response.writeHead(303, { location: origin, connection: 'close' }).end()
+    if (!response.closed) await once(response, 'close', { signal: deps.signal })
     return
   }
 }

@@ -166,6 +166,6 @@ async function setUpLogin(deps: CliDeps, cluster: string): Promise<boolean> {
   })
   if (user === undefined) return false
   await installSshConfig(deps, cluster, user.name)
-  await verifyLogin(deps, cluster, 'true', false)
+  await verifyLogin(deps, cluster, 'true', { isKeyForeign: false })
   return true
 }

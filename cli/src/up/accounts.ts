@@ -5,6 +5,8 @@ import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { LOCAL, localFolder } from '../local/layout.ts'
+import { hostOf } from '../vm/host.ts'
 
 /** A cloud account on this computer. */
 export interface NamedAccount {
@@ -24,8 +26,17 @@ export interface AccountList {
 
 const MAX_CLOUD_NAME_CHARS = 30
 
-/** Finds credentials where the official clients do. For `file` and `name`, see `AccountSearch`. */
-export async function findAccounts({ environment }: CliDeps, file?: string, name?: string): Promise<AccountList> {
+/**
+ * Finds credentials where the official clients do. For `file` and `name`, see `AccountSearch`. This computer is found
+ * only by its name, so that it is never chosen silently.
+ */
+export async function findAccounts(deps: CliDeps, file?: string, name?: string): Promise<AccountList> {
+  if (name === LOCAL) {
+    const settings = { folder: localFolder(deps), images_folder: hostOf(deps).imagesFolder }
+    const local = { name, source: 'this computer', settings }
+    return { accounts: [{ cloud: LOCAL, driver: LOCAL, title: 'QEMU', local }], searched: [] }
+  }
+  const { environment } = deps
   const search = {
     environment: environment.variables,
     home: environment.home,
@@ -57,7 +68,7 @@ export function nameAccounts(accounts: readonly Omit<NamedAccount, 'cloud'>[]): 
       .slice(0, MAX_CLOUD_NAME_CHARS)
       .replaceAll(/^-+|-+$/g, '')
     const kind = account.driver === 'ec2' ? 'aws' : account.driver
-    const base = own === '' || own === 'default' ? kind : own
+    const base = ['', 'default', LOCAL].includes(own) ? kind : own
     let cloud = used.has(base) ? `${kind}-${base}` : base
     for (let number = 2; used.has(cloud); number += 1) cloud = `${kind}-${base}-${number}`
     used.add(cloud)
@@ -114,7 +125,7 @@ async function promptForAccount({ terminal, signal }: CliDeps, accounts: readonl
 function noCredentialsError({ terminal }: CliDeps, { searched }: AccountList): CliError {
   terminal.note(['Searched for credentials in:', ...searched.map((line) => `  ${printable(line)}`)].join('\n'))
   return new CliError('no-credentials', 'No cloud credentials were found', {
-    hint: 'For OpenStack, download clouds.yaml from its dashboard into this folder. Otherwise set up the official client ("aws configure", "incus remote add"), or use --credentials FILE.',
+    hint: 'For OpenStack, download clouds.yaml from its dashboard into this folder. Otherwise set up the official client ("aws configure", "incus remote add"), or use --credentials FILE. Without a cloud account, "muster up --cloud local" runs a cluster on this computer.',
     details: { searched },
   })
 }

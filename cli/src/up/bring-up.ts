@@ -1,5 +1,6 @@
 import { relative } from 'node:path'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
+import { ensureImage } from '@muster/clouds/hypervisors/images/stock-images.ts'
 import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
 import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import { isForPeople } from '@muster/clusters/planning/plan-users.ts'
@@ -14,10 +15,13 @@ import { installSshConfig } from '../clusters/configure-ssh.ts'
 import { deployFile, previewChanges } from '../clusters/deploy-file.ts'
 import type { CliDeps } from '../deps.ts'
 import { ensureGateway } from '../gateway/ensure-gateway.ts'
+import { ensureLocalGateway } from '../gateway/ensure-local-gateway.ts'
+import type { GatewayCoordinator } from '../gateway/gateway-job.ts'
 import { requirePosix } from '../platform/platform.ts'
 import { readIfPresent } from '../ssh/config-files.ts'
 import { findLocalKeys, readKeyArguments } from '../ssh/public-keys.ts'
 import { reportError } from '../terminal/report-error.ts'
+import { hostOf } from '../vm/host.ts'
 import { type DefinitionText, findDefinition } from './definition.ts'
 import { formatPlan } from './format-plan.ts'
 import { ownerOf, userOf } from './inventory.ts'
@@ -165,7 +169,10 @@ async function carryOut(outer: CliDeps, proposal: Proposal, flags: UpFlags): Pro
   step(`Checking "ssh ${name}"`)
   const user = await installSshConfig(deps, name, flags.user)
   const isSlurm = cluster.services.some(({ demand }) => demand?.source === 'slurm')
-  const isLoginVerified = await verifyLogin(deps, name, isSlurm ? 'sinfo' : 'true', flags.sshKey.length > 0)
+  const isLoginVerified = await verifyLogin(deps, name, isSlurm ? 'sinfo' : 'true', {
+    isKeyForeign: flags.sshKey.length > 0,
+    isEmulated: isEmulated(proposal),
+  })
   if (!isLoginVerified)
     terminal.warn(
       `the head responds, but logging in was not tested, because your key is locked or elsewhere. Try "ssh-add".`,
@@ -229,12 +236,24 @@ async function recoverDefinition(deps: CliDeps, template: DefinitionText): Promi
 
 /** @returns the coordinator's URL */
 async function ensureGateways(deps: CliDeps, proposal: Proposal, flags: UpFlags, step: (text: string) => void) {
-  const { coordinator } = proposal
-  let server = coordinator.state === 'none' ? undefined : coordinator.server
+  let server = proposal.coordinator.state === 'none' ? undefined : proposal.coordinator.server
   for (const { target, survey } of proposal.clouds) {
+    if (target.type !== 'gateway') continue
+    const { account, cloud, choices } = target
+    const report = (text: string) => step(`${cloud}: ${text}`)
+    const coordinator: GatewayCoordinator =
+      choices.hasCoordinator || server === undefined
+        ? { type: 'own', login: flags.user ?? userOf(deps) }
+        : { type: 'signed-in', server }
+    if (account.isLocal) {
+      await downloadImages(deps, proposal, cloud, report)
+      const driverSettings = { ...account.local.settings, ...choices.overrides }
+      const job = { id: choices.gateway, coordinator, driverSettings, isEmulated: isEmulated(proposal) }
+      server = await ensureLocalGateway({ ...deps, server }, job, report)
+      continue
+    }
     const machine = survey.gateway?.machine
-    if (target.type !== 'gateway' || machine === undefined || 'refusal' in machine) continue
-    const { account, cloud } = target
+    if (machine === undefined || 'refusal' in machine) continue
     const job = {
       spec: specOf(target),
       cloudName: cloud,
@@ -246,15 +265,22 @@ async function ensureGateways(deps: CliDeps, proposal: Proposal, flags: UpFlags,
       fallbackFlavors: machine.fallbackFlavors,
       image: machine.image,
       architecture: architectureOf(machine.image),
-      coordinator:
-        target.choices.hasCoordinator || server === undefined
-          ? ({ type: 'own', login: flags.user ?? userOf(deps) } as const)
-          : ({ type: 'signed-in', server } as const),
+      coordinator,
     }
-    server = (await ensureGateway({ ...deps, server }, job, (text) => step(`${cloud}: ${text}`))).server
+    server = (await ensureGateway({ ...deps, server }, job, report)).server
   }
   if (isDefinitionUnknown(proposal)) await recoverDefinition({ ...deps, server }, proposal.definition)
   return server
+}
+
+/** The agent would download them too, but without showing progress. */
+async function downloadImages(deps: CliDeps, { plan }: Proposal, cloud: string, report: (text: string) => void) {
+  const images = plan.lines.filter((line) => line.cloud === cloud).flatMap(({ imageId }) => imageId ?? [])
+  for (const image of new Set(images)) await ensureImage(hostOf(deps), image, { report, signal: deps.signal })
+}
+
+function isEmulated({ clouds }: Proposal): boolean {
+  return clouds.some(({ survey }) => survey.local?.emulation !== undefined)
 }
 
 function gatewayTargets({ clouds }: Proposal): readonly GatewayTarget[] {

@@ -35,10 +35,13 @@ export function formatPlan(terminal: Terminal, plan: UpPlan, headings: ReadonlyM
 }
 
 function formatFallbacks(lines: readonly PlanLine[]): readonly string[] {
-  const notes = lines.flatMap(({ flavor, fallbackFlavors = [] }) => {
-    const names = fallbackFlavors.map(({ name }) => name).join(', ')
-    return names === '' ? [] : printable(`If ${flavor?.name} has no capacity: ${names}`)
-  })
+  // The user's own computer has a quota, but never lacks the capacity for one flavor.
+  const notes = lines
+    .filter(({ isBilled }) => isBilled)
+    .flatMap(({ flavor, fallbackFlavors = [] }) => {
+      const names = fallbackFlavors.map(({ name }) => name).join(', ')
+      return names === '' ? [] : printable(`If ${flavor?.name} has no capacity: ${names}`)
+    })
   return [...new Set(notes)]
 }
 
@@ -47,7 +50,8 @@ function formatLinePrice({ price, isBilled, max }: PlanLine): string {
   return formatPrice(price) + (max > 1 ? ' each' : '')
 }
 
-function formatCosts({ now, most, otherCharges }: UpPlan): readonly string[] {
+function formatCosts({ lines, now, most, otherCharges }: UpPlan): readonly string[] {
+  if (!lines.some(({ isBilled }) => isBilled)) return ['Cost: none.']
   if ((most ?? now).prices.length === 0) return ['Cost: unknown, because no prices are published for these machines.']
   return [
     `Cost now:     ${formatHourlyCost(now, 'item')}`,

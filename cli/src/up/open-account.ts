@@ -6,14 +6,21 @@ import { PROVIDERS } from '@muster/clouds/drivers/providers.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { withRetries } from '../gateway/retries.ts'
+import { LOCAL } from '../local/layout.ts'
 import type { NamedAccount } from './accounts.ts'
+import { localInfrastructure, requireLinux } from './local-cloud.ts'
 
-/** A cloud account that has accepted its credentials. */
-export interface OpenAccount extends NamedAccount {
+/** A cloud account that has accepted its credentials. This computer needs no infrastructure for a gateway. */
+export type OpenAccount = OpenDriver &
+  (
+    | { readonly isLocal: false; readonly infrastructure: Infrastructure }
+    | { readonly isLocal: true; readonly infrastructure: Pick<Infrastructure, 'list' | 'delete'> }
+  )
+
+interface OpenDriver extends NamedAccount {
   /** The account's ID and region, which tell whether a name still means the same account. */
   readonly identity: string
   readonly api: Cloud
-  readonly infrastructure: Infrastructure
   /** Opens the driver again, with further settings. */
   openCloud(extra: DriverSettings): Promise<Cloud>
 }
@@ -31,7 +38,8 @@ export async function openAccount(
 ): Promise<OpenAccount> {
   const { local } = account
   const driver = DRIVERS.get(account.driver)
-  const provider = await PROVIDERS[account.driver]?.()
+  if (account.driver === LOCAL) requireLinux(deps)
+  const provider = account.driver === LOCAL ? LOCAL : await PROVIDERS[account.driver]?.()
   if (driver === undefined || provider === undefined || local.problem !== undefined) {
     const { message = `Unknown driver "${account.driver}"`, hint = 'Upgrade Muster.' } = local.problem ?? {}
     throw new CliError('no-credentials', `Cannot use ${account.cloud} from ${local.source}: ${message}`, { hint })
@@ -47,8 +55,9 @@ export async function openAccount(
     driver.open(decodeSettings(driver.fields, { ...settings, ...extra }), context)
   const api = await openCloud({})
   const { id, region } = await withRetries(deps, (signal) => api.account(signal))
-  const infrastructure = await provider.openInfrastructure(settings, context)
-  return { ...account, identity: region === undefined ? id : `${id} in ${region}`, api, infrastructure, openCloud }
+  const opened = { ...account, identity: region === undefined ? id : `${id} in ${region}`, api, openCloud }
+  if (provider === LOCAL) return { ...opened, isLocal: true, infrastructure: localInfrastructure(deps) }
+  return { ...opened, isLocal: false, infrastructure: await provider.openInfrastructure(settings, context) }
 }
 
 async function readSecret({ environment, terminal, signal }: CliDeps, { local: { secret } }: NamedAccount) {

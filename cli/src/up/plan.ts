@@ -14,6 +14,7 @@ import { formatCount } from '@muster/protocol/format/count.ts'
 import type { CatalogFlavor, CloudCatalog, CloudQuota, Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { GATEWAY_MINIMUM, type GatewayInspection, STATE_VOLUME_GIB } from '../gateway/gateway-job.ts'
+import type { LocalSurvey } from './local-cloud.ts'
 
 /** What was read from one cloud for the plan. */
 export interface CloudSurvey {
@@ -22,6 +23,8 @@ export interface CloudSurvey {
   readonly catalog: CloudCatalog
   /** Undefined for a cloud that is connected already. */
   readonly gateway?: GatewaySurvey | undefined
+  /** Set instead of `gateway` for this computer. */
+  readonly local?: LocalSurvey & Pick<GatewaySurvey, 'keptVolumes'>
 }
 
 /** What was read about a cloud's gateway. */
@@ -48,6 +51,7 @@ export interface PlanLine extends Omit<PlannedResource, 'action'> {
   readonly max: number
   /** Set for machines. */
   readonly flavor?: CatalogFlavor
+  readonly imageId?: string
   readonly fallbackFlavors?: readonly CatalogFlavor[]
   /** The price with the most expensive of these flavors. */
   readonly maxPrice?: Price | undefined
@@ -98,22 +102,31 @@ export function planUp(
     }),
   )
   const machines = planDeployment(definition, catalogs, { software: findServiceSoftware(definition, new Map()) })
-  const lines = surveys.flatMap((survey) => [
-    ...gatewayLines(survey),
-    ...clusterLines(name, definition, machines, survey, isRunning),
-  ])
+  const lines = surveys.flatMap((survey): readonly PlanLine[] => {
+    const cluster = clusterLines(name, definition, machines, survey, isRunning)
+    const { cloud, local } = survey
+    if (local === undefined) return [...gatewayLines(survey), ...cluster]
+    const processes = local.processes.map((process) => ({ ...process, cloud, count: 1, max: 1 }))
+    return [...processes, ...cluster].map((line) => ({ ...line, isBilled: false }))
+  })
   return {
     lines,
     now: hourlyCost(lines.filter(({ isBilled }) => isBilled)),
     most: ceilingOf(lines, definition),
     otherCharges: [...new Set(surveys.flatMap(({ gateway }) => gateway?.infrastructure.otherCharges ?? []))],
     problems: [
+      ...surveys.flatMap(({ local }) => (local?.emulation ? { ...local.emulation, severity: 'warning' as const } : [])),
       ...surveys.flatMap((survey) => gatewayProblems(survey, lines)),
       ...surveys.flatMap((survey) =>
         (survey.gateway?.infrastructure.cpuQuotas ?? []).flatMap((quota) => cpuQuotaProblems(survey, quota, lines)),
       ),
       ...surveys.flatMap((survey) => rootVolumeProblems(survey, lines)),
-      ...machineProblems(definition, machines, catalogs),
+      ...machineProblems(
+        definition,
+        machines,
+        catalogs,
+        surveys.every(({ local }) => local !== undefined),
+      ),
       ...homeProblems(definition, machines, surveys),
     ],
   }
@@ -125,7 +138,8 @@ function isNew({ gateway }: CloudSurvey): boolean {
 
 /** A home that stays in the user's own cloud account needs no warning. */
 function homeProblems(definition: ClusterDefinition, { machines }: DeploymentPlan, surveys: readonly CloudSurvey[]) {
-  if (definition.clouds.length === 1 && surveys.every(({ gateway }) => gateway !== undefined)) return []
+  if (definition.clouds.length === 1 && surveys.every(({ gateway, local }) => (gateway ?? local) !== undefined))
+    return []
   return planHome(definition, {
     machines,
     running: undefined,
@@ -198,12 +212,12 @@ function formatRange(count: number, max: number): string {
 function volumeLines(
   cluster: string,
   { volumes = [] }: ClusterService,
-  { cloud, catalog, gateway }: CloudSurvey,
+  { cloud, catalog, gateway, local }: CloudSurvey,
   isRunning: boolean,
 ): readonly PlanLine[] {
   return volumes.map((volume) => {
     const name = volumeNameOf(cluster, volume)
-    const exists = gateway?.keptVolumes.includes(name) ?? isRunning
+    const exists = (gateway ?? local)?.keptVolumes.includes(name) ?? isRunning
     const price = gateway?.volumes?.price ?? catalog.volumes?.price
     return { cloud, count: 1, max: 1, isBilled: true, ...volumeLine(name, volume.sizeGiB ?? 0, exists, price) }
   })
@@ -239,6 +253,7 @@ function machineLine(
   const size = formatSize(diskGiB === 0 ? flavor : { ...flavor, diskGiB })
   return {
     flavor,
+    imageId: image.id,
     fallbackFlavors,
     rootVolumeGiB,
     detail: `${flavor.name} (${size}), ${formatImage(image)}${addressPrice === undefined ? '' : ', public address'}`,
@@ -270,6 +285,7 @@ function quotaAfterGateway({ catalog: { quota }, gateway }: CloudSurvey): CloudQ
 
 const MORE_QUOTA =
   "Delete what you no longer need, choose smaller sizes, or request more quota from the cloud's operators."
+const MORE_LOCAL_QUOTA = 'Choose smaller sizes, or give the machines more with --set cpus=N and --set memory_gib=N.'
 
 function gatewayProblems(survey: CloudSurvey, lines: readonly PlanLine[]): readonly PlanProblem[] {
   const { cloud, catalog, gateway } = survey
@@ -353,17 +369,19 @@ function machineProblems(
   { services }: ClusterDefinition,
   plan: DeploymentPlan,
   catalogs: ReadonlyMap<string, CatalogResult>,
+  isLocal: boolean,
 ): readonly PlanProblem[] {
+  const moreQuota = isLocal ? MORE_LOCAL_QUOTA : MORE_QUOTA
   const missing = plan.missing.map(({ service, count }): PlanProblem => {
     const reasons = plan.machines
       .filter((one) => one.service === service)
       .map(({ cloud, flavor, reason }) => {
         const result = catalogs.get(cloud)
         if (flavor === undefined || result === undefined || !('catalog' in result)) return `${cloud}: ${reason}`
-        return `each needs ${formatSize(flavor)}, and ${cloud} has a quota of ${formatQuota(result.catalog.quota)} left besides the gateway`
+        return `each needs ${formatSize(flavor)}, and ${cloud} has a quota of ${formatQuota(result.catalog.quota)} left${isLocal ? '' : ' besides the gateway'}`
       })
     const message = `Cannot start ${formatCount(count, 'machine')} of ${service}: ${reasons.join('; ')}`
-    return { severity: 'error', message, hint: MORE_QUOTA }
+    return { severity: 'error', message, hint: moreQuota }
   })
   const workers = plan.machines.flatMap(({ service, cloud, flavor, count, reason }): PlanProblem[] => {
     const { kind, max = 0 } = services.find(({ name }) => name === service) ?? {}
@@ -381,7 +399,7 @@ function machineProblems(
       {
         severity: isFatal ? 'error' : 'warning',
         message,
-        hint: capacity === 0 ? MORE_QUOTA : 'Further jobs wait in the queue.',
+        hint: capacity === 0 ? moreQuota : 'Further jobs wait in the queue.',
       },
     ]
   })

@@ -10,9 +10,11 @@ import { CliError } from '../cli-error.ts'
 import type { DeployerFlags } from '../clusters/deployer.ts'
 import { isLoopback } from '../contexts/user-data.ts'
 import type { CliDeps } from '../deps.ts'
+import { LOCAL } from '../local/layout.ts'
 import { chooseServiceEdits, type SizeFlags } from './choose-sizes.ts'
 import { type DefinitionText, findDefinition, parseDefinition } from './definition.ts'
 import { formatGateway, nameOfVolume } from './inventory.ts'
+import { defaultWorkers } from './local-cloud.ts'
 import { type CloudSurvey, planUp, type UpPlan } from './plan.ts'
 import { surveyCloud } from './survey.ts'
 import { type GatewayFlags, type Known, openTarget, type Target } from './targets.ts'
@@ -50,7 +52,7 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
   const found = await findDefinition(deps, known, argument, flags.name)
   const { name } = found
   const { own, targets, focus } = await openTargets(deps, known, found, flags)
-  requireCoordinator(coordinator, targets)
+  requireCoordinator(known, targets)
   const clouds = await Promise.all(
     targets.map(async (target) => {
       const survey = await surveyCloud(deps, coordinator, target, target === focus ? flags : {})
@@ -58,8 +60,11 @@ export async function propose(deps: CliDeps, argument: string | undefined, flags
     }),
   )
   const withClouds = editClusterFile(found.text, { name, clouds: own })
-  const survey = clouds.find(({ target }) => target === focus)?.survey ?? { cloud: focus.cloud }
-  const services = chooseServiceEdits(parseDefinition(withClouds), survey, flags, found.isNew)
+  const survey = clouds.find(({ target }) => target === focus)?.survey
+  const draft = parseDefinition(withClouds)
+  const hasNewWorkers = found.isNew && draft.services.filter(({ kind }) => kind === 'scalable').length === 1
+  const defaults = hasNewWorkers && survey?.local !== undefined ? defaultWorkers(survey.catalog.quota, flags) : {}
+  const services = chooseServiceEdits(draft, survey ?? { cloud: focus.cloud }, { ...defaults, ...flags }, found.isNew)
   const text = editClusterFile(withClouds, { services, home: flags.home })
   const cluster = parseDefinition(text)
   const isRunning = await isClusterRunning(deps, known, name, targets)
@@ -116,7 +121,21 @@ function hasCoordinator(target: Target): boolean {
 }
 
 /** A coordinator that no gateway runs has to work already, and new gateways must be able to reach it. */
-function requireCoordinator(coordinator: Coordinator, targets: readonly Target[]): void {
+function requireCoordinator({ state, coordinator }: Known, targets: readonly Target[]): void {
+  const hasRemoteGateway = targets.some((target) => target.type === 'gateway' && !target.account.isLocal)
+  const saved = entryOf(state.clouds, LOCAL)
+  const isOnThisComputer =
+    targets.some((target) => target.cloud === LOCAL && hasCoordinator(target)) ||
+    (saved?.isUp === true && saved.hasCoordinator && coordinator.state === 'ready' && isLoopback(coordinator.server))
+  if (hasRemoteGateway && isOnThisComputer) {
+    throw new CliError(
+      'usage',
+      'The coordinator of your local cluster runs on this computer, where other clouds cannot reach it',
+      {
+        hint: 'Run "muster down" first, which keeps your files, and then "muster up --cloud NAME".',
+      },
+    )
+  }
   if (coordinator.state === 'none' || targets.some(hasCoordinator)) return
   const { server } = coordinator
   const instead = 'To let the gateway run a coordinator of its own, run "muster logout" first.'
@@ -125,7 +144,7 @@ function requireCoordinator(coordinator: Coordinator, targets: readonly Target[]
       hint: `Try again, or sign in again with "muster login". ${instead}`,
     })
   }
-  if (isLoopback(server) && targets.some(({ type }) => type === 'gateway')) {
+  if (isLoopback(server) && hasRemoteGateway) {
     throw new CliError('usage', `You are signed in to ${server}, which a gateway cannot reach`, { hint: instead })
   }
 }

@@ -6,6 +6,7 @@ import type { CliDeps } from '../deps.ts'
 import { findLocalKeys } from '../ssh/public-keys.ts'
 
 const LOGIN_TIMEOUT_MS = 120_000
+const EMULATED_LOGIN_TIMEOUT_MS = 1_200_000
 const ATTEMPT_TIMEOUT_MS = 40_000
 const RETRY_INTERVAL_MS = 2000
 
@@ -37,9 +38,14 @@ export async function ensureSshKey(deps: CliDeps): Promise<void> {
  * @returns false if the head has the right host key, but the user's key cannot be used without a prompt
  * @throws {CliError} not-ready
  */
-export async function verifyLogin(deps: CliDeps, host: string, command: string, isKeyForeign: boolean) {
+export async function verifyLogin(
+  deps: CliDeps,
+  host: string,
+  command: string,
+  { isKeyForeign, isEmulated }: { readonly isKeyForeign: boolean; readonly isEmulated?: boolean },
+) {
   const { clock, signal } = deps
-  const deadline = clock.monotonic() + LOGIN_TIMEOUT_MS
+  const deadline = clock.monotonic() + (isEmulated ? EMULATED_LOGIN_TIMEOUT_MS : LOGIN_TIMEOUT_MS)
   for (;;) {
     const { isSuccess, output } = await run(deps, [
       'ssh',

@@ -1,3 +1,4 @@
+import type { CloudCatalog } from '@muster/clouds/cloud/cloud.ts'
 import type { InfrastructureSpec } from '@muster/clouds/cloud/infrastructure.ts'
 import { toWireCatalog } from '@muster/clouds/cloud/wire-catalog.ts'
 import type { CatalogImage } from '@muster/protocol/wire/clusters/clouds.ts'
@@ -9,6 +10,7 @@ import { inspectGateway } from '../gateway/inspect-gateway.ts'
 import { withRetries } from '../gateway/retries.ts'
 import { chooseGatewayMachine } from './choose-sizes.ts'
 import { nameOfVolume } from './inventory.ts'
+import { surveyComputer } from './local-cloud.ts'
 import type { CloudSurvey } from './plan.ts'
 import type { GatewayTarget, Target } from './targets.ts'
 
@@ -30,13 +32,20 @@ export async function surveyCloud(
   }
   const { account, inventory, choices } = target
   const { api } = account
+  const toWire = (listed: CloudCatalog) =>
+    toWireCatalog(listed, { ...api.traits, defaultImage: undefined, guestImages: [] })
+  const keptVolumes = inventory.volumes.map(nameOfVolume)
+  if (account.isLocal) {
+    const local = { ...(await surveyComputer(deps, choices.hasCoordinator)), keptVolumes }
+    return { cloud, driver: account.driver, catalog: toWire(await api.catalog(deps.signal)), local }
+  }
   const [listed, volumes, infrastructure] = await Promise.all([
     withRetries(deps, (signal) => api.catalog(signal)),
     withRetries(deps, (signal) => api.volumes.catalog(signal)),
     // The plan says if the user's own credential is needed, and the user is asked afterwards.
     withRetries(deps, (signal) => account.infrastructure.plan({ ...specOf(target), mayCopyCredential: true }, signal)),
   ])
-  const catalog = toWireCatalog(listed, { ...api.traits, defaultImage: undefined, guestImages: [] })
+  const catalog = toWire(listed)
   const machine = chooseGatewayMachine({ cloud, catalog }, flags)
   const architecture = architectureOf('refusal' in machine ? {} : machine.image)
   const gateway = {
@@ -47,7 +56,7 @@ export async function surveyCloud(
     volumes,
     inspection: await inspectGateway(deps, { gateway: choices.gateway, cloud: api, architecture }),
     hasInstance: inventory.instances.length > 0,
-    keptVolumes: inventory.volumes.map(nameOfVolume),
+    keptVolumes,
   }
   return { cloud, driver: account.driver, catalog, gateway }
 }

@@ -15,6 +15,8 @@ import type { DataFlags } from '../clusters/confirm-data-loss.ts'
 import { deleteCluster } from '../clusters/delete-cluster.ts'
 import type { CliDeps } from '../deps.ts'
 import { listGatewayRecords, readGatewayRecord, removeGatewayRecord } from '../gateway-access/gateway-records.ts'
+import { LOCAL } from '../local/layout.ts'
+import { findProcess, stopProcess } from '../local/processes.ts'
 import { removeSshFiles, sshFilesOf } from '../ssh/config-files.ts'
 import { findAccounts } from './accounts.ts'
 import {
@@ -309,13 +311,17 @@ async function deleteThroughAgents(
   if (coordinator.state !== 'ready') return
   step(`Deleting the cluster ${name}`)
   const deployment = isRunning === true ? await findDeployment(coordinator.api, id, { signal: deps.signal }) : undefined
+  const stopped = await Promise.all(removed.map(async (one) => ((await isGatewayRunning(deps, one)) ? [] : one.cloud)))
   const isLost = (cloud: string, isOnline: boolean) =>
-    removed.some(
-      (one) => one.cloud === cloud && (!isOnline || !one.inventory.instances.some(({ state }) => state === 'running')),
-    )
+    isOnline ? stopped.flat().includes(cloud) : removed.some((one) => one.cloud === cloud)
   const forget = (deployment?.clouds ?? []).filter((one) => isLost(one.name, one.isOnline)).map((one) => one.name)
   const onConfirmed = () => cancelRemainingJobs(deps, name)
   await deleteCluster(asStep(deps), name, { forget, yes, deleteData, step: { onConfirmed } })
+}
+
+async function isGatewayRunning(deps: CliDeps, { account, inventory }: OpenGateway): Promise<boolean> {
+  if (account.isLocal) return (await findProcess(deps, 'muster-cloud-agent')) !== undefined
+  return inventory.instances.some(({ state }) => state === 'running')
 }
 
 /** The gateway with the coordinator goes last. @returns the volumes that are kept */
@@ -327,6 +333,8 @@ async function removeGateways(
 ) {
   const kept: KeptVolume[] = []
   const remove = async ({ cloud, account, inventory: { gateway } }: OpenGateway) => {
+    // The agent would replace the machines.
+    if (account.isLocal) await stopProcess(deps, 'muster-cloud-agent')
     const volumes = await removeGateway(deps, account, gateway, (text) => step(`${cloud}: ${text}`))
     const record = await readGatewayRecord(deps, gateway)
     if (record?.hasCoordinator === true && record.server !== undefined)
@@ -377,13 +385,14 @@ async function forgetClusters(deps: CliDeps, names: readonly string[]): Promise<
 
 function formatKept(volumes: readonly KeptVolume[]): readonly string[] {
   if (volumes.length === 0) return []
+  const formatCost = (volume: KeptVolume) => {
+    if (volume.cloud === LOCAL) return "on this computer's disk"
+    return volume.price === undefined ? 'no price is published' : formatVolumeCost([volume])
+  }
   return [
     '',
     'Your files are kept on:',
-    ...volumes.map(
-      (volume) =>
-        `  ${volume.name} (${volume.sizeGiB} GiB in ${volume.cloud}): ${volume.price === undefined ? 'no price is published' : formatVolumeCost([volume])}`,
-    ),
+    ...volumes.map((volume) => `  ${volume.name} (${volume.sizeGiB} GiB in ${volume.cloud}): ${formatCost(volume)}`),
     '"muster up" brings them back. To delete them for good, run "muster volume delete NAME --cloud CLOUD".',
   ]
 }

@@ -8,7 +8,8 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Coordinator } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { listGatewayRecords } from '../gateway-access/gateway-records.ts'
+import { listGatewayRecords, readGatewayRecord } from '../gateway-access/gateway-records.ts'
+import { readLocalGateway } from '../local/layout.ts'
 import { accountNamed, chooseAccount, findAccounts, type NamedAccount } from './accounts.ts'
 import { formatGateway, type Inventory, inventoryOf, listInventories, ownerOf } from './inventory.ts'
 import { type OpenAccount, openAccount } from './open-account.ts'
@@ -82,17 +83,11 @@ export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlag
   const listed = enrolled(chosen.cloud)
   const { account, inventories, saved, ...found } = await listAccount(deps, state, chosen, flags)
   if (listed !== undefined && found.gateway === undefined) {
-    if (listed.isOnline) return connected(listed)
-    throw new CliError(
-      'agent-silent',
-      `Your cloud ${listed.name} has an agent that "muster up" did not set up here, and it is offline`,
-      {
-        hint: `Start that agent, name its gateway with --gateway ID, or run "muster cloud remove ${listed.name}".`,
-      },
-    )
+    requireUsableAgent(listed, account)
+    return connected(listed)
   }
   const gateway = found.gateway ?? gatewayId(deps.random.bytes(5))
-  const record = (await listGatewayRecords(deps)).find(({ id }) => id === gateway)
+  const record = await (account.isLocal ? readLocalGateway(deps) : readGatewayRecord(deps, gateway))
   const choices: SavedCloud = {
     gateway,
     identity: account.identity,
@@ -107,6 +102,17 @@ export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlag
   }
   const inventory = inventoryOf(inventories, gateway)
   return { type: 'gateway', cloud: account.cloud, account, inventories, inventory, choices }
+}
+
+/** An agent that somebody else set up must be online. Another computer's `local` is never this one. */
+function requireUsableAgent({ name, isOnline }: Cloud, { isLocal }: OpenAccount): void {
+  const message = `Your cloud ${name} has an agent that "muster up" did not set up here`
+  const remove = `"muster cloud remove ${name}"`
+  if (isLocal) throw new CliError('usage', message, { hint: `Run "muster down" on its computer, and then ${remove}.` })
+  if (isOnline) return
+  throw new CliError('agent-silent', `${message}, and it is offline`, {
+    hint: `Start that agent, name its gateway with --gateway ID, or run ${remove}.`,
+  })
 }
 
 /** The only cloud that has a gateway of this computer, or else the only one at the coordinator. */
@@ -148,7 +154,7 @@ export async function listAccount(
     })
   }
   const linked = (await listGatewayRecords(deps)).find(({ id }) => has(id))?.id
-  const owned = inventories.find(({ owner }) => owner === ownerOf(deps))?.gateway
+  const owned = inventories.find(({ owner }) => account.isLocal || owner === ownerOf(deps))?.gateway
   const gateway = flags.gateway ?? (saved?.isUp === true ? saved.gateway : (linked ?? owned ?? saved?.gateway))
   return { account, inventories, gateway, saved: saved?.gateway === gateway ? saved : undefined }
 }

@@ -1,0 +1,81 @@
+import { rm } from 'node:fs/promises'
+import type { GatewayProgram } from '@muster/clouds/cloud/gateway-setup.ts'
+import type { Infrastructure, PlannedResource } from '@muster/clouds/cloud/infrastructure.ts'
+import { findQemu } from '@muster/clouds/drivers/local/machines.ts'
+import { SMALLEST_MACHINE } from '@muster/clouds/drivers/local/sizes.ts'
+import type { CloudQuota } from '@muster/protocol/wire/clusters/clouds.ts'
+import { removeSignIn } from '../auth/credentials.ts'
+import { CliError } from '../cli-error.ts'
+import type { CliDeps } from '../deps.ts'
+import { filesOf, readLocalGateway, recordPath } from '../local/layout.ts'
+import { findExecutable, isCurrent, stopProcess } from '../local/processes.ts'
+import { hostOf } from '../vm/host.ts'
+import type { SizeFlags } from './choose-sizes.ts'
+
+/** What was read about this computer for the plan. */
+export interface LocalSurvey {
+  readonly processes: readonly (Omit<PlannedResource, 'action'> & { readonly action: 'start' | 'keep' })[]
+  /** Why machines are emulated, if they are. */
+  readonly emulation: { readonly message: string; readonly hint: string } | undefined
+}
+
+const DEFAULT_MAX_WORKERS = 4
+
+/** The cloud agent and the coordinator exist only for Linux. @throws {CliError} unsupported-platform */
+export function requireLinux({ environment: { platform } }: Pick<CliDeps, 'environment'>): void {
+  if (platform === 'linux' || platform === 'wsl') return
+  throw new CliError('unsupported-platform', 'A local cluster needs Linux, or WSL on Windows', {
+    hint: 'On this computer, "muster vm run" starts a single VM, and "muster up" works with a cloud account.',
+  })
+}
+
+/** Checks QEMU and the background processes. @throws {VmError} no-hypervisor; {CliError} not-found */
+export async function surveyComputer(deps: CliDeps, hasCoordinator: boolean): Promise<LocalSurvey> {
+  const qemu = await findQemu(hostOf(deps), deps.signal)
+  const processes: LocalSurvey['processes'][number][] = []
+  for (const name of programsOf(hasCoordinator)) {
+    const action = (await isCurrent(deps, name, await findExecutable(deps, name))) ? 'keep' : 'start'
+    processes.push({ action, kind: 'background process', name, detail: 'listens on 127.0.0.1 only' })
+  }
+  return { processes, emulation: await qemu.checkAcceleration(deps.signal) }
+}
+
+/** The workers of a new local cluster: several small ones are better for learning than one that fills the computer. */
+export function defaultWorkers(
+  quota: CloudQuota,
+  { flavor, cpus = SMALLEST_MACHINE.cpus, memory }: SizeFlags,
+): SizeFlags {
+  if (flavor !== undefined) return { cpus, maxWorkers: DEFAULT_MAX_WORKERS }
+  const head = SMALLEST_MACHINE
+  const byCpus = ((quota.cpus ?? 0) - head.cpus) / cpus
+  const byMemory =
+    ((quota.memoryMiB ?? 0) - head.memoryMiB) / Math.max((memory ?? 0) * 1024, SMALLEST_MACHINE.memoryMiB)
+  return { cpus, maxWorkers: Math.max(1, Math.floor(Math.min(DEFAULT_MAX_WORKERS, byCpus, byMemory))) }
+}
+
+/** The background processes and their state, as the one resource that `muster down` removes besides machines. */
+export function localInfrastructure(deps: CliDeps): Pick<Infrastructure, 'list' | 'delete'> {
+  return {
+    async list() {
+      const record = await readLocalGateway(deps)
+      if (record === undefined) return []
+      const name = record.hasCoordinator ? '(cloud agent, and coordinator with its database)' : '(cloud agent)'
+      return [{ kind: 'background processes', id: record.id, name, gateway: record.id }]
+    },
+    async delete() {
+      const record = await readLocalGateway(deps)
+      if (record === undefined) return
+      for (const program of programsOf(record.hasCoordinator)) {
+        await stopProcess(deps, program)
+        for (const path of Object.values(filesOf(deps, program))) await rm(path, { recursive: true, force: true })
+      }
+      if (record.hasCoordinator && record.server !== undefined)
+        await removeSignIn(deps.environment.configFolder, record.server)
+      await rm(recordPath(deps))
+    },
+  }
+}
+
+function programsOf(hasCoordinator: boolean): readonly GatewayProgram[] {
+  return hasCoordinator ? ['muster-cloud-agent', 'muster-coordinator'] : ['muster-cloud-agent']
+}
