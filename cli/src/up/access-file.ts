@@ -33,8 +33,8 @@ import { generateSshKey } from '../gateway-access/gateway-ssh.ts'
 import { requirePosix } from '../platform/platform.ts'
 import { findOwnUser, isKeyOf } from '../ssh/own-user.ts'
 import { findLocalKeys } from '../ssh/public-keys.ts'
-import { ensureSshKey, verifyLogin } from './ssh-login.ts'
-import { asStep } from './steps.ts'
+import { ensureSshKey, verifyLogin } from '../ssh/ssh-login.ts'
+import { asStep } from '../steps.ts'
 import { entryOf, loadUpState, SavedCloud, updateUpState } from './up-state.ts'
 
 /** What another computer needs to link itself. Both keys are made for the file, so removing its client revokes it. */

@@ -18,6 +18,7 @@ import { listGatewayRecords, readGatewayRecord, removeGatewayRecord } from '../g
 import { LOCAL } from '../local/layout.ts'
 import { findProcess, stopProcess } from '../local/processes.ts'
 import { removeSshFiles, sshFilesOf } from '../ssh/config-files.ts'
+import { asStep, startSteps } from '../steps.ts'
 import { findAccounts } from './accounts.ts'
 import {
   type Candidate,
@@ -31,7 +32,6 @@ import { describeVolumes, type KeptVolume } from './kept-volumes.ts'
 import type { OpenAccount } from './open-account.ts'
 import { cancelRemainingJobs, describeRemainingJobs } from './remaining-jobs.ts'
 import { formatRemovable, removeGateway } from './remove-gateway.ts'
-import { asStep, startSteps } from './steps.ts'
 import { type AccountFlags, type GatewayTarget, openOwnGateway } from './targets.ts'
 import { entryOf, loadUpState, type UpState, updateUpState, withUpLock } from './up-state.ts'
 

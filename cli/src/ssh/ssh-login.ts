@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { findLocalKeys } from '../ssh/public-keys.ts'
+import { findLocalKeys } from './public-keys.ts'
 
 const LOGIN_TIMEOUT_MS = 120_000
 const EMULATED_LOGIN_TIMEOUT_MS = 1_200_000

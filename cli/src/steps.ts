@@ -1,5 +1,5 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import type { CliDeps } from '../deps.ts'
+import type { CliDeps } from './deps.ts'
 
 /** Returns a function that prints a step with the time since this call: `[1:07] cern: Creating the network`. */
 export function startSteps({ terminal, clock }: CliDeps): (text: string) => void {
