@@ -32,6 +32,7 @@ import { dayApart, meshScenarios, scenarios } from './scenarios.ts'
 import { stockWorker } from './stock-worker.ts'
 import { up } from './up.ts'
 import { waitingComputer } from './waiting-computer.ts'
+import { vmRun } from './vm-run.ts'
 
 const BENCHMARKS: readonly Benchmark[] = [
   decodeAndPlan,
@@ -62,6 +63,7 @@ const BENCHMARKS: readonly Benchmark[] = [
   realCluster,
   stockWorker,
   up,
+  vmRun,
   clusterNetwork,
   scaling,
 ]
