@@ -201,7 +201,9 @@ async function connect(deps: CliDeps, vm: Vm, onConnected: () => Promise<void>):
 function mountCommand(mountPoint: string, user: string): string {
   const [path, account] = [mountPoint, user].map(quoteShell)
   const options = `passive,allow_other,default_permissions,dir_cache=no,uid=$(id -u ${account}),gid=$(id -g ${account})`
-  return `umount -l ${path} 2>/dev/null; mkdir -p ${path} && exec sshfs :/ ${path} -o ${options}`
+  // Notebooks and file managers show only the home folder.
+  const link = `runuser -u ${account} -- sh -c 'ln -s "$0" ~/' ${path} </dev/null >/dev/null 2>&1`
+  return `umount -l ${path} 2>/dev/null; ${link}; mkdir -p ${path} && exec sshfs :/ ${path} -o ${options}`
 }
 
 function waitCommand(folder: string): string {
