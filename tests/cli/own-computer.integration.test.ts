@@ -35,6 +35,7 @@ function haltingImage(name: string): string {
 }
 
 test('without a hypervisor, the error has the command that installs one', async () => {
+  symlinkSync('/bin/true', at('apt'))
   expect(await refusalOf(['muster/jupyter'], { env: { PATH: cli.folder } })).toMatch(/no-hypervisor.*\n.*install .*qemu/)
 })
 

@@ -76,12 +76,19 @@ describe.skipIf(computerMissing() !== undefined)('muster vm run', { timeout: SLO
     expect(await leftovers()).toBe('')
   })
 
-  test('carries on after a kill, and after an interruption of each later step', async () => {
-    await interrupt(/Waiting for ssh/, 'SIGKILL')
-    for (const step of [/Installing the agent/, /Pairing/, /Applying.*\n.*\d/, /Connecting ports/]) {
-      expect(await interrupt(step)).toContain('The same command carries on')
-      expect(await states()).toEqual([step.source.startsWith('Connecting') ? 'disconnected' : 'unfinished'])
-    }
+  test.each([
+    [/Waiting for ssh/, 'SIGKILL', 'unfinished'],
+    [/Installing the agent/, 'SIGINT', 'unfinished'],
+    [/Pairing/, 'SIGINT', 'unfinished'],
+    [/Applying.*\n.*\d/, 'SIGINT', 'unfinished'],
+    [/Connecting ports/, 'SIGINT', 'disconnected'],
+  ] as const)('gets as far as %s, where %s leaves it %s', async (step, signal, state) => {
+    const output = await interrupt(step, signal)
+    expect(output.includes('The same command carries on')).toBe(signal === 'SIGINT')
+    expect(await states()).toEqual([state])
+  })
+
+  test('finishes, with one paired machine', async () => {
     await using _ = await takePort(8000)
     expect(await run(RUN)).toContain('page is running')
     expect(await states()).toEqual(['running'])
@@ -97,7 +104,7 @@ describe.skipIf(computerMissing() !== undefined)('muster vm run', { timeout: SLO
   })
 
   test('shares the folder in both directions, and nothing beside it', async () => {
-    expect(await run(`ssh page 'cd "/mnt/my work"; cat input; echo from the VM > draft; mv draft output'`)).toBe('from the laptop')
+    expect(await run(`ssh page 'cd "my work"; cat input; echo from the VM > draft; mv draft output'`)).toBe('from the laptop')
     expect(readFileSync(join(computer.home, 'my work/output'), 'utf8')).toBe('from the VM\n')
     await expect(run(`ssh root@page 'cat "/mnt/my work/outside"'`)).rejects.toThrow(/No such file|not permitted/)
   })
