@@ -11,8 +11,8 @@ import { tryInVm, writeSshEntry } from './vm-ssh.ts'
 
 /** Boot timeout. An emulated boot takes minutes. */
 const TIMEOUT_MS = 20 * 60_000
-/** Timeout for the first console output, which a boot loader or a kernel writes early. */
-const SILENCE_TIMEOUT_MS = 3 * 60_000
+/** Timeout for the first console output, which can take minutes for a quiet kernel on a busy computer. */
+const SILENCE_TIMEOUT_MS = 8 * 60_000
 const RETRY_INTERVAL_MS = 1000
 const REPORT_INTERVAL_MS = 20_000
 /** Upper bound on what one attempt counts for. A longer one means that this computer was asleep. */
