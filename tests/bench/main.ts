@@ -31,8 +31,8 @@ import { scaling } from './scaling.ts'
 import { dayApart, meshScenarios, scenarios } from './scenarios.ts'
 import { stockWorker } from './stock-worker.ts'
 import { up } from './up.ts'
-import { waitingComputer } from './waiting-computer.ts'
 import { vmRun } from './vm-run.ts'
+import { waitingComputer } from './waiting-computer.ts'
 
 const BENCHMARKS: readonly Benchmark[] = [
   decodeAndPlan,

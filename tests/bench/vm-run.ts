@@ -1,8 +1,8 @@
-import { createSeedImage } from '@muster/clouds/hypervisors/seed-image.ts'
-import { machineArguments } from '@muster/clouds/hypervisors/qemu/arguments.ts'
-import { systemClock } from '@muster/runtime/time/clock.ts'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { machineArguments } from '@muster/clouds/hypervisors/qemu/arguments.ts'
+import { createSeedImage } from '@muster/clouds/hypervisors/seed-image.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
 import { type Computer, computerMissing, createComputer } from '../own-computer/computer.ts'
 import type { Benchmark } from './report.ts'
 import { median } from './statistics.ts'
@@ -55,7 +55,9 @@ export const vmRun: Benchmark = {
         what,
         numbers: { 'median s': median(seconds), 'longest s': Math.max(...seconds) },
       })),
-      targets: [{ goal: `at most ${MAX_RATIO} times as long as bare QEMU`, measured: ratio, isMet: ratio <= MAX_RATIO }],
+      targets: [
+        { goal: `at most ${MAX_RATIO} times as long as bare QEMU`, measured: ratio, isMet: ratio <= MAX_RATIO },
+      ],
       notes: [
         'both are emulated with one CPU, and run at the same time, so that they meet the same load',
         'both get their host key in the seed, and their packages from a local mirror; the download is not counted',

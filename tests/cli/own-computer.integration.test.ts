@@ -19,10 +19,19 @@ afterEach(() => cli[Symbol.dispose]())
 
 /** Runs a command that must fail and leave no VM. @returns its standard error */
 async function refusalOf(args: readonly string[], options: HereOptions = {}): Promise<string> {
-  const env = { HOME: cli.folder, PATH: '/usr/bin:/bin', XDG_STATE_HOME: at('state'), MUSTER_PROGRAMS: cli.folder, MUSTER_EMULATE: '1', ...options.env }
+  const env = {
+    HOME: cli.folder,
+    PATH: '/usr/bin:/bin',
+    XDG_STATE_HOME: at('state'),
+    MUSTER_PROGRAMS: cli.folder,
+    MUSTER_EMULATE: '1',
+    ...options.env,
+  }
   const { code, stderr } = await cli.run(['vm', 'run', ...args], { ...options, env })
   expect(code).not.toBe(0)
-  expect(readdirSync(cli.folder, { recursive: true, encoding: 'utf8' }).filter((path) => /vms\/|vm\.conf/.test(path))).toEqual([])
+  expect(
+    readdirSync(cli.folder, { recursive: true, encoding: 'utf8' }).filter((path) => /vms\/|vm\.conf/.test(path)),
+  ).toEqual([])
   return stderr
 }
 
@@ -36,7 +45,9 @@ function haltingImage(name: string): string {
 
 test('without a hypervisor, the error has the command that installs one', async () => {
   symlinkSync('/bin/true', at('apt'))
-  expect(await refusalOf(['muster/jupyter'], { env: { PATH: cli.folder } })).toMatch(/no-hypervisor.*\n.*install .*qemu/)
+  expect(await refusalOf(['muster/jupyter'], { env: { PATH: cli.folder } })).toMatch(
+    /no-hypervisor.*\n.*install .*qemu/,
+  )
 })
 
 test('without an account, only files and built-in contexts are found', async () => {
@@ -46,7 +57,9 @@ test('without an account, only files and built-in contexts are found', async () 
 
 test('a VM never takes over a name that ssh knows', async () => {
   cli.file('.ssh/config', 'Host work lxplus\n  HostName lxplus.example.org\n')
-  expect(await refusalOf(['muster/jupyter', '--name', 'lxplus'])).toContain('"ssh lxplus" already leads to another machine')
+  expect(await refusalOf(['muster/jupyter', '--name', 'lxplus'])).toContain(
+    '"ssh lxplus" already leads to another machine',
+  )
   expect(await refusalOf(['muster/jupyter', '--name', '../x'])).toContain('not a valid VM name')
 })
 
@@ -55,11 +68,15 @@ describe.skipIf(process.arch !== 'x64' || !hasProgram('qemu-system-x86_64'))('wi
     symlinkSync(cli.folder, at('state/link'))
     const env = { HOME: cli.folder, PATH: '/usr/bin', XDG_STATE_HOME: at('state') }
     for (const folder of ['/', cli.folder, at('.ssh'), at('state/link')])
-      expect((await cli.run(['vm', 'run', 'muster/jupyter', '--folder', folder], { env })).stderr).toContain('would give the VM your keys')
+      expect((await cli.run(['vm', 'run', 'muster/jupyter', '--folder', folder], { env })).stderr).toContain(
+        'would give the VM your keys',
+      )
   })
 
   test('an image for another architecture is refused', async () => {
-    expect(await refusalOf(['muster/jupyter', '--image', haltingImage('debian-arm64.raw')])).toMatch(/Getting the image.*bad-image/s)
+    expect(await refusalOf(['muster/jupyter', '--image', haltingImage('debian-arm64.raw')])).toMatch(
+      /Getting the image.*bad-image/s,
+    )
   })
 
   test('an image that does not boot is given up on', async () => {
@@ -69,12 +86,16 @@ describe.skipIf(process.arch !== 'x64' || !hasProgram('qemu-system-x86_64'))('wi
       else await systemClock.sleep(ms, signal)
     }
     const clock = { ...systemClock, sleep, monotonic: () => systemClock.monotonic() + skippedMs }
-    expect(await refusalOf(['muster/jupyter', '--image', haltingImage('disk.raw')], { clock })).toMatch(/Failed at this step: Booting.*its console is empty/s)
+    expect(await refusalOf(['muster/jupyter', '--image', haltingImage('disk.raw')], { clock })).toMatch(
+      /Failed at this step: Booting.*its console is empty/s,
+    )
   }, 120_000)
 
   test.skipIf(!hasRoot())('a full disk is named as the cause', async () => {
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', at('state')])
     using _ = { [Symbol.dispose]: () => void execFileSync('umount', ['-l', at('state')]) }
-    expect(await refusalOf(['muster/jupyter', '--image', haltingImage('disk.raw')])).toMatch(/Creating the VM.*disk-full/s)
+    expect(await refusalOf(['muster/jupyter', '--image', haltingImage('disk.raw')])).toMatch(
+      /Creating the VM.*disk-full/s,
+    )
   })
 })

@@ -17,14 +17,21 @@ describe.skipIf(computerMissing() !== undefined)('muster vm run', { timeout: SLO
   let api: ApiClient
   const start = (command: string) => computer.start(`. ./account; exec ${command}`)
   const run = (command: string) => computer.run(`. ./account; ${command}`)
-  const states = async () => JSON.parse(await run('muster vm list --json')).vms.map(({ state }: { state: string }) => state)
-  const get = (url: string) => run(`node -e 'fetch(process.argv[1]).then((response) => response.text()).then(console.log)' '${url}'`)
-  const leftovers = () => run('ls -A .local/state/muster/vms; ls -A .ssh/muster 2>/dev/null || true; pgrep --ns $$ --nslist net -l "qemu|ssh" || true')
+  const states = async () =>
+    JSON.parse(await run('muster vm list --json')).vms.map(({ state }: { state: string }) => state)
+  const get = (url: string) =>
+    run(`node -e 'fetch(process.argv[1]).then((response) => response.text()).then(console.log)' '${url}'`)
+  const leftovers = () =>
+    run(
+      'ls -A .local/state/muster/vms; ls -A .ssh/muster 2>/dev/null || true; pgrep --ns $$ --nslist net -l "qemu|ssh" || true',
+    )
 
   /** Sends a signal once the output matches. @returns the whole output */
   async function interrupt(at: RegExp, signal: NodeJS.Signals = 'SIGINT', command = RUN): Promise<string> {
     const program = start(command)
-    await until(`${at}`, () => at.test(program.stderr()) || program.child.exitCode !== null || undefined, { timeoutMs: SLOW_MS })
+    await until(`${at}`, () => at.test(program.stderr()) || program.child.exitCode !== null || undefined, {
+      timeoutMs: SLOW_MS,
+    })
     const { stderr, code } = await program.stop(signal)
     expect(stderr).toMatch(at)
     expect(code, stderr).toBe(signal === 'SIGINT' ? 1 : null)
@@ -41,11 +48,20 @@ describe.skipIf(computerMissing() !== undefined)('muster vm run', { timeout: SLO
     computer = await createComputer()
     const { url } = await computer.startCoordinator()
     const bob = (await signUp(url, 'bob')).api
-    const { value } = await bob.contexts.create({ name: 'page', description: '', note: '', format: 'plain', body: CONTEXT })
+    const { value } = await bob.contexts.create({
+      name: 'page',
+      description: '',
+      note: '',
+      format: 'plain',
+      body: CONTEXT,
+    })
     await bob.market.publish(value.id, { version: 1, summary: 'A web page', description: '', tags: [], license: 'MIT' })
     api = (await signUp(url, 'ada')).api
     const { token } = await api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })
-    await computer.write('account', `export MUSTER_SERVER=${url} MUSTER_TOKEN=${token} BROWSER=${computer.home}/browser\n`)
+    await computer.write(
+      'account',
+      `export MUSTER_SERVER=${url} MUSTER_TOKEN=${token} BROWSER=${computer.home}/browser\n`,
+    )
     await computer.write('browser', '#!/bin/sh\ncat "$(echo "$1" | cut -c 8-)" > ~/opened\n')
     await computer.write('my work/input', 'from the laptop')
     await run('chmod +x browser; ln -s ../account "my work/outside"')
@@ -86,6 +102,8 @@ describe.skipIf(computerMissing() !== undefined)('muster vm run', { timeout: SLO
     const output = await interrupt(step, signal)
     expect(output.includes('The same command carries on')).toBe(signal === 'SIGINT')
     expect(await states()).toEqual([state])
+    // With random addresses, QEMU translates the same libraries again for every process.
+    if (signal === 'SIGINT') await run('muster vm ssh page --root sysctl kernel.randomize_va_space=0')
   })
 
   test('finishes, with one paired machine', async () => {
@@ -104,7 +122,9 @@ describe.skipIf(computerMissing() !== undefined)('muster vm run', { timeout: SLO
   })
 
   test('shares the folder in both directions, and nothing beside it', async () => {
-    expect(await run(`ssh page 'cd "my work"; cat input; echo from the VM > draft; mv draft output'`)).toBe('from the laptop')
+    expect(await run(`ssh page 'cd "my work"; cat input; echo from the VM > draft; mv draft output'`)).toBe(
+      'from the laptop',
+    )
     expect(readFileSync(join(computer.home, 'my work/output'), 'utf8')).toBe('from the VM\n')
     await expect(run(`ssh root@page 'cat "/mnt/my work/outside"'`)).rejects.toThrow(/No such file|not permitted/)
   })
