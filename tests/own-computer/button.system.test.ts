@@ -96,6 +96,12 @@ describe.runIf(computerMissing() === undefined && hasChromium())('Run on my comp
     expect(await card.textContent()).not.toContain('Needs attention')
   }
 
+  test('a cluster gets the command for the local cloud', async () => {
+    await page.goto('/market/muster/slurm')
+    await press('Run on my computer')
+    await see('muster up muster/slurm --cloud local')
+  })
+
   test('one command and its PIN register the computer', async () => {
     await page.goto(`/contexts/${contextId}`)
     await press('Run on my computer')

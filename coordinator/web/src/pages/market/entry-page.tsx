@@ -5,6 +5,7 @@ import { isCluster, type MarketEntry } from '@muster/protocol/wire/contexts/mark
 import { useQuery } from '@tanstack/react-query'
 import { useParams, useRouteContext } from '@tanstack/react-router'
 import { useMemo } from 'react'
+import { RunClusterOnComputer } from '../../computers/run-cluster-on-computer.tsx'
 import { RunOnComputer } from '../../computers/run-on-computer.tsx'
 import { ListingIcon } from '../../market/appearance.tsx'
 import { ClusterActions, ClusterContents } from '../../market/cluster-entry.tsx'
@@ -71,8 +72,12 @@ export function EntryPage() {
 }
 
 function Actions({ entry }: { readonly entry: MarketEntry }) {
-  if (isCluster(entry)) return <ClusterActions id={entry.id} />
-  return (
+  return isCluster(entry) ? (
+    <>
+      <RunClusterOnComputer reference={referenceOf(entry)} />
+      <ClusterActions id={entry.id} />
+    </>
+  ) : (
     <>
       <RunOnComputer context={entry} />
       <ContextActions entry={entry} />

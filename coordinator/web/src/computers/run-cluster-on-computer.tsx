@@ -1,0 +1,30 @@
+import { Button, Stack, Text } from '@mantine/core'
+import { useDisclosure } from '@mantine/hooks'
+import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { IconDeviceLaptop } from '@tabler/icons-react'
+import { InstallCommand } from '../install/install-command.tsx'
+import { Command } from '../shell/command.tsx'
+import { Dialog } from '../shell/dialog.tsx'
+import { HelpLink } from '../shell/help-link.tsx'
+
+/** Button and dialog with the command that runs a market cluster locally. Orders create only single VMs. */
+export function RunClusterOnComputer({ reference }: { readonly reference: string }) {
+  const [isOpen, dialog] = useDisclosure(false)
+  return (
+    <>
+      <Button variant="default" leftSection={<IconDeviceLaptop size={16} />} onClick={dialog.open}>
+        Run on my computer
+      </Button>
+      <Dialog isOpen={isOpen} onClose={dialog.close} title="Run on my computer">
+        <Stack gap="sm">
+          <Text size="sm">
+            A whole cluster starts from a terminal. This command needs Linux or WSL 2, QEMU and a CLI that is signed in,
+            and shows its plan first. <HelpLink document="guides/clouds/local" about="clusters on your computer" />
+          </Text>
+          <Command text={`muster up ${quoteForDisplay(reference)} --cloud local`} />
+          <InstallCommand installer="cli" lead="If you don’t have the CLI yet:" />
+        </Stack>
+      </Dialog>
+    </>
+  )
+}
