@@ -27,6 +27,7 @@ import { hostOf } from '../vm/host.ts'
 import { type DefinitionText, findDefinition } from './definition.ts'
 import { formatPlan } from './format-plan.ts'
 import { ownerOf, userOf } from './inventory.ts'
+import { restartMachines } from './local-cloud.ts'
 import { type Proposal, propose, type UpFlags } from './propose.ts'
 import { architectureOf, specOf } from './survey.ts'
 import { removeUnusedGateways } from './take-down.ts'
@@ -247,6 +248,7 @@ async function ensureGateways(deps: CliDeps, proposal: Proposal, flags: UpFlags,
         : { type: 'signed-in', server }
     if (account.isLocal) {
       await downloadImages(deps, proposal, cloud, report)
+      await restartMachines(deps, account.api, report)
       const driverSettings = { ...account.local.settings, ...choices.overrides }
       const job = { id: choices.gateway, coordinator, driverSettings, isEmulated: isEmulated(proposal) }
       server = await ensureLocalGateway({ ...deps, server }, job, report)

@@ -1,14 +1,16 @@
 import { rm } from 'node:fs/promises'
+import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import type { GatewayProgram } from '@muster/clouds/cloud/gateway-setup.ts'
 import type { Infrastructure, PlannedResource } from '@muster/clouds/cloud/infrastructure.ts'
 import { findQemu } from '@muster/clouds/drivers/local/machines.ts'
 import { SMALLEST_MACHINE } from '@muster/clouds/drivers/local/sizes.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import type { CloudQuota } from '@muster/protocol/wire/clusters/clouds.ts'
 import { removeSignIn } from '../auth/credentials.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { filesOf, readLocalGateway, recordPath } from '../local/layout.ts'
-import { findExecutable, isCurrent, stopProcess } from '../local/processes.ts'
+import { findExecutable, findProcess, isCurrent, stopProcess } from '../local/processes.ts'
 import { hostOf } from '../vm/host.ts'
 import type { SizeFlags } from './choose-sizes.ts'
 
@@ -51,6 +53,17 @@ export function defaultWorkers(
   const byMemory =
     ((quota.memoryMiB ?? 0) - head.memoryMiB) / Math.max((memory ?? 0) * 1024, SMALLEST_MACHINE.memoryMiB)
   return { cpus, maxWorkers: Math.max(1, Math.floor(Math.min(DEFAULT_MAX_WORKERS, byCpus, byMemory))) }
+}
+
+/**
+ * Boots the machines that a reboot of this computer has powered off. The agent would replace a head whose data is on a
+ * volume, and install everything again. While the agent runs, it alone decides.
+ */
+export async function restartMachines(deps: CliDeps, cloud: Cloud, report: (text: string) => void): Promise<void> {
+  if ((await findProcess(deps, 'muster-cloud-agent')) !== undefined) return
+  const stopped = (await cloud.list(deps.signal)).filter(({ state }) => state === 'stopped')
+  if (stopped.length > 0) report(`Booting ${formatCount(stopped.length, 'machine')} again`)
+  for (const { id } of stopped) await cloud.start(id, deps.signal)
 }
 
 /** The background processes and their state, as the one resource that `muster down` removes besides machines. */
