@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { open as openFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -118,6 +119,16 @@ describe.skipIf(process.arch !== 'x64' || !hasProgram('qemu-system-x86_64'))('th
     kill(bed.folderOf(bed.id))
     await expect.poll(() => bed.cloud.get(bed.id, signal)).toMatchObject({ state: 'ending' })
     expect(await bed.cloud.get(other, signal)).toMatchObject({ state: 'stopped' })
+  })
+
+  test('shuts a machine with a volume down before deleting it', async () => {
+    const bed = await bedWithMachine()
+    const steps = volumeSteps(bed, signal)
+    await steps.attach((await steps.create()).id, bed.id)
+    await bed.bootOf(bed.id)
+    await using output = await openFile(join(bed.folderOf(bed.id), 'console.log'))
+    await bed.cloud.delete(bed.id, signal)
+    expect(await output.readFile('utf8')).toBe('1!')
   })
 
   test('connects machines in a private folder, also after the hub was killed', async () => {

@@ -148,9 +148,11 @@ export class Machines {
 
   /** Deletes a machine, or what an interrupted call has left of it. */
   async delete(id: string, signal: AbortSignal): Promise<void> {
-    const { machines } = this.#records
+    const { machines, volumes } = this.#records
     await this.lock(id, async () => {
-      await this.#powerOff(machines.folderOf(id), signal)
+      // A power-off would lose what the guest has not written to its volumes yet.
+      const hasVolume = (await volumes.list()).some(({ instance }) => instance === id)
+      await this.#stop(machines.folderOf(id), hasVolume ? 'shutdown' : 'power-off', signal)
       await machines.remove(id)
     })
     await this.#reconcileHub(signal)
@@ -181,14 +183,15 @@ export class Machines {
   /** The hub runs while there are machines. */
   #reconcileHub(signal: AbortSignal): Promise<void> {
     return this.#lockShared(async () => {
-      if ((await this.#records.machines.list()).length === 0) return await this.#powerOff(this.#hubFolder, signal)
+      if ((await this.#records.machines.list()).length === 0)
+        return await this.#stop(this.#hubFolder, 'power-off', signal)
       await mkdir(this.#hubFolder, { recursive: true, mode: 0o700 })
       await (await this.#findQemu(signal)).startWithoutGuest(this.#hubFolder, hubArguments(), signal)
     })
   }
 
-  async #powerOff(folder: string, signal: AbortSignal): Promise<void> {
-    if (await isListening(this.#host, folder)) await (await this.#findQemu(signal)).stop(folder, 'power-off', signal)
+  async #stop(folder: string, mode: 'shutdown' | 'power-off', signal: AbortSignal): Promise<void> {
+    if (await isListening(this.#host, folder)) await (await this.#findQemu(signal)).stop(folder, mode, signal)
   }
 
   /** Lazy, so that volumes can be listed and deleted without QEMU. */
