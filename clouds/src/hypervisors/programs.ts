@@ -46,7 +46,7 @@ export function programError(program: string, output: string): VmError {
   if (/No space left on device|Disk quota exceeded|VERR_DISK_FULL/i.test(output)) {
     return new VmError('disk-full', "This computer's disk is full", { hint: 'Free some space, and try again.' })
   }
-  const reason = output.trim().slice(-MAX_SHOWN_CHARS) || 'no error message'
+  const reason = output.trim().replaceAll(/\s+/g, ' ').slice(-MAX_SHOWN_CHARS) || 'no error message'
   return new VmError('hypervisor-failed', `${basename(program)} failed: ${reason}`, {
     hint: 'Run "muster vm doctor" to check this computer.',
   })

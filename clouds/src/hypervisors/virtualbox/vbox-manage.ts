@@ -4,10 +4,13 @@ import { findProgram, runTool } from '../programs.ts'
 
 /** Without these, VirtualBox may use another registry or service than the user's VirtualBox Manager does. */
 const USER_VARIABLES = ['USER', 'LOGNAME', 'XDG_CONFIG_HOME', 'VBOX_USER_HOME']
-/** A VM stays locked for a moment after it powers off, and while another command reads it. */
-const LOCKED = /VBOX_E_INVALID_OBJECT_STATE|E_ACCESSDENIED|Failed to get a console object/
-const LOCK_ATTEMPTS = 20
-const LOCK_RETRY_MS = 500
+/**
+ * A VM stays locked for a moment after it powers off, and while another command reads it. VirtualBox's service exits when
+ * it is idle, and a call may arrive just then.
+ */
+const TRANSIENT = /VBOX_E_INVALID_OBJECT_STATE|E_ACCESSDENIED|Failed to get a console object|Failed to create the VirtualBox object/
+const MAX_ATTEMPTS = 20
+const RETRY_MS = 500
 /** The first versions with `--nat-localhostreachable1`, and with Arm guests. */
 const MIN_VERSIONS = { x64: '7.0', arm64: '7.1' }
 
@@ -40,7 +43,7 @@ export async function findVBoxManage(host: Host, signal: AbortSignal): Promise<V
     withSignal:
       (callSignal) =>
       (...args) =>
-        runWhenUnlocked(toolHost, [program, ...args], callSignal),
+        runWithRetries(toolHost, [program, ...args], callSignal),
   }
 }
 
@@ -52,13 +55,13 @@ function environmentOf({ platform, childEnv, variables }: Host): Host['childEnv'
   return env
 }
 
-async function runWhenUnlocked(host: Host, argv: readonly [string, ...string[]], signal: AbortSignal): Promise<string> {
+async function runWithRetries(host: Host, argv: readonly [string, ...string[]], signal: AbortSignal): Promise<string> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await runTool(host, argv, signal)
     } catch (error) {
-      if (!(error instanceof VmError && LOCKED.test(error.message)) || attempt === LOCK_ATTEMPTS) throw error
-      await host.clock.sleep(LOCK_RETRY_MS, signal)
+      if (!(error instanceof VmError && TRANSIENT.test(error.message)) || attempt === MAX_ATTEMPTS) throw error
+      await host.clock.sleep(RETRY_MS, signal)
     }
   }
 }
