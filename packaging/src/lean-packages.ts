@@ -19,7 +19,7 @@ function narrowImports(): Plugin {
     name: 'narrow imports',
     setup({ onLoad }) {
       onLoad(
-        { filter: /\/(protocol|contexts|clusters|mesh|vm-agent|clouds|cloud-agent|coordinator)\/src\/.*\.ts$/ },
+        { filter: /\/(protocol|contexts|clusters|mesh|vm-agent|clouds|cloud-agent|coordinator|cli)\/src\/.*\.ts$/ },
         ({ path }) => {
           const text = readFileSync(path, 'utf8')
           const contents = text
