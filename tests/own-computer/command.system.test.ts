@@ -148,7 +148,8 @@ describe.skipIf(computerMissing() !== undefined)('muster vm run', { timeout: SLO
   test('runs a file without an account, and applies it again once it is fixed', async () => {
     const command = 'muster vm run try.yaml --cpus 1'
     await computer.write('try.yaml', '#cloud-config\npackages: [no-such-package]\n')
-    await expect(computer.run(command)).rejects.toThrow(/no-such-package.*Failed at this step: Applying try/s)
+    await expect(computer.run(command)).rejects.toThrow(/ended with 3.*not fully applied.*no-such-package/s)
+    expect(await states()).toEqual(['unfinished'])
     await computer.write('try.yaml', '#cloud-config\npackages: [rsync]\n')
     await interrupt(/Applying.*\n.*\d/, 'SIGINT', `env -u MUSTER_SERVER -u MUSTER_TOKEN ${command}`)
     await computer.run(command)

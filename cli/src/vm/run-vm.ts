@@ -81,7 +81,7 @@ async function cleanUp(deps: CliDeps, planned: Vm): Promise<string> {
   const vm = (await readVm(deps, name)) ?? planned
   if (vm.record.stage !== 'new') return `The same command carries on, and "muster vm delete ${name}" removes the VM.`
   await removeVm(deps, vm)
-  return 'No VM is left. The same command carries on with what was downloaded.'
+  return 'No VM is left. Downloads are kept for the next run.'
 }
 
 async function reconcile(run: Run): Promise<Vm> {
