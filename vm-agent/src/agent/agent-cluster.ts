@@ -35,6 +35,7 @@ import { createTcpConnector } from '../probes/connect-tcp.ts'
 import { createHomeAddresses } from '../storage/home-addresses.ts'
 import { createReleaseCheck } from '../storage/release-check.ts'
 import { createStorageCheck, createStorageSystem } from '../storage/storage-check.ts'
+import { createVolumeFlush } from '../storage/volume-flush.ts'
 import { isVolumeInUse } from '../storage/volume-use.ts'
 import type { AgentSettings } from './agent-settings.ts'
 
@@ -111,6 +112,9 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     onAssignment: (listener) => assignments.onChange(listener),
   })
   const work = [workOfApplies(gate), ...jobs, backup]
+  const setup = () => (root === '/' ? assignments.current()?.setup : undefined)
+  const mountPoints = () => setup()?.volumes?.map(({ mount }) => mount) ?? []
+  const flush = createVolumeFlush({ ...drainDeps, mountPoints, after: work })
   const { restore } = backup
   const mesh = () => membership.session()?.mesh
   const connect = createTcpConnector(clock)
@@ -130,7 +134,6 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     // A tree has links instead of mounts.
     isInUse: async (volume) => root === '/' && (await isVolumeInUse(volume)),
   })
-  const setup = () => (root === '/' ? assignments.current()?.setup : undefined)
   const home = { service: createHomeAddresses({ clock, log, run, mesh, setup, changed: drainChanged }) }
   const health = createHealthService({
     ...{ clock, log, connect, mesh, changed: drainChanged },
@@ -152,7 +155,7 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     membership,
     replanning,
     restore,
-    work,
+    work: [...work, flush],
     evictions,
     health: withNetworkHealth(health, network, () => assignments.record()?.assignment.isDraining === false),
     formatted: storage.formatted,
@@ -169,6 +172,7 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     ...jobs,
     replanning,
     backup,
+    flush,
     evictions,
     health,
     home,
