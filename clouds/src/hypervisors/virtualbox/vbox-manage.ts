@@ -8,7 +8,8 @@ const USER_VARIABLES = ['USER', 'LOGNAME', 'XDG_CONFIG_HOME', 'VBOX_USER_HOME']
  * A VM stays locked for a moment after it powers off, and while another command reads it. VirtualBox's service exits when
  * it is idle, and a call may arrive just then.
  */
-const TRANSIENT = /VBOX_E_INVALID_OBJECT_STATE|E_ACCESSDENIED|Failed to get a console object|Failed to create the VirtualBox object/
+const TRANSIENT =
+  /VBOX_E_INVALID_OBJECT_STATE|E_ACCESSDENIED|Failed to get a console object|Failed to create the VirtualBox object/
 const MAX_ATTEMPTS = 20
 const RETRY_MS = 500
 /** The first versions with `--nat-localhostreachable1`, and with Arm guests. */
