@@ -35,11 +35,11 @@ const PACKAGES = ['cloud-guest-utils', 'sudo']
 
 /**
  * Fills the partition. The initrd has only disk drivers, because unpacking is slow under emulation. As in Debian's
- * images, a locale is set, so that cloud-init generates none.
+ * images, a locale is set, so that cloud-init generates none. The generic kernel sorts before the cloud kernel.
  */
 const MAKE_FILE_SYSTEM = `mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/upper,workdir=$2/work" "$2/merged"
 cd "$2/merged"
-version=$(ls usr/lib/modules)
+version=$(ls usr/lib/modules | head -n 1)
 echo MODULES=list > etc/initramfs-tools/conf.d/modules
 echo RESUME=none > etc/initramfs-tools/conf.d/resume
 printf '%s\\n' virtio_pci virtio_blk virtio_scsi ata_piix sd_mod > etc/initramfs-tools/modules
@@ -56,10 +56,11 @@ mkfs.ext4 -q -L muster-root -E offset=${START_BYTES} -d . "$3" ${(DISK_BYTES - S
  * Builds Debian 12 like a real cloud image: a qcow2 file with a BIOS boot loader, an initrd, and a partition that
  * grows with the disk. It has no name server, so lookups fail at once.
  *
+ * @param hasGraphics - adds the generic kernel, because the smaller cloud kernel has no graphics or USB drivers
  * @returns its path in the cache; do not modify the file
  */
-export async function bootableDisk(): Promise<string> {
-  const { layers } = await testImage('stock', { installed: PACKAGES })
+export async function bootableDisk(hasGraphics = false): Promise<string> {
+  const { layers } = await testImage('stock', { installed: hasGraphics ? [...PACKAGES, 'linux-image-amd64'] : PACKAGES })
   const cache = cacheFolder(process.env, 'images')
   const name = { kind: 'bootable', digest: digestOf(...layers, MENU, MAKE_FILE_SYSTEM) }
   const lock = await takeStateLock(cache, {

@@ -46,6 +46,8 @@ export interface Computer extends AsyncDisposable {
 export interface ComputerOptions {
   /** The Debian packages that its VMs can install. @default SHARING_PACKAGES */
   readonly packages?: readonly string[]
+  /** Whether its stock images can drive a screen. @default false */
+  readonly hasGraphics?: boolean
   /** Whether the CLI and the coordinator run from sources. @default true without MUSTER_PROGRAMS, or with MUSTER_FROM_SOURCES=1 */
   readonly isFromSources?: boolean
 }
@@ -83,7 +85,7 @@ export async function createComputer(options: ComputerOptions = {}): Promise<Com
   ip(['link set lo up'], namespace)
   const mirror = await startMirror(namespace, { bookworm: options.packages ?? SHARING_PACKAGES })
   setup.defer(() => mirror.remove())
-  await publishImages(mirror)
+  await publishImages(mirror, options.hasGraphics)
   createAccount(folder)
   await installMuster(folder, built, isFromSources)
   const shell = join(folder, 'shell')

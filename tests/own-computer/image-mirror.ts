@@ -14,8 +14,8 @@ const IMAGES = [
 export type DownloadFault = 'none' | 'stall' | 'corrupt'
 
 /** Adds the stock images and their checksums to a mirror. */
-export async function publishImages({ folder }: Mirror): Promise<void> {
-  const disk = await bootableDisk()
+export async function publishImages({ folder }: Mirror, hasGraphics = false): Promise<void> {
+  const disk = await bootableDisk(hasGraphics)
   const hash = createHash('sha512')
   for await (const chunk of createReadStream(disk)) hash.update(chunk)
   const checksum = hash.digest('hex')

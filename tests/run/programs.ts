@@ -127,6 +127,13 @@ export const VM_PROGRAMS: readonly NeededProgram[] = [
   { program: 'xorriso', debianPackage: 'xorriso', neededFor: 'cloud-init seeds for QEMU machines' },
 ]
 
+/** Needed only to look at a VM's window. */
+export const WINDOW_PROGRAMS: readonly NeededProgram[] = [
+  { program: 'Xtigervnc', debianPackage: 'tigervnc-standalone-server', neededFor: "the computer's screen" },
+  // The package has only libraries, so its folder of documents stands for a program.
+  { program: 'qemu-system-gui', onlyIn: '/usr/share/doc', debianPackage: 'qemu-system-gui', neededFor: 'windows' },
+]
+
 /** Whether a program is on the search path. */
 export function hasProgram(program: string, searchPath: string): boolean {
   return searchPath.split(delimiter).some((folder) => {

@@ -1,0 +1,68 @@
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { DISTRIBUTIONS } from '@muster/contexts/distributions/distributions.ts'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { MIRROR_ADDRESS } from '../image/recipe.ts'
+import { readLibrary } from '../library.ts'
+import { PROJECT_ROOT } from '../program.ts'
+import { installMissingPrograms, WINDOW_PROGRAMS } from '../run/programs.ts'
+import { CVMFS_SERVER, publishCvmfsStandIn } from '../stock-images/market/cvmfs-stand-in.ts'
+import { KEYS, openVncViewer } from '../stock-images/market/vnc-viewer.ts'
+import { until } from '../until.ts'
+import { type Computer, computerMissing, createComputer, SHARING_PACKAGES } from './computer.ts'
+
+const SLOW_MS = 60 * 60_000
+const PATIENTLY = { timeoutMs: 15 * 60_000, everyMs: 10_000 }
+const SCREENSHOTS = join(PROJECT_ROOT, '.cache/screenshots')
+/** Ada's screen. It uses only an abstract socket, which belongs to her network namespace. */
+const X_SERVER =
+  'exec Xtigervnc -displayfd 1 -nolisten unix -geometry 1300x850 -rfbport -1 -rfbunixpath screen -SecurityTypes None'
+/** Points the VM to the CernVM-FS stand-in, and saves time under emulation. */
+const PREPARE = `echo ${MIRROR_ADDRESS} ${CVMFS_SERVER} >>/etc/hosts; sysctl kernel.randomize_va_space=0`
+
+describe.skipIf(computerMissing() !== undefined)('a desktop in a local VM', { timeout: SLOW_MS }, () => {
+  let computer: Computer
+  const inVm = (command: string) => computer.run(`muster vm ssh desktop --root '${command}'`)
+
+  beforeAll(async () => {
+    expect(await installMissingPrograms(process.env['PATH'] ?? '', () => undefined, WINDOW_PROGRAMS)).toEqual([])
+    const { desktop } = DISTRIBUTIONS['debian-12'].software
+    const packages = [...SHARING_PACKAGES, ...('packages' in desktop ? desktop.packages : [])]
+    computer = await createComputer({ packages, hasGraphics: true })
+    await computer.write('desktop.context', `${readLibrary('desktop')}\n${await publishCvmfsStandIn(computer.mirror)}`)
+    await computer.run('mkdir work')
+  }, SLOW_MS)
+  afterAll(() => computer?.[Symbol.asyncDispose]())
+
+  test('comes up with one command', async () => {
+    const server = computer.start(X_SERVER)
+    const display = await until('the X server', () => server.stdout().trim() || undefined)
+    const run = computer.start(`DISPLAY=:${display} exec muster vm run desktop.context --cpus 1 --folder work`)
+    const hasBooted = () => run.stderr().includes('Installing the agent') || run.child.exitCode !== null || undefined
+    await until('the VM to boot', hasBooted, PATIENTLY)
+    expect(run.child.exitCode, run.stderr()).toBeNull()
+    await inVm(PREPARE)
+    const { code, stdout, stderr } = await run.ended
+    expect(code, stderr).toBe(0)
+    expect(stdout).toContain('vncviewer 127.0.0.1:5901')
+  })
+
+  test('is open in a window, where she can work in her folder', async () => {
+    using screen = await openVncViewer(join(computer.home, 'screen'))
+    const openTerminal = async () =>
+      (await inVm('pgrep --euid user --exact bash || true')) || void screen.press(KEYS.control, KEYS.alt, KEYS.t)
+    // The window passes on keys rather than characters, so the command needs no Shift.
+    const type = () => existsSync(join(computer.home, 'work/typed')) || void screen.typeLine('touch work/typed')
+    try {
+      await until('a terminal to open', openTerminal, PATIENTLY)
+      await until('the terminal to run a command', type, PATIENTLY)
+    } finally {
+      mkdirSync(SCREENSHOTS, { recursive: true })
+      writeFileSync(join(SCREENSHOTS, 'desktop-window.png'), (await screen.screenshot()).png)
+    }
+  })
+
+  test('is also at the VNC address', async () => {
+    expect(await computer.run(`bash -c 'head -c 3 </dev/tcp/127.0.0.1/5901'`)).toBe('RFB')
+  })
+})
