@@ -1,7 +1,6 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { CloudsApi } from '@muster/protocol/api/clouds-api.ts'
-import type { AgentExchangeResponse } from '@muster/protocol/wire/clusters/cloud-agents.ts'
-import { MAX_EXCHANGE_WAIT_MS } from '@muster/protocol/wire/machines/orders.ts'
+import { AGENT_HEARTBEAT_MS, type AgentExchangeResponse } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { runUnless } from '@muster/runtime/async/run-unless.ts'
 import { createPace } from '@muster/runtime/async/token-bucket.ts'
@@ -89,7 +88,7 @@ export function createSyncService(deps: SyncDeps): Service {
       await clock.sleep(DEBOUNCE_MS, pollSignal)
     }
     const isOver = () => nextExchange(deps.status(), acknowledged).hasChanged
-    await runUnless((pollSignal) => send(next, MAX_EXCHANGE_WAIT_MS, pollSignal), {
+    await runUnless((pollSignal) => send(next, AGENT_HEARTBEAT_MS, pollSignal), {
       isOver,
       changed: nextChange,
       signal,

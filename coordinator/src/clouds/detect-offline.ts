@@ -1,6 +1,6 @@
+import { AGENT_SILENT_AFTER_MS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { Parts } from '../parts.ts'
 import { emitCloudEvent } from './change.ts'
-import { AGENT_SILENT_AFTER_MS } from './present.ts'
 
 /** Marks agents that have stopped reporting as offline, with one event per outage. */
 export async function detectOfflineClouds({ store, clock }: Parts): Promise<void> {

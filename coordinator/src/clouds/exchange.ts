@@ -164,7 +164,7 @@ async function readKeyrings(
   return newer.slice(0, MAX_KEYRING_VERSIONS)
 }
 
-/** Frees the stored parts of a report, which can be megabytes, before the minute-long poll. */
+/** Frees the stored parts of a report, which can be megabytes, before the long poll. */
 function releaseReport(exchange: AgentExchange): void {
   Reflect.deleteProperty(exchange, 'catalog')
   Reflect.deleteProperty(exchange, 'upload')

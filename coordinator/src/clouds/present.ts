@@ -1,19 +1,13 @@
 import type { Cloud, CloudProblem, CloudReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { AGENT_SILENT_AFTER_MS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { VolumeReport } from '@muster/protocol/wire/clusters/volumes.ts'
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
-import { MACHINE_SILENT_AFTER_MS } from '@muster/protocol/wire/machines/machines.ts'
 import type { Caller } from '../access.ts'
 import { presentSharing } from '../sharing/present.ts'
 import type { StoredCloud } from '../store/clouds/clouds.ts'
 import type { RefusedUpload } from '../store/clusters/refused-uploads.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { wireTime } from '../wire-time.ts'
-
-/**
- * An agent that has not been seen for this long is offline. Cloud agents long-poll like machines, so the timeout is the
- * same.
- */
-export const AGENT_SILENT_AFTER_MS = MACHINE_SILENT_AFTER_MS
 
 /** Maximum number of problems in a `CloudReport`. */
 const MAX_PROBLEMS = 20

@@ -15,7 +15,8 @@ import { endOverdue } from '../pairing/expiry.ts'
 import type { Parts } from '../parts.ts'
 import { GROUP_PROOF_MS } from '../store/accounts/provider-groups.ts'
 
-const INTERVAL_MS = 30_000
+/** Also how late an open page learns that a cloud agent is offline. */
+const INTERVAL_MS = 10_000
 /** Pairings expired per transaction. */
 const BATCH = 100
 

@@ -20,6 +20,11 @@ import { CloudCondition, MAX_CONDITIONS } from './status.ts'
 import { ClusterUse } from './usage.ts'
 import { VolumeReports } from './volumes.ts'
 
+/** Longest poll of a cloud agent. It is shorter than a machine's, because the status of whole clusters depends on it. */
+export const AGENT_HEARTBEAT_MS = 15_000
+/** A cloud agent that has not been seen for this long is offline. */
+export const AGENT_SILENT_AFTER_MS = 3 * AGENT_HEARTBEAT_MS
+
 /*
  * A cloud is one account at a provider, served by one cloud agent. Its owner registers it and gets a token, which the
  * agent presents once to enroll. From then on the agent long-polls the coordinator, as machines do.
