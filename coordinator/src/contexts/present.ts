@@ -1,4 +1,6 @@
+import { RIGHTS } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Context, ContextVersionInfo } from '@muster/protocol/wire/contexts/contexts.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { accessOf, type Caller } from '../access.ts'
 import { notFound } from '../http/errors/api-error.ts'
 import { presentSharing } from '../sharing/present.ts'
@@ -21,9 +23,12 @@ export async function presentContexts(
     contexts.map(({ id }) => id),
   )
   const sharing = await presentSharing(read, caller, contexts)
+  const ownIds = contexts.filter(({ ownerId }) => ownerId === caller.accountId).map(({ id }) => id)
+  const sharedUse = await read.shares.countMachines(caller.accountId, await read.shares.allowing(ownIds, RIGHTS))
   return contexts.flatMap((context) => {
     const shared = sharing.get(context.id)
-    return shared === undefined ? [] : [{ ...presentContext(context, uses), ...shared }]
+    const others = withoutUndefined({ othersMachineCount: sharedUse.get(context.id) })
+    return shared === undefined ? [] : [{ ...presentContext(context, uses), ...shared, ...others }]
   })
 }
 

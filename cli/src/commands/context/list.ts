@@ -34,7 +34,7 @@ async function listContexts(deps: CliDeps, options: ListOptions): Promise<ExitCo
     referenceOf(context),
     String(context.latest.version),
     context.latest.format === 'age' ? 'yes' : 'no',
-    String(machinesWith(context)),
+    `${machinesWith(context)}${context.othersMachineCount ? ` (others: ${context.othersMachineCount})` : ''}`,
     timeAgo(deps, context.updatedAt),
     context.description,
   ])

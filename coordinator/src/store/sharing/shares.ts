@@ -38,6 +38,12 @@ export interface ShareStore {
     resourceIds: readonly string[],
     audiences: readonly string[],
   ): Promise<ReadonlyMap<string, Pick<StoredShare, 'audience' | 'right'>>>
+  /**
+   * Counts the paired and cluster machines on which other users run each of these contexts. Market statistics are
+   * opt-in, so for a context that was ever listed, only members of the Muster groups that it is shared with count.
+   * A direct share does not: it needs no consent, and would reveal whether any given user runs the context.
+   */
+  countMachines(ownerId: string, contextIds: readonly string[]): Promise<ReadonlyMap<string, number>>
 }
 
 /** Creates the queries for shares. */
@@ -95,7 +101,38 @@ export function createShareStore(db: Db): ShareStore {
       const ordered = found.toSorted((one, other) => rank(one) - rank(other))
       return new Map(ordered.map(({ thing_id, ...share }) => [thing_id, share]))
     },
+    async countMachines(ownerId, contextIds) {
+      if (contextIds.length === 0) return new Map()
+      const rows = await selectSharedUse(db, ownerId, contextIds).execute()
+      return new Map(rows.map(({ context_id, machines }) => [context_id ?? '', Number(machines)]))
+    },
   }
+}
+
+function selectSharedUse(db: Db, ownerId: string, contextIds: readonly string[]) {
+  const paired = db
+    .selectFrom('machines')
+    .select((eb) => ['context_id', 'owner_id', eb.lit<number>(1).as('machines')])
+    .where('context_id', 'in', contextIds)
+  const inClusters = db
+    .selectFrom('deployed_contexts')
+    .innerJoin('deployments', 'deployments.cluster_id', 'deployed_contexts.cluster_id')
+    .select(['context_id', 'owner_id', 'deployed_contexts.machines as machines'])
+    .where('context_id', 'in', contextIds)
+  return db
+    .selectFrom(paired.unionAll(inClusters).as('uses'))
+    .select((eb) => ['context_id', eb.fn.sum<number>('machines').as('machines')])
+    .where('uses.owner_id', '!=', ownerId)
+    .where((eb) => {
+      const listing = eb.selectFrom('market_entries').select('id').whereRef('id', '=', 'uses.context_id')
+      const members = eb
+        .selectFrom('shares')
+        .innerJoin('group_members', 'group_members.group_id', 'shares.audience')
+        .select('account_id')
+        .whereRef('thing_id', '=', 'uses.context_id')
+      return eb.or([eb.not(eb.exists(listing)), eb('uses.owner_id', 'in', members)])
+    })
+    .groupBy('context_id')
 }
 
 /** Selects the ids of other users' resources that are accessible. */

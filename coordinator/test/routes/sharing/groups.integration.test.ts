@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { decideAccess } from '../../../src/access.ts'
 import { readPerson } from '../../../src/sharing/person.ts'
 import { createTestApp, listAt, type TestAppOptions, type TestPerson, textAt } from '../../test-app.ts'
+import { exchange, pairMachine, statusBody } from '../../test-pairing.ts'
 
 const GROUPS = '/api/v2/groups'
 const CONTEXTS = '/api/v2/contexts'
@@ -161,4 +162,20 @@ test('a group of an identity provider counts for seven days after the sign-in th
   expect(decideAccess(await person(requestedAt + 7 * DAY_MS + 1), 'read').audiences).toEqual([bob.id])
   await prove(bob, 'cms')
   expect(await seenBy(bob)).toEqual([])
+})
+
+test("only the author sees how many machines of others run a context, and a share cannot expose the market's users", async () => {
+  const { testApp, alice, bob, carol, context, shares, invite, join } = await start()
+  const countFor = async (person: TestPerson) =>
+    (await person.call('GET', `${CONTEXTS}/${context}`)).json['othersMachineCount']
+  await join(bob, await invite())
+  await alice.call('PUT', shares, { body: { with: 'carol', right: 'use' } })
+  for (const [index, person] of [alice, bob, bob, carol].entries()) {
+    const machine = await pairMachine(testApp, person, { publicKey: 'ABCD'.charAt(index).repeat(43) })
+    await exchange(machine, { status: statusBody({ context: { id: context, name: 'web', version: 1 } }) })
+  }
+  expect([await countFor(alice), await countFor(bob)]).toEqual([3, undefined])
+  const listing = { version: 1, summary: 'A web server', description: '', tags: [], license: 'MIT' }
+  await alice.call('PUT', `${CONTEXTS}/${context}/publication`, { body: listing })
+  expect(await countFor(alice)).toBe(2)
 })

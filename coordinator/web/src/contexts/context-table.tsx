@@ -11,7 +11,7 @@ import { FormatBadge } from './versions/format-badge.tsx'
 const COLUMNS: readonly Column<Context>[] = [
   { label: 'Name', isPlain: true, cell: (context) => <ContextName context={context} /> },
   { label: 'Latest version', isPlain: true, cell: (context) => <LatestVersion context={context} /> },
-  { label: 'Your usage', cell: (context) => <UsedBy context={context} /> },
+  { label: 'Used by', cell: (context) => <UsedBy context={context} /> },
   { label: 'Updated', cell: (context) => <AgeText at={context.updatedAt} /> },
 ]
 

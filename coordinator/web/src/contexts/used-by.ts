@@ -4,16 +4,16 @@ import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { type Context, machinesWith } from '@muster/protocol/wire/contexts/contexts.ts'
 
 /**
- * Describes what uses a context: paired machines and clusters. Cluster machines are not counted, because their number
- * changes with load.
+ * Describes what uses a context: the user's paired machines and clusters, and the machines of those it is shared with.
  *
  * @returns an empty string if the context is unused
  */
 export function formatUsedBy(
-  context: Pick<Context, 'name' | 'owner' | 'uses'>,
+  context: Pick<Context, 'name' | 'owner' | 'uses' | 'othersMachineCount'>,
   clusters: readonly Pick<Cluster, 'name' | 'definition'>[],
 ): string {
   const machines = machinesWith(context)
+  const { othersMachineCount = 0 } = context
   const names = clusters
     .filter(({ definition }) => definition.services.some((service) => isOf(context, service.context)))
     .map(({ name }) => name)
@@ -21,6 +21,7 @@ export function formatUsedBy(
   return [
     ...(machines === 0 ? [] : [formatCount(machines, 'machine')]),
     ...(names.length === 0 ? [] : [inClusters]),
+    ...(othersMachineCount === 0 ? [] : [`${formatCount(othersMachineCount, 'machine')} of other users`]),
   ].join(', ')
 }
 

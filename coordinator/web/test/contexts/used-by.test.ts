@@ -12,6 +12,7 @@ test('a context is used by machines that were paired, and by clusters whose defi
   expect(formatUsedBy(worker, [])).toBe('')
   expect(formatUsedBy(worker, CLUSTERS)).toBe('cluster farm')
   expect(formatUsedBy({ ...worker, owner: 'bob' }, CLUSTERS)).toBe('cluster other')
+  expect(formatUsedBy({ ...worker, othersMachineCount: 3 }, CLUSTERS)).toBe('cluster farm, 3 machines of other users')
   const uses = [
     { version: 3, machineCount: 1 },
     { version: 2, machineCount: 1 },

@@ -49,6 +49,8 @@ export const Context = Type.Object({
   latest: ContextVersionInfo,
   /** Machine counts by version, newest first. Versions without machines are omitted. */
   uses: Type.Array(Type.Object({ version: VersionNumber, machineCount: Type.Integer({ minimum: 1 }) })),
+  /** For its owner: the machines on which the users that it is shared with run it, including those in clusters. */
+  othersMachineCount: Type.Optional(Type.Integer({ minimum: 0 })),
   createdAt: Timestamp,
   updatedAt: Timestamp,
   ...SHARED_FIELDS,
