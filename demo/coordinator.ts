@@ -17,7 +17,7 @@ export interface RunningCoordinator extends RunningProgram {
 export interface CoordinatorOptions {
   readonly binFolder: string
   readonly dataFolder: string
-  readonly distFolder: string | undefined
+  readonly distFolder: string
   readonly configFile: string
   /** The URL from a previous run, which existing machines still use. */
   readonly previousUrl: string | undefined
@@ -52,7 +52,7 @@ async function startAt(port: string, options: CoordinatorOptions): Promise<Runni
     args: [
       ...['serve', '--registration', 'open', '--listen', `127.0.0.1:${port}`, '--data', options.dataFolder],
       ...['--mesh-listen', '/ip4/127.0.0.1/tcp/0', '--config', options.configFile],
-      ...(options.distFolder === undefined ? [] : ['--dist-dir', options.distFolder]),
+      ...['--dist-dir', options.distFolder],
     ],
     onOutput(line) {
       const url = /^listening on (http:\S+)$/.exec(line)?.[1]

@@ -10,8 +10,6 @@ export interface DemoOptions {
   readonly isHelp: boolean
   /** Persistent state folder. Without it, a temporary folder is used and deleted on exit. */
   readonly dataFolder: string | undefined
-  /** Folder of agent releases that the coordinator serves to stock images. */
-  readonly distFolder: string | undefined
 }
 
 export const DEMO_HELP = `npm start [-- OPTIONS]
@@ -23,11 +21,6 @@ whose console is printed here, and an autoscaling cluster on two local clouds. P
                 cluster, lets it scale up, heal and scale down during a coordinator outage, and deletes it
   --idle        Start the cluster without jobs
   --data DIR    Store state in DIR instead of a temporary folder, so that the next start resumes from it
-  --dist DIR    Serve the agent releases in DIR to stock images. To create a release:
-                  npm run build:bin
-                  npm run release -- keygen --out release.key
-                  npm run release -- publish --key release.key dist/muster-agent
-                  npm start -- --dist dist/release
   --help        Show this help
 
 Each machine lives in its own folder, and nothing else on your system is changed. When run as root, context scripts
@@ -45,11 +38,10 @@ export function parseDemoOptions(args: readonly string[]): DemoOptions {
         idle: { type: 'boolean' },
         help: { type: 'boolean', short: 'h' },
         data: { type: 'string' },
-        dist: { type: 'string' },
       },
     })
-    const { tour = false, idle = false, help = false, data, dist } = values
-    return { isTour: tour, isIdle: idle, isHelp: help, dataFolder: data, distFolder: dist }
+    const { tour = false, idle = false, help = false, data } = values
+    return { isTour: tour, isIdle: idle, isHelp: help, dataFolder: data }
   } catch (cause) {
     const message = messageOf(cause)
     throw new DemoError('usage', message, { cause, hint: 'See npm start -- --help.' })

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { aborted } from '@muster/runtime/async/aborted.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { stopSignals } from '@muster/runtime/lifecycle/signals.ts'
@@ -7,9 +7,11 @@ import { createDemoCluster } from './cluster/demo-cluster.ts'
 import { printClusterInstructions } from './cluster/print-instructions.ts'
 import { type RunningCoordinator, startCoordinator } from './coordinator.ts'
 import { DemoError } from './demo-error.ts'
+import { startBuildingDownloads } from './downloads.ts'
 import { openDemoFolder } from './folder.ts'
 import { type RunningMachine, startMachine } from './machine.ts'
 import { DEMO_HELP, type DemoOptions, parseDemoOptions } from './options.ts'
+import type { RunningProgram } from './program.ts'
 import { type DemoAccount, openAccount } from './seed.ts'
 import { DEMO_USERS, type DemoProvider, startDemoProvider } from './sign-on.ts'
 import { loadState } from './state-file.ts'
@@ -70,7 +72,7 @@ async function runCoordinator(
     configFile,
     binFolder,
     dataFolder: join(folder, 'coordinator'),
-    distFolder: options.distFolder === undefined ? undefined : resolve(options.distFolder),
+    distFolder: join(folder, 'release'),
     signal,
   }
   const previousUrl = (await loadState(folder))?.coordinatorUrl
@@ -98,6 +100,7 @@ async function runMachines(stage: Stage): Promise<number> {
     jobs: options.isTour || options.isIdle ? 0 : FIRST_JOBS,
   })
   let machine: RunningMachine | undefined
+  let builder: RunningProgram | undefined
   try {
     machine = await startMachine({
       binFolder,
@@ -112,13 +115,14 @@ async function runMachines(stage: Stage): Promise<number> {
       return await runTour({ ...parts, binFolder, write, signal })
     }
     showFirstSteps(machine)
+    builder = startBuildingDownloads(folder, coordinator.url, write)
     const { shownPin } = machine
     void printClusterInstructions({ demo, coordinator, write, signal }).then(() => {
       if (!signal.aborted) showPinAgain(coordinator.url, shownPin())
     })
     return await watch(stage, machine)
   } finally {
-    await Promise.all([machine?.stop(), demo.stop()])
+    await Promise.all([machine?.stop(), builder?.stop(), demo.stop()])
   }
 }
 

@@ -170,6 +170,17 @@ test.each(['SIGTERM', 'SIGKILL'] as const)(
   600_000,
 )
 
+test('the printed command installs the CLI and the VM agent from the demo', async () => {
+  const world = startWorld([])
+  onTestFinished(async () => void (await world.stop()))
+  const line = await until('the build', () => /downloads │ (?:ready|the build).*\n/.exec(world.stdout())?.[0], LONG)
+  expect(line, world.stdout()).toContain('ready')
+  const folder = await temporaryFolder()
+  const command = `${line.split('CLI: ')[1]} ${folder}/muster --version; ${folder}/muster-agent --version`
+  const ended = await startProgram('sh', ['-ec', command], { env: { MUSTER_BIN: folder } }).ended
+  expect(ended, ended.stderr).toMatchObject({ code: 0 })
+}, 600_000)
+
 test('an unknown option is a usage error with the next step', async () => {
   const { stderr, code } = await runWorld('--turbo')
   expect(stderr).toContain('--help')
@@ -183,11 +194,10 @@ test('a folder with unrelated content is rejected', async () => {
 })
 
 test('options are parsed', () => {
-  expect(parseDemoOptions(['--tour', '--data', 'x', '--dist', 'dist/release'])).toEqual({
+  expect(parseDemoOptions(['--tour', '--data', 'x'])).toEqual({
     isTour: true,
     isIdle: false,
     isHelp: false,
     dataFolder: 'x',
-    distFolder: 'dist/release',
   })
 })
