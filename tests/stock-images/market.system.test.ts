@@ -30,6 +30,17 @@ const SECRET = '0f'.repeat(32)
 const IMAGE = '/srv/image'
 const PASSWORD = 'unrelated words here'
 
+/** A notebook cell that builds a library, since there is no PyPI here, and then installs and uses it. */
+const CELL = `import getpass, zipfile
+with zipfile.ZipFile('muons-1-py3-none-any.whl', 'w') as wheel:
+    wheel.writestr('muons.py', 'count = 42')
+    wheel.writestr('muons-1.dist-info/METADATA', 'Metadata-Version: 2.1\\nName: muons\\nVersion: 1')
+    wheel.writestr('muons-1.dist-info/WHEEL', 'Wheel-Version: 1.0')
+    wheel.writestr('muons-1.dist-info/RECORD', '')
+%pip install --no-index --find-links . muons
+import muons
+getpass.getuser(), muons.count`
+
 /** The commands that each desktop's page promises in a terminal, and what the stand-in software prints for them. */
 const DESKTOPS = [
   ['desktop', 'ls /cvmfs', 'grid.cern.ch\nsft.cern.ch'],
@@ -145,7 +156,7 @@ describe.skipIf(imageMissing() ?? nspawnMaker.missing()).each(RELEASES)('the mar
       const { stdout: token } = await me.start(usageLine(output, /ssh \S+ cat .*/)).ended
       expect(token).toMatch(/^[0-9a-f]{32}$/)
       const client = join(import.meta.dirname, 'market/notebook-client.ts')
-      const args = [client, usageLine(output, /http:\/\/localhost\S+/), 'import getpass; getpass.getuser(), 6 * 7']
+      const args = [client, usageLine(output, /http:\/\/localhost\S+/), CELL]
       const { stdout, stderr } = await stock.laptop.start(process.execPath, args, { stdin: token }).ended
       await tunnel.stop()
       expect(stderr).toBe('')

@@ -106,7 +106,7 @@ export const WITH_APPTAINER: TreeRecipe = {
 export const WITH_SERVICES: TreeRecipe = {
   ...MINIMAL,
   name: 'services',
-  packages: [...MINIMAL.packages, 'squid', 'sudo', 'jupyter-notebook'],
+  packages: [...MINIMAL.packages, 'squid', 'sudo', 'jupyter-notebook', 'python3-venv'],
   files: MINIMAL.files.filter(({ path }) => !path.includes('squid')),
 }
 

@@ -10,7 +10,7 @@ import { planSoftware, type SoftwarePlan } from './software.ts'
 
 const UNIT = '/etc/systemd/system/jupyter.service'
 const TOKEN_FILE = '/var/lib/jupyter/token'
-/** The virtual environment, where the distribution has no package. The user owns it, and can add libraries with pip. */
+/** The virtual environment in which notebooks run. The user owns it, and can add libraries with pip. */
 const VENV = '/opt/jupyter'
 const DEFAULT_PORT = 8888
 const INSTALL_TIMEOUT_SECONDS = 1200
@@ -24,7 +24,7 @@ const INTERFACES = {
 } as const
 
 const schema: PluginSchema = {
-  description: `Runs Jupyter for one user. It listens only on 127.0.0.1, so reach it through ssh, and requires the token in \`${TOKEN_FILE}\`, which is generated on the machine. It is installed from the distribution if that has a package, and otherwise from PyPI into \`${VENV}\`.`,
+  description: `Runs Jupyter for one user. It listens only on 127.0.0.1, so reach it through ssh, and requires the token in \`${TOKEN_FILE}\`, which is generated on the machine. It is installed from the distribution if that has a package, and otherwise from PyPI. Notebooks run in the virtual environment \`${VENV}\`, to which \`%pip install\` adds libraries.`,
   keys: [
     {
       key: 'user',
@@ -87,10 +87,8 @@ export const jupyterPlugin = defineContextPlugin<JupyterSettings>({
 })
 
 function planJupyter(settings: JupyterSettings, facts: InstanceFacts): readonly Resource[] {
-  const { software } = INTERFACES[settings.interface]
-  const isPackaged = 'packages' in (findSoftware(software, facts.os) ?? {})
-  const { resources, needs } = isPackaged ? planSoftware(software, facts, ORIGIN) : planVenv(settings, facts)
-  const unit = jupyterUnit(settings, isPackaged ? '/usr/bin' : `${VENV}/bin`)
+  const { resources, needs } = planVenv(settings, facts)
+  const unit = jupyterUnit(settings)
   return [
     ...resources,
     { kind: 'file', path: UNIT, content: new TextEncoder().encode(unit), mode: 0o644, owner: {}, origin: ORIGIN },
@@ -108,11 +106,19 @@ function planJupyter(settings: JupyterSettings, facts: InstanceFacts): readonly 
 }
 
 function planVenv(settings: JupyterSettings, facts: InstanceFacts): SoftwarePlan {
-  const { resources, needs } = planSoftware('python-venv', facts, ORIGIN)
   const { user } = settings
   const { software, requirement } = INTERFACES[settings.interface]
+  const isPackaged = 'packages' in (findSoftware(software, facts.os) ?? {})
+  const plans = [...(isPackaged ? [software] : []), 'python-venv' as const].map((one) =>
+    planSoftware(one, facts, ORIGIN),
+  )
+  const resources = plans.flatMap((plan) => plan.resources)
+  const needs = plans.flatMap((plan) => plan.needs)
   const marker = `${VENV}/.${software}-installed`
-  const install = `${VENV}/bin/pip install --no-input --progress-bar off '${requirement}'`
+  // The distribution's own kernel runs the system's Python, which pip refuses to change (PEP 668).
+  const install = isPackaged
+    ? `python3 -m venv --system-site-packages ${VENV} && ${VENV}/bin/python -m ipykernel install --sys-prefix`
+    : `python3 -m venv ${VENV} && ${VENV}/bin/pip install --no-input --progress-bar off '${requirement}'`
   const name = `install-${software}`
   return {
     needs: [...needs, `command:${name}`],
@@ -123,7 +129,7 @@ function planVenv(settings: JupyterSettings, facts: InstanceFacts): SoftwarePlan
         kind: 'command',
         name,
         // A login shell has the context's environment, which may name a proxy or another package index.
-        argv: ['/bin/bash', '-l', '-c', `python3 -m venv ${VENV} && ${install} && touch ${marker}`],
+        argv: ['/bin/bash', '-l', '-c', `${install} && touch ${marker}`],
         runAs: user,
         completion: { creates: marker },
         timeoutSeconds: INSTALL_TIMEOUT_SECONDS,
@@ -136,7 +142,7 @@ function planVenv(settings: JupyterSettings, facts: InstanceFacts): SoftwarePlan
 }
 
 /** The token is never in an argument list or the environment, and Jupyter does not log one that it reads from a file. */
-function jupyterUnit({ user, port, interface: name }: JupyterSettings, folder: string): string {
+function jupyterUnit({ user, port, interface: name }: JupyterSettings): string {
   const options = `--no-browser --ip=127.0.0.1 --port=${port} --port-retries=0`
   return `[Unit]
 Description=Jupyter for ${user}
@@ -148,11 +154,12 @@ WorkingDirectory=~
 StateDirectory=jupyter
 StateDirectoryMode=0700
 Environment=JUPYTER_TOKEN_FILE=${TOKEN_FILE}
+Environment=JUPYTER_PATH=${VENV}/share/jupyter
 ExecStartPre=/bin/sh -c 'umask 077; test -s ${TOKEN_FILE} || mcookie | head -c 32 > ${TOKEN_FILE}'
 # An empty token would turn authentication off.
 ExecStartPre=/usr/bin/test -s ${TOKEN_FILE}
 # A login shell, so that notebooks have the same environment as a terminal.
-ExecStart=/bin/bash -l -c 'PATH=${folder}:$$PATH exec jupyter-${name} ${options}'
+ExecStart=/bin/bash -l -c 'PATH=${VENV}/bin:$$PATH exec jupyter-${name} ${options}'
 Restart=on-failure
 RestartSec=3
 # A notebook that runs out of memory must not stop the server.

@@ -18,8 +18,10 @@ test.each([
   const planned = plan(`user=ada\ninterface=${name}`, id, version)
   expect(planned.diagnostics).toEqual([])
   expect(planned.of('package')[0]?.name).toBe(needed)
-  expect(planned.of('command').map(({ runAs }) => runAs)).toEqual(isFromPypi ? ['ada'] : [])
-  expect(planned.file(UNIT)).toContain(`PATH=${isFromPypi ? '/opt/jupyter' : '/usr'}/bin:$$PATH exec jupyter-${name} `)
+  expect(planned.of('command').map(({ runAs, argv }) => [runAs, argv.join().includes('pip install')])).toEqual([
+    ['ada', isFromPypi],
+  ])
+  expect(planned.file(UNIT)).toContain(`PATH=/opt/jupyter/bin:$$PATH exec jupyter-${name} `)
   expect(planned.of('service')[0]?.needs).toContain(`package:${needed}`)
 })
 
