@@ -52,6 +52,7 @@ test('without a hypervisor, the error has the command that installs one', async 
 
 test('without an account, only files and built-in contexts are found', async () => {
   expect(await refusalOf(['bob/page'])).toContain('is not a file, and you are not signed in')
+  expect(await refusalOf(['desktop'])).toContain('Did you mean "muster/desktop"?')
   expect(await refusalOf(['muster/jupiter'])).toContain('"jupyter"')
 })
 
@@ -66,8 +67,9 @@ test('a VM never takes over a name that ssh knows', async () => {
 describe.skipIf(process.arch !== 'x64' || !hasProgram('qemu-system-x86_64'))('with QEMU', () => {
   test("a folder with the user's keys is not shared, also through a link", async () => {
     symlinkSync(cli.folder, at('state/link'))
+    mkdirSync(at('.aws'))
     const env = { HOME: cli.folder, PATH: '/usr/bin', XDG_STATE_HOME: at('state') }
-    for (const folder of ['/', cli.folder, at('.ssh'), at('state/link')])
+    for (const folder of ['/', cli.folder, at('.ssh'), at('.aws'), at('state/link')])
       expect((await cli.run(['vm', 'run', 'muster/jupyter', '--folder', folder], { env })).stderr).toContain(
         'would give the VM your keys',
       )

@@ -137,6 +137,11 @@ describe.skipIf(computerMissing() !== undefined)('muster vm run', { timeout: SLO
     expect(await get('http://127.0.0.1:8000')).toBe('hello')
   })
 
+  test('says so when one folder replaces another, and leaves no trace of the old one', async () => {
+    expect(await run('mkdir other; muster vm run bob/page --folder other 2>&1')).toMatch(/Loses access to \S+my work/)
+    expect(await run('ssh page "ls /mnt; find -maxdepth 1 -type l"')).toBe('other\n./other')
+  })
+
   test('deletes only after a yes, and keeps the shared folder', async () => {
     await expect(run('muster vm delete page')).rejects.toThrow('--yes')
     await run('muster vm delete page --yes')

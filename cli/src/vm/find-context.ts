@@ -35,12 +35,16 @@ export async function findVmContext(
   })
   if (!(api instanceof CliError)) return { api, proposal: await readProposal(deps, api, choice) }
   const [, builtIn] = /^muster\/([^@]+)$/.exec(reference) ?? []
+  const templates = await readTemplates('context')
   if (builtIn === undefined) {
+    const suggestion = templates.some(({ name }) => name === reference)
+      ? `Did you mean "muster/${reference}"?`
+      : `Name a file or a built-in context such as muster/jupyter; "muster context new" lists them. ${api.hint}`
     throw new CliError(api.code, `"${reference}" is not a file, and you are not signed in`, {
-      hint: `Name a file or a built-in context such as muster/jupyter; "muster context new" lists them. ${api.hint}`,
+      hint: suggestion,
     })
   }
-  const { text } = findTemplate(await readTemplates('context'), builtIn, 'context')
+  const { text } = findTemplate(templates, builtIn, 'context')
   return { proposal: await propose(deps, reference, text, choice) }
 }
 

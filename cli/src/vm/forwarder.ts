@@ -15,7 +15,7 @@ import { readIfPresent } from '../ssh/config-files.ts'
 import { mountPointOf, readUsage } from './local-usage.ts'
 import { serveFolder } from './sftp/serve-folder.ts'
 import { type PortForward, saveVm, type Vm } from './vm-folder.ts'
-import { rootSshArguments, runInVm } from './vm-ssh.ts'
+import { rootSshArguments, runInVm, tryInVm } from './vm-ssh.ts'
 
 // A VM's forwarder is a background process that carries its ports and folders over ssh. Unlike the hypervisors' own
 // mechanisms, that works the same everywhere, and reaches services that listen only on the VM's loopback.
@@ -204,6 +204,13 @@ function mountCommand(mountPoint: string, user: string): string {
   // Notebooks and file managers show only the home folder.
   const link = `runuser -u ${account} -- sh -c 'ln -s "$0" ~/' ${path} </dev/null >/dev/null 2>&1`
   return `umount -l ${path} 2>/dev/null; ${link}; mkdir -p ${path} && exec sshfs :/ ${path} -o ${options}`
+}
+
+/** Removes the empty mount point and the link of a folder that is no longer shared. It never deletes a file. */
+export async function removeMountPoint(deps: CliDeps, vm: Vm, folder: string): Promise<void> {
+  const [path, account] = [mountPointOf(folder), vm.record.user].map(quoteShell)
+  const unlink = 'link=~/$(basename "$0"); [ "$(readlink "$link")" = "$0" ] && rm "$link"'
+  await tryInVm(deps, vm, `umount -l ${path}; rmdir ${path} && runuser -u ${account} -- sh -c '${unlink}' ${path}`)
 }
 
 function waitCommand(folder: string): string {

@@ -44,6 +44,7 @@ export async function presentVm(deps: CliDeps, vm: Vm, { open }: { readonly open
   const { name, state, usage } = described
   const entries = [
     ...usage,
+    ...(vm.record.user === 'root' ? [] : [{ label: 'Log in as root, to install software', text: `ssh root@${name}` }]),
     { label: 'Stop it, or delete it', text: `muster vm stop ${name}    muster vm delete ${name}` },
   ]
   const summary =

@@ -51,6 +51,8 @@ export interface VmPlan {
   readonly vm: Vm
   /** The VM as it is stored, if it exists. */
   readonly existing: Vm | undefined
+  /** The folders that it shares now, but will not. */
+  readonly removedFolders: readonly string[]
   /** Undefined if the VM already has this context. */
   readonly proposal: ContextProposal | undefined
   /** The parameters that get the VM's own login key. */
@@ -89,6 +91,7 @@ export async function planVm(deps: CliDeps, request: VmRequest): Promise<VmPlan>
     hypervisor,
     existing,
     vm: { folder: vmFolderOf(deps, name), record },
+    removedFolders: base.folders.filter((folder) => !record.folders.includes(folder)),
     ...(await planApply(deps, record, request.proposal)),
   }
   await confirmPlan(deps, plan, request)
@@ -164,13 +167,15 @@ async function planApply(deps: CliDeps, { stage, appliedDigest }: VmRecord, prop
   return { proposal: await fillInRequired(deps, { ...proposal, parameters }), keyParameters }
 }
 
-async function confirmPlan(deps: CliDeps, { hypervisor, vm, proposal }: VmPlan, request: VmRequest): Promise<void> {
+async function confirmPlan(deps: CliDeps, plan: VmPlan, request: VmRequest): Promise<void> {
+  const { hypervisor, vm, proposal, removedFolders } = plan
   const { terminal, signal } = deps
   const { name, stage, image, cpus, memoryMiB, diskGiB, folders, server } = vm.record
   const lines = [
     `${name}: ${nameOf(request.proposal)} on ${image}, in ${hypervisor.title}`,
     `  ${formatCount(cpus, 'CPU')}, ${memoryMiB} MiB of memory, up to ${diskGiB} GiB of disk`,
     ...folders.map((folder) => `  Can read and change ${folder}, as ${mountPointOf(folder)}`),
+    ...removedFolders.map((folder) => `  Loses access to ${folder}. To keep it, name it with --folder too`),
     ...(server === undefined ? [] : [`  Paired with your account at ${server}`]),
   ]
   terminal.note(lines.map((line) => printable(line)).join('\n'))

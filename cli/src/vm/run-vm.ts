@@ -13,7 +13,7 @@ import { asStep, startSteps } from '../steps.ts'
 import { findAgentProgram } from './agent-program.ts'
 import { bootVm } from './boot.ts'
 import { applyByOrder, applyOverSsh, authorizeUser, installAgent, pairVm } from './configure.ts'
-import { needsForwarder, stopForwarder } from './forwarder.ts'
+import { needsForwarder, removeMountPoint, stopForwarder } from './forwarder.ts'
 import { hostOf } from './host.ts'
 import { connectVm, removeVm } from './lifecycle.ts'
 import { readUsage } from './local-usage.ts'
@@ -123,13 +123,15 @@ async function create({ deps, step, hypervisor, vm, existing }: Run): Promise<Vm
   return await saveVm(await bootVm(deps, hypervisor, vm), { stage: 'booted' })
 }
 
-async function resume({ deps, step, hypervisor, vm, existing = vm }: Run): Promise<Vm> {
+async function resume({ deps, step, hypervisor, vm, existing = vm, removedFolders }: Run): Promise<Vm> {
   const { name, cpus, memoryMiB } = vm.record
   const isRunning = await hypervisor.isRunning(vm.folder, deps.signal)
   step(isRunning ? 'Logging in to the running VM' : 'Booting')
   if (isRunning && (cpus !== existing.record.cpus || memoryMiB !== existing.record.memoryMiB))
     deps.terminal.warn(`The new size takes effect after "muster vm stop ${name}" and "muster vm start ${name}".`)
-  return await bootVm(deps, hypervisor, await update(deps, existing, vm.record))
+  const booted = await bootVm(deps, hypervisor, await update(deps, existing, vm.record))
+  for (const folder of removedFolders) await removeMountPoint(deps, booted, folder)
+  return booted
 }
 
 async function configure(run: Run, booted: Vm, proposal: ContextProposal): Promise<Vm> {

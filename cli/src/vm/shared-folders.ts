@@ -7,6 +7,18 @@ import { isInside } from './sftp/serve-folder.ts'
 
 /** Each folder takes one ssh connection, and sshd drops some when more than ten start at once. */
 const MAX_FOLDERS = 8
+/** Where ssh, grid tools and the clouds' clients keep credentials, relative to the home folder. */
+const CREDENTIAL_FOLDERS = [
+  '.ssh',
+  '.gnupg',
+  '.globus',
+  '.aws',
+  '.one',
+  '.cmk',
+  '.config/openstack',
+  '.config/incus',
+  '.config/lxc',
+]
 
 /** Checks that folders can be shared with a VM. @returns their real paths @throws {CliError} bad-file, usage */
 export async function resolveSharedFolders({ environment }: CliDeps, paths: readonly string[]): Promise<string[]> {
@@ -16,7 +28,10 @@ export async function resolveSharedFolders({ environment }: CliDeps, paths: read
       hint: 'Share a folder that contains several of them.',
     })
   const real = (path: string) => realpath(path).catch(() => path)
-  const withKeys = await Promise.all([join(await real(home), '.ssh'), configFolder, stateFolder].map(real))
+  const realHome = await real(home)
+  const withKeys = await Promise.all(
+    [...CREDENTIAL_FOLDERS.map((name) => join(realHome, name)), configFolder, stateFolder].map(real),
+  )
   const folders: string[] = []
   for (const path of paths) {
     const folder = await real(resolve(workingFolder, path))
