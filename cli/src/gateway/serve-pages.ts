@@ -18,7 +18,7 @@ import type { CliDeps } from '../deps.ts'
 import { gatewaysFolder } from '../gateway-access/gateway-records.ts'
 import { approveOnGateway, type CoordinatorGateway } from '../gateway-access/gateway-session.ts'
 import { openTunnel } from '../gateway-access/gateway-ssh.ts'
-import { openSecretUrl } from '../platform/platform.ts'
+import { openSecretUrl, pathForBrowser } from '../platform/platform.ts'
 import { refreshBackups } from './gateway-backups.ts'
 
 /** The options of `muster open`. */
@@ -48,7 +48,7 @@ export async function servePages(deps: CliDeps, gateway: CoordinatorGateway, opt
   const port = 'local' in gateway ? gateway.local.ports.pages : (options.port ?? defaultPort(api.baseUrl))
   // Not 127.0.0.1: cookies ignore ports, so the session would also be sent to `muster notebook`.
   const origin = `http://localhost:${port}`
-  const page = join(gatewaysFolder(deps), `open-${port}.html`)
+  const page = await pathForBrowser(deps.environment, join(gatewaysFolder(deps), `open-${port}.html`))
   const finished = new AbortController()
   const scoped = { ...deps, signal: AbortSignal.any([deps.signal, finished.signal]) }
   const callback = createServer()

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { CliDeps } from '../deps.ts'
-import { openSecretUrl } from '../platform/platform.ts'
+import { openSecretUrl, pathForBrowser } from '../platform/platform.ts'
 import { type Connection, reconnecting } from './connection.ts'
 import { statePath } from './local-state.ts'
 
@@ -32,7 +32,7 @@ export async function serveNotebook(
   const local = await freePort(JUPYTER_PORT).catch(() => freePort(0))
   const origin = `http://127.0.0.1:${local}`
   const url = `${origin}/lab?token=${server.token}`
-  const page = statePath(deps, `notebook-${local}.html`)
+  const page = await pathForBrowser(environment, statePath(deps, `notebook-${local}.html`))
   const failed = new AbortController()
   const signal = AbortSignal.any([deps.signal, failed.signal])
 

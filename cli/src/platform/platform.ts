@@ -1,6 +1,8 @@
-import { spawn } from 'node:child_process'
-import { isAbsolute, join } from 'node:path'
+import { execFile, spawn } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { basename, isAbsolute, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { promisify } from 'node:util'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { CliError } from '../cli-error.ts'
 
@@ -107,6 +109,27 @@ export async function openBrowser(environment: Computer, url: string): Promise<b
   const child = spawn(program, args, { env: environment.childEnv, stdio: 'ignore', detached: true })
   child.unref()
   return await new Promise((resolve) => child.once('spawn', () => resolve(true)).once('error', () => resolve(false)))
+}
+
+/**
+ * Returns where to write a page for the browser. A snap, such as Ubuntu's Firefox, can read neither the hidden folders
+ * in a home nor /tmp, so it gets the page in its own folder.
+ *
+ * @param usual - the path for any other browser
+ */
+export async function pathForBrowser(
+  { childEnv, home }: Computer & { readonly home: string },
+  usual: string,
+): Promise<string> {
+  if (!existsSync(join(home, 'snap'))) return usual
+  const options = { env: childEnv, timeout: 5000 }
+  const browser = await promisify(execFile)('xdg-settings', ['get', 'default-web-browser'], options).catch(
+    () => undefined,
+  )
+  // snapd names its desktop files SNAP_APP.desktop.
+  const [, snap] = /^([a-z0-9-]+)_/.exec(browser?.stdout ?? '') ?? []
+  if (snap === undefined || !existsSync(join(home, 'snap', snap, 'common'))) return usual
+  return join(home, 'snap', snap, 'common', `muster-${basename(usual)}`)
 }
 
 /** Opens a URL with a secret through a private file, which the caller removes. Other users can read a browser's arguments. */

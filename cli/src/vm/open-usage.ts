@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { usageLines } from '@muster/protocol/wire/machines/usage.ts'
 import type { CliDeps } from '../deps.ts'
-import { browserCommand, openBrowser, openSecretUrl } from '../platform/platform.ts'
+import { browserCommand, openBrowser, openSecretUrl, pathForBrowser } from '../platform/platform.ts'
 import { describeVm } from './lifecycle.ts'
 import { ownLinkOf, readUsage } from './local-usage.ts'
 import type { Vm } from './vm-folder.ts'
@@ -57,5 +57,5 @@ export async function presentVm(deps: CliDeps, vm: Vm, { open }: { readonly open
   terminal.note('Opening it in your browser.')
   // A browser on Windows cannot read a file in WSL, so there the user pastes the token.
   if (environment.platform === 'wsl') await openBrowser(environment, link.replace(/\?.*/, ''))
-  else await openSecretUrl(environment, link, join(vm.folder, 'open.html'))
+  else await openSecretUrl(environment, link, await pathForBrowser(environment, join(vm.folder, 'open.html')))
 }

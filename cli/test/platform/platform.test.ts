@@ -1,9 +1,9 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { findLinuxPrograms } from '../../src/platform/linux-programs.ts'
-import { browserCommand, isSharedWithOthers, userFolders } from '../../src/platform/platform.ts'
+import { browserCommand, isSharedWithOthers, pathForBrowser, userFolders } from '../../src/platform/platform.ts'
 
 test('Windows keeps credentials in the local profile, and has no file modes', () => {
   expect(userFolders('windows', { LOCALAPPDATA: '/local' }, '/home').configFolder).toBe('/local/muster')
@@ -14,6 +14,17 @@ test('Windows keeps credentials in the local profile, and has no file modes', ()
 test('no browser is started on a Linux server', () => {
   expect(browserCommand({ platform: 'linux', childEnv: {} }, 'url')).toBeUndefined()
   expect(browserCommand({ platform: 'linux', childEnv: { DISPLAY: ':0' } }, 'url')).toEqual(['xdg-open', 'url'])
+})
+
+test('a browser that is a snap gets its page in a folder that it can read', async () => {
+  const home = mkdtempSync(join(tmpdir(), 'muster-home-'))
+  onTestFinished(() => rmSync(home, { recursive: true }))
+  mkdirSync(join(home, 'snap/firefox/common'), { recursive: true })
+  writeFileSync(join(home, 'xdg-settings'), '#!/bin/sh\necho "$DEFAULT"\n', { mode: 0o755 })
+  const pathFor = (browser: string) =>
+    pathForBrowser({ platform: 'linux', home, childEnv: { PATH: home, DEFAULT: browser } }, '/state/open.html')
+  expect(await pathFor('firefox_firefox.desktop')).toBe(join(home, 'snap/firefox/common/muster-open.html'))
+  expect(await pathFor('google-chrome.desktop')).toBe('/state/open.html')
 })
 
 test('an executable for another architecture is never uploaded', async () => {
