@@ -215,7 +215,7 @@ describe.runIf(HAS_PROGRAMS)('a registered computer', () => {
     await expect(openMachine(owner, keys, WAITING).plan(PROPOSAL)).resolves.toMatchObject({ code: 'is-computer' })
     const { vm } = await planVm(depsOf(), { name: 'private', proposal: PROPOSAL, needsConfirmation: false })
     await saveVm(vm)
-    expect(await listVms()).toEqual([])
+    expect(await computer.list()).toMatchObject({ vms: [], reservedNames: ['private'] })
     await expect(computer.change(newVm('private'))).rejects.toMatchObject(refusal('name-taken'))
     await expect(computer.change({ action: 'delete', name: 'private' })).rejects.toMatchObject(refusal('not-found'))
     await removeVm(depsOf(), vm)

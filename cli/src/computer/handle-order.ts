@@ -13,6 +13,7 @@ import {
 } from '@muster/protocol/wire/machines/computers.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { CliDeps } from '../deps.ts'
+import { listVms } from '../vm/vm-folder.ts'
 import { problemOf, Refusal } from './refusal.ts'
 import { type Registration, readPolicy } from './registration.ts'
 import type { RemoteVms } from './remote-vms.ts'
@@ -51,7 +52,10 @@ export async function createOrderHandler(
         hint: 'Choose "Run on my computer" on the page of a context.',
       })
     }
-    return { type: 'vms', policy, vms: await vms.list(), ticket: tickets.issue() }
+    const listed = await vms.list()
+    const names = (await listVms(deps)).map(({ record }) => record.name)
+    const reservedNames = names.filter((name) => !listed.some((vm) => vm.name === name))
+    return { type: 'vms', policy, vms: listed, reservedNames, ticket: tickets.issue() }
   }
 
   return async (body, keyring) => {

@@ -142,8 +142,8 @@ function promptedParameters(text: string, linked: object): readonly Parameter[] 
   return parameters.filter((one) => one.type !== 'ssh-key' || Boolean(one.default) || Object.hasOwn(linked, one.key))
 }
 
-function unusedName(context: string, { vms }: ComputerView): string {
-  const taken = new Set(vms.map(({ name }) => name))
+function unusedName(context: string, { vms, reservedNames }: ComputerView): string {
+  const taken = new Set([...vms.map(({ name }) => name), ...reservedNames])
   const first = vmNameFor(context)
   let name = first
   for (let number = 2; taken.has(name); number += 1) name = `${first.slice(0, 29)}-${number}`

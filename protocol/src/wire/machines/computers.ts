@@ -113,6 +113,8 @@ export const ComputerView = Type.Object({
   ticket: Nonce,
   policy: ComputerPolicy,
   vms: Type.Array(ComputerVm),
+  /** The names of its other VMs, which orders can neither change nor reuse. */
+  reservedNames: Type.Array(Type.String()),
 })
 export type ComputerView = Static<typeof ComputerView>
 
