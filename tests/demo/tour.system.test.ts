@@ -176,8 +176,8 @@ test('the printed command installs the CLI and the VM agent from the demo', asyn
   const line = await until('the build', () => /downloads │ (?:ready|the build).*\n/.exec(world.stdout())?.[0], LONG)
   expect(line, world.stdout()).toContain('ready')
   const folder = await temporaryFolder()
-  const command = `${line.split('CLI: ')[1]} ${folder}/muster --version; ${folder}/muster-agent --version`
-  const ended = await startProgram('sh', ['-ec', command], { env: { MUSTER_BIN: folder } }).ended
+  const command = `${line.split('CLI: ')[1]} ~/.local/bin/muster --version; ~/.local/lib/muster/muster-agent --version`
+  const ended = await startProgram('sh', ['-ec', command], { env: { HOME: folder } }).ended
   expect(ended, ended.stderr).toMatchObject({ code: 0 })
 }, 600_000)
 

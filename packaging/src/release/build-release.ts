@@ -1,4 +1,4 @@
-import { copyFileSync, existsSync, mkdirSync, mkdtempDisposableSync, readdirSync, statSync } from 'node:fs'
+import { copyFileSync, existsSync, mkdirSync, mkdtempDisposableSync, readdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ReleaseSigner } from '@muster/protocol/release/channel.ts'
@@ -7,14 +7,14 @@ import { DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest
 import { ARCHITECTURES, type Architecture, architectureOf, HOST, runExecutable, tripletOf } from '../architecture.ts'
 import { BuildError } from '../build-error.ts'
 import { type BuildInput, type BuiltProgram, buildPrograms } from '../build-program.ts'
-import { hashFile, writeChecksums } from '../checksums.ts'
+import { writeChecksums } from '../checksums.ts'
 import { makeContainerImage } from '../container-image.ts'
 import { chooseNode, nodeFromNpm } from '../node-binary.ts'
 import { makeCliPackage, makeCompanionPackage } from '../npm-packages.ts'
 import { makeDebianPackage, makeTarball, type PackageInput } from '../packages.ts'
 import { makeRpmPackage } from '../rpm-package.ts'
 import { SHIPPED_PROGRAMS } from '../shipped-program.ts'
-import { type ProgramFile, readProgramFile } from './program-file.ts'
+import { cloudAgentFiles, portableFile, readProgramFile } from './program-file.ts'
 import { publish } from './publish.ts'
 
 /** What a release is built from. */
@@ -117,14 +117,11 @@ async function publishDownloads(
   built: readonly BuiltProgram[],
   npmPackage: string,
 ): Promise<void> {
-  const files = join(root, 'packaging/files/muster-cloud-agent')
-  const { cloudAgentUnit, cloudAgentConfig } = PORTABLE_FILES
   const served = built.filter(({ program }) => program.name !== 'muster-coordinator')
   const programs = await Promise.all([
     ...served.map(({ file }) => readProgramFile(file, undefined)),
     portableFile(PORTABLE_FILES.npmPackage, npmPackage),
-    portableFile(cloudAgentUnit, join(files, 'usr/lib/systemd/system', cloudAgentUnit)),
-    portableFile(cloudAgentConfig, join(files, 'etc/muster', cloudAgentConfig)),
+    ...cloudAgentFiles(root),
   ])
   await publish({
     dist,
@@ -135,9 +132,4 @@ async function publishDownloads(
     commit,
     now: epoch * 1000,
   })
-}
-
-/** The manifest requires a platform, which is ignored for these files. */
-async function portableFile(name: string, path: string): Promise<ProgramFile> {
-  return { path, file: { name, os: 'linux', arch: 'x64', bytes: statSync(path).size, sha256: await hashFile(path) } }
 }

@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process'
 import { constants } from 'node:fs'
 import { access, stat } from 'node:fs/promises'
-import { basename, resolve } from 'node:path'
+import { basename, join, resolve } from 'node:path'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { PORTABLE_FILES } from '@muster/protocol/release/installers.ts'
 import type { ReleaseFile } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { architectureOf } from '../architecture.ts'
 import { hashFile } from '../checksums.ts'
@@ -44,6 +45,22 @@ export async function readProgramFile(path: string, arch: Arch | undefined): Pro
       hint: 'Pass an executable, such as dist/muster-agent from "npm run build:bin".',
     })
   }
+}
+
+/** Describes a file that suits any platform. The manifest requires one, which is ignored. */
+export async function portableFile(name: string, path: string): Promise<ProgramFile> {
+  const { size } = await stat(path)
+  return { path, file: { name, os: 'linux', arch: 'x64', bytes: size, sha256: await hashFile(path) } }
+}
+
+/** What the cloud agent's install script needs besides the executable. @param root - the checkout */
+export function cloudAgentFiles(root: string): readonly Promise<ProgramFile>[] {
+  const files = join(root, 'packaging/files/muster-cloud-agent')
+  const { cloudAgentUnit, cloudAgentConfig } = PORTABLE_FILES
+  return [
+    portableFile(cloudAgentUnit, join(files, 'usr/lib/systemd/system', cloudAgentUnit)),
+    portableFile(cloudAgentConfig, join(files, 'etc/muster', cloudAgentConfig)),
+  ]
 }
 
 /**

@@ -6,7 +6,8 @@ import { DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { cachedBuild } from '../cached-build.ts'
 import { readCheckout } from '../checkout.ts'
-import { type ProgramFile, readProgramFile } from './program-file.ts'
+import type { ShippedProgram } from '../shipped-program.ts'
+import { cloudAgentFiles, readProgramFile, readVersion } from './program-file.ts'
 import { publish } from './publish.ts'
 import { makeSigningKey, readSigningKey } from './signing-key.ts'
 
@@ -18,10 +19,11 @@ const NO_COMMIT = '0000000'
  * with `FOLDER/release.key`. The demo runs this in the background.
  */
 async function publishCheckout(folder: string): Promise<void> {
-  setPriority(constants.priority.PRIORITY_BELOW_NORMAL)
-  const programs: ProgramFile[] = []
-  for (const name of ['muster-agent', 'muster-cloud-agent', 'muster'] as const)
-    programs.push(await readProgramFile((await cachedBuild({ name })).file, undefined))
+  setPriority(constants.priority.PRIORITY_LOW)
+  const { root, commit = NO_COMMIT } = readCheckout()
+  const build = async (name: ShippedProgram['name']) => readProgramFile((await cachedBuild({ name })).file, undefined)
+  const agent = await build('muster-agent')
+  const programs = [agent, await build('muster-cloud-agent'), await build('muster')]
   const key = join(folder, 'release.key')
   if (!existsSync(key)) await makeSigningKey(key)
   const dist = join(folder, 'release')
@@ -30,9 +32,9 @@ async function publishCheckout(folder: string): Promise<void> {
     dist,
     channel: DEFAULT_CHANNEL,
     signer: await readSigningKey(key),
-    programs,
-    version: undefined,
-    commit: readCheckout().commit ?? NO_COMMIT,
+    programs: [...programs, ...(await Promise.all(cloudAgentFiles(root)))],
+    version: readVersion(agent),
+    commit,
     now: systemClock.now(),
   })
 }
