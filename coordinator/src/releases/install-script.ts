@@ -69,8 +69,8 @@ download_program() {
 `
 
 /**
- * `muster up` uploads the cloud agent to gateways, which are usually x64 whatever the laptop is. The script's arguments
- * are a command to run afterward, as in `sh -s vm register`.
+ * `muster up` uploads the cloud agent to gateways, which are usually x64 whatever the laptop is. `muster vm run` needs
+ * the VM agent. The script's arguments are a command to run afterward, as in `sh -s vm register`.
  */
 const CLI_STEPS = `  folder=$HOME/.local/lib/muster bin=$HOME/.local/bin
   stage_in "$folder"
@@ -87,6 +87,7 @@ const CLI_STEPS = `  folder=$HOME/.local/lib/muster bin=$HOME/.local/bin
   if [ -n "\${MUSTER_CLOUD_ARCH:-}$(checksum_of muster-cloud-agent x64)" ]; then
     download_file muster-cloud-agent "\${MUSTER_CLOUD_ARCH:-x64}"
   fi
+  if [ -n "$(checksum_of muster-agent "$(architecture)")" ]; then download_file muster-agent "$(architecture)"; fi
   cat >"$stage/launcher" <<END
 #!/bin/sh
 folder='$(printf %s "$folder" | sed "s/'/'\\"'\\"'/g")'

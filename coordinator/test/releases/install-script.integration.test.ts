@@ -63,7 +63,7 @@ test('one corrupt download leaves the whole earlier installation as it was', asy
   writeFileSync(cloudAgentFile, readFileSync(cloudAgentFile).reverse())
   await expect(installOn('Linux', 'aarch64')).rejects.toThrow('muster-cloud-agent does not match its SHA-256')
   expect(await shell('muster up')).toBe('x64: up, x64 gateway\n')
-  expect(readdirSync(join(home, '.local/lib/muster'))).toEqual(['muster', 'muster-cloud-agent'])
+  expect(readdirSync(join(home, '.local/lib/muster'))).toEqual(['muster', 'muster-agent', 'muster-cloud-agent'])
 })
 
 test.runIf(spawnSync('shellcheck', ['--version']).status === 0)('shellcheck accepts every script', async () => {
