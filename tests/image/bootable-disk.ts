@@ -60,7 +60,9 @@ mkfs.ext4 -q -L muster-root -E offset=${START_BYTES} -d . "$3" ${(DISK_BYTES - S
  * @returns its path in the cache; do not modify the file
  */
 export async function bootableDisk(hasGraphics = false): Promise<string> {
-  const { layers } = await testImage('stock', { installed: hasGraphics ? [...PACKAGES, 'linux-image-amd64'] : PACKAGES })
+  const { layers } = await testImage('stock', {
+    installed: hasGraphics ? [...PACKAGES, 'linux-image-amd64'] : PACKAGES,
+  })
   const cache = cacheFolder(process.env, 'images')
   const name = { kind: 'bootable', digest: digestOf(...layers, MENU, MAKE_FILE_SYSTEM) }
   const lock = await takeStateLock(cache, {
