@@ -1,3 +1,5 @@
+import { BUSY_RETRY_MS } from '@muster/cli/machines/apply-to-machine.ts'
+import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type ObeyingMachine, obeyOrders } from './harness/execute-orders.ts'
 import { type PeopleHere, startPeopleHere } from './harness/in-process-users.ts'
@@ -6,7 +8,9 @@ import { finished, issueMachine, OBEDIENT, type Script } from './harness/scripte
 let people: PeopleHere
 /** By name. All but `other` have the context `lab`. */
 const machines = new Map<string, ObeyingMachine>()
-const muster = (...args: readonly string[]) => people.as('alice', args)
+/** Skips the waits for a busy machine. */
+const clock: Clock = { ...systemClock, sleep: (ms, signal) => systemClock.sleep(ms === BUSY_RETRY_MS ? 0 : ms, signal) }
+const muster = (...args: readonly string[]) => people.as('alice', args, '', clock)
 
 beforeAll(async () => {
   people = await startPeopleHere(['alice'])
@@ -83,6 +87,15 @@ test.each([
   expect(new Set(orders.map((order) => order.split(' ')[0]))).toEqual(new Set(['three']))
   expect(stdout).toContain(args)
   expect(stdout).toContain('Skipped the remaining machines (2).')
+})
+
+test('a machine that is busy with another apply is waited for', async () => {
+  let refusals = 2
+  const busy: Script = () => [{ type: 'refused', code: 'busy', message: 'it is busy', diagnostics: [] }]
+  const { code, stderr, orders } = await applyToAll(() => (refusals-- > 0 ? busy : OBEDIENT), '--yes')
+  expect(code).toBe(0)
+  expect(stderr).toContain('Waiting for the machine to finish another apply')
+  expect(orders.slice(0, 4)).toEqual(['three plan', 'three plan', 'three plan', 'three apply'])
 })
 
 test('a later failure does not stop the other machines and is reported in JSON', async () => {

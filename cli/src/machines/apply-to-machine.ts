@@ -15,7 +15,8 @@ import type { CliDeps } from '../deps.ts'
 import { extraReportLines, showPlan, showRefusal, showSteps, summarizeApply } from './format-apply.ts'
 import { type ContextProposal, nameOf } from './proposal.ts'
 
-const BUSY_RETRY_MS = 15_000
+/** Delay before a busy machine gets the request again. */
+export const BUSY_RETRY_MS = 15_000
 /** An hour, which is how long a context's script may run. */
 const MAX_BUSY_RETRIES = 240
 

@@ -29,7 +29,7 @@ export function createCommandLine(server?: string): CommandLine {
   return {
     folder,
     credentialsFile,
-    run: (args, options) => runHere(args, withEnvironment(options)),
+    run: (args, options) => runHere(args, withEnvironment({ ...options, env: { HOME: folder, ...options?.env } })),
     start: (args, options) => startMuster('muster', args, withEnvironment(options)),
     file(name, content) {
       const path = join(folder, name)

@@ -1,4 +1,5 @@
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
+import { type Clock, systemClock } from '@muster/runtime/time/clock.ts'
 import { signUp } from '../../running/account.ts'
 import { type CommandLine, createCommandLine } from './command-line.ts'
 import type { EndedHere } from './in-process-cli.ts'
@@ -11,7 +12,7 @@ export interface PeopleHere {
   readonly store: CoordinatorHere['store']
   readonly cli: CommandLine
   /** Runs `muster` as one of them. */
-  as(login: string, args: readonly string[], stdin?: string): Promise<EndedHere>
+  as(login: string, args: readonly string[], stdin?: string, clock?: Clock): Promise<EndedHere>
   stop(): Promise<void>
 }
 
@@ -29,7 +30,8 @@ export async function startPeopleHere(logins: readonly string[]): Promise<People
     url: coordinator.url,
     store: coordinator.store,
     cli,
-    as: (login, args, stdin = '') => cli.run(args, { env: { MUSTER_TOKEN: tokens.get(login) ?? '' }, stdin }),
+    as: (login, args, stdin = '', clock = systemClock) =>
+      cli.run(args, { env: { MUSTER_TOKEN: tokens.get(login) ?? '' }, stdin, clock }),
     async stop() {
       cli[Symbol.dispose]()
       await coordinator.stop()
