@@ -166,18 +166,18 @@ describe("an agent's long poll", () => {
     const cloud = await createCloud(testApp, alice)
     const isOnline = async () => (await alice.call('GET', `${PATH}/${cloud.id}`)).json['isOnline']
     await sendReport(cloud)
-    await testApp.clock.advance(60_000)
+    await testApp.clock.advance(30_000)
     await sendReport(cloud)
     // The last-seen time is written slightly later, in a transaction that is not awaited.
     await testApp.clock.advance(5000)
     await vi.waitUntil(
-      async () => (await alice.call('GET', `${PATH}/${cloud.id}`)).json['seenAt'] === '2026-11-22T12:01:00.000Z',
+      async () => (await alice.call('GET', `${PATH}/${cloud.id}`)).json['seenAt'] === '2026-11-22T12:00:30.000Z',
       { timeout: 60_000, interval: 1 },
     )
-    await testApp.clock.advance(60_000)
+    await testApp.clock.advance(30_000)
     await testApp.app.sweep()
     expect(await isOnline()).toBe(true)
-    await testApp.clock.advance(60_000)
+    await testApp.clock.advance(30_000)
     await testApp.app.sweep()
     await testApp.app.sweep()
     expect(await isOnline()).toBe(false)
