@@ -42,7 +42,7 @@ cd "$2/merged"
 version=$(ls usr/lib/modules | head -n 1)
 echo MODULES=list > etc/initramfs-tools/conf.d/modules
 echo RESUME=none > etc/initramfs-tools/conf.d/resume
-printf '%s\\n' virtio_pci virtio_blk virtio_scsi ata_piix sd_mod > etc/initramfs-tools/modules
+printf '%s\\n' virtio_pci virtio_blk virtio_scsi ata_piix sd_mod crc32c_generic ext4 > etc/initramfs-tools/modules
 echo LANG=C.UTF-8 > etc/default/locale
 mount -t proc proc proc
 chroot . update-initramfs -c -k "$version"
