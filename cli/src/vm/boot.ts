@@ -55,6 +55,7 @@ async function waitForLogin(deps: CliDeps, hypervisor: Hypervisor, vm: Vm): Prom
       new CliError('vm-failed', `${name} ${what}`, { hint, details: { console: output } })
     if (!(await hypervisor.isRunning(vm.folder, signal))) throw failure('powered off while it was booting')
     if (output.some((line) => line.includes('Kernel panic'))) throw failure('had a kernel panic')
+    if (output.at(-1) === '(initramfs)') throw failure('cannot mount its disk, and waits in a rescue shell')
     if (output.length === 0 && waitedMs > SILENCE_TIMEOUT_MS) throw failure('does not boot: its console is empty')
     if (waitedMs > TIMEOUT_MS) throw failure(`accepts no login after ${TIMEOUT_MS / 60_000} minutes: ${lines.at(-1)}`)
     if (waitedMs >= reportAtMs) {
