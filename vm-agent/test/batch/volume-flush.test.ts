@@ -1,7 +1,7 @@
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import { expect, test } from 'vitest'
-import { createVolumeFlush } from '../../src/storage/volume-flush.ts'
+import { createVolumeFlush } from '../../src/batch/volume-flush.ts'
 
 test('a drain ends only after the volumes are flushed, which follows the last job', async () => {
   const clock = createVirtualClock()

@@ -1,6 +1,6 @@
 import type { RemainingWork } from '../assignment/remaining-work.ts'
-import type { DrainDeps } from '../batch/batch-system.ts'
-import { type BatchJobs, type BatchJobsDeps, createBatchJobs } from '../batch/drain-service.ts'
+import type { DrainDeps } from './batch-system.ts'
+import { type BatchJobs, type BatchJobsDeps, createBatchJobs } from './drain-service.ts'
 
 /** Dependencies of `createVolumeFlush`. */
 export interface VolumeFlushDeps extends Omit<BatchJobsDeps, 'name' | 'step'>, Pick<DrainDeps, 'run'> {
