@@ -13,6 +13,8 @@ import { type Computer, computerMissing, createComputer, SHARING_PACKAGES } from
 
 const SLOW_MS = 60 * 60_000
 const PATIENTLY = { timeoutMs: 15 * 60_000, everyMs: 10_000 }
+/** Far more than a text console has. */
+const MIN_COLORS = 2000
 const SCREENSHOTS = join(PROJECT_ROOT, '.cache/screenshots')
 /** Ada's screen. It uses only an abstract socket, which belongs to her network namespace. */
 const X_SERVER =
@@ -49,12 +51,22 @@ describe.skipIf(computerMissing() !== undefined)('a desktop in a local VM', { ti
 
   test('is open in a window, where she can work in her folder', async () => {
     using screen = await openVncViewer(join(computer.home, 'screen'))
-    const openTerminal = async () =>
-      (await inVm('pgrep --euid user --exact bash || true')) || void screen.press(KEYS.control, KEYS.alt, KEYS.t)
-    // The window passes on keys rather than characters, so the command needs no Shift.
-    const type = () => existsSync(join(computer.home, 'work/typed')) || void screen.typeLine('touch work/typed')
+    const isDrawn = async () => (await screen.screenshot()).colors > MIN_COLORS || undefined
+    const hasShell = async () => (await inVm('pgrep --euid user --exact bash || true')) || undefined
+    const type = async () => {
+      if (existsSync(join(computer.home, 'work/typed'))) return true
+      screen.click(400, 400)
+      for (const key of [...Buffer.from('touch work/typed'), KEYS.return]) {
+        // QEMU's keyboard buffers only eight keys, so she looks at the screen between them.
+        await screen.screenshot()
+        screen.press(key)
+      }
+      return undefined
+    }
     try {
-      await until('a terminal to open', openTerminal, PATIENTLY)
+      await until('the desktop to be drawn', isDrawn, PATIENTLY)
+      screen.press(KEYS.control, KEYS.alt, KEYS.t)
+      await until('a terminal to open', hasShell, PATIENTLY)
       await until('the terminal to run a command', type, PATIENTLY)
     } finally {
       mkdirSync(SCREENSHOTS, { recursive: true })

@@ -8,6 +8,8 @@ export interface VncViewer extends Disposable {
   readonly size: string
   /** Presses the keys together, by X keysym, and releases them. */
   press(...keys: readonly number[]): void
+  /** Clicks the left button at a pixel. */
+  click(x: number, y: number): void
   /** Types ASCII text, followed by Return. */
   typeLine(text: string): void
   screenshot(): Promise<{ readonly png: Buffer; readonly colors: number }>
@@ -54,6 +56,9 @@ export async function openVncViewer(path: string): Promise<VncViewer> {
   return {
     size: `${width}x${height}`,
     press,
+    click(x, y) {
+      for (const buttons of [0, 1, 0]) socket.write(Buffer.from([5, buttons, x >> 8, x, y >> 8, y]))
+    },
     typeLine(text) {
       for (const key of [...Buffer.from(text), KEYS.return]) press(key)
     },
