@@ -176,7 +176,9 @@ test('the printed command installs the CLI and the VM agent from the demo', asyn
   const line = await until('the build', () => /downloads │ (?:ready|the build).*\n/.exec(world.stdout())?.[0], LONG)
   expect(line, world.stdout()).toContain('ready')
   const folder = await temporaryFolder()
-  const command = `${line.split('CLI: ')[1]} ~/.local/bin/muster --version; ~/.local/lib/muster/muster-agent --version`
+  // The agent is installed only to be copied into VMs, so it is not executable here.
+  const agent = '~/.local/lib/muster/muster-agent'
+  const command = `${line.split('CLI: ')[1]} ~/.local/bin/muster --version; chmod +x ${agent}; ${agent} --version`
   const ended = await startProgram('sh', ['-ec', command], { env: { HOME: folder } }).ended
   expect(ended, ended.stderr).toMatchObject({ code: 0 })
 }, 600_000)
