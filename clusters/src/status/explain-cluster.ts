@@ -55,10 +55,11 @@ export function explainCluster(
           type === 'workers-blocked' && obstacles.concat(why).some((text) => text.includes(message)),
       ),
     )
+    const offlineClouds = deployment.clouds.filter(({ isOnline, hasNewAgent }) => !isOnline && !hasNewAgent)
     // More capacity would only add machines that cannot work.
     const isPointless = (way: string) =>
       way === ADD_CLOUD
-        ? hasProblems || blockedClouds.length > 0
+        ? hasProblems || blockedClouds.length + offlineClouds.length > 0
         : way.startsWith(RAISE_MAX) && (blockedClouds.length > 0 || machinesIn(...NOT_WORKING).length > 0)
     return {
       service: service.name,
@@ -72,6 +73,7 @@ export function explainCluster(
       obstacles,
       ways: [
         ...(hasProblems && obstacles.length > 0 ? [FIX_MACHINES] : []),
+        ...offlineClouds.map(({ name }) => `Check the agent of ${name}: run "muster-cloud-agent doctor" on its host.`),
         ...blockedClouds.map(
           ({ name }) => `Fix what keeps workers from working in ${name}, then deploy again to retry now.`,
         ),

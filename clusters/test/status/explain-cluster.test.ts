@@ -81,6 +81,12 @@ test.each([
   expect(explained?.obstacles).toHaveLength(needed.needed[0]?.why.length === 2 ? 1 : 0)
 })
 
+test('suggests checking an offline agent instead of adding a cloud', () => {
+  expect(workersOf([cloud('here', needs(2, 'jobs wait')), cloud('there', { isOnline: false })])?.ways).toEqual([
+    'Check the agent of there: run "muster-cloud-agent doctor" on its host.',
+  ])
+})
+
 test('does not suggest a higher max for a cloud whose last worker is leaving', () => {
   const there = cloud('there', { machines: [machine(0, { phase: 'draining' })] })
   expect(workersOf([cloud('here', needs(2, 'no jobs are pending')), there])?.ways).toEqual([
@@ -96,7 +102,11 @@ test("without a queue, shows the requested count and each pending machine's reas
   expect(workersOf(clouds, { machines: [desired] }, { ...DEFINITION, services })).toMatchObject({
     why: ['You requested 3.'],
     obstacles: ['there: quota: 1 instance', 'here: its agent is not responding'],
-    ways: ['Raise "max" for the cloud there (currently 1) in the definition.', 'Scale the service to another count.'],
+    ways: [
+      expect.stringContaining('Check the agent of here'),
+      'Raise "max" for the cloud there (currently 1) in the definition.',
+      'Scale the service to another count.',
+    ],
   })
 })
 
