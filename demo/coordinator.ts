@@ -9,6 +9,8 @@ import { type RunningProgram, startProgram } from './program.ts'
 export interface RunningCoordinator extends RunningProgram {
   /** Local URL of its web UI and API. */
   readonly url: string
+  /** The token that creates the operator's account, if there is none yet. */
+  readonly setupToken: string | undefined
   /** Returns its most recent log lines. */
   log(): readonly string[]
 }
@@ -42,6 +44,7 @@ export async function startCoordinator(options: CoordinatorOptions): Promise<Run
 async function startAt(port: string, options: CoordinatorOptions): Promise<RunningCoordinator | undefined> {
   const lines: string[] = []
   const listening = Promise.withResolvers<string>()
+  let setupToken: string | undefined
   const keep = (line: string) => {
     lines.push(line)
     if (lines.length > LOG_LINES) lines.shift()
@@ -56,15 +59,18 @@ async function startAt(port: string, options: CoordinatorOptions): Promise<Runni
     ],
     onOutput(line) {
       const url = /^listening on (http:\S+)$/.exec(line)?.[1]
-      if (url === undefined) keep(line)
-      else listening.resolve(url)
+      // The coordinator prints both lines in one write.
+      const token = /\/setup#(\S+)$/.exec(line)?.[1]
+      if (url !== undefined) listening.resolve(url)
+      else if (token !== undefined) setupToken = token
+      else keep(line)
     },
     onError: keep,
   })
   const deadline = timeoutSignal(systemClock, START_TIMEOUT_MS, options.signal)
   try {
     const first = await Promise.race([listening.promise, program.ended, aborted(deadline.signal)])
-    if (typeof first === 'string') return { ...program, url: first, log: () => lines }
+    if (typeof first === 'string') return { ...program, url: first, setupToken, log: () => lines }
     await program.stop()
     options.signal.throwIfAborted()
     return first === EXIT.tryAgain ? undefined : fail(lines)

@@ -7,6 +7,7 @@ import { type ApiClient, createApiClient } from '@muster/protocol/api/client.ts'
 import { createCookieFetch } from '@muster/protocol/api/cookie-fetch.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { Secret } from '@muster/protocol/secret.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { openDemoClient, readDemoKey } from './client.ts'
 import { DemoError } from './demo-error.ts'
@@ -39,14 +40,19 @@ const PASSWORD_GROUPS = 4
 
 /**
  * Opens the demo account stored in `folder`. A new account gets every `*.context` file in `samples`. An interrupted
- * setup is resumed.
+ * setup is resumed. With `setupToken`, the new account is an operator.
  */
-export async function openAccount(baseUrl: string, folder: string, samples: string): Promise<DemoAccount> {
+export async function openAccount(
+  baseUrl: string,
+  folder: string,
+  samples: string,
+  setupToken?: string,
+): Promise<DemoAccount> {
   const known = await loadState(folder)
   const record = known ?? { login: LOGIN, password: drawPassword() }
   // Save before creating the account, so that an interruption cannot lose the password.
   await saveState(folder, { ...record, coordinatorUrl: baseUrl })
-  const token = record.token ?? (await seed(baseUrl, record, samples))
+  const token = record.token ?? (await seed(baseUrl, record, samples, setupToken))
   await saveState(folder, { ...record, token, coordinatorUrl: baseUrl })
   const api = createApiClient({ baseUrl, random: systemRandom, fetch, token: new Secret(token) })
   const inSession: DemoAccount['inSession'] = async (work) => {
@@ -87,9 +93,14 @@ async function signIn({ accounts }: ApiClient, { login, password }: DemoState): 
 }
 
 /** Creates the account and any missing contexts, then signs out. @returns an API token for the account */
-async function seed(baseUrl: string, { login, password }: DemoState, samples: string): Promise<string> {
+async function seed(
+  baseUrl: string,
+  { login, password }: DemoState,
+  samples: string,
+  setupToken?: string,
+): Promise<string> {
   const browser = openBrowser(baseUrl)
-  await browser.accounts.signUp({ login, password }).catch((error: unknown) => {
+  await browser.accounts.signUp({ login, password, ...withoutUndefined({ setupToken }) }).catch((error: unknown) => {
     if (error instanceof ApiError && error.code === 'login-taken') return browser.accounts.signIn({ login, password })
     throw error
   })

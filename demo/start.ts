@@ -80,7 +80,7 @@ async function runCoordinator(
   serve(coordinator.url)
   const startAgain = () => startCoordinator({ ...startOptions, previousUrl: coordinator.url })
   try {
-    const account = await openAccount(coordinator.url, folder, samples)
+    const account = await openAccount(coordinator.url, folder, samples, coordinator.setupToken)
     return await runMachines({ folder, options, coordinator, startAgain, previousUrl, account, signal })
   } finally {
     await coordinator.stop()

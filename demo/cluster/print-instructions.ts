@@ -39,6 +39,7 @@ function formatInstructions(
   return [
     '',
     '  A demo cluster is also running, on two local clouds with made-up prices. It launches workers only when there are jobs.',
+    '  Its machines are processes on this computer, so the ssh line on its page does not work.',
     '',
     `  Cluster       ${url}/clusters/${cluster.id}`,
     `  Clouds        ${url}/clouds`,
