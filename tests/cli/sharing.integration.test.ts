@@ -205,3 +205,26 @@ test("a machine with another user's context reports new versions but cannot foll
   const { stdout } = await as('bob', ['machine', 'show', 'testbed'])
   expect(stdout).toMatch(/new version +2: muster machine apply testbed 'alice\/grid node'/)
 })
+
+test('the owner of a context sees that others run it, also before deleting it', async () => {
+  await publish('carol', 'course', TEXT)
+  await as('carol', ['context', 'share', 'course', 'bob'])
+  const { id } = JSON.parse((await as('carol', ['context', 'show', 'course', '--json'])).stdout).context
+  const machine = await issueMachine(people.url)
+  const pairing = as('bob', ['pair', machine.pin, '--context', 'carol/course', '--yes'])
+  const [, { obeying }] = await Promise.all([pairing, machine.serve(OBEDIENT)])
+  const context = { id, name: 'course', version: 1 }
+  const status = { state: 'configured', hostname: 'student', agentVersion: '0.1.0', context } as const
+  await obeying.machines.exchange({
+    status: { ...status, addresses: [] },
+    keyring: 0,
+    responses: [],
+    received: [],
+    waitMs: 0,
+  })
+
+  expect((await as('carol', ['context', 'show', 'course'])).stdout).toMatch(/used by others +1 machine/)
+  expect((await as('carol', ['context', 'delete', 'course'])).stderr).toContain(
+    'Other users run this context on 1 machine',
+  )
+})

@@ -1,4 +1,5 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openServer } from '../../auth/server.ts'
@@ -30,7 +31,10 @@ async function remove(deps: CliDeps, input: string, { yes }: DeleteOptions): Pro
   }
   const api = await openServer(deps)
   const { signal } = deps
-  const { id, name, latest } = await findContext(deps, api, reference)
+  const { id, name, latest, othersMachineCount = 0 } = await findContext(deps, api, reference)
+  if (othersMachineCount > 0) {
+    deps.terminal.warn(`Other users run this context on ${formatCount(othersMachineCount, 'machine')}.`)
+  }
   const prompt = `Delete ${printable(name)} and all its versions (latest: ${latest.version})? This cannot be undone.`
   if (yes !== true && !(await deps.terminal.confirm(prompt, signal))) {
     throw new CliError('declined', 'Nothing was deleted')

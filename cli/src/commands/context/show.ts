@@ -1,5 +1,6 @@
 import { isBehind } from '@muster/contexts/market/notices.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openServer } from '../../auth/server.ts'
@@ -49,6 +50,7 @@ async function show(deps: CliDeps, input: string, options: ShowOptions): Promise
       ['owner', context.owner],
       ['you can', context.right && RIGHT_LABELS[context.right]],
       ['copied from', origin && formatOrigin(origin)],
+      ['used by others', context.othersMachineCount ? formatCount(context.othersMachineCount, 'machine') : undefined],
       ['id', context.id],
       ['changed', timeAgo(deps, context.updatedAt)],
     ]),
@@ -62,7 +64,9 @@ async function show(deps: CliDeps, input: string, options: ShowOptions): Promise
     version.note,
   ])
   deps.terminal.print('')
-  deps.terminal.print(formatTable(deps.terminal, ['VERSION', 'SEALED', 'BYTES', 'MACHINES', 'CREATED', 'NOTE'], rows))
+  deps.terminal.print(
+    formatTable(deps.terminal, ['VERSION', 'SEALED', 'BYTES', 'YOUR MACHINES', 'CREATED', 'NOTE'], rows),
+  )
   if (origin !== undefined && isBehind(origin)) {
     deps.terminal.note(`See what changed: ${diffCommand('context', origin)}`)
   }

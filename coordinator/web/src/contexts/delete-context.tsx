@@ -1,12 +1,15 @@
-import { Button, Stack, Text } from '@mantine/core'
+import { Alert, Button, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
 import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
 import { IconTrash } from '@tabler/icons-react'
+import { useQuery } from '@tanstack/react-query'
 import { useNavigate } from '@tanstack/react-router'
 import { useDeleteContext } from '../api/context-mutations.ts'
 import { leaveAfter } from '../api/gone.ts'
+import { clustersQuery } from '../api/queries.ts'
 import { Dialog } from '../shell/dialog.tsx'
 import { TypedConfirmation } from '../shell/typed-confirmation.tsx'
+import { formatUsedBy } from './used-by.ts'
 
 interface DeleteContextProps {
   readonly context: Context
@@ -20,6 +23,8 @@ export function DeleteContext({ context, etag, machineCount }: DeleteContextProp
   const [isOpen, dialog] = useDisclosure(false)
   const navigate = useNavigate()
   const remove = useDeleteContext(context.id)
+  const { data: clusters = [] } = useQuery(clustersQuery)
+  const usedBy = formatUsedBy(context, clusters)
   return (
     <Stack gap="xs" align="flex-start">
       <Text size="sm">
@@ -45,6 +50,11 @@ export function DeleteContext({ context, etag, machineCount }: DeleteContextProp
           onCancel={dialog.close}
           onConfirm={() => leaveAfter(remove, etag, () => navigate({ to: '/contexts' }))}
         >
+          {usedBy !== '' && (
+            <Alert color="yellow" variant="light" title={`Still used by ${usedBy}`}>
+              Once it is deleted, it can no longer be applied or deployed.
+            </Alert>
+          )}
           <Text size="sm">
             All versions and notes are deleted. Machines previously set up with this context are not affected.
           </Text>

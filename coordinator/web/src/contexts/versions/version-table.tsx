@@ -48,8 +48,8 @@ export function VersionTable({ contextId, versions, shown, canEdit }: VersionTab
                 </Text>
               )}
               <Text size="xs" c="dimmed" component="div">
-                <AgeText at={version.createdAt} /> · {formatSize(version.sizeBytes)} ·{' '}
-                {describeUse(version.machineCount)}
+                <AgeText at={version.createdAt} /> · {formatSize(version.sizeBytes)}
+                {version.machineCount > 0 && ` · on ${formatCount(version.machineCount, 'paired machine')}`}
               </Text>
             </Stack>
             <Group gap="xs">
@@ -97,8 +97,4 @@ export function VersionTable({ contextId, versions, shown, canEdit }: VersionTab
 
 function formatSize(bytes: number): string {
   return bytes < 1024 ? `${bytes} bytes` : `${(bytes / 1024).toFixed(1)} KiB`
-}
-
-function describeUse(machines: number): string {
-  return machines === 0 ? 'not in use' : `on ${formatCount(machines, 'machine')}`
 }
