@@ -87,6 +87,7 @@ describe.skipIf(!hasQemu)('QEMU', () => {
     fill(4)
     await vm.start()
     await expect.poll(() => hypervisor.resume(vm.folder, signal).catch(({ code }) => code)).toBe('disk-full')
+    expect(await hypervisor.isPaused(vm.folder, signal)).toBe(true)
     await expect(vm.stop('shutdown')).rejects.toMatchObject({ code: 'disk-full' })
     rmSync(filler)
     await vm.start()

@@ -95,6 +95,7 @@ describe.skipIf(!canBuildTrees() || !hasProgram('qemu-system-x86_64'))('VirtualB
     await vm.start()
     await expect.poll(vm.console).toBe('1')
     await standIn.run('controlvm', uuid, 'pause')
+    expect(await hypervisor.isPaused(vm.folder, signal)).toBe(true)
     await vm.stop('shutdown')
     expect(vm.console()).toBe('1!')
   })

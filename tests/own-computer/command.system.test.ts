@@ -129,6 +129,16 @@ describe.skipIf(computerMissing() !== undefined)('muster vm run', { timeout: SLO
     await expect(run(`ssh root@page 'cat "/mnt/my work/outside"'`)).rejects.toThrow(/No such file|not permitted/)
   })
 
+  test('shows a paused VM as paused, and resumes it', async () => {
+    const pause = `'{"execute":"qmp_capabilities"} {"execute":"stop"}'`
+    const send = `net.connect("monitor").on("data", (data) => data.includes("STOP") && process.exit()).write(process.argv[1])`
+    await run(`cd .local/state/muster/vms/page; node -e '${send}' ${pause}`)
+    expect(await states()).toEqual(['paused'])
+    await expect(run('muster vm ssh page true')).rejects.toThrow('page is paused')
+    await run('muster vm start page')
+    expect(await states()).toEqual(['running'])
+  })
+
   test('stops, and starts again with its disk, folder and page', async () => {
     await run(`ssh page 'echo kept > note'; muster vm stop page`)
     expect(await states()).toEqual(['stopped'])

@@ -20,7 +20,7 @@ import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { type Static, Type } from 'typebox'
 import type { CliDeps } from '../deps.ts'
 import { readPrivateFile, writePrivateFile } from '../files/private-file.ts'
-import { deleteVm, describeVm, startVm, stopVm } from '../vm/lifecycle.ts'
+import { deleteVm, describeVm, startVm, stopVm, type VmState } from '../vm/lifecycle.ts'
 import { findLink } from '../vm/open-usage.ts'
 import { runVm } from '../vm/run-vm.ts'
 import { listVms, readVm, type Vm } from '../vm/vm-folder.ts'
@@ -61,7 +61,10 @@ const SETUPS = 'setups'
 const MAX_SETUP_BYTES = 900_000
 const MAX_DETAIL_CHARS = 200
 const INTERRUPTED: VmProblem = { message: 'The setup was interrupted', hint: 'It continues when you try again.' }
-const DISCONNECTED: VmProblem = { message: 'Its ports and folders are not connected' }
+const STATE_PROBLEMS: Readonly<Partial<Record<VmState, VmProblem>>> = {
+  paused: { message: 'The VM is paused', hint: "Check that the computer's disk has free space." },
+  disconnected: { message: 'Its ports and folders are not connected' },
+}
 
 /** Opens the VMs. Only one process may have them open. */
 export function openRemoteVms(deps: CliDeps): RemoteVms {
@@ -76,9 +79,9 @@ export function openRemoteVms(deps: CliDeps): RemoteVms {
     if (stored === undefined) return undefined
     const { setup, vm, context, size } = stored
     if (progress !== undefined) return { name, context, size, isRunning: false, usage: [], progress }
-    const { state, usage } = vm === undefined ? { state: 'stopped', usage: [] } : await describeVm(deps, vm)
+    const { state, usage } = vm === undefined ? ({ state: 'stopped', usage: [] } as const) : await describeVm(deps, vm)
     const unfinished = setup && (setup.problem ?? INTERRUPTED)
-    const problem = problems.get(name) ?? unfinished ?? (state === 'disconnected' ? DISCONNECTED : undefined)
+    const problem = problems.get(name) ?? unfinished ?? STATE_PROBLEMS[state]
     return { name, context, size, isRunning: state !== 'stopped', usage: [...usage], ...withoutUndefined({ problem }) }
   }
 

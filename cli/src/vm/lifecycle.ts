@@ -16,10 +16,11 @@ import { enableSshName, runInVm, sshEntryOf } from './vm-ssh.ts'
 
 /**
  * The state of a VM.
+ * - `paused`: the hypervisor has frozen it, usually because this computer's disk is full
  * - `unfinished`: it is on, but its context is not fully applied
  * - `disconnected`: it is on, but its ports or folders are not connected
  */
-export type VmState = 'running' | 'stopped' | 'unfinished' | 'disconnected'
+export type VmState = 'running' | 'stopped' | 'paused' | 'unfinished' | 'disconnected'
 
 /** A VM as `muster vm list` shows it. */
 export interface VmDescription
@@ -50,8 +51,9 @@ export async function describeVm(deps: CliDeps, vm: Vm): Promise<VmDescription> 
 
 async function stateOf(deps: CliDeps, vm: Vm): Promise<VmState> {
   const hypervisor = await installedHypervisorOf(deps, vm)
-  if ((await hypervisor?.isRunning(vm.folder, deps.signal)) !== true) return 'stopped'
+  if (hypervisor === undefined || !(await hypervisor.isRunning(vm.folder, deps.signal))) return 'stopped'
   if (vm.record.stage !== 'ready') return 'unfinished'
+  if (await hypervisor.isPaused(vm.folder, deps.signal)) return 'paused'
   return needsForwarder(vm) && !(await isForwarding(deps, vm)) ? 'disconnected' : 'running'
 }
 

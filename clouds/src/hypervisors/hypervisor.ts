@@ -28,9 +28,10 @@ export interface Hypervisor {
   start(folder: string, spec: VmSpec, signal: AbortSignal): Promise<void>
   /** False also for a VM that was never created. */
   isRunning(folder: string, signal: AbortSignal): Promise<boolean>
+  /** Whether a VM is paused, as it is when this computer's disk fills up. A paused VM also counts as running. */
+  isPaused(folder: string, signal: AbortSignal): Promise<boolean>
   /**
-   * Resumes a VM if it is paused, as it is when this computer's disk fills up. A paused VM counts as running, so call
-   * this while waiting for one. `start` and a clean `stop` do so too.
+   * Resumes a VM if it is paused. Call this while waiting for one. `start` and a clean `stop` do so too.
    *
    * @throws {VmError} disk-full
    */

@@ -27,6 +27,8 @@ async function list(deps: CliDeps): Promise<ExitCode> {
   const table = formatTable(terminal, ['NAME', 'STATE', 'CONTEXT', 'IMAGE', 'CPUS', 'MEMORY', 'FOLDERS'], rows)
   terminal.print(rows.length === 0 ? 'No virtual machines. Try "muster vm run muster/jupyter".' : table)
   for (const { name, state } of vms) {
+    if (state === 'paused')
+      terminal.note(`${name} is paused. Check that this disk has free space, then run "muster vm start ${name}".`)
     if (state === 'unfinished')
       terminal.note(`${name} is not fully set up. If its "muster vm run" has ended, repeat it.`)
     if (state === 'disconnected')

@@ -34,8 +34,9 @@ export function addVmSsh(parent: Command, host: CommandHost): void {
 async function logIn(deps: CliDeps, name: string, command: readonly string[], isRoot: boolean): Promise<ExitCode> {
   const { childEnv, variables } = deps.environment
   const vm = await findVm(deps, name)
-  if ((await describeVm(deps, vm)).state === 'stopped')
-    throw new CliError('vm-failed', `${name} is stopped`, { hint: `Start it with "muster vm start ${name}".` })
+  const { state } = await describeVm(deps, vm)
+  if (state === 'stopped' || state === 'paused')
+    throw new CliError('vm-failed', `${name} is ${state}`, { hint: `Start it with "muster vm start ${name}".` })
   if (vm.record.stage === 'new')
     throw new CliError('vm-failed', `${name} has not finished its first boot`, {
       hint: 'Wait for its "muster vm run". If that has ended, repeat it.',

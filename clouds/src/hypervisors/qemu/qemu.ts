@@ -92,9 +92,13 @@ export class Qemu implements Hypervisor {
     return await isListening(this.#host, folder)
   }
 
-  async resume(folder: string, signal: AbortSignal) {
+  async isPaused(folder: string, signal: AbortSignal) {
     const status = await this.status(folder, signal)
-    if (status !== 'io-error' && status !== 'paused') return
+    return status === 'io-error' || status === 'paused'
+  }
+
+  async resume(folder: string, signal: AbortSignal) {
+    if (!(await this.isPaused(folder, signal))) return
     await execute(this.#host, folder, 'cont', signal)
     await this.#host.clock.sleep(RETRY_WRITE_MS, signal)
     if ((await this.status(folder, signal)) === 'io-error') throw pausedByFullDisk()

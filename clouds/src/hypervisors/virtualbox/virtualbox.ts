@@ -97,13 +97,16 @@ class VirtualBox implements Hypervisor {
     return !OFF_STATES.includes(await stateOf(this.#manage.withSignal(signal), machineOf(folder)))
   }
 
+  async isPaused(folder: string, signal: AbortSignal) {
+    return (await stateOf(this.#manage.withSignal(signal), machineOf(folder))) === 'paused'
+  }
+
   async resume(folder: string, signal: AbortSignal) {
+    if (!(await this.isPaused(folder, signal))) return
     const run = this.#manage.withSignal(signal)
-    const machine = machineOf(folder)
-    if ((await stateOf(run, machine)) !== 'paused') return
-    await run('controlvm', machine.uuid, 'resume')
+    await run('controlvm', machineOf(folder).uuid, 'resume')
     await this.#host.clock.sleep(RETRY_WRITE_MS, signal)
-    if ((await stateOf(run, machine)) === 'paused') throw pausedByFullDisk()
+    if (await this.isPaused(folder, signal)) throw pausedByFullDisk()
   }
 
   async stop(folder: string, mode: 'shutdown' | 'power-off', signal: AbortSignal) {
