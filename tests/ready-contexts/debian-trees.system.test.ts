@@ -33,6 +33,7 @@ const DESKTOP = {
 }
 const TEAM = { users: 'ada:team:,emmy:team:', keys: `ada:${KEY},emmy:${KEY}` }
 const JOBS = { repositories: 'atlas,grid', cache: '5000' }
+const SLURM = { settings: 'MaxArraySize=4321' }
 /** User-supplied values. Every parameter of every context differs from its default. */
 const PARAMETERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'alice-desktop': DESKTOP,
@@ -52,8 +53,9 @@ const PARAMETERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'ssh-keys-only': { name: 'node7.example.org' },
   'team-server': { members: TEAM.users, keys: TEAM.keys },
   'batch-worker': { manager: 'condor.example.org', token: 'a.b.c', swap: '1M', proxy: 'http://10.0.0.7:3128', ...JOBS },
-  'slurm-worker': { features: 'fast,large' },
-  'slurm-lhc-worker': { features: 'fast', ...JOBS },
+  'slurm-head': SLURM,
+  'slurm-worker': { features: 'fast,large', ...SLURM },
+  'slurm-lhc-worker': { features: 'fast', ...SLURM, ...JOBS },
   'condor-worker': { attributes: 'Storage=fast' },
   'condor-lhc-worker': { attributes: 'Storage=fast', ...JOBS },
 }
@@ -62,6 +64,7 @@ const FOUND: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   tutorial: { 'etc/cernvm/environment.conf': 'LCG_RELEASE=LCG_106' },
   jupyter: { 'etc/systemd/system/jupyter.service': 'User=eve' },
   script: { 'etc/motd': "Don't $(panic)." },
+  'slurm-head': { 'etc/slurm/slurm.conf': SLURM.settings },
   'squid-cache': { 'etc/squid/cernvm.conf': '/var/spool/squid 500 ' },
   'ssh-keys-only': { 'etc/hostname': 'node7' },
 }
