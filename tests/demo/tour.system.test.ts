@@ -86,7 +86,7 @@ test('the printed command for pairing again gives the machine a new PIN', async 
   const first = await until('the first PIN', shownPin, LONG)
   const [url = '', login = '', password = ''] = await accountOf(world)
   const api = createApiClient({ baseUrl: url, random: systemRandom, fetch: createCookieFetch(fetch, url) })
-  expect(await api.accounts.signIn({ login, password })).toMatchObject({ account: { isOperator: true } })
+  expect(await api.accounts.signIn({ login, password })).toMatchObject({ isOperator: true })
   await ownByPin({ api }, first)
 
   expect(await startProgram('sh', ['-c', `cd "$0" && ${command}`, PROJECT_ROOT]).ended).toMatchObject({
