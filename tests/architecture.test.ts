@@ -50,6 +50,7 @@ const RULES: readonly GuardedRule[] = [
     rule: importsFollowTheDesign,
     broken: [
       ['vm-agent/src/a.ts', "import { x } from '@muster/coordinator/app.ts'"],
+      ['cli/src/a.ts', "import type { Mesh } from '@muster/mesh/mesh.ts'"],
       ['coordinator/src/a.ts', "import type { X } from '@muster/vm-agent/report.ts'"],
       ['runtime/src/a.ts', "export { x } from '@muster/contexts/plan/plan.ts'"],
       ['protocol/src/a.ts', "import type { X } from '@muster/contexts/plan/plan.ts'"],

@@ -36,7 +36,6 @@ import { addClusterRevoke } from './commands/cluster/revoke.ts'
 import { addClusterScale } from './commands/cluster/scale.ts'
 import { addClusterClone, addClusterShare, addClusterTake } from './commands/cluster/share.ts'
 import { addClusterShow } from './commands/cluster/show.ts'
-import { addClusterSimulate } from './commands/cluster/simulate.ts'
 import { addClusterSshConfig } from './commands/cluster/ssh-config.ts'
 import { addClusterUser } from './commands/cluster/user.ts'
 import { addClusterValidate } from './commands/cluster/validate.ts'
@@ -237,7 +236,6 @@ const CLUSTER_COMMANDS = [
   addClusterUser,
   addClusterScale,
   addClusterMove,
-  addClusterSimulate,
   addClusterDrain,
   addClusterResume,
   addClusterPowerCommands,

@@ -100,11 +100,6 @@ function withoutExit(command: Command, streams: TerminalStreams, listen?: (text:
 
 /** Suggests a fix for a command that lacks an argument, or returns undefined if there is no likely cause. */
 function missingArgumentHint(command: Command): string | undefined {
-  const { via } = command.opts<{ readonly via?: unknown }>()
-  // Addresses begin with a slash, and names never do.
-  if (typeof via === 'string' && !via.startsWith('/')) {
-    return `"${printable(via)}" was parsed as the agent address for --via. Put --via last.`
-  }
   const [cluster] = command.args
   if (command.name() !== 'resume' || cluster === undefined) return undefined
   return `Specify the drained machines, such as worker-cern-3. To unpause the cluster, run: muster cluster unpause ${printable(cluster)}`

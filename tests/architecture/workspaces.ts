@@ -50,7 +50,7 @@ export const WORKSPACES: readonly Workspace[] = [
   },
   { folder: 'coordinator/web', packageName: '@muster/web', mayImport: PURE_PACKAGES },
   { folder: 'coordinator', packageName: '@muster/coordinator', mayImport: [...PURE_PACKAGES, 'runtime', 'mesh'] },
-  { folder: 'cli', packageName: '@muster/cli', mayImport: [...PURE_PACKAGES, 'runtime', 'mesh', 'clouds'] },
+  { folder: 'cli', packageName: '@muster/cli', mayImport: [...PURE_PACKAGES, 'runtime', 'clouds'] },
   { folder: 'image-hooks', packageName: '@muster/image-hooks', mayImport: [...PURE_PACKAGES, 'runtime'] },
   // Builds the executables by passing the other packages' sources to a bundler.
   { folder: 'packaging', packageName: '@muster/packaging', mayImport: [...PURE_PACKAGES, 'runtime'] },

@@ -111,7 +111,6 @@ async function call(commandName: string, options: Partial<HereOptions>, ...more:
     ABSTRACT: cli.file('old.json', '{"values":{"name":"school"},"abstract":{"html_body":""}}'),
     FOLDER: `${cli.folder}/import-${copies}`,
     AUDIT: `${cli.folder}/audit-${copies}.csv`,
-    JOBS: cli.file('jobs', '0 600\n60 600\n'),
     NEW: `${cli.folder}/new-${copies}.context`,
     COPY: `copy-${copies}`,
     CLONED: `copy-${copies - 1}`,

@@ -23,7 +23,6 @@ import type { CliDeps } from '../deps.ts'
 import { withFileLock } from '../files/file-lock.ts'
 import { readPrivateFile, writePrivateFile } from '../files/private-file.ts'
 import { readSecretLine } from './read-secret.ts'
-import { connect, findServer } from './server.ts'
 
 /** This CLI's signing keys, by coordinator and account. Machines accept the orders that they sign. */
 const KeysFile = Type.Object({ version: Type.Literal(1), clients: Type.Record(Type.String(), ClientRecord) })
@@ -50,23 +49,6 @@ export async function openStoredClient(deps: CliDeps, api: ApiClient, keys?: Cli
   const options = await optionsOf(deps, api)
   const store = createStore(deps.environment.configFolder, `${coordinatorIdentity(api.baseUrl)} ${options.accountId}`)
   return await openClient({ ...options, name: nameOf(deps), store, keys })
-}
-
-/**
- * Opens this CLI's keys for one account without contacting the coordinator, to verify what a cloud agent sends.
- *
- * @throws {CliError} usage - a client key has no keyring to verify anything with
- */
-export async function openOfflineClient(deps: CliDeps, accountId: string): Promise<OwnerClient> {
-  if ((await readClientKey(deps)) !== undefined) {
-    throw new CliError('usage', "A client key cannot verify a cluster's users without the coordinator", {
-      hint: 'Use a CLI that is linked to your account.',
-    })
-  }
-  const { random, clock, environment } = deps
-  const api = connect(deps, await findServer(deps))
-  const store = createStore(environment.configFolder, `${coordinatorIdentity(api.baseUrl)} ${accountId}`)
-  return await openClient({ api, accountId, random, now: () => isoTime(clock.now()), name: nameOf(deps), store })
 }
 
 /** Opens the client of a key. Nothing is stored. @throws {OrderError} unknown-client */

@@ -1,7 +1,5 @@
 import { writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { ApiError } from '@muster/protocol/api/api-error.ts'
-import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { findServer } from '../auth/server.ts'
@@ -10,8 +8,7 @@ import type { CliDeps } from '../deps.ts'
 import { requirePosix } from '../platform/platform.ts'
 import { definesHost, includeClusters, removeSshFiles, sshFilesOf, updateFile } from '../ssh/config-files.ts'
 import { formatHosts, formatKnownHosts, formatRefreshing, isQuotable, type SshTarget } from '../ssh/format-config.ts'
-import type { Via } from './control/connect-agent.ts'
-import { withClusterControl } from './control/select-control.ts'
+import { openCluster } from './cluster-control.ts'
 import { findSshTarget } from './ssh-target.ts'
 
 /** The options of `muster cluster ssh-config`. */
@@ -23,11 +20,10 @@ export interface SshFlags {
   readonly print?: boolean
   readonly remove?: boolean
   readonly refresh?: boolean
-  readonly via?: Via
 }
 
-/** How long a connection waits for the coordinator, and then for the cloud agents, before it uses the last known address. */
-const REFRESH_TIMEOUT_MS = { coordinator: 5000, agents: 7000 } as const
+/** How long a connection waits for the coordinator before it uses the last known address. */
+const REFRESH_TIMEOUT_MS = 5000
 
 /** Installs, refreshes, prints or removes the ssh settings of a cluster. @throws {CliError} */
 export async function configureSsh(deps: CliDeps, reference: string, flags: SshFlags): Promise<ExitCode> {
@@ -59,32 +55,23 @@ export async function installSshConfig(deps: CliDeps, name: string, user: string
 
 type Settings = SshFlags & { readonly host: string; readonly config: string }
 
-function findTarget(deps: CliDeps, reference: string, { via, user }: SshFlags) {
-  return withClusterControl(deps, reference, via, (control) => findSshTarget(deps, control, reference, user))
+async function findTarget(deps: CliDeps, reference: string, { user }: SshFlags) {
+  return await findSshTarget(deps, await openCluster(deps, reference), reference, user)
 }
 
-/** The coordinator comes first even with `--via`, because the agent at that address may be gone for good. */
-async function refreshHosts(deps: CliDeps, reference: string, { via = true, ...settings }: Settings): Promise<void> {
-  const attempt = async (path: Pick<SshFlags, 'via'>, timeoutMs: number) => {
-    const limit = timeoutSignal(deps.clock, timeoutMs, deps.signal)
-    try {
-      await writeHosts({ ...deps, signal: limit.signal }, reference, { ...settings, ...path })
-    } catch (error) {
-      if (path.via === undefined || !limit.signal.aborted || deps.signal.aborted) throw error
-      throw new CliError('agent-silent', 'Neither the coordinator nor a cloud agent has responded in time', {
-        hint: 'ssh uses the last known address. To wait longer, run this without --refresh.',
-      })
-    } finally {
-      limit.cancel()
-    }
-  }
-  await attempt({}, REFRESH_TIMEOUT_MS.coordinator)
-    .catch(async (error: unknown) => {
-      const isRefusal = error instanceof CodedError && !(error instanceof ApiError && error.isTransient)
-      if ((isRefusal && via === true) || deps.signal.aborted) throw error
-      await attempt({ via }, REFRESH_TIMEOUT_MS.agents)
+async function refreshHosts(deps: CliDeps, reference: string, settings: Settings): Promise<void> {
+  const limit = timeoutSignal(deps.clock, REFRESH_TIMEOUT_MS, deps.signal)
+  try {
+    await writeHosts({ ...deps, signal: limit.signal }, reference, settings)
+  } catch (error) {
+    if (!limit.signal.aborted || deps.signal.aborted) throw error
+    throw new CliError('agent-silent', 'The coordinator has not responded in time', {
+      hint: 'ssh uses the last known address. To wait longer, run this without --refresh.',
     })
-    .finally(() => writeFile(sshFilesOf(settings.config, settings.host).refreshed, ''))
+  } finally {
+    limit.cancel()
+    await writeFile(sshFilesOf(settings.config, settings.host).refreshed, '')
+  }
 }
 
 async function writeHosts(deps: CliDeps, reference: string, { host, config, ...flags }: Settings) {
@@ -108,7 +95,6 @@ async function install(deps: CliDeps, reference: string, settings: Settings): Pr
     '--user': user,
     '--identity': settings.identity && resolve(settings.identity),
     '--ssh-config': settings.sshConfig && config,
-    '--via': settings.via === true ? undefined : settings.via,
   }
   const refresh = [
     // The program that runs ssh may have another environment than this shell.

@@ -7,16 +7,15 @@ import { formatUsersAtDeletion } from '@muster/clusters/planning/plan-users.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import type { ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Cluster, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError, isAbort } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { findOwnUser } from '../ssh/own-user.ts'
+import type { ClusterControl } from './cluster-control.ts'
+import { openCluster } from './cluster-control.ts'
 import { confirmDataLoss } from './confirm-data-loss.ts'
-import type { ClusterControl, KnownCluster } from './control/cluster-control.ts'
-import type { Via } from './control/connect-agent.ts'
-import { withClusterControl } from './control/select-control.ts'
 import { watchDeployment } from './watch-deployment.ts'
 
 /** The options of `muster cluster delete`. */
@@ -27,47 +26,34 @@ export interface DeleteOptions {
   readonly deleteData?: boolean | undefined
   /** Set by `muster down`, which has asked already and prints its own summary. Unlike `yes`, it leaves the prompt about data loss. */
   readonly step?: { onConfirmed(): Promise<void> }
-  readonly via?: Via
 }
 
 /** Terminates a cluster's machines, waits until they are gone, and deletes its definition. */
 export async function deleteCluster(deps: CliDeps, reference: string, options: DeleteOptions): Promise<ExitCode> {
-  const { forget, keepDefinition = false, yes, via } = options
-  if (via !== undefined && forget.length > 0) {
-    throw new CliError('usage', '--forget requires the coordinator and cannot be combined with --via')
-  }
-  const { terminal } = deps
+  const { forget, keepDefinition = false, yes } = options
   const needsPrompt = yes !== true && options.step === undefined
-  return await withClusterControl(deps, reference, via, async (control) => {
-    const { cluster, deleteDefinition } = control
-    const { id, name } = cluster
-    const deployment = await control.findDeployment()
-    if (forget.length > 0) requireForgettable(name, deployment)
-    const isDeleted = deleteDefinition !== undefined && !keepDefinition
-    requireOwn(cluster, isDeleted, forget)
-    const isDeployed = deployment !== undefined && deployment.state !== 'ended'
-    const deleteData = isDeployed ? await confirmDeletion(deps, deployment, [], options) : []
-    if (isDeleted) await warnAboutUsers(deps, control)
-    if (needsPrompt) await requireYes(deps, formatPrompt(cluster, deployment, isDeleted), deployment)
-    const kept = isDeployed
-      ? await terminateMachines(deps, control, { before: deployment, deleteData }, options)
-      : keptVolumes(deployment)
-    if (deleteDefinition === undefined) {
-      terminal.print(
-        `All machines of ${name} are terminated. Once the coordinator is back, run "muster cluster delete ${name}" to delete the cluster.`,
-      )
-      terminal.printJson({ clusterId: id, isDeleted, machines: 0, ...printKeptVolumes(deps, kept) })
-      return EXIT.done
-    }
-    if (isDeleted) await deleteDefinition()
-    if (options.step === undefined) printResult(deps, cluster, { isDeleted, forget, kept })
-    return EXIT.done
-  })
+  const control = await openCluster(deps, reference)
+  const { cluster, deleteDefinition } = control
+  const { name } = cluster
+  const deployment = await control.findDeployment()
+  if (forget.length > 0) requireForgettable(name, deployment)
+  const isDeleted = !keepDefinition
+  requireOwn(cluster, isDeleted, forget)
+  const isDeployed = deployment !== undefined && deployment.state !== 'ended'
+  const deleteData = isDeployed ? await confirmDeletion(deps, deployment, [], options) : []
+  if (isDeleted) await warnAboutUsers(deps, control)
+  if (needsPrompt) await requireYes(deps, formatPrompt(cluster, deployment, isDeleted), deployment)
+  const kept = isDeployed
+    ? await terminateMachines(deps, control, { before: deployment, deleteData }, options)
+    : keptVolumes(deployment)
+  if (isDeleted) await deleteDefinition()
+  if (options.step === undefined) printResult(deps, cluster, { isDeleted, forget, kept })
+  return EXIT.done
 }
 
 function printResult(
   deps: CliDeps,
-  { id, name }: KnownCluster,
+  { id, name }: Cluster,
   result: { readonly isDeleted: boolean; readonly forget: readonly string[]; readonly kept: readonly CloudVolume[] },
 ): void {
   const { terminal } = deps
@@ -121,18 +107,14 @@ function printKeptVolumes({ terminal }: CliDeps, volumes: readonly CloudVolume[]
 }
 
 /** A co-administrator may only terminate the machines. */
-function requireOwn({ owner, name }: KnownCluster, isDeleted: boolean, forgotten: readonly string[]): void {
+function requireOwn({ owner, name }: Cluster, isDeleted: boolean, forgotten: readonly string[]): void {
   if (owner === undefined || (!isDeleted && forgotten.length === 0)) return
   throw new CliError('not-allowed', `Only ${owner} can delete ${name} or write off its clouds`, {
     hint: 'A co-administrator can terminate its machines with --keep-definition.',
   })
 }
 
-function formatPrompt(
-  { id, name }: KnownCluster,
-  deployment: Deployment | undefined,
-  deletesDefinition: boolean,
-): string {
+function formatPrompt({ id, name }: Cluster, deployment: Deployment | undefined, deletesDefinition: boolean): string {
   const count = deployment?.clouds.reduce((sum, { machines }) => sum + machines.length, 0) ?? 0
   if (!deletesDefinition) return `Terminate ${formatCount(count, 'machine')} of ${name} (${id})?`
   return count === 0
@@ -172,7 +154,7 @@ async function terminateMachines(
   // A machine that has joined only just now is stopped instead of deleted, so waiting for it would never end.
   const deployment = async () => {
     const latest = await control.deployment()
-    if (latest.state === 'running' && options.via === undefined) {
+    if (latest.state === 'running') {
       throw new DeployError('deployment-changed', `${cluster.name} is running again, and was not deleted`, {
         hint: 'A cloud agent came back, or someone deployed it again. Delete it from a linked client, without --forget.',
       })

@@ -20,7 +20,6 @@ import { CliError, isAbort } from '../cli-error.ts'
 import { plainText } from '../contexts/stored-context.ts'
 import type { CliDeps } from '../deps.ts'
 import { readTemplates } from '../files/templates.ts'
-import { rememberAgents } from './agent-addresses.ts'
 import { confirmDataLoss, type DataFlags } from './confirm-data-loss.ts'
 import { draftJson } from './format-deployment.ts'
 import { differenceText } from './format-difference.ts'
@@ -79,7 +78,6 @@ export async function deploy(
   const call = { signal, now: deps.clock.now() }
   const approval = { contents, acceptedAgents, deleteData, deleteDataAtEnd: options.deleteDataAtEnd }
   const { cluster, deployment } = await startOrExplain(deps, client, draft, approval, call)
-  await rememberAgents(deps, api.baseUrl, cluster)
   if (draft.owner === undefined) await recordFileOrigin(api, cluster.id, options.origin, { signal })
   const result = { cluster, revision: deployment.revision, ...draftJson(draft), notices: options.notices, review }
   if (!options.isWaiting) {

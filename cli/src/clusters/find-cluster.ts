@@ -1,34 +1,15 @@
 import { findCluster as findStored } from '@muster/clusters/sharing/find-cluster.ts'
-import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { rememberAgents, rememberedAgents } from './agent-addresses.ts'
 
 /**
- * Finds a cluster by name or ID, or a shared definition by `OWNER/NAME`. Also caches the cluster's agent addresses for
- * `--via`.
+ * Finds a cluster by name or ID, or a shared definition by `OWNER/NAME`.
  *
  * @throws {CliError} not-found; {ApiError}
  */
 export async function findCluster(deps: CliDeps, api: ApiClient, reference: string): Promise<Cluster> {
-  try {
-    const cluster = await fetchCluster(deps, api, reference)
-    if (cluster.owner === undefined || cluster.isAdministered) await rememberAgents(deps, api.baseUrl, cluster)
-    return cluster
-  } catch (error) {
-    const isAway = error instanceof ApiError && (error.code === 'unreachable' || error.status >= 502)
-    if (isAway && (await rememberedAgents(deps, api.baseUrl, reference)).length > 0) {
-      deps.terminal.note(
-        `${reference} keeps running without the coordinator. Add --via to connect to its cloud agents directly.`,
-      )
-    }
-    throw error
-  }
-}
-
-async function fetchCluster(deps: CliDeps, api: ApiClient, reference: string): Promise<Cluster> {
   const call = { signal: deps.signal }
   if (/^clu_[0-9a-z]{26}$/.test(reference)) {
     // An id names no owner, so the coordinator could pass off one of the user's own clusters as someone else's.

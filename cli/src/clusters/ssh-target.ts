@@ -9,7 +9,7 @@ import type { CliDeps } from '../deps.ts'
 import type { SshTarget } from '../ssh/format-config.ts'
 import { findOwnUser, isKeyOf } from '../ssh/own-user.ts'
 import { findLocalKeys } from '../ssh/public-keys.ts'
-import type { ClusterControl } from './control/cluster-control.ts'
+import type { ClusterControl } from './cluster-control.ts'
 
 /**
  * Looks up how to reach a cluster. The host keys come from the signed deployment, so a wrong address from the coordinator

@@ -18,7 +18,7 @@ const PROBLEM_STATES: ReadonlySet<State> = new Set(['degraded', 'failed', 'unrea
 const SLOW_DRAIN_MS = 20_000
 const DRAINING_NOTE = 'Draining machines finish their jobs first. To go on sooner, cancel the jobs.'
 
-/** A deployment that can be polled, at the coordinator or at a cloud agent. */
+/** A deployment that can be polled. */
 export interface DeploymentSource {
   deployment(): Promise<DeploymentWithStatus>
   /** Returns the events since the previous call, oldest first. */

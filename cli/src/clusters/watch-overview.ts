@@ -15,7 +15,7 @@ import { exitCodeOf } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { describeAge } from '../terminal/format-age.ts'
 import { formatFields, formatTable } from '../terminal/table.ts'
-import type { ClusterControl } from './control/cluster-control.ts'
+import type { ClusterControl } from './cluster-control.ts'
 import { statusAge, statusText } from './format-status.ts'
 
 type Output = Pick<CliDeps, 'terminal' | 'clock'>

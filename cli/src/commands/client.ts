@@ -167,7 +167,7 @@ async function showLink(deps: CliDeps): Promise<ExitCode> {
   const link = `${api.baseUrl}/settings#client=${client.link()}`
   deps.terminal.note(
     isKnown
-      ? 'Your machines and cloud agents already trust this CLI, including with --via. You do not need to open the link below.'
+      ? 'Your machines and cloud agents already trust this CLI. You do not need to open the link below.'
       : 'Open this link in a browser that is already linked, or pass it to "muster client admit" on a linked CLI. If you have neither, run "muster client recover".',
   )
   deps.terminal.print(link)

@@ -3,7 +3,7 @@ import { explainCluster, type ServiceExplanation } from '@muster/clusters/status
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
-import { withClusterControl } from '../clusters/control/select-control.ts'
+import { openCluster } from '../clusters/cluster-control.ts'
 import type { CliDeps } from '../deps.ts'
 import { readIfPresent, sshFilesOf } from '../ssh/config-files.ts'
 import { parseRefreshing } from '../ssh/format-config.ts'
@@ -17,13 +17,12 @@ export async function explainWait(deps: CliDeps, host: string): Promise<readonly
     const { entry } = sshFilesOf(join(deps.environment.home, '.ssh', 'config'), host)
     const { reference = host, server } = parseRefreshing(await readIfPresent(entry))
     const inner = { ...deps, signal: limit.signal, server: deps.server ?? server }
-    return await withClusterControl(inner, reference, undefined, async (control) => {
-      const { definition } = control.cluster
-      const deployment = await control.deployment()
-      const isWorker = ({ service }: ServiceExplanation) =>
-        definition.services.some(({ name, kind }) => name === service && kind === 'scalable')
-      return formatWait(explainCluster(definition, deployment, deployment.status).filter(isWorker), reference)
-    })
+    const control = await openCluster(inner, reference)
+    const { definition } = control.cluster
+    const deployment = await control.deployment()
+    const isWorker = ({ service }: ServiceExplanation) =>
+      definition.services.some(({ name, kind }) => name === service && kind === 'scalable')
+    return formatWait(explainCluster(definition, deployment, deployment.status).filter(isWorker), reference)
   } catch {
     // The job does not depend on the coordinator, and the user may have no account there.
     return []

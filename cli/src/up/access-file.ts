@@ -21,8 +21,8 @@ import { reportSync, signingOptions } from '../auth/report-sync.ts'
 import { openServer } from '../auth/server.ts'
 import { signInAndLink } from '../auth/sign-in.ts'
 import { CliError } from '../cli-error.ts'
+import { openCluster } from '../clusters/cluster-control.ts'
 import { installSshConfig } from '../clusters/configure-ssh.ts'
-import { withClusterControl } from '../clusters/control/select-control.ts'
 import type { CliDeps } from '../deps.ts'
 import { requireNewFile, writeNewFile } from '../files/new-file.ts'
 import { readBytes } from '../files/text-file.ts'
@@ -152,20 +152,24 @@ async function linkComputer(deps: CliDeps, access: AccessFile): Promise<ApiClien
 
 /** Adds this computer's ssh key to the owner's user in a cluster, and logs in. @returns false if she has no user there */
 async function setUpLogin(deps: CliDeps, cluster: string): Promise<boolean> {
-  const user = await withClusterControl(deps, cluster, undefined, async (control) => {
-    const { roster } = requireDeployed(await control.verified()).state
-    const own = await findOwnUser(deps, control.login, roster?.users ?? [])
-    if (own === undefined) return undefined
-    await ensureSshKey(deps)
-    const local = await findLocalKeys(deps)
-    if (local.some((key) => isKeyOf(own, key))) return own
-    deps.terminal.note(`Adding this computer's ssh key to the user ${own.name} of ${cluster}.`)
-    const keys = local.slice(0, 1).map(({ key }) => key)
-    await control.changeUsers((before) => withUser(before, { name: own.name, keys }))
-    return own
-  })
+  const user = await addOwnKey(deps, cluster)
   if (user === undefined) return false
   await installSshConfig(deps, cluster, user.name)
   await verifyLogin(deps, cluster, 'true', { isKeyForeign: false })
   return true
+}
+
+/** @returns the owner's user in the cluster, if she has one */
+async function addOwnKey(deps: CliDeps, cluster: string) {
+  const control = await openCluster(deps, cluster)
+  const { roster } = requireDeployed(await control.verified()).state
+  const own = await findOwnUser(deps, control.login, roster?.users ?? [])
+  if (own === undefined) return undefined
+  await ensureSshKey(deps)
+  const local = await findLocalKeys(deps)
+  if (local.some((key) => isKeyOf(own, key))) return own
+  deps.terminal.note(`Adding this computer's ssh key to the user ${own.name} of ${cluster}.`)
+  const keys = local.slice(0, 1).map(({ key }) => key)
+  await control.changeUsers((before) => withUser(before, { name: own.name, keys }))
+  return own
 }

@@ -223,7 +223,7 @@ function requireAgents(
   throw new CliError('agent-silent', `The coordinator is unreachable, and ${reason}`, {
     hint:
       blocked === undefined
-        ? 'Try again later, or use "muster cluster delete NAME --via".'
+        ? 'Try again later.'
         : 'Repair it with "muster up", or remove all clusters with "muster down --all".',
   })
 }

@@ -83,20 +83,15 @@ export function cancelEvacuation(
 /**
  * Plans the migration of manually scaled workers.
  *
- * @param keepsFixedServices - keep the source cloud's fixed services running, so that cloud stays in the definition
  * @throws {DeployError} unknown-cloud, last-cloud
  */
-export function planManualMove(
-  cluster: MovingCluster,
-  { from, to }: MoveWorkersRequest,
-  keepsFixedServices = false,
-): ManualMovePlan {
+export function planManualMove(cluster: MovingCluster, { from, to }: MoveWorkersRequest): ManualMovePlan {
   const { definition, machines } = cluster
   const { clouds, services } = definition
   requireValidSource(clouds, from, to)
   const otherClouds = clouds.filter((cloud) => isCloudEnabled(cloud) && cloud.name !== from)
   const [highestWeightCloud] = otherClouds.toSorted((left, right) => (right.weight ?? 1) - (left.weight ?? 1))
-  const isSourceRemoved = !keepsFixedServices && pinnedServices(cluster, from).length === 0
+  const isSourceRemoved = pinnedServices(cluster, from).length === 0
   const target = to ?? (isSourceRemoved ? undefined : highestWeightCloud && referenceOf(highestWeightCloud))
   if (otherClouds.length === 0 && target === undefined) throw noRemainingCloudError(from)
   const remainingClouds = clouds

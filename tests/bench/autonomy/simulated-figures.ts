@@ -1,8 +1,8 @@
 import { scalableServices } from '@muster/clusters/definition/scalable-services.ts'
-import { runSimulation } from '@muster/clusters/simulation/run-simulation.ts'
-import { createSimulatedClouds } from '@muster/clusters/simulation/simulated-clouds.ts'
-import { createSimulatedHead } from '@muster/clusters/simulation/simulated-head.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { runSimulation } from '../../simulation/scaling/engine/run-simulation.ts'
+import { createSimulatedClouds } from '../../simulation/scaling/engine/simulated-clouds.ts'
+import { createSimulatedHead } from '../../simulation/scaling/engine/simulated-head.ts'
 import { compareOnTrace, type Measure, TRACE_CASES, type TraceFigures } from '../../simulation/scaling/trace-figures.ts'
 import { type Findings, joinFindings, timeFindings } from './findings.ts'
 

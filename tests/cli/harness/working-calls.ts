@@ -133,7 +133,6 @@ export const CALLS: Readonly<Record<string, readonly string[]>> = {
   'cloud stop': ['CLOUD', 'WORKER', '--yes'],
   'cloud start': ['CLOUD', 'WORKER'],
   'cloud terminate': ['CLOUD', 'WORKER', '--yes'],
-  'cluster simulate': ['DEPLOYED', '--jobs', 'JOBS'],
   'cluster drain': [CLUSTER_DEFINITION, 'WORKER', '--wait'],
   'cluster resume': [CLUSTER_DEFINITION, 'WORKER'],
   'cluster restart': [CLUSTER_DEFINITION, 'WORKER'],

@@ -1,5 +1,5 @@
-import type { Job } from '@muster/clusters/simulation/simulated-cluster.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
+import type { Job } from '../../simulation/scaling/engine/simulated-cluster.ts'
 import { until } from '../../until.ts'
 import type { Bed } from '../bed.ts'
 import { startOrigin } from '../origin.ts'

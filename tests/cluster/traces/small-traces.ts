@@ -1,5 +1,5 @@
-import type { Job } from '@muster/clusters/simulation/simulated-cluster.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
+import type { Job } from '../../simulation/scaling/engine/simulated-cluster.ts'
 import { TRACES } from '../../simulation/scaling/traces.ts'
 
 /** Part of a trace that suits a cloud with seven workers. */

@@ -1,4 +1,4 @@
-import type { Job } from '@muster/clusters/simulation/simulated-cluster.ts'
+import type { Job } from '../../simulation/scaling/engine/simulated-cluster.ts'
 import type { LoggedMachine } from './machine-log.ts'
 
 /** A job's own report. Times are in epoch milliseconds. */

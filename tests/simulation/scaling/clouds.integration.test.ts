@@ -1,17 +1,17 @@
 import type { CloudSnapshot } from '@muster/clusters/autoscaler/autoscaler.ts'
 import { scalableServices } from '@muster/clusters/definition/scalable-services.ts'
-import { runSimulation } from '@muster/clusters/simulation/run-simulation.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { createSeededRandom } from '@muster/runtime/time/random.ts'
+import { expect, test } from 'vitest'
+import { runSimulation } from './engine/run-simulation.ts'
 import {
   type CloudFault,
   createSimulatedClouds,
   type PhaseChange,
   type SimulatedClouds,
-} from '@muster/clusters/simulation/simulated-clouds.ts'
-import type { Job, SimulatedCluster } from '@muster/clusters/simulation/simulated-cluster.ts'
-import { createSimulatedHead } from '@muster/clusters/simulation/simulated-head.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
-import { createSeededRandom } from '@muster/runtime/time/random.ts'
-import { expect, test } from 'vitest'
+} from './engine/simulated-clouds.ts'
+import type { Job, SimulatedCluster } from './engine/simulated-cluster.ts'
+import { createSimulatedHead } from './engine/simulated-head.ts'
 
 const MINUTE = 60_000
 const HOUR = 60 * MINUTE

@@ -1,5 +1,5 @@
 import type { ScalableService } from '@muster/clusters/definition/scalable-services.ts'
-import type { SimulatedCluster } from '@muster/clusters/simulation/simulated-cluster.ts'
+import type { SimulatedCluster } from './engine/simulated-cluster.ts'
 
 /**
  * The Kubernetes Cluster Autoscaler's policy, as a baseline. It launches machines for all pending jobs, minus those

@@ -1,8 +1,8 @@
-import { runSimulation, simulateCluster } from '@muster/clusters/simulation/run-simulation.ts'
-import type { Boots, SimulationOptions, SimulationResult } from '@muster/clusters/simulation/simulated-cluster.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { createClusterAutoscaler } from './cluster-autoscaler.ts'
+import { runSimulation, simulateCluster } from './engine/run-simulation.ts'
+import type { Boots, SimulationOptions, SimulationResult } from './engine/simulated-cluster.ts'
 import { TRACES } from './traces.ts'
 
 const MAX = 100

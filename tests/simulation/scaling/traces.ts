@@ -1,5 +1,5 @@
-import type { Job } from '@muster/clusters/simulation/simulated-cluster.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
+import type { Job } from './engine/simulated-cluster.ts'
 
 const HOUR = 3_600_000
 

@@ -77,7 +77,6 @@ function fieldsOf(
   ]
 }
 
-/** Formats the agent's addresses in the form that `--via` accepts. */
 function addressesOf({ peer, report }: Cloud): string | undefined {
   if (peer === undefined) return undefined
   return report?.addresses.map((address) => withPeer(address, peer)).join(', ') || undefined

@@ -11,8 +11,7 @@ import { Day } from '@muster/protocol/wire/clusters/costs.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { Value } from 'typebox/value'
-import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
-import { withClusterControl } from '../../clusters/control/select-control.ts'
+import { openCluster } from '../../clusters/cluster-control.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { formatTable } from '../../terminal/table.ts'
@@ -27,12 +26,12 @@ idle. Costs are shown only where the cloud or the agent's config provides prices
 
 interface CostFlags {
   readonly since?: string
-  readonly via?: Via
 }
 
 /** `muster cluster cost` */
 export function addClusterCost(parent: Command, host: CommandHost): void {
-  const command = addVia(parent.command('cost'))
+  const command = parent
+    .command('cost')
     .description('Show machine hours and cost by service, cloud and day')
     .argument('<cluster>', 'Cluster name or ID')
     .option('--since <day>', 'Start date, such as 2026-01-31 (default: the first of this month)', dayFrom)
@@ -40,22 +39,19 @@ export function addClusterCost(parent: Command, host: CommandHost): void {
   command.action((reference: string, flags: CostFlags) => host.run(command, (deps) => cost(deps, reference, flags)))
 }
 
-async function cost(deps: CliDeps, reference: string, { via, ...flags }: CostFlags): Promise<ExitCode> {
+async function cost(deps: CliDeps, reference: string, flags: CostFlags): Promise<ExitCode> {
   const { terminal, clock } = deps
   const now = clock.now()
   const month = firstDayOf({ per: 'month' }, now)
   const since = flags.since ?? month
   const startsBeforeThisMonth = since < month
+  const { costs } = await openCluster(deps, reference)
   // Always fetch the whole current month, which a budget may need.
-  const { budget, days } = await withClusterControl(deps, reference, via, ({ costs }) =>
-    costs(startsBeforeThisMonth ? since : month),
-  )
+  const { budget, days } = await costs(startsBeforeThisMonth ? since : month)
   const selectedDays = days.filter(({ day }) => day >= since)
   const { total, ...parts } = costOverview(selectedDays)
   if (total.seconds === 0) {
-    terminal.print(
-      `No machine hours recorded since ${since}. Agents report every ten minutes; use --via to query them directly.`,
-    )
+    terminal.print(`No machine hours recorded since ${since}. Agents report every ten minutes.`)
   } else {
     const table = (head: string, rows: readonly NamedCosts[]) =>
       formatTable(terminal, [head, 'MACHINES', 'IDLE', 'COST'], rows.map(rowOf))

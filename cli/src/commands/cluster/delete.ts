@@ -1,6 +1,5 @@
 import type { Command } from 'commander'
 import { addDeleteData } from '../../clusters/confirm-data-loss.ts'
-import { addVia } from '../../clusters/control/connect-agent.ts'
 import { type DeleteOptions, deleteCluster } from '../../clusters/delete-cluster.ts'
 import type { CommandHost } from '../../command-host.ts'
 import { collect } from '../../option-parsers.ts'
@@ -15,7 +14,8 @@ Machines that you started manually keep working together until their certificate
 
 /** `muster cluster delete` */
 export function addClusterDelete(parent: Command, host: CommandHost): void {
-  const command = addVia(parent.command('delete'))
+  const command = parent
+    .command('delete')
     .description('Terminate all machines of a cluster and delete it')
     .argument('<cluster>', 'Cluster name or ID')
     .option('--forget <cloud>', "Do not wait for this cloud's agent (repeatable)", collect, [])

@@ -2,9 +2,8 @@ import { drainedMachinesAfter, findMachine } from '@muster/clusters/operations/d
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { isAbort } from '../../cli-error.ts'
-import type { ClusterControl } from '../../clusters/control/cluster-control.ts'
-import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
-import { withClusterControl } from '../../clusters/control/select-control.ts'
+import type { ClusterControl } from '../../clusters/cluster-control.ts'
+import { openCluster } from '../../clusters/cluster-control.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
@@ -22,32 +21,31 @@ const POLL_INTERVAL_MS = 2000
 
 interface DrainFlags {
   readonly wait?: boolean
-  readonly via?: Via
 }
 
 /** `muster cluster drain` */
 export function addClusterDrain(parent: Command, host: CommandHost): void {
-  const command = addVia(parent.command('drain'))
+  const command = parent
+    .command('drain')
     .description('Stop scheduling jobs on machines, for example for maintenance')
     .argument('<cluster>', 'Cluster name or ID')
     .argument('<machine...>', MACHINES)
     .option('-w, --wait', 'Wait until all running jobs have finished')
     .addHelpText('after', EXAMPLES)
-  command.action((reference: string, machines: readonly string[], { wait, via }: DrainFlags) =>
-    host.run(command, (deps) =>
-      withClusterControl(deps, reference, via, (control) => drain(deps, control, machines, wait === true)),
-    ),
+  command.action((reference: string, machines: readonly string[], { wait }: DrainFlags) =>
+    host.run(command, async (deps) => drain(deps, await openCluster(deps, reference), machines, wait === true)),
   )
 }
 
 /** `muster cluster resume` */
 export function addClusterResume(parent: Command, host: CommandHost): void {
-  const command = addVia(parent.command('resume'))
+  const command = parent
+    .command('resume')
     .description('Return drained machines to service')
     .argument('<cluster>', 'Cluster name or ID')
     .argument('<machine...>', MACHINES)
-  command.action((reference: string, machines: readonly string[], { via }: DrainFlags) =>
-    host.run(command, (deps) => withClusterControl(deps, reference, via, (control) => resume(deps, control, machines))),
+  command.action((reference: string, machines: readonly string[]) =>
+    host.run(command, async (deps) => resume(deps, await openCluster(deps, reference), machines)),
   )
 }
 

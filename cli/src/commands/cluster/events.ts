@@ -2,15 +2,13 @@ import { sortByTime } from '@muster/clusters/status/sort-events.ts'
 import type { ClusterLogEntry } from '@muster/protocol/wire/clusters/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
-import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
-import { withClusterControl } from '../../clusters/control/select-control.ts'
+import { openCluster } from '../../clusters/cluster-control.ts'
 import { type DeploymentSource, logLines } from '../../clusters/watch-deployment.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
 interface EventsOptions {
   readonly follow?: boolean
-  readonly via?: Via
 }
 
 /** Poll interval for `--follow`. */
@@ -18,7 +16,8 @@ const POLL_INTERVAL_MS = 2000
 
 /** `muster cluster events` */
 export function addClusterEvents(parent: Command, host: CommandHost): void {
-  const command = addVia(parent.command('events'))
+  const command = parent
+    .command('events')
     .description('Show cluster events, oldest first')
     .argument('<cluster>', 'Cluster name or ID')
     .option('-f, --follow', 'Stream new events until Ctrl-C')
@@ -27,8 +26,8 @@ export function addClusterEvents(parent: Command, host: CommandHost): void {
   )
 }
 
-async function events(deps: CliDeps, reference: string, { follow, via }: EventsOptions): Promise<ExitCode> {
-  return await withClusterControl(deps, reference, via, (control) => showEvents(deps, control, follow === true))
+async function events(deps: CliDeps, reference: string, { follow }: EventsOptions): Promise<ExitCode> {
+  return await showEvents(deps, await openCluster(deps, reference), follow === true)
 }
 
 async function showEvents(deps: CliDeps, source: DeploymentSource, isFollowing: boolean): Promise<ExitCode> {

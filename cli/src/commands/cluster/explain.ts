@@ -4,27 +4,24 @@ import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
-import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
-import { withClusterControl } from '../../clusters/control/select-control.ts'
+import { openCluster } from '../../clusters/cluster-control.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
 /** `muster cluster explain` */
 export function addClusterExplain(parent: Command, host: CommandHost): void {
-  const command = addVia(parent.command('explain'))
+  const command = parent
+    .command('explain')
     .description("Explain a cluster's current size and what limits it")
     .argument('<cluster>', 'Cluster name or ID')
-  command.action((desired: string, { via }: { readonly via?: Via }) =>
-    host.run(command, (deps) => explain(deps, desired, via)),
-  )
+  command.action((desired: string) => host.run(command, (deps) => explain(deps, desired)))
 }
 
-async function explain(deps: CliDeps, desired: string, via: Via | undefined): Promise<ExitCode> {
+async function explain(deps: CliDeps, desired: string): Promise<ExitCode> {
   const { terminal } = deps
-  const { definition, deployment } = await withClusterControl(deps, desired, via, async (control) => ({
-    definition: control.cluster.definition,
-    deployment: await control.deployment(),
-  }))
+  const control = await openCluster(deps, desired)
+  const { definition } = control.cluster
+  const deployment = await control.deployment()
   if (deployment.state !== 'running') {
     terminal.print(
       `Nothing to explain: the cluster's machines ${deployment.state === 'ended' ? 'have been terminated' : 'are being terminated'}.`,

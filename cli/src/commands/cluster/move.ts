@@ -9,9 +9,8 @@ import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { CliError } from '../../cli-error.ts'
+import { openCluster } from '../../clusters/cluster-control.ts'
 import { addDeleteData } from '../../clusters/confirm-data-loss.ts'
-import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
-import { withClusterControl } from '../../clusters/control/select-control.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
@@ -21,7 +20,6 @@ interface MoveFlags {
   readonly wait: boolean
   readonly yes?: boolean
   readonly deleteData?: boolean
-  readonly via?: Via
 }
 
 const EXAMPLES = `
@@ -36,7 +34,8 @@ as the head, do not move.`
 
 /** `muster cluster move` */
 export function addClusterMove(parent: Command, host: CommandHost): void {
-  const command = addVia(parent.command('move'))
+  const command = parent
+    .command('move')
     .description("Move a cluster's workers out of a cloud")
     .argument('<cluster>', 'Cluster name or ID')
     .option('--from <cloud>', 'Cloud to move the workers out of')
@@ -49,46 +48,40 @@ export function addClusterMove(parent: Command, host: CommandHost): void {
 }
 
 async function move(deps: CliDeps, reference: string, flags: MoveFlags): Promise<ExitCode> {
-  const { via, from, to, wait: isWaiting, yes, deleteData } = flags
+  const { from, to, wait: isWaiting, yes, deleteData } = flags
   if (from === undefined) return await reenableCloud(deps, reference, flags)
-  return await withClusterControl(deps, reference, via, async (control) => {
-    const { name } = control.cluster
-    const { definition, deployment } = await control.deployed()
-    const current = { definition, machines: deployment.machines }
-    const staying = pinnedServices(current, from)
-    if (isSelfScaling(definition.services)) {
-      const revised = await control.revise(({ leaving = [] }) => planMigration(definition, leaving, { from, to }))
-      return printMigration(deps, name, from, staying, revised)
-    }
-    // Fixed services can only move with a redeploy.
-    const plan = planManualMove(current, { from, to }, !control.canRedeploy)
-    return await control.resize(
-      { definition, ...plan },
-      {
-        isWaiting,
-        yes,
-        deleteData,
-        notes: formatStaying(staying, from),
-        promptFor: () => (yes === true ? undefined : `Apply these changes to ${name}?`),
-      },
-    )
-  })
+  const control = await openCluster(deps, reference)
+  const { name } = control.cluster
+  const { definition, deployment } = await control.deployed()
+  const current = { definition, machines: deployment.machines }
+  const staying = pinnedServices(current, from)
+  if (isSelfScaling(definition.services)) {
+    const revised = await control.revise(({ leaving = [] }) => planMigration(definition, leaving, { from, to }))
+    return printMigration(deps, name, from, staying, revised)
+  }
+  // Fixed services can only move with a redeploy.
+  const plan = planManualMove(current, { from, to })
+  return await control.resize(
+    { definition, ...plan },
+    {
+      isWaiting,
+      yes,
+      deleteData,
+      notes: formatStaying(staying, from),
+      promptFor: () => (yes === true ? undefined : `Apply these changes to ${name}?`),
+    },
+  )
 }
 
 /** Cancels an earlier move, so that the autoscaler can use the cloud again. */
-async function reenableCloud(deps: CliDeps, reference: string, { to, via }: MoveFlags): Promise<ExitCode> {
+async function reenableCloud(deps: CliDeps, reference: string, { to }: MoveFlags): Promise<ExitCode> {
   if (to === undefined) throw new CliError('usage', 'Specify the cloud to move workers out of with --from CLOUD')
-  const { revision, leaving = [] } = await withClusterControl(
-    deps,
-    reference,
-    via,
-    ({ cluster: { definition }, revise }) =>
-      revise((current) => {
-        if (isSelfScaling(definition.services))
-          return { leaving: cancelEvacuation(definition, current.leaving ?? [], to) }
-        throw new CliError('usage', '--to alone only works for workers that scale with a queue; add --from CLOUD')
-      }),
-  )
+  const { cluster, revise } = await openCluster(deps, reference)
+  const { definition } = cluster
+  const { revision, leaving = [] } = await revise((current) => {
+    if (isSelfScaling(definition.services)) return { leaving: cancelEvacuation(definition, current.leaving ?? [], to) }
+    throw new CliError('usage', '--to alone only works for workers that scale with a queue; add --from CLOUD')
+  })
   deps.terminal.print(`${reference} can launch workers in ${to} again.`)
   deps.terminal.printJson({ cluster: reference, revision, leaving, staying: [] })
   return EXIT.done

@@ -2,8 +2,7 @@ import { formatLink, type NetworkStatus } from '@muster/clusters/status/network-
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
-import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
-import { withClusterControl } from '../../clusters/control/select-control.ts'
+import { openCluster } from '../../clusters/cluster-control.ts'
 import { nextStepLines } from '../../clusters/format-status.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
@@ -15,17 +14,16 @@ gets through. For one machine's view, run "muster-agent network" on it.`
 
 /** `muster cluster network` */
 export function addClusterNetwork(parent: Command, host: CommandHost): void {
-  const command = addVia(parent.command('network'))
+  const command = parent
+    .command('network')
     .description("Show the network paths between a cluster's clouds, and what is blocked")
     .argument('<cluster>', 'Cluster name or ID')
     .addHelpText('after', HELP)
-  command.action((reference: string, { via }: { readonly via?: Via }) =>
-    host.run(command, (deps) => network(deps, reference, via)),
-  )
+  command.action((reference: string) => host.run(command, (deps) => network(deps, reference)))
 }
 
-async function network(deps: CliDeps, reference: string, via: Via | undefined): Promise<ExitCode> {
-  const status = await withClusterControl(deps, reference, via, (control) => control.network())
+async function network(deps: CliDeps, reference: string): Promise<ExitCode> {
+  const status = await (await openCluster(deps, reference)).network()
   deps.terminal.print([printable(status.summary), ...detailsOf(deps, status)].join('\n\n'))
   deps.terminal.printJson(status)
   return EXIT.done

@@ -1,36 +1,32 @@
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
-import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
-import { withClusterControl } from '../../clusters/control/select-control.ts'
+import { openCluster } from '../../clusters/cluster-control.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
 /** `muster cluster pause` */
 export function addClusterPause(parent: Command, host: CommandHost): void {
-  const command = addVia(parent.command('pause'))
+  const command = parent
+    .command('pause')
     .description('Stop launching machines; running machines finish their jobs')
     .argument('<cluster>', 'Cluster name or ID')
-  command.action((reference: string, { via }: { readonly via?: Via }) =>
-    host.run(command, (deps) => setPaused(deps, reference, via, true)),
-  )
+  command.action((reference: string) => host.run(command, (deps) => setPaused(deps, reference, true)))
 }
 
 /** `muster cluster unpause` */
 export function addClusterUnpause(parent: Command, host: CommandHost): void {
-  const command = addVia(parent.command('unpause'))
+  const command = parent
+    .command('unpause')
     .description('Resume launching machines')
     .argument('<cluster>', 'Cluster name or ID')
-  command.action((reference: string, { via }: { readonly via?: Via }) =>
-    host.run(command, (deps) => setPaused(deps, reference, via, false)),
-  )
+  command.action((reference: string) => host.run(command, (deps) => setPaused(deps, reference, false)))
 }
 
-async function setPaused(deps: CliDeps, reference: string, via: Via | undefined, isPaused: boolean): Promise<ExitCode> {
+async function setPaused(deps: CliDeps, reference: string, isPaused: boolean): Promise<ExitCode> {
   const { terminal } = deps
-  const { name, revision } = await withClusterControl(deps, reference, via, async ({ cluster, revise }) => ({
-    name: cluster.name,
-    ...(await revise(() => ({ isPaused }))),
-  }))
+  const { cluster, revise } = await openCluster(deps, reference)
+  const { name } = cluster
+  const { revision } = await revise(() => ({ isPaused }))
   terminal.print(
     isPaused
       ? `Paused ${name}. No new machines will launch. Running machines stay, and idle workers are removed.`

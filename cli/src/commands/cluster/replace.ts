@@ -8,17 +8,15 @@ import type { Deployment, ReplacedMachine } from '@muster/protocol/wire/clusters
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { CliError } from '../../cli-error.ts'
+import type { ClusterControl } from '../../clusters/cluster-control.ts'
+import { openCluster } from '../../clusters/cluster-control.ts'
 import { addDeleteData, confirmDataLoss, type DataFlags } from '../../clusters/confirm-data-loss.ts'
-import type { ClusterControl } from '../../clusters/control/cluster-control.ts'
-import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
-import { withClusterControl } from '../../clusters/control/select-control.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
 interface ReplaceOptions extends DataFlags {
   readonly oldIsGone?: true
   readonly to?: string
-  readonly via?: Via
 }
 
 /** The machine that the user has named, and the cluster that it belongs to. */
@@ -41,7 +39,7 @@ newer image, run "muster cluster deploy FILE --update-images SERVICE" instead, w
 
 /** `muster cluster replace` */
 export function addClusterReplace(parent: Command, host: CommandHost): void {
-  const command = addDeleteData(addVia(parent.command('replace')))
+  const command = addDeleteData(parent.command('replace'))
     .description('Replace a machine, such as the head, with a new one')
     .argument('<cluster>', 'Cluster name or ID')
     .argument('<machine>', 'Machine name, such as head-0, or the name of its service')
@@ -50,21 +48,20 @@ export function addClusterReplace(parent: Command, host: CommandHost): void {
     .option('-y, --yes', "Never prompt; a stateful machine's disk is still destroyed only with --delete-data")
     .addHelpText('after', EXAMPLES)
   command.action((cluster: string, machine: string, options: ReplaceOptions) =>
-    host.run(command, (deps) => {
+    host.run(command, async (deps) => {
       if (options.oldIsGone !== true && options.to !== undefined) throw unverified(machine)
       const replace = options.oldIsGone === true ? replaceElsewhere : replaceInCloud
-      return withClusterControl(deps, cluster, options.via, async (control) => {
-        const { definition, deployment } = await control.deployed()
-        const ofService = deployment.clouds.flatMap((cloud) => cloud.machines).filter((one) => one.service === machine)
-        const [only = machine, ...others] = new Set(ofService.map(({ name }) => name))
-        if (others.length > 0) {
-          throw new CliError('usage', `${machine} has several machines`, {
-            hint: `Name one of them: ${formatMachineNames([only, ...others])}.`,
-          })
-        }
-        const reference = options.oldIsGone === true ? machine : only
-        return await replace(deps, { control, definition, deployment, reference }, options)
-      })
+      const control = await openCluster(deps, cluster)
+      const { definition, deployment } = await control.deployed()
+      const ofService = deployment.clouds.flatMap((cloud) => cloud.machines).filter((one) => one.service === machine)
+      const [only = machine, ...others] = new Set(ofService.map(({ name }) => name))
+      if (others.length > 0) {
+        throw new CliError('usage', `${machine} has several machines`, {
+          hint: `Name one of them: ${formatMachineNames([only, ...others])}.`,
+        })
+      }
+      const reference = options.oldIsGone === true ? machine : only
+      return await replace(deps, { control, definition, deployment, reference }, options)
     }),
   )
 }

@@ -1,9 +1,8 @@
 import { type PowerCommand, powerPatch } from '@muster/clusters/operations/power-machines.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
-import type { ClusterControl } from '../../clusters/control/cluster-control.ts'
-import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
-import { withClusterControl } from '../../clusters/control/select-control.ts'
+import type { ClusterControl } from '../../clusters/cluster-control.ts'
+import { openCluster } from '../../clusters/cluster-control.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
@@ -31,15 +30,14 @@ stay while their head is off, so scale them down first.`,
 export function addClusterPowerCommands(parent: Command, host: CommandHost): void {
   for (const name of ['restart', 'stop', 'start'] as const) {
     const { description, help } = COMMANDS[name]
-    const command = addVia(parent.command(name))
+    const command = parent
+      .command(name)
       .description(description)
       .argument('<cluster>', 'Cluster name or ID')
       .argument('<machine...>', 'Machine names, such as head-0 or worker-cern-3')
       .addHelpText('after', `\nExample:\n  muster cluster ${name} analysis head-0\n\n${help}`)
-    command.action((reference: string, machines: readonly string[], { via }: { readonly via?: Via }) =>
-      host.run(command, (deps) =>
-        withClusterControl(deps, reference, via, (control) => run(deps, control, name, machines)),
-      ),
+    command.action((reference: string, machines: readonly string[]) =>
+      host.run(command, async (deps) => run(deps, await openCluster(deps, reference), name, machines)),
     )
   }
 }

@@ -3,9 +3,8 @@ import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, InvalidArgumentError } from 'commander'
+import { openCluster } from '../../clusters/cluster-control.ts'
 import { addDeleteData } from '../../clusters/confirm-data-loss.ts'
-import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
-import { withClusterControl } from '../../clusters/control/select-control.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
@@ -13,20 +12,19 @@ interface ScaleFlags {
   readonly wait: boolean
   readonly yes?: boolean
   readonly deleteData?: boolean
-  readonly via?: Via
 }
 
 const EXAMPLES = `
 Examples:
   muster cluster scale analysis worker=10         # 10 workers in total, spread across the cluster's clouds
   muster cluster scale analysis worker=4@cern     # 4 workers in one cloud; other clouds are unchanged
-  muster cluster scale analysis worker=10 --via   # Scale while the coordinator is down
 
 When scaling down, machines finish their jobs before they are deleted.`
 
 /** `muster cluster scale` */
 export function addClusterScale(parent: Command, host: CommandHost): void {
-  const command = addVia(parent.command('scale'))
+  const command = parent
+    .command('scale')
     .description("Set the number of machines for a cluster's services")
     .argument('<cluster>', 'Cluster name or ID')
     .argument('<service=count...>', 'SERVICE=N, or SERVICE=N@CLOUD for a single cloud', parseCountOverride)
@@ -43,19 +41,18 @@ async function scale(
   deps: CliDeps,
   reference: string,
   counts: readonly CountOverride[],
-  { wait: isWaiting, yes, deleteData, via }: ScaleFlags,
+  { wait: isWaiting, yes, deleteData }: ScaleFlags,
 ): Promise<ExitCode> {
-  return await withClusterControl(deps, reference, via, async (control) => {
-    const { definition } = await control.deployed()
-    const promptFor = (steps: readonly DeploymentStep[]) =>
-      yes !== true && steps.some(({ kind }) => kind === 'replace' || kind === 'context')
-        ? `This changes more than machine counts. Apply these changes to ${control.cluster.name}?`
-        : undefined
-    return await control.resize(
-      { definition, counts },
-      { isWaiting, yes, deleteData, notes: fixedCountNotes(definition, counts), promptFor },
-    )
-  })
+  const control = await openCluster(deps, reference)
+  const { definition } = await control.deployed()
+  const promptFor = (steps: readonly DeploymentStep[]) =>
+    yes !== true && steps.some(({ kind }) => kind === 'replace' || kind === 'context')
+      ? `This changes more than machine counts. Apply these changes to ${control.cluster.name}?`
+      : undefined
+  return await control.resize(
+    { definition, counts },
+    { isWaiting, yes, deleteData, notes: fixedCountNotes(definition, counts), promptFor },
+  )
 }
 
 /** A redeploy keeps the count of scalable services but resets fixed services to the count in the file. */

@@ -11,13 +11,12 @@ import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
-import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Cluster, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Deployment, NeededMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
-import type { ClusterDetails, KnownCluster } from '../../clusters/control/cluster-control.ts'
-import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
-import { withClusterControl } from '../../clusters/control/select-control.ts'
+import type { ClusterDetails } from '../../clusters/cluster-control.ts'
+import { openCluster } from '../../clusters/cluster-control.ts'
 import { countsTable, MACHINE_HEAD, machineRow, statusText } from '../../clusters/format-status.ts'
 import { watchOverview } from '../../clusters/watch-overview.ts'
 import type { CommandHost } from '../../command-host.ts'
@@ -27,32 +26,21 @@ import { formatFields, formatTable } from '../../terminal/table.ts'
 
 /** `muster cluster show` */
 export function addClusterShow(parent: Command, host: CommandHost): void {
-  const command = addVia(parent.command('show'))
+  const command = parent
+    .command('show')
     .description("Show a cluster's definition, machines and status")
     .argument('<cluster>', 'Cluster name or ID')
     .option('-w, --watch', 'Show health, jobs, costs and machines live, until Ctrl-C')
-  command.action((reference: string, { via, watch }: { readonly via?: Via; readonly watch?: boolean }) =>
-    host.run(command, (deps) =>
-      watch
-        ? withClusterControl(deps, reference, via, (control) => watchOverview(deps, control))
-        : show(deps, reference, via),
+  command.action((reference: string, { watch }: { readonly watch?: boolean }) =>
+    host.run(command, async (deps) =>
+      watch ? watchOverview(deps, await openCluster(deps, reference)) : show(deps, reference),
     ),
   )
 }
 
-async function show(deps: CliDeps, reference: string, via: Via | undefined): Promise<ExitCode> {
-  const {
-    cluster: saved,
-    deployed,
-    deleteDataAtEnd,
-    deployment,
-    status,
-    user,
-    ...marketStatus
-  } = await withClusterControl(deps, reference, via, async (control) => ({
-    cluster: control.cluster,
-    ...(await control.describe()),
-  }))
+async function show(deps: CliDeps, reference: string): Promise<ExitCode> {
+  const { cluster: saved, describe } = await openCluster(deps, reference)
+  const { deployed, deleteDataAtEnd, deployment, status, user, ...marketStatus } = await describe()
   const cluster = { ...saved, ...deployed }
   const pending = `Version ${saved.version} is saved but not deployed. To compare them, run "muster cluster diff ${saved.name}@${cluster.version} ${saved.name}".`
   const isEndKnown = deployment?.state === 'running' && deleteDataAtEnd !== undefined
@@ -77,7 +65,7 @@ async function show(deps: CliDeps, reference: string, via: Via | undefined): Pro
 /** @param endOutcome - text to append to the end time */
 function definitionParts(
   { terminal }: CliDeps,
-  cluster: KnownCluster,
+  cluster: Cluster,
   { origin, notices = [] }: Omit<ClusterDetails, 'deployment' | 'status'>,
   endOutcome: string,
 ): readonly string[] {
@@ -116,7 +104,7 @@ function rowOf(service: ClusterService): readonly string[] {
 /** The status comes last, where the eye is when the output ends. */
 function statusParts(
   deps: CliDeps,
-  { owner, name, definition: { services } }: KnownCluster,
+  { owner, name, definition: { services } }: Cluster,
   status: ClusterStatus,
   { deployment, user }: Pick<ClusterDetails, 'deployment' | 'user'>,
 ): readonly string[] {

@@ -1,6 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { configureSsh, type SshFlags } from '../../clusters/configure-ssh.ts'
-import { addVia } from '../../clusters/control/connect-agent.ts'
 import type { CommandHost } from '../../command-host.ts'
 
 const HELP = `
@@ -8,12 +7,13 @@ Examples:
   muster cluster ssh-config lab                       # Then: ssh lab, rsync -a project lab:, ssh worker-cern-3.lab
   muster cluster ssh-config lab --user emmy --print   # Settings for somebody who does not use Muster
 
-The host keys are known beforehand, so ssh neither asks nor warns. Each connection looks up the head's address first: at the
-coordinator, or else at a cloud agent. If neither responds, it uses the last known one.`
+The host keys are known beforehand, so ssh neither asks nor warns. Each connection looks up the head's address at the
+coordinator first. If that does not respond, it uses the last known one.`
 
 /** `muster cluster ssh-config` */
 export function addClusterSshConfig(parent: Command, host: CommandHost): void {
-  const command = addVia(parent.command('ssh-config'))
+  const command = parent
+    .command('ssh-config')
     .description('Set up "ssh CLUSTER" on this computer')
     .argument('<cluster>', 'Cluster name; OWNER/NAME for one that you co-administer')
     .option('--user <name>', 'User to log in as (default: you)')

@@ -11,20 +11,15 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, InvalidArgumentError } from 'commander'
 import { CliError } from '../../cli-error.ts'
-import type { ClusterControl } from '../../clusters/control/cluster-control.ts'
-import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
-import { withClusterControl } from '../../clusters/control/select-control.ts'
+import type { ClusterControl } from '../../clusters/cluster-control.ts'
+import { openCluster } from '../../clusters/cluster-control.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { collect } from '../../option-parsers.ts'
 import { readKeyArguments } from '../../ssh/public-keys.ts'
 import { formatTable } from '../../terminal/table.ts'
 
-interface ViaFlags {
-  readonly via?: Via
-}
-
-interface AddFlags extends ViaFlags {
+interface AddFlags {
   readonly key: readonly string[]
   readonly replaceKeys?: boolean
   readonly admin?: boolean
@@ -34,7 +29,7 @@ interface AddFlags extends ViaFlags {
   readonly wait: boolean
 }
 
-interface RemoveFlags extends ViaFlags {
+interface RemoveFlags {
   readonly yes?: boolean
   readonly wait: boolean
 }
@@ -61,15 +56,14 @@ given to anybody else. The user stays removed when you deploy a definition that 
 /** `muster cluster user` */
 export function addClusterUser(parent: Command, host: CommandHost): void {
   const user = parent.command('user').description('Manage the people who can log in to a cluster')
-  const clusterCommand = (name: string) => addVia(user.command(name)).argument('<cluster>', 'Cluster name or ID')
+  const clusterCommand = (name: string) => user.command(name).argument('<cluster>', 'Cluster name or ID')
   const run = (
     command: Command,
     reference: string,
-    { via }: ViaFlags,
     work: (deps: CliDeps, control: ClusterControl) => Promise<ExitCode>,
-  ) => host.run(command, (deps) => withClusterControl(deps, reference, via, (control) => work(deps, control)))
+  ) => host.run(command, async (deps) => work(deps, await openCluster(deps, reference)))
   const list = clusterCommand('list').description("List a cluster's users")
-  list.action((reference: string, flags: ViaFlags) => run(list, reference, flags, listUsers))
+  list.action((reference: string) => run(list, reference, listUsers))
   const add = clusterCommand('add')
     .description('Add a user, or change the keys or the role of one')
     .argument('<name>', 'User name')
@@ -88,7 +82,7 @@ export function addClusterUser(parent: Command, host: CommandHost): void {
     .option('-y, --yes', 'Give a new key access to an existing account without asking')
     .addHelpText('after', ADD_HELP)
   add.action((reference: string, name: string, flags: AddFlags) =>
-    run(add, reference, flags, (deps, control) => addUser(deps, control, name, flags)),
+    run(add, reference, (deps, control) => addUser(deps, control, name, flags)),
   )
   const remove = clusterCommand('remove')
     .description("End a user's access, and keep the files")
@@ -97,7 +91,7 @@ export function addClusterUser(parent: Command, host: CommandHost): void {
     .option('-y, --yes', 'Skip the confirmation prompt')
     .addHelpText('after', REMOVE_HELP)
   remove.action((reference: string, name: string, flags: RemoveFlags) =>
-    run(remove, reference, flags, (deps, control) => removeUser(deps, control, name, flags)),
+    run(remove, reference, (deps, control) => removeUser(deps, control, name, flags)),
   )
 }
 

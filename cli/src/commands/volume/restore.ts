@@ -4,9 +4,8 @@ import { requireDeployed } from '@muster/clusters/deploy/revise-deployment.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, Option } from 'commander'
 import { CliError } from '../../cli-error.ts'
-import type { ClusterControl } from '../../clusters/control/cluster-control.ts'
-import { addVia, type Via } from '../../clusters/control/connect-agent.ts'
-import { withClusterControl } from '../../clusters/control/select-control.ts'
+import type { ClusterControl } from '../../clusters/cluster-control.ts'
+import { openCluster } from '../../clusters/cluster-control.ts'
 import { findSshTarget } from '../../clusters/ssh-target.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
@@ -19,7 +18,6 @@ interface Flags {
   readonly user?: string
   readonly identity?: string
   readonly yes?: boolean
-  readonly via?: Via
 }
 
 /** restic abbreviates IDs to this length. */
@@ -36,7 +34,8 @@ The command logs in over ssh, as a user who is an admin. The files that it repla
 
 /** `muster volume restore` */
 export function addVolumeRestore(parent: Command, host: CommandHost): void {
-  const command = addVia(parent.command('restore'))
+  const command = parent
+    .command('restore')
     .description('Restore a volume from a backup')
     .argument('<cluster>', 'Cluster name; OWNER/NAME for one that you co-administer')
     .argument('<volume>', "The volume's name in the cluster's definition")
@@ -49,7 +48,7 @@ export function addVolumeRestore(parent: Command, host: CommandHost): void {
   command.action((cluster: string, name: string, flags: Flags) =>
     host.run(command, async (deps) => {
       const find = (control: ClusterControl) => findVolume(deps, control, { reference: cluster, name }, flags)
-      return await restore(deps, await withClusterControl(deps, cluster, flags.via, find), flags)
+      return await restore(deps, await find(await openCluster(deps, cluster)), flags)
     }),
   )
 }

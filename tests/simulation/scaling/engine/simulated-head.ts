@@ -1,6 +1,6 @@
+import { decideScaling, INITIAL_AUTOSCALER_STATE, type QueueSnapshot } from '@muster/clusters/autoscaler/autoscaler.ts'
+import type { WaitingJobs } from '@muster/clusters/autoscaler/queue-report.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
-import { decideScaling, INITIAL_AUTOSCALER_STATE, type QueueSnapshot } from '../autoscaler/autoscaler.ts'
-import type { WaitingJobs } from '../autoscaler/queue-report.ts'
 import type { SimulatedClouds } from './simulated-clouds.ts'
 import type { Job, SimulatedCluster } from './simulated-cluster.ts'
 

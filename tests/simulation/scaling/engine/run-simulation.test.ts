@@ -1,9 +1,9 @@
+import { scalableServices } from '@muster/clusters/definition/scalable-services.ts'
 import { DAY_MS, HOUR_MS } from '@muster/protocol/time/units.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { expect, test } from 'vitest'
-import { scalableServices } from '../../src/definition/scalable-services.ts'
-import { runSimulation, simulateCluster } from '../../src/simulation/run-simulation.ts'
-import type { SimulatedCluster } from '../../src/simulation/simulated-cluster.ts'
+import { runSimulation, simulateCluster } from './run-simulation.ts'
+import type { SimulatedCluster } from './simulated-cluster.ts'
 
 const SMALL: ClusterService = { name: 'small', kind: 'scalable', flavor: { cpus: 4, memoryMiB: 8000 } }
 const LARGE: ClusterService = { name: 'large', kind: 'scalable', flavor: { cpus: 8, memoryMiB: 64_000 } }

@@ -1,6 +1,6 @@
+import { budgetLevel, firstDayOf, formatBudgetStatus } from '@muster/clusters/costs/budget.ts'
 import { HOUR_MS } from '@muster/protocol/time/units.ts'
 import type { Budget } from '@muster/protocol/wire/clusters/clusters.ts'
-import { budgetLevel, firstDayOf, formatBudgetStatus } from '../costs/budget.ts'
 
 /** Tracks a simulated cluster's budget the way the cloud agents do. */
 export interface SimulatedBudget {

@@ -1,8 +1,8 @@
+import { assignJobs } from '@muster/clusters/autoscaler/assign-jobs.ts'
+import { type WorkerShape, workerShapes } from '@muster/clusters/autoscaler/worker-shapes.ts'
+import type { ScalableService } from '@muster/clusters/definition/scalable-services.ts'
+import { scalableServices, serviceForJob } from '@muster/clusters/definition/scalable-services.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
-import { assignJobs } from '../autoscaler/assign-jobs.ts'
-import { type WorkerShape, workerShapes } from '../autoscaler/worker-shapes.ts'
-import type { ScalableService } from '../definition/scalable-services.ts'
-import { scalableServices, serviceForJob } from '../definition/scalable-services.ts'
 import { createSimulatedClouds, type PhaseChange, type SimulatedCloudsOptions } from './simulated-clouds.ts'
 import {
   createSimulatedCluster,

@@ -1,5 +1,5 @@
-import type { WorkerShape } from '../autoscaler/worker-shapes.ts'
-import type { ScalableService } from '../definition/scalable-services.ts'
+import type { WorkerShape } from '@muster/clusters/autoscaler/worker-shapes.ts'
+import type { ScalableService } from '@muster/clusters/definition/scalable-services.ts'
 
 /** A job in a trace. Times are milliseconds since the start of the trace. */
 export interface Job {
