@@ -73,8 +73,6 @@ import { addMachineRename } from './commands/machine/rename.ts'
 import { addMachineShare, addMachineTake } from './commands/machine/share.ts'
 import { addMachineShow } from './commands/machine/show.ts'
 import { addMachineUndo } from './commands/machine/undo.ts'
-import { addMarketCounting } from './commands/market/counting.ts'
-import { addMarketDeprecate } from './commands/market/deprecate.ts'
 import { addMarketLink } from './commands/market/link.ts'
 import { addMarketPublish } from './commands/market/publish.ts'
 import { addMarketSearch } from './commands/market/search.ts'
@@ -84,7 +82,6 @@ import { addMarketWithdraw } from './commands/market/withdraw.ts'
 import { addNames } from './commands/names.ts'
 import { addNotifyCommands } from './commands/notify.ts'
 import { addOpen } from './commands/open.ts'
-import { addClusterOrigin, addContextOrigin } from './commands/origin.ts'
 import { addPair } from './commands/pair.ts'
 import { addSessionCommands } from './commands/session.ts'
 import { addTokenCommands } from './commands/token.ts'
@@ -171,7 +168,6 @@ const CONTEXT_COMMANDS = [
   addContextRename,
   addContextDelete,
   addContextClone,
-  addContextOrigin,
   addContextShare,
   addContextTake,
   addContextImport,
@@ -201,10 +197,8 @@ const MARKET_COMMANDS = [
   addMarketSearch,
   addMarketShow,
   addMarketPublish,
-  addMarketDeprecate,
   addMarketStarAndReport,
   addMarketLink,
-  addMarketCounting,
   addMarketWithdraw,
 ] as const
 
@@ -252,7 +246,6 @@ const CLUSTER_COMMANDS = [
   addClusterShare,
   addClusterTake,
   addClusterClone,
-  addClusterOrigin,
   addClusterDiff,
   addClusterMembers,
   addClusterServices,

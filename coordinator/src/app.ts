@@ -62,7 +62,6 @@ import { registerOrderRoutes } from './routes/machines/orders.ts'
 import { registerPairingRoutes } from './routes/machines/pairings.ts'
 import { registerMarketRoutes } from './routes/market/market.ts'
 import { registerMarketFeedbackRoutes } from './routes/market/market-feedback.ts'
-import { registerOriginRoutes } from './routes/market/origins.ts'
 import { registerPublicationRoutes } from './routes/market/publications.ts'
 import { registerDistRoutes } from './routes/releases/dist.ts'
 import { registerInstallRoute, registerReleaseRoutes } from './routes/releases/releases.ts'
@@ -188,7 +187,6 @@ function registerApi(api: App, parts: Parts): void {
   registerDeviceRoutes(api, parts)
   registerContextRoutes(api, parts)
   registerShareRoutes(api, parts)
-  registerOriginRoutes(api, parts)
   registerMarketRoutes(api, parts)
   registerPublicationRoutes(api, parts)
   registerMarketFeedbackRoutes(api, parts)

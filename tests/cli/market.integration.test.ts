@@ -58,7 +58,6 @@ test('a context is published without the password in it, found, copied, and with
   const rendered = await as('bob', ['context', 'render', 'alice/desk', '--parameters', '-'], 'eve-password = mine\n')
   expect(rendered.stdout).toContain('users=eve:eve:mine')
   expect(await as('bob', ['context', 'clone', 'alice/desk', 'mine'])).toMatchObject({ code: 0 })
-  expect((await as('bob', ['context', 'origin', 'mine'])).stdout).toBe('Copied from alice/desk@2.\n')
 
   const link = await as('bob', ['market', 'link', 'alice/desk'])
   expect(link.stdout).toBe(`${people.url}/market/alice/desk\n`)
@@ -66,11 +65,9 @@ test('a context is published without the password in it, found, copied, and with
   expect(secret.code).not.toBe(0)
   await as('alice', ['context', 'save', '-', '--name', 'desk'], '[cernvm]\norganisations=ATLAS\n')
   await as('alice', ['market', 'publish', 'desk'])
-  expect((await as('bob', ['context', 'origin', 'mine'])).stdout).toContain('version 3 is available')
   const changed = await as('bob', ['context', 'diff', 'alice/desk@2', 'alice/desk', '--plan'])
   expect(changed).toMatchObject({ code: 2 })
   expect(changed.stdout).toMatch(/^- .*user eve/m)
-  expect((await as('bob', ['context', 'origin', 'mine', '--known'])).stdout).toBe('Copied from alice/desk@3.\n')
 
   const older = await as('bob', ['market', 'show', 'alice/desk@2'])
   expect(older.stdout).toMatch(/^version +2$/m)
@@ -91,23 +88,6 @@ test('a context is published without the password in it, found, copied, and with
       description: '# Desk',
     },
   })
-  const successor = ['--reason', 'Old.', '--successor', 'alice/desk']
-  expect(await as('alice', ['market', 'deprecate', 'desk', ...successor])).toMatchObject({ code: 65 })
-  expect(await as('alice', ['market', 'deprecate', 'desk', '--reason', 'Old.'])).toMatchObject({ code: 0 })
-  expect((await as('bob', ['context', 'show', 'alice/desk', '--text'])).stderr).toContain(
-    'alice/desk is deprecated: Old.',
-  )
-
-  // Names are arbitrary, and the printed commands must still be safe to paste.
-  const name = 'my desk; $(panic)'
-  for (const text of ['[cernvm]\n', '[cernvm]\norganisations=LHCB\n']) {
-    await as('alice', ['context', 'save', '-', '--name', name], text)
-    await as('alice', ['market', 'publish', name, '--summary', 'A desk', '--license', 'MIT'])
-    await as('bob', ['context', 'clone', `alice/${name}`, 'odd'])
-  }
-  expect((await as('bob', ['context', 'origin', 'odd'])).stderr).toContain(
-    `muster context diff 'alice/${name}@1' 'alice/${name}'`,
-  )
 
   expect(await as('alice', ['market', 'withdraw', 'desk@2'])).toMatchObject({ code: 0 })
   await as('alice', ['market', 'withdraw', 'desk@3'])
@@ -128,16 +108,12 @@ test('a cluster definition is published, and another user creates a cluster from
   expect(await as('bob', ['cluster', 'clone', 'alice/farm', 'mine', '--out', file])).toMatchObject({ code: 0 })
   expect(readFileSync(file, 'utf8')).toContain('context: alice/web@1')
   expect(await as('bob', ['cluster', 'create', file])).toMatchObject({ code: 0 })
-  expect((await as('bob', ['cluster', 'origin', 'mine'])).stdout).toBe('Copied from alice/farm@1.\n')
 
   const larger = CLUSTER_DEFINITION.replace('count: 1', 'count: 2').replace('web@1', 'web@2')
   await as('alice', ['context', 'save', '-', '--name', 'web'], '[cernvm]\norganisations=ATLAS\n')
   await as('alice', ['market', 'publish', 'web'])
   await as('alice', ['cluster', 'create', '-', '--update'], larger)
   await as('alice', ['market', 'publish', 'farm', '--cluster'])
-  const behind = await as('bob', ['cluster', 'origin', 'mine'])
-  expect(behind.stdout).toBe('Copied from alice/farm@1; version 2 is available.\n')
-  expect(behind.stderr).toContain('muster cluster diff alice/farm@1 alice/farm')
   for (const names of [['alice/farm@1', 'alice/farm'], ['alice/farm'], ['alice/farm@1', '--file', file]]) {
     const isFile = names.includes(file)
     const changed = await as('bob', ['cluster', 'diff', ...names])
@@ -147,14 +123,6 @@ test('a cluster definition is published, and another user creates a cluster from
     expect(changed.stderr).toContain('muster context diff alice/web@1 alice/web@2 --plan')
   }
   expect(await as('bob', ['cluster', 'diff', 'mine'])).toMatchObject({ code: 1 })
-  expect((await as('bob', ['cluster', 'origin', 'mine', '--known'])).stdout).toBe('Copied from alice/farm@2.\n')
-  // The file still references the first version, which remains available.
-  await as('bob', ['cluster', 'create', file, '--update'])
-  await as('alice', ['market', 'withdraw', 'web@1'])
-  await as('alice', ['market', 'deprecate', 'farm', '--cluster', '--reason', 'Old.'])
-  const shown = (await as('bob', ['cluster', 'show', 'mine'])).stdout
-  expect(shown).toContain('alice/farm@2; alice/farm is deprecated: Old.')
-  expect(shown).toContain('alice/web@1 is no longer in the market.')
   for (const one of ['farm@1', 'farm@2'])
     expect(await as('alice', ['market', 'withdraw', one, '--cluster'])).toMatchObject({ code: 0 })
   expect((await as('bob', ['market', 'search', 'farm'])).stdout).toContain('Nothing found.')
@@ -176,9 +144,6 @@ test('a withdrawn version can still be referenced by users whose machines have i
   const show = (login: string) => as(login, ['context', 'show', 'alice/node@1', '--text'])
   expect(await show('bob')).toMatchObject({ code: 0, stdout: expect.stringContaining('ALICE') })
   expect(await show('carol')).toMatchObject({ code: 1 })
-  await as('alice', ['market', 'deprecate', 'node', '--reason', 'Old.'])
-  expect((await as('bob', ['machine', 'list'])).stdout).toContain('(deprecated)')
-  expect((await as('bob', ['machine', 'show', 'testbed'])).stdout).toMatch(/deprecated +Old\.\nwithdrawn +This version/)
 })
 
 test('the market shows the code of contexts and clusters, and refuses whatever joins a cluster', async () => {

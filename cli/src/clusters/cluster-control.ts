@@ -20,10 +20,8 @@ import {
 } from '@muster/clusters/deploy/revise-deployment.ts'
 import { readConsole } from '@muster/clusters/operations/read-console.ts'
 import type { DeploymentStep } from '@muster/clusters/planning/deployment-steps.ts'
-import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
 import type { NetworkStatus } from '@muster/clusters/status/network-status.ts'
 import { networkStatus } from '@muster/clusters/status/network-status.ts'
-import { contextNotices } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -33,13 +31,10 @@ import type { CloudDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
 import type { Roster } from '@muster/protocol/wire/clusters/users.ts'
-import type { Origin } from '@muster/protocol/wire/contexts/contexts.ts'
-import type { ContextNotice } from '@muster/protocol/wire/contexts/market.ts'
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { openOwnerClient, openReadingClient } from '../auth/owner-client.ts'
 import { openServer } from '../auth/server.ts'
 import type { CliDeps } from '../deps.ts'
-import { readOrigin } from '../sharing/origin.ts'
 import { findOwnUser } from '../ssh/own-user.ts'
 import type { DataFlags } from './confirm-data-loss.ts'
 import { deploy } from './deploy.ts'
@@ -104,8 +99,6 @@ export interface ClusterDetails {
   readonly deployment: Deployment | undefined
   /** Undefined if only the definition is shared with the user. */
   readonly status: ClusterStatus | undefined
-  readonly origin?: Origin | undefined
-  readonly notices?: readonly ContextNotice[]
 }
 
 /** The new machine counts and clouds. */
@@ -162,8 +155,6 @@ export async function openCluster(deps: CliDeps, reference: string): Promise<Clu
     },
 
     async describe() {
-      const origin = await readOrigin(deps, api.clusters, cluster)
-      const notices = await contextNotices(api, copyDefinition(cluster), call)
       // Sharing a cluster shares only its definition, not its deployment.
       const isVisible = cluster.owner === undefined || cluster.isAdministered === true
       const deployment = isVisible ? await findDeployment(api, id, call) : undefined
@@ -174,7 +165,7 @@ export async function openCluster(deps: CliDeps, reference: string): Promise<Clu
       const status = isVisible ? (deployment?.status ?? (await api.clusters.status(id, call))) : undefined
       const deleteDataAtEnd = signed && signed.state.deleteDataAtEnd === true
       const user = await findOwnUser(deps, login, signed?.state.roster?.users ?? [])
-      return { user: user?.name, deployment, deployed, deleteDataAtEnd, status, origin, notices }
+      return { user: user?.name, deployment, deployed, deleteDataAtEnd, status }
     },
 
     async costs(since) {

@@ -13,8 +13,6 @@ export interface CheckedCluster {
   readonly diagnostics: readonly Diagnostic[]
   /** Undefined if the file has errors. */
   readonly cluster: NewCluster | undefined
-  /** The definition that the file was copied from, as `OWNER/NAME@VERSION`. */
-  readonly origin: string | undefined
 }
 
 /** Maximum file size in bytes. It exceeds the parser's character limit because characters can be multi-byte. */
@@ -26,12 +24,12 @@ export async function checkCluster(deps: CliDeps, file: string): Promise<Checked
   const text = new TextDecoder().decode(bytes)
   // Imported lazily to keep the YAML parser out of startup.
   const { decodeClusterFile } = await import('@muster/clusters/definition/parse-definition.ts')
-  const { cluster, origin, diagnostics } = decodeClusterFile(text)
+  const { cluster, diagnostics } = decodeClusterFile(text)
   if (diagnostics.length > 0) {
     const shown = annotate(diagnostics, text, { file: displayName(file) }).trimEnd()
     deps.terminal.report(shown, { file: displayName(file), diagnostics: diagnostics.map(diagnosticJson) })
   }
-  return { file: displayName(file), diagnostics, cluster, origin }
+  return { file: displayName(file), diagnostics, cluster }
 }
 
 /**
@@ -40,11 +38,11 @@ export async function checkCluster(deps: CliDeps, file: string): Promise<Checked
  * @throws {CliError} bad-file, invalid-context
  */
 export async function requireCluster(deps: CliDeps, file: string): Promise<NewCluster> {
-  return (await requireClusterWithOrigin(deps, file)).cluster
+  return (await requireClusterFile(deps, file)).cluster
 }
 
-/** Like `requireCluster`, but also returns the file's origin and warnings. @throws {CliError} bad-file, invalid-context */
-export async function requireClusterWithOrigin(
+/** Like `requireCluster`, but also returns the file's warnings. @throws {CliError} bad-file, invalid-context */
+export async function requireClusterFile(
   deps: CliDeps,
   file: string,
 ): Promise<CheckedCluster & { readonly cluster: NewCluster }> {

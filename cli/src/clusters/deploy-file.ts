@@ -2,8 +2,6 @@ import { ConcurrentChangeError } from '@muster/clusters/deploy/concurrent-change
 import { definitionChanges, formatRotationAdvice } from '@muster/clusters/deploy/definition-changes.ts'
 import { type DeploymentDraft, draftDeployment, requireDeployable } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
-import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
-import { contextNotices, formatContextNotices } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -14,7 +12,7 @@ import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { readBytes } from '../files/text-file.ts'
 import type { ownedName } from '../option-parsers.ts'
-import { requireClusterWithOrigin } from './definition-file.ts'
+import { requireClusterFile } from './definition-file.ts'
 import { deploy } from './deploy.ts'
 import { type DeployerFlags, findDeployer, warnAboutDeployerFlags } from './deployer.ts'
 import { changeText, noteOtherSigner, planText, warnAboutDraft } from './format-deployment.ts'
@@ -42,7 +40,7 @@ const MAX_SECRET_FILE_BYTES = 8192
 
 /** Plans a definition file, asks, deploys it and waits. @throws {CliError}; {DeployError}; {ApiError} */
 export async function deployFile(deps: CliDeps, file: string, flags: DeployFlags): Promise<ExitCode> {
-  const read = await requireClusterWithOrigin(deps, file)
+  const read = await requireClusterFile(deps, file)
   for (;;) {
     try {
       return await planAndDeploy(deps, read, flags)
@@ -83,11 +81,11 @@ async function prepareDraft(
 
 async function planAndDeploy(
   deps: CliDeps,
-  { cluster, origin }: Awaited<ReturnType<typeof requireClusterWithOrigin>>,
+  { cluster }: Awaited<ReturnType<typeof requireClusterFile>>,
   flags: DeployFlags,
 ): Promise<ExitCode> {
   const secrets = await readSecrets(deps, flags.secret)
-  const { api, client, draft } = await prepareDraft(deps, cluster, flags)
+  const { client, draft } = await prepareDraft(deps, cluster, flags)
   const changes = definitionChanges(draft)
   const { terminal } = deps
   const { deleteData, yes } = flags
@@ -99,8 +97,6 @@ async function planAndDeploy(
   const isAccepted = step !== undefined && (isSame || (step.isPlanAccepted && (!isRunning || addsOnlyClouds(draft))))
   if (!isAccepted) terminal.note(planText(terminal, draft, deleteDataAtEnd))
   noteOtherSigner(terminal, draft, client.accountId)
-  const notices = await contextNotices(api, copyDefinition(draft), { signal: deps.signal })
-  for (const notice of formatContextNotices(notices)) terminal.note(printable(notice))
   warnAboutDraft(terminal, draft)
   if (step === undefined) warnAboutDeployerFlags(deps, draft, flags)
   requireDeployable(draft)
@@ -117,8 +113,6 @@ async function planAndDeploy(
     deleteData,
     deleteDataAtEnd,
     yes,
-    origin,
-    notices,
     prompt,
     isWaiting,
     step: step && { isPlanAccepted: isAccepted },

@@ -10,11 +10,9 @@ import {
 import { formatClusterReview } from '@muster/clusters/review/format-review.ts'
 import { readClusterReview } from '@muster/clusters/review/read-review.ts'
 import { reviewCluster, type ServiceReview } from '@muster/clusters/review/review-cluster.ts'
-import { recordFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
-import type { ContextNotice } from '@muster/protocol/wire/contexts/market.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError, isAbort } from '../cli-error.ts'
 import { plainText } from '../contexts/stored-context.ts'
@@ -40,10 +38,6 @@ export interface DeployOptions extends DataFlags {
   readonly acceptedAgents?: readonly string[] | undefined
   /** Reuse the existing context bundle instead of sealing a new one. */
   readonly keepsBundle?: boolean
-  /** The definition that the file was copied from, as `OWNER/NAME@VERSION`. */
-  readonly origin?: string | undefined
-  /** Deprecation and withdrawal notices for the cluster's contexts, included in `--json`. */
-  readonly notices?: readonly ContextNotice[] | undefined
   /** Confirmation prompt. Undefined to skip it. */
   readonly prompt: string | undefined
   /** Whether to wait until all machines are ready. */
@@ -78,8 +72,7 @@ export async function deploy(
   const call = { signal, now: deps.clock.now() }
   const approval = { contents, acceptedAgents, deleteData, deleteDataAtEnd: options.deleteDataAtEnd }
   const { cluster, deployment } = await startOrExplain(deps, client, draft, approval, call)
-  if (draft.owner === undefined) await recordFileOrigin(api, cluster.id, options.origin, { signal })
-  const result = { cluster, revision: deployment.revision, ...draftJson(draft), notices: options.notices, review }
+  const result = { cluster, revision: deployment.revision, ...draftJson(draft), review }
   if (!options.isWaiting) {
     terminal.print(`Deploying ${cluster.name}. Check progress with "muster cluster show ${referenceOf(draft)}".`)
     terminal.printJson({ ...result, isReady: false })

@@ -1,6 +1,5 @@
 import { type ContextName, findContext as findStored, readContextName } from '@muster/contexts/context/find-context.ts'
 import { isSealed, openText } from '@muster/contexts/context/seal.ts'
-import { formatDeprecation } from '@muster/contexts/market/notices.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { type Right, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Context, ContextVersion } from '@muster/protocol/wire/contexts/contexts.ts'
@@ -45,9 +44,6 @@ export async function findVersion(
 ): Promise<ContextVersion> {
   const context = await findContext(deps, api, reference)
   requireRight(context, right)
-  if (context.deprecation !== undefined) {
-    deps.terminal.warn(`${referenceOf(reference)} is deprecated: ${formatDeprecation(context.deprecation)}`)
-  }
   const version = reference.version ?? context.latest.version
   if (version > context.latest.version) {
     throw new CliError(

@@ -7,7 +7,7 @@ import { findCluster as findStored } from '@muster/clusters/sharing/find-cluster
 import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Coordinator } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
-import { requireClusterWithOrigin } from '../clusters/definition-file.ts'
+import { requireClusterFile } from '../clusters/definition-file.ts'
 import { findCluster } from '../clusters/find-cluster.ts'
 import type { CliDeps } from '../deps.ts'
 import { findTemplate, readTemplates } from '../files/templates.ts'
@@ -68,12 +68,7 @@ export async function findDefinition(
     })
   }
   const listed = await findCluster(deps, api, target)
-  return {
-    name,
-    file,
-    text: writeClusterFile(name, copyDefinition(listed), `${target}@${listed.version}`),
-    isNew: true,
-  }
+  return { name, file, text: writeClusterFile(name, copyDefinition(listed)), isNew: true }
 }
 
 /** The only cluster that `up` has deployed from this computer. @throws {CliError} usage - there are several */
@@ -94,7 +89,7 @@ export function parseDefinition(text: string): NewCluster {
 }
 
 async function readDefinition(deps: CliDeps, file: string): Promise<DefinitionText> {
-  const { cluster, diagnostics } = await requireClusterWithOrigin(deps, file)
+  const { cluster, diagnostics } = await requireClusterFile(deps, file)
   // Ignoring a misspelled "max" or "budget" would remove the limit on what the cluster costs.
   if (diagnostics.some(({ code }) => code === 'unknown-key'))
     throw new CliError('invalid-context', `${file} has an unknown key`, { hint: 'Correct it, or remove it.' })

@@ -14,7 +14,6 @@ import { createGuestRateLimit, GUEST_EVENTS } from '../access/guest-rate-limit.t
 import { type OwnerKeyrings, openOwnerKeyrings } from '../access/owner-keyrings.ts'
 import { mergeSignedUsers, openSignedUsers, type SignedUsers } from '../access/signed-users.ts'
 import { type Assignments, createAssignments } from '../assignments/assignments.ts'
-import { type ContextNotices, openContextNotices } from '../assignments/context-notices.ts'
 import { type Bootstrap, createBootstrap } from '../bootstrap/bootstrap.ts'
 import { originsOf } from '../bootstrap/bootstrap-server.ts'
 import { type BudgetController, createBudgetController } from '../budget/budget-controller.ts'
@@ -91,7 +90,6 @@ export interface AgentComponents {
   readonly volumes: VolumeController
   /** Undefined unless `forward_address` is set. */
   readonly forwarding: ForwardingController | undefined
-  readonly notices: ContextNotices
   readonly assignments: Assignments
   readonly scaling: ScalingTargets
   readonly clusterNodes: ClusterNodes
@@ -192,8 +190,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     },
   })
   const base = { changeNotifier, instanceCache, events, launchPolicy, users, owner, agentTag, coordinator }
-  const notices = openContextNotices(journal)
-  const shared = { ...base, deployments, keyrings, signedUsers, scaling, notices, deploymentRejections: new Map() }
+  const shared = { ...base, deployments, keyrings, signedUsers, scaling, deploymentRejections: new Map() }
   const { listIntervalMs, livenessTimeoutMs, minBootTimeoutMs } = deps.settings
   const reconcilerDeps = {
     cloud: instanceCache.cloud,
@@ -379,29 +376,19 @@ function openAssignments(
     events,
     deployments,
     reconciler,
-    notices,
     scaling,
     instanceCache,
     volumes,
     forwarding,
   }: Pick<
     AgentComponents,
-    | 'forwarding'
-    | 'volumes'
-    | 'changeNotifier'
-    | 'events'
-    | 'deployments'
-    | 'reconciler'
-    | 'notices'
-    | 'scaling'
-    | 'instanceCache'
+    'forwarding' | 'volumes' | 'changeNotifier' | 'events' | 'deployments' | 'reconciler' | 'scaling' | 'instanceCache'
   >,
 ): Assignments {
   return createAssignments({
     journal,
     clock,
     changeNotifier,
-    notices,
     state: reconciler.state,
     deploymentOf: (cluster) => deployments.all().get(cluster),
     instanceOf: instanceCache.instance,

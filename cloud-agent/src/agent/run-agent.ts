@@ -133,7 +133,6 @@ function createSyncServices(
       consoleRequests.apply(response.consoleRequests ?? [])
       await coordinator.refresh(signal)
       launchPolicy.setEnabled(response.isEnabled)
-      if (components.notices.apply(response.notices ?? [])) changeNotifier.notify()
       const shouldDelayPoll = updateDuplicateAlarm(response.formerRun)
       return (await applyResponse(response, { ...components, log: deps.log, now })) && !shouldDelayPoll
     },

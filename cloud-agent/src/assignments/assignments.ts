@@ -20,7 +20,6 @@ import type { AgentState } from '../lifecycle/agent-state.ts'
 import { type InstanceRecord, isWorking } from '../lifecycle/instance-record.ts'
 import { machineStorage } from '../volumes/machine-volumes.ts'
 import type { VolumeController } from '../volumes/volume-controller.ts'
-import type { ContextNotices } from './context-notices.ts'
 import { machineSetup } from './machine-setup.ts'
 import { type MachineStatus, openMachineStatuses } from './machine-statuses.ts'
 import { publicAddressOf } from './public-address.ts'
@@ -45,8 +44,7 @@ export interface Assignments {
 export interface AssignmentsDeps {
   readonly clock: Clock
   readonly journal: Parameters<typeof openMachineStatuses>[0]
-  readonly notices: Pick<ContextNotices, 'of' | 'all'>
-  /** Fires when the state, the deployments or the notices change. */
+  /** Fires when the state or the deployments change. */
   readonly changeNotifier: Notifier
   readonly volumes: Pick<VolumeController, 'records' | 'confirmFormatted' | 'confirmReleased'>
   state(): Pick<AgentState, 'records'>
@@ -86,8 +84,7 @@ const UNKNOWN_MEMBER_TIMEOUT_MS = 10_000
 export function createAssignments(deps: AssignmentsDeps): Assignments {
   const { clock, changeNotifier } = deps
   const statuses = openMachineStatuses(deps.journal)
-  let assignmentCache = new WeakMap<Deployment, AssignmentCache>()
-  let cachedNotices = deps.notices.all()
+  const assignmentCache = new WeakMap<Deployment, AssignmentCache>()
 
   let index = indexMembers(deps.state())
 
@@ -100,12 +97,10 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
 
   /** Returns a machine's assignment. It is cached, because thousands of machines may be polling. */
   const cachedAssignmentOf = (deployment: Deployment, record: InstanceRecord): MachineAssignment => {
-    if (cachedNotices !== deps.notices.all()) assignmentCache = new WeakMap()
-    cachedNotices = deps.notices.all()
     const cache = assignmentCache.get(deployment) ?? { services: new Map(), machines: new WeakMap() }
     assignmentCache.set(deployment, cache)
     const { service } = record.slot
-    const shared = cache.services.get(service) ?? serviceAssignment(deployment, service, deps.notices)
+    const shared = cache.services.get(service) ?? serviceAssignment(deployment, service)
     cache.services.set(service, shared)
     const [cached, volumes] = [cache.machines.get(record), deps.volumes.records()]
     if (cached?.volumes === volumes) return cached

@@ -6,7 +6,6 @@ import type { Assignment } from '@muster/protocol/wire/clusters/assignments.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
-import type { ContextNotices } from './context-notices.ts'
 
 /** The assignment for a service's machines, in its working and its draining variant. */
 export interface ServiceAssignment {
@@ -20,11 +19,7 @@ export interface ServiceAssignment {
  * Builds a service's assignment: its context with placeholders filled in, plus only the secrets that the context
  * references.
  */
-export function serviceAssignment(
-  { definition, bundle }: Deployment,
-  name: string,
-  notices: Pick<ContextNotices, 'of'>,
-): ServiceAssignment {
+export function serviceAssignment({ definition, bundle }: Deployment, name: string): ServiceAssignment {
   const service = definition.services.find((item) => item.name === name)
   const bundledContext = bundle?.contexts.find(({ reference }) => reference === service?.context)
   const dependencies = service?.dependsOn === undefined ? {} : { dependsOn: service.dependsOn }
@@ -42,10 +37,8 @@ export function serviceAssignment(
   const secrets = secretNamesIn(context.text).map(
     (item) => [item, given.get(item) ?? clusterSecret(seed, item).reveal()] as const,
   )
-  const notice = notices.of(context.id, context.version)
   return withVariants({
     context,
-    ...(notice === undefined ? {} : { notice }),
     secrets: Object.fromEntries(secrets),
     ...keep,
     ...dependencies,

@@ -1,5 +1,4 @@
 import { createAssignments } from '@muster/cloud-agent/assignments/assignments.ts'
-import { openContextNotices } from '@muster/cloud-agent/assignments/context-notices.ts'
 import { clusterSecret } from '@muster/clusters/deploy/cluster-secrets.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { Secret } from '@muster/protocol/secret.ts'
@@ -29,7 +28,6 @@ const setEntry = (name: string, value: unknown) => void entries.set(name, value)
 const deleteEntry = (name: string) => void entries.delete(name)
 const clock = createVirtualClock()
 const changeNotifier = createNotifier()
-const notices = openContextNotices({ getEntry: () => undefined, setEntry: () => undefined })
 const noVolumes = new Map()
 const create = (deployed = deployment) =>
   createAssignments({
@@ -38,7 +36,6 @@ const create = (deployed = deployment) =>
     journal: { getEntry: (name) => entries.get(name), entryKeys: () => [...entries.keys()], setEntry, deleteEntry },
     clock,
     changeNotifier,
-    notices,
     state: () => ({ records }),
     deploymentOf: (cluster) => (cluster === CLUSTER ? deployed : undefined),
     onStatus: () => undefined,
@@ -179,25 +176,11 @@ test("a machine's eviction status is forwarded, whether it is unknown, empty or 
   expect(evictions).toEqual([undefined, null, { from: 'EC2', endsAt }])
 })
 
-test('a context notice reaches the machines without changing their context', async () => {
-  const id = 'ctx_1'
-  const received = openContextNotices({
-    getEntry: () => [{ id, version: 2, isWithdrawn: true }],
-    setEntry: () => undefined,
-  })
-  const named = deployment.bundle?.contexts.map((context) => ({ ...context, id })) ?? []
-  const bundle = deployment.bundle && { ...deployment.bundle, contexts: named }
-  const before = serviceAssignment({ ...deployment, bundle }, 'worker', notices).working
-  const after = serviceAssignment({ ...deployment, bundle }, 'worker', received).working
-  expect(after).toEqual({ ...before, digest: after.digest, notice: { isWithdrawn: true } })
-  expect(after.digest).not.toBe(before.digest)
-})
-
 test('a service without a context gets one for its setup, but machines that are being removed keep theirs', () => {
   const network = { range: '198.18.0.0/15', port: 51_820, address: '198.18.0.1' }
   const setup = { cluster: 'lab', name: 'head-0', service: 'head', cloud: 'north', network }
   const contextOf = (...args: readonly [typeof deployment, string]) =>
-    withSetup(serviceAssignment(...args, notices), setup).working.context?.name
+    withSetup(serviceAssignment(...args), setup).working.context?.name
   const definition = { ...deployment.definition, services: [{ name: 'bare', kind: 'scalable' as const }] }
   expect(contextOf({ ...deployment, definition }, 'bare')).toBe('cluster')
   expect(contextOf({ ...deployment, definition }, 'worker')).toBeUndefined()

@@ -12,7 +12,7 @@ const Amount = Type.Optional(Type.Number())
 const FormValues = Type.Object({
   apiVersion: Text,
   kind: Text,
-  metadata: Type.Object({ name: Text, description: Text, origin: Text }),
+  metadata: Type.Object({ name: Text, description: Text }),
   services: Type.Array(
     Type.Object({
       name: Type.String(),

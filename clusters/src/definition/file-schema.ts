@@ -11,12 +11,6 @@ import { type TSchema, Type } from 'typebox'
 /** The `apiVersion` of definition files. */
 export const CLUSTER_API_VERSION = 'muster/v1'
 
-/** `metadata.origin`: the definition that this file was copied from. */
-export const FileOrigin = Type.String({
-  pattern: '^([a-z][a-z0-9._-]{1,39}/)?[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?@[1-9][0-9]{0,6}$',
-  description: 'NAME@VERSION of your cluster, or OWNER/NAME@VERSION of another user’s',
-})
-
 const { kind: _kind, ...service } = ClusterService.properties
 const { name: agent, agents: _agents, ...cloud } = ClusterCloud.properties
 const { name, description } = NewCluster.properties
@@ -28,7 +22,7 @@ const { name, description } = NewCluster.properties
 export const ClusterFile = Type.Object({
   apiVersion: Type.Literal(CLUSTER_API_VERSION),
   kind: Type.Literal('Cluster'),
-  metadata: Type.Object({ name, description, origin: Type.Optional(FileOrigin) }),
+  metadata: Type.Object({ name, description }),
   services: Type.Array(
     Type.Object({
       type: Type.Union([Type.Literal('fixed'), Type.Literal('scalable')]),

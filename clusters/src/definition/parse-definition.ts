@@ -14,7 +14,7 @@ import type { TLocalizedValidationError } from 'typebox/error'
 import { Pointer, Value } from 'typebox/value'
 import { type Document, isNode, isMap as isYamlMap, LineCounter, parseDocument } from 'yaml'
 import { settingsOf } from './cluster-settings.ts'
-import { CLUSTER_API_VERSION, FileOrigin } from './file-schema.ts'
+import { CLUSTER_API_VERSION } from './file-schema.ts'
 import { unknownKeys } from './unknown-keys.ts'
 import { findClusterProblems } from './validate-definition.ts'
 
@@ -24,8 +24,6 @@ export const MAX_DEFINITION_CHARS = 256 * 1024
 /** The result of parsing a definition file. `cluster` is undefined if any diagnostic is an error. */
 export interface DecodedCluster {
   readonly cluster: NewCluster | undefined
-  /** See `FileOrigin`. */
-  readonly origin?: string
   readonly diagnostics: readonly Diagnostic[]
 }
 
@@ -57,14 +55,7 @@ export function decodeClusterFile(text: string): DecodedCluster {
 
 function decodeTree(tree: unknown, source: Source): DecodedCluster {
   if (!isMap(tree)) return failed([error(START, 'syntax', 'The file is not a cluster definition')])
-  const metadata = isMap(tree['metadata']) ? tree['metadata'] : {}
-  const origin = Value.Check(FileOrigin, metadata['origin']) ? { origin: metadata['origin'] } : {}
-  const diagnostics = [
-    ...headerProblems(tree, source),
-    ...originProblems(metadata, source),
-    ...unknownProblems(tree, source),
-    ...kindProblems(tree, source),
-  ]
+  const diagnostics = [...headerProblems(tree, source), ...unknownProblems(tree, source), ...kindProblems(tree, source)]
   const candidate = Value.Clean(NewCluster, toWire(tree))
   const schemaDiagnostics = schemaProblems(candidate, source)
   diagnostics.push(...schemaDiagnostics)
@@ -77,7 +68,7 @@ function decodeTree(tree: unknown, source: Source): DecodedCluster {
     .toSorted((left, right) => left.span.start.offset - right.span.start.offset)
     .slice(0, MAX_DIAGNOSTICS)
   const isUsable = isValid && !diagnostics.some(({ severity }) => severity === 'error')
-  return { cluster: isUsable ? candidate : undefined, ...origin, diagnostics: sorted }
+  return { cluster: isUsable ? candidate : undefined, diagnostics: sorted }
 }
 
 function headerProblems(tree: YamlMap, source: Source): readonly Diagnostic[] {
@@ -86,19 +77,6 @@ function headerProblems(tree: YamlMap, source: Source): readonly Diagnostic[] {
     if (tree[key] === value) return []
     return [error(valueSpanOf([key], source), 'invalid-value', `"${key}" must be ${value}`, `Write: ${key}: ${value}`)]
   })
-}
-
-function originProblems({ origin }: YamlMap, source: Source): readonly Diagnostic[] {
-  if (origin === undefined || Value.Check(FileOrigin, origin)) return []
-  const hint = 'Use the form alice/analysis@3, or omit it.'
-  return [
-    error(
-      valueSpanOf(['metadata', 'origin'], source),
-      'invalid-value',
-      '"origin" is not a valid cluster version',
-      hint,
-    ),
-  ]
 }
 
 function unknownProblems(tree: YamlMap, source: Source): readonly Diagnostic[] {

@@ -6,10 +6,8 @@ import { CLUSTER_API_VERSION } from './file-schema.ts'
 /**
  * Serializes a definition to the file format that `decodeClusterFile` reads. Comments from the original file are lost.
  * The agents recorded by a deployment are omitted, because the file format has no key for them.
- *
- * @param origin - set for a copy; see `FileOrigin`
  */
-export function writeClusterFile(name: string, definition: ClusterDefinition, origin?: string): string {
+export function writeClusterFile(name: string, definition: ClusterDefinition): string {
   const { description, services, clouds } = definition
   const file = {
     apiVersion: CLUSTER_API_VERSION,
@@ -17,7 +15,6 @@ export function writeClusterFile(name: string, definition: ClusterDefinition, or
     metadata: {
       name,
       ...(description === undefined || description === '' ? {} : { description }),
-      ...(origin === undefined ? {} : { origin }),
     },
     services: services.map(serviceToFile),
     clouds: clouds.map(({ name: agent, agents: _agents, ...rest }) => ({ agent, ...rest })),

@@ -23,20 +23,6 @@ test('a definition survives a round trip through a file', () => {
   expect(cluster).toEqual({ name: 'analysis', ...DEFINITION })
 })
 
-test('a copy records its origin', () => {
-  const text = writeClusterFile('analysis', DEFINITION, 'alice/farm@3')
-  expect(decodeClusterFile(text)).toMatchObject({
-    cluster: { name: 'analysis' },
-    origin: 'alice/farm@3',
-    diagnostics: [],
-  })
-  const broken = decodeClusterFile(text.replace('alice/farm@3', 'alice/farm'))
-  expect(broken).toMatchObject({
-    cluster: undefined,
-    diagnostics: [{ message: '"origin" is not a valid cluster version' }],
-  })
-})
-
 test('the file of a deployed cluster omits its agents', () => {
   const agents = [{ peer: '12D3KooWAwGGhbEud18fiMbb2fmehejoTXoirFtp9iixcfaZa4Zq', addresses: [] }]
   const deployed = { ...DEFINITION, clouds: DEFINITION.clouds.map((cloud) => ({ ...cloud, agents })) }

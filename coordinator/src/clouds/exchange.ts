@@ -4,9 +4,7 @@ import { MAX_KEYRING_VERSIONS } from '@muster/protocol/wire/accounts/keyring.ts'
 import {
   AgentExchange,
   type AgentExchangeResponse,
-  MAX_NOTICES,
   type SeenKeyring,
-  type VersionNotice,
 } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { OwnershipTransfer } from '@muster/protocol/wire/machines/machine-access.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
@@ -16,7 +14,6 @@ import { restoreCluster } from '../clusters/deployment/restore.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import { createSingleLongPoll } from '../http/single-long-poll.ts'
 import { createLastSeenBatcher } from '../machines/last-seen.ts'
-import { readNotices } from '../market/notices.ts'
 import type { OpenRequest } from '../orders/exchange.ts'
 import type { Parts } from '../parts.ts'
 import { readPerson } from '../sharing/person.ts'
@@ -102,31 +99,13 @@ export function createAgentExchange(parts: Parts): ExchangeWithAgent {
       const hasUpdate = await wait({ topics, waitMs, check })
       const isDue = hasUpdate || (hasWork && !request.closed.aborted && !parts.stopping.aborted)
       const response = isDue ? await respond(cloud, known, request) : { isEnabled, deployments: [], ended: [] }
-      const notices = await readAgentNotices(store.read, cloud)
       const consoleRequests = hasUpdate ? await deliverConsoleRequests(parts, id) : []
       return {
         ...{ ...response, ...former },
-        ...(notices.length === 0 ? {} : { notices }),
         ...(consoleRequests.length === 0 ? {} : { consoleRequests }),
       }
     })
   }
-}
-
-/**
- * Returns the market notices for the contexts in use in a cloud. The cloud's owner stands in for the clusters' owners.
- */
-async function readAgentNotices(read: Repositories, { id, ownerId }: EnrolledCloud): Promise<VersionNotice[]> {
-  const contexts = await read.deployedContexts.inCloud(id)
-  const noticeFor = await readNotices(
-    read,
-    contexts.map((context) => context.id),
-  )
-  const notices = contexts.flatMap((context) => {
-    const notice = noticeFor({ ...context, accountId: ownerId })
-    return notice === undefined ? [] : [{ ...context, ...notice }]
-  })
-  return notices.slice(0, MAX_NOTICES)
 }
 
 /**

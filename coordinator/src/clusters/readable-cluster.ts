@@ -11,8 +11,6 @@ import { withAgentsOf } from './present.ts'
 /** A cluster, and the definition versions that an account can read. */
 export interface ReadableCluster {
   readonly cluster: StoredCluster
-  /** The latest readable version. */
-  readonly latest: number
   /** The readable versions. @default all */
   readonly versions?: readonly number[]
   /** Redacts a version for the account. */
@@ -21,7 +19,7 @@ export interface ReadableCluster {
 
 /**
  * Finds a cluster that the account owns, that is shared with it, or that is in the market. Another user's older
- * versions are readable only if they were published or the account copied them: they may contain data that was removed
+ * versions are readable only if they were published: they may contain data that was removed
  * before sharing.
  *
  * @throws {ApiError} not-found, whether it is missing or inaccessible
@@ -29,23 +27,17 @@ export interface ReadableCluster {
 export async function findReadableCluster(read: Repositories, caller: Caller, id: string): Promise<ReadableCluster> {
   const shared = await read.clusters.find(decideAccess(await readPerson(read, caller), 'read'), id)
   if (shared?.ownerId === caller.accountId) {
-    return { cluster: shared, latest: shared.version, show: (definition) => definition }
+    return { cluster: shared, show: (definition) => definition }
   }
   const entry = await read.market.find(id)
   const isPublished = entry !== undefined && isListed(entry)
   const cluster = shared ?? (isPublished ? await read.clusters.byId(id) : undefined)
   if (cluster === undefined) throw notFound()
   const published = isPublished ? (await read.market.versions(id)).filter(({ isWithdrawn }) => !isWithdrawn) : []
-  const copied = await read.clusters.copiedVersions(caller.accountId, id)
-  const known = [
-    ...published.map(({ version }) => version),
-    ...copied,
-    ...(shared === undefined ? [] : [shared.version]),
-  ]
+  const known = [...published.map(({ version }) => version), ...(shared === undefined ? [] : [shared.version])]
   const versions = [...new Set(known)].toSorted((left, right) => right - left)
   return {
     cluster,
-    latest: shared?.version ?? entry?.version ?? 0,
     versions,
     show: (definition) => (shared === undefined ? publicDefinition(definition) : withAgentsOf(definition, [])),
   }

@@ -52,7 +52,6 @@ export async function transferCluster(
   for (const share of await tx.shares.of(cluster.id)) {
     if (share.audience !== ownerId) await tx.shares.set(next.id, share)
   }
-  await tx.clusterOrigins.move(cluster.id, next.id)
   await tx.market.move(cluster.id, { id: next.id, ownerId })
   await indexEntry(tx, next.id)
   await tx.shares.endAll(cluster.id)

@@ -4,8 +4,6 @@ import { accessOf } from '../access.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import { etagOf } from '../http/etag.ts'
 import type { IdempotentResponse } from '../http/idempotency.ts'
-import { COPIED_CONTEXTS } from '../market/copied-kinds.ts'
-import { noteOrigin } from '../market/origins.ts'
 import type { Parts } from '../parts.ts'
 import { emitResourceEvent } from '../sharing/events.ts'
 import { requireStorage } from '../storage-quota.ts'
@@ -21,7 +19,7 @@ const GONE_AFTER_MS = 30 * 86_400_000
 /**
  * Creates a context with its first version.
  *
- * @throws {ApiError} not-found - the origin of a copy; name-taken, too-many, quota-exceeded, storage-full, and the
+ * @throws {ApiError} name-taken, too-many, quota-exceeded, storage-full, and the
  * errors of `inspectBody`
  */
 export async function createContext(
@@ -48,8 +46,6 @@ export async function createContext(
   if (!(await tx.contexts.insert(context))) throw new ApiError('name-taken')
   await requireUnusedInMarket(tx, context)
   await tx.versions.insert(context.id, latest, body)
-  const copy = { kind: COPIED_CONTEXTS, id: context.id }
-  if (input.origin !== undefined) await noteOrigin(tx, { accountId: ownerId, requestedAt: now }, copy, input.origin)
   await tx.events.append({
     accountId: ownerId,
     at: now,

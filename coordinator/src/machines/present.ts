@@ -1,9 +1,7 @@
 import { includesRight } from '@muster/protocol/wire/accounts/sharing.ts'
-import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
 import type { MachineAccess } from '@muster/protocol/wire/machines/machine-access.ts'
 import { MACHINE_SILENT_AFTER_MS, type Machine } from '@muster/protocol/wire/machines/machines.ts'
 import type { Caller } from '../access.ts'
-import { type NoticeFor, readNotices } from '../market/notices.ts'
 import { presentSharing } from '../sharing/present.ts'
 import { GROUP_PROOF_MS } from '../store/accounts/provider-groups.ts'
 import type { StoredMachine } from '../store/machines/machines.ts'
@@ -30,12 +28,6 @@ export function presentMachine(machine: StoredMachine, now: number): Machine {
   }
 }
 
-/** Returns the market notice for a machine's context, if any. */
-export function noticeFor({ ownerId, status }: StoredMachine, notices: NoticeFor): EntryNotice | undefined {
-  const { id, version } = status.context ?? {}
-  return id === undefined ? undefined : notices({ id, version, accountId: ownerId })
-}
-
 /** Returns what the machine's signed list grants to an account. */
 function accessFor(accountId: string, list: MachineAccess | undefined): Pick<Machine, 'admitted' | 'transferVersion'> {
   const guest = list?.guests.find((one) => one.accountId === accountId)
@@ -55,13 +47,8 @@ export async function presentMachines(
   const requests = await read.machineAccess.requestsOf(caller.accountId, used, caller.requestedAt - GROUP_PROOF_MS)
   const own = machines.filter(({ ownerId }) => ownerId === caller.accountId).map(({ id }) => id)
   const waiting = await readWaiting(read, own, caller.requestedAt)
-  const notices = await readNotices(
-    read,
-    machines.flatMap(({ status }) => status.context?.id ?? []),
-  )
   return machines.flatMap((machine) => {
-    const notice = noticeFor(machine, notices)
-    const presented = { ...presentMachine(machine, caller.requestedAt), ...(notice === undefined ? {} : { notice }) }
+    const presented = presentMachine(machine, caller.requestedAt)
     const shared = sharing.get(machine.id)
     if (shared === undefined) return []
     const logins = waiting.get(machine.id)

@@ -2,15 +2,12 @@ import type { MarketEntry } from '@muster/protocol/wire/contexts/market.ts'
 import type { StoredEntry } from '../store/market/market.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { wireTime } from '../wire-time.ts'
-import { readDeprecations } from './deprecate.ts'
 
 /** Converts market entries to their public view. */
 export async function presentEntries(read: Repositories, entries: readonly StoredEntry[]): Promise<MarketEntry[]> {
-  const deprecations = await readDeprecations(read, entries)
   const stars = await read.marketFeedback.stars(entries.map(({ id }) => id))
   return entries.map(
     ({ id, owner, name, title, category, icon, summary, tags, license, version, publishedAt, isOfficial }) => {
-      const deprecation = deprecations.get(id)
       return {
         id,
         owner,
@@ -25,7 +22,6 @@ export async function presentEntries(read: Repositories, entries: readonly Store
         publishedAt: wireTime(publishedAt),
         isOfficial,
         stars: stars.get(id) ?? 0,
-        ...(deprecation === undefined ? {} : { deprecation }),
       }
     },
   )

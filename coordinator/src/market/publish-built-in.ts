@@ -14,7 +14,6 @@ import { indexEntry } from './publish.ts'
 /** Key of the setting that records the last published release and the digest of its texts. */
 const LAST = 'ready-entries'
 const LICENSE = 'Apache-2.0'
-const GONE = 'No longer included with Muster.'
 /** A page size larger than the number of built-in entries. */
 const ALL = { limit: 1000 }
 /** Placeholder key for built-in definitions, which never have members: the PeerId of an all-zero key. */
@@ -49,7 +48,7 @@ export async function publishBuiltIn(deps: Deps, texts: ReadyTexts, release: str
     await tx.accounts.addPublisher(deps.clock.now())
     // Entries published together are listed in reverse order.
     for (const entry of entries.toReversed()) await publishEntry(deps, tx, entry)
-    await deprecateGone(tx, entries)
+    await demoteRemovedEntries(tx, entries)
     await tx.settings.set(LAST, `${release} ${digest}`)
     return true
   })
@@ -128,17 +127,13 @@ async function storeCluster(
   return { id, version }
 }
 
-/**
- * Deprecates entries that only earlier releases included; they remain usable. This covers hidden entries too, because
- * operators can unhide them.
- */
-async function deprecateGone(tx: Transaction, entries: readonly ReadyEntry[]): Promise<void> {
+/** Removes the official status of entries that only earlier releases included. They remain usable. */
+async function demoteRemovedEntries(tx: Transaction, entries: readonly ReadyEntry[]): Promise<void> {
   const own = accessOf(PUBLISHER_ID)
   const stored = [...(await tx.contexts.list(own, {}, ALL)), ...(await tx.clusters.list(own, {}, ALL))]
   for (const one of await tx.market.byIds(stored.map(({ id }) => id))) {
     const kind = isCluster(one) ? 'cluster' : 'context'
     const isThere = entries.some(({ name, content }) => name === one.name && content.kind === kind)
-    if (isThere === (one.deprecation === null)) continue
-    await tx.market.setDeprecation(one.id, isThere ? undefined : { reason: GONE })
+    if (!isThere) await tx.marketFeedback.setOfficial(one.id, null)
   }
 }

@@ -6,7 +6,6 @@ import { readPerson } from '../sharing/person.ts'
 import type { StoredContext, StoredVersion } from '../store/contexts/contexts.ts'
 import { isListed } from '../store/market/market.ts'
 import type { Repositories } from '../store/repositories.ts'
-import { readDeprecations } from './deprecate.ts'
 
 /** A context, as far as an account can read it. */
 export interface ReadableContext {
@@ -43,13 +42,9 @@ export async function findReadable(
 async function presentShared(read: Repositories, caller: Caller, context: StoredContext): Promise<Context> {
   const presented = await presentOne(read, caller, context)
   const entry = await read.market.find(context.id)
-  if (entry === undefined) return presented
-  const deprecation = (await readDeprecations(read, [entry])).get(context.id)
-  return {
-    ...presented,
-    ...(presented.right === 'read' && isListed(entry) ? { right: 'use' } : {}),
-    ...(deprecation === undefined ? {} : { deprecation }),
-  }
+  return presented.right === 'read' && entry !== undefined && isListed(entry)
+    ? { ...presented, right: 'use' }
+    : presented
 }
 
 /** Removes the version note, which is visible only to users with whom the context is shared. */
@@ -68,7 +63,6 @@ async function findPublished(read: Repositories, caller: Caller, id: string): Pr
   const whole = await read.contexts.find(accessOf(entry.ownerId), id)
   const latest = newest === undefined ? undefined : await read.versions.find(id, newest.version)
   if (newest === undefined || whole === undefined || latest === undefined) return undefined
-  const deprecation = (await readDeprecations(read, [entry])).get(id)
   const times = { createdAt: newest.publishedAt, updatedAt: newest.publishedAt }
   const shown = {
     ...whole,
@@ -80,9 +74,6 @@ async function findPublished(read: Repositories, caller: Caller, id: string): Pr
   return {
     context: shown,
     versions: versions.map(({ version }) => version),
-    present: async () => ({
-      ...(await presentPublished(read, caller, shown, entry.owner)),
-      ...(deprecation === undefined ? {} : { deprecation }),
-    }),
+    present: () => presentPublished(read, caller, shown, entry.owner),
   }
 }

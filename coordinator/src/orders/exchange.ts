@@ -1,4 +1,3 @@
-import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
 import type { ExchangeResponse, MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import { fitResponse } from '../http/fit-response.ts'
@@ -6,9 +5,8 @@ import type { PollResult } from '../http/long-poll.ts'
 import { createSingleLongPoll } from '../http/single-long-poll.ts'
 import { createLastSeenBatcher } from '../machines/last-seen.ts'
 import { openPinRequest } from '../machines/pin-requests.ts'
-import { isOnline, noticeFor } from '../machines/present.ts'
+import { isOnline } from '../machines/present.ts'
 import { isUnchanged, recordStatus } from '../machines/report.ts'
-import { readNotices } from '../market/notices.ts'
 import type { Parts } from '../parts.ts'
 import type { StoredMachine } from '../store/machines/machines.ts'
 import type { OpenOrder } from '../store/machines/orders.ts'
@@ -82,17 +80,9 @@ export function createExchange(parts: Parts): Exchange {
       }
       const topics = [machineTopic(id), keyringTopic(ownerId)]
       const hasUpdate = await wait({ topics, waitMs: exchange.waitMs, check: () => check(machine, exchange) })
-      const response = hasUpdate ? await deliverUpdates(parts, machine, exchange, request) : NOTHING
-      const notice = await readNotice(store.read, { ...machine, status: exchange.status })
-      return notice === undefined ? response : { ...response, notice }
+      return hasUpdate ? await deliverUpdates(parts, machine, exchange, request) : NOTHING
     })
   }
-}
-
-/** Returns the market notice for a machine's context, if any. */
-async function readNotice(read: Repositories, machine: StoredMachine): Promise<EntryNotice | undefined> {
-  const { id } = machine.status.context ?? {}
-  return id === undefined ? undefined : noticeFor(machine, await readNotices(read, [id]))
 }
 
 /**

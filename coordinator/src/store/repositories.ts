@@ -32,8 +32,6 @@ import { createPairingStore, type PairingStore } from './machines/pairings.ts'
 import { createMarketStore, type MarketStore } from './market/market.ts'
 import { createMarketFeedbackStore, type MarketFeedbackStore } from './market/market-feedback.ts'
 import { createMarketTermStore, type MarketTermStore } from './market/market-terms.ts'
-import { createMarketUsageStore, type MarketUsageStore } from './market/market-usage.ts'
-import { createOriginStore, type OriginStore } from './market/origins.ts'
 import type { Db } from './query.ts'
 import { createGroupInvitationStore, type GroupInvitationStore } from './sharing/group-invitations.ts'
 import { createGroupStore, type GroupStore } from './sharing/groups.ts'
@@ -60,13 +58,10 @@ export interface Repositories {
   readonly devices: DeviceStore
   readonly contexts: ContextStore
   readonly versions: ContextVersionStore
-  readonly contextOrigins: OriginStore
-  readonly clusterOrigins: OriginStore
   readonly shares: ShareStore
   readonly market: MarketStore
   readonly marketTerms: MarketTermStore
   readonly marketFeedback: MarketFeedbackStore
-  readonly marketUsage: MarketUsageStore
   readonly groups: GroupStore
   readonly invitations: GroupInvitationStore
   readonly replies: IdempotentReplyStore
@@ -117,13 +112,10 @@ export function createRepositories(db: Db, touched: Touched): Repositories {
     devices: createDeviceStore(db),
     contexts: createContextStore(db),
     versions: createContextVersionStore(db),
-    contextOrigins: createOriginStore(db, 'context_origins'),
-    clusterOrigins: createOriginStore(db, 'cluster_origins'),
     shares: createShareStore(db),
     market: createMarketStore(db),
     marketTerms: createMarketTermStore(db),
     marketFeedback: createMarketFeedbackStore(db),
-    marketUsage: createMarketUsageStore(db),
     groups: createGroupStore(db),
     invitations: createGroupInvitationStore(db),
     replies: createIdempotentReplyStore(db),

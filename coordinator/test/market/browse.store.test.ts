@@ -31,20 +31,19 @@ async function names(call: Call, query = '', after = ''): Promise<readonly unkno
   return [...listAt(page, 'items').map(({ name }) => name), ...rest]
 }
 
-test('every order puts deprecated entries last, and combines with searches and filters', async () => {
+test('every order combines with searches and filters', async () => {
   const { alice, publish } = await start()
   const starred = await publish('starred', { title: `Z${'語'.repeat(99)}`, category: 'batch' })
   await publish('titled', { title: 'best tool' })
   await publish('recent', { title: 'Middle', category: 'batch' })
   const old = await publish('old', { title: 'A tool' })
   for (const id of [starred, old]) await alice.call('PUT', `${API}/market/${id}/star`)
-  await alice.call('PUT', `${API}/contexts/${old}/deprecation`, { body: { reason: 'It is old.' } })
   const expected = {
-    '': 'recent titled starred old',
-    'sort=newest': 'recent titled starred old',
-    'sort=stars': 'starred recent titled old',
-    'sort=title': 'titled recent starred old',
-    'query=tool': 'titled recent starred old',
+    '': 'old recent titled starred',
+    'sort=newest': 'old recent titled starred',
+    'sort=stars': 'old starred recent titled',
+    'sort=title': 'old titled recent starred',
+    'query=tool': 'old titled recent starred',
     'query=middle': 'recent',
     'query=tool&sort=stars&category=batch&kind=context&owner=alice': 'starred recent',
     'kind=cluster': '',

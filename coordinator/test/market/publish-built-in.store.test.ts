@@ -9,7 +9,7 @@ import { readReadyTexts } from '../../src/market/built-in-texts.ts'
 import { publishBuiltIn } from '../../src/market/publish-built-in.ts'
 import { openStore } from '../../src/store/store.ts'
 import { runSql, STORE_KIND } from '../store/test-database.ts'
-import { createTestApp, listAt, PASSWORD, type TestApp, type TestPerson, textAt } from '../test-app.ts'
+import { createTestApp, listAt, PASSWORD, type TestApp, type TestPerson } from '../test-app.ts'
 
 const MARKET = '/api/v2/market'
 const FOLDER = join(import.meta.dirname, '../../..')
@@ -51,11 +51,6 @@ test("built-in entries are in the market of a new coordinator and work like user
   const text = readFileSync(join(FOLDER, 'contexts/library/squid-cache.context'), 'utf8')
   expect((await bob.call('GET', `/api/v2/contexts/${id}/versions/1`)).json).toMatchObject({ body: text })
   expect((await bob.call('PUT', `${MARKET}/${id}/star`)).status).toBe(204)
-  const copy = { name: 'mine', format: 'plain', body: text, origin: { id, version: 1 } }
-  const made = await bob.call('POST', '/api/v2/contexts', { body: copy, headers: { 'idempotency-key': 'copy' } })
-  expect((await bob.call('GET', `/api/v2/contexts/${textAt(made, 'id')}/origin`)).json).toEqual({
-    origin: { id, name: 'muster/squid-cache', version: 1, latest: 1 },
-  })
 
   const cluster = await entry(bob, 'slurm-lhc')
   expect((await bob.call('GET', `/api/v2/clusters/${cluster.id}`)).json).toMatchObject({
@@ -104,18 +99,15 @@ test('a new release adds versions of changed entries and leaves the rest alone',
   expect(await entry(bob, 'desktop')).toMatchObject({ version: 2, summary: 'A better desktop.', isOfficial: false })
   expect(await entry(bob, 'jupyter')).toMatchObject({ version: 1, isOfficial: true })
   expect(await entry(bob, 'slurm')).toMatchObject({ version: 1 })
-  expect(await entry(bob, 'script')).toMatchObject({
-    deprecation: { reason: expect.stringContaining('No longer included') },
-  })
+  expect(await entry(bob, 'script')).toMatchObject({ isOfficial: false })
 
   // An entry that is unhidden has received the update too.
   await bob.call('PUT', `/api/v2/administration/market/${tutorial.id}`, { body: { isHidden: false } })
-  expect(await entry(bob, 'tutorial')).toHaveProperty('deprecation')
+  expect(await entry(bob, 'tutorial')).toMatchObject({ isOfficial: false })
 
   // During an upgrade, a coordinator of the previous release may restart.
   expect(await publish(testApp, TEXTS, '1.0.0')).toBe(false)
   expect(await publish(testApp, TEXTS, '1.3.0')).toBe(true)
-  expect(await entry(bob, 'script')).not.toHaveProperty('deprecation')
   expect(await entry(bob, 'desktop')).toMatchObject({ version: 3 })
 })
 

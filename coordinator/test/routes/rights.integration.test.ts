@@ -17,14 +17,10 @@ const BODIES: Readonly<Record<string, object>> = {
   'PATCH /contexts/{id}': { description: 'mine now' },
   'POST /contexts/{id}/versions': { format: 'plain', body: 'mine now' },
   'PUT /contexts/{id}/shares': { with: 'spare', right: 'read' },
-  'PUT /contexts/{id}/origin': { version: 1 },
-  'PUT /clusters/{id}/origin': { version: 1 },
   'PUT /market/{id}/report': { reason: 'mine now' },
   'PUT /administration/market/{id}': { isOfficial: true, isHidden: false },
-  'PUT /contexts/{id}/deprecation': { reason: 'mine now' },
   'PUT /contexts/{id}/publication': PUBLICATION,
   'PUT /clusters/{id}/publication': PUBLICATION,
-  'PUT /clusters/{id}/deprecation': { reason: 'mine now' },
   'PUT /clusters/{id}/shares': { with: 'spare', right: 'read' },
   'PUT /machines/{id}/shares': { with: 'spare', right: 'read' },
   'POST /groups/{id}/invitations': {},
@@ -99,8 +95,6 @@ async function start() {
   const identity = { id: `idn_${'1'.repeat(26)}`, issuer: 'https://lab.test', subject: '7', name: '', linkedAt: 1 }
   await testApp.store.write((tx) => tx.identities.link({ ...identity, accountId: alice.id }))
   const cluster = await make('/clusters', { name: 'farm', ...CLUSTER })
-  const copied = { id: await make('/clusters', { name: 'original', ...CLUSTER }), version: 1 }
-  expect((await alice.call('PUT', `${API}/clusters/${cluster}/origin`, { body: copied })).status).toBe(204)
   const things: Readonly<Record<string, string>> = {
     identities: identity.id,
     'notification-channels': textAt(

@@ -19,7 +19,6 @@ import { ClusterOverview } from '../wire/clusters/overview.ts'
 import { SignedCluster, type SignedClusterChange } from '../wire/clusters/signed-clusters.ts'
 import { CloudHistory } from '../wire/clusters/usage.ts'
 import { API_BASE, type Page, pageOf } from '../wire/common.ts'
-import { type Origin, OriginResponse, type SeenOrigin } from '../wire/contexts/contexts.ts'
 import type { PageOptions } from './paging.ts'
 import type { CallOptions, Requester, Tagged } from './requester.ts'
 import { createSharesApi, type OwnerFilter, ownerQuery, type SharesApi } from './shares-api.ts'
@@ -56,10 +55,6 @@ export interface ClustersApi {
   clouds(clusterId: string, options?: CallOptions): Promise<readonly Cloud[]>
   /** The current keys of a user whom the owner wants to make a co-administrator. @throws {ApiError} unknown-person */
   userKeys(clusterId: string, login: string, options?: CallOptions): Promise<FoundUser>
-  /** The source that this cluster was copied from; undefined if it is not a copy. */
-  origin(clusterId: string, options?: CallOptions): Promise<Origin | undefined>
-  /** Records the source of a copy, or the version up to which the original has been reviewed. */
-  noteOrigin(clusterId: string, seen: SeenOrigin, options?: CallOptions): Promise<void>
   /**
    * Deletes the cluster on the coordinator. Its members stay connected to each other until their certificates expire.
    */
@@ -167,12 +162,6 @@ export function createClustersApi(requester: Requester): ClustersApi {
       const path = pathOf(clusterId, '/user-keys')
       return (await send({ ...options, method: 'GET', path, query: { with: login }, response: FoundUser })).value
     },
-    async origin(clusterId, options) {
-      const path = pathOf(clusterId, '/origin')
-      return (await send({ ...options, method: 'GET', path, response: OriginResponse })).value.origin
-    },
-    noteOrigin: (clusterId, body, options) =>
-      run({ ...options, method: 'PUT', path: pathOf(clusterId, '/origin'), body }),
     async remove(clusterId, ifMatch, options) {
       await run({ ...options, method: 'DELETE', path: pathOf(clusterId), ifMatch })
     },

@@ -6,8 +6,6 @@ import {
   ContextVersionInfo,
   type NewContext,
   type NewContextVersion,
-  type Origin,
-  OriginResponse,
 } from '../wire/contexts/contexts.ts'
 import type { PageOptions } from './paging.ts'
 import type { CallOptions, Requester, Tagged } from './requester.ts'
@@ -41,10 +39,6 @@ export interface ContextsApi {
     etag: string,
     options?: CallOptions,
   ): Promise<Tagged<Context>>
-  /** The source that this context was copied from; undefined if it is not a copy. */
-  origin(contextId: string, options?: CallOptions): Promise<Origin | undefined>
-  /** Marks the original as reviewed up to this version. */
-  noteSeen(contextId: string, version: number, options?: CallOptions): Promise<void>
   readonly shares: SharesApi
 }
 
@@ -78,12 +72,6 @@ export function createContextsApi(requester: Requester): ContextsApi {
       const path = pathOf(contextId, `/versions/${version}`)
       return (await send({ ...options, method: 'GET', path, response: ContextVersion })).value
     },
-    async origin(contextId, options) {
-      const path = pathOf(contextId, '/origin')
-      return (await send({ ...options, method: 'GET', path, response: OriginResponse })).value.origin
-    },
-    noteSeen: (contextId, version, options) =>
-      run({ ...options, method: 'PUT', path: pathOf(contextId, '/origin'), body: { version } }),
     saveVersion: (contextId, body, ifMatch, options) =>
       send({
         ...options,

@@ -1,9 +1,6 @@
 import { API_BASE, type Page, pageOf } from '../wire/common.ts'
-import type { DeprecationRequest } from '../wire/contexts/entry-notices.ts'
 import {
   type Category,
-  ContextNotice,
-  Counting,
   type EntryKind,
   isCluster,
   MarketEntry,
@@ -36,23 +33,13 @@ export interface MarketApi {
   publish(id: string, publication: Publication, options?: CallOptions): Promise<MarketEntryDetails>
   /** Withdraws a version. Existing users keep it. */
   withdraw(id: string, version: number, options?: CallOptions): Promise<void>
-  /** Marks a published entry as deprecated. @throws {ApiError} not-found, invalid-request */
-  deprecate(id: string, request: DeprecationRequest, options?: CallOptions): Promise<void>
-  endDeprecation(id: string, options?: CallOptions): Promise<void>
-  /** Fetches the notices for context references from a definition. */
-  notices(contexts: readonly string[], options?: CallOptions): Promise<readonly ContextNotice[]>
   setStar(id: string, isStarred: boolean, options?: CallOptions): Promise<void>
-  /** Whether the account's machines are included in usage statistics. */
-  isCounted(options?: CallOptions): Promise<boolean>
-  setCounted(isCounted: boolean, options?: CallOptions): Promise<void>
   /** Reports an entry to the operators. */
   report(id: string, reason: string, options?: CallOptions): Promise<void>
 }
 
 const PATH = `${API_BASE}/market`
-const COUNTING = `${API_BASE}/account/counting`
 const EntryPage = pageOf(MarketEntry)
-const Notices = pageOf(ContextNotice)
 
 /** The API path of the context or cluster behind an entry. */
 function resourcePath(id: string): string {
@@ -63,7 +50,6 @@ function resourcePath(id: string): string {
 export function createMarketApi({ send, run }: Requester): MarketApi {
   const pathOf = (id: string, rest = '') => `${PATH}/${encodeURIComponent(id)}${rest}`
   const publicationOf = (id: string) => `${resourcePath(id)}/publication`
-  const deprecationOf = (id: string) => `${resourcePath(id)}/deprecation`
   return {
     async list({ signal, ...query } = {}) {
       return (await send({ signal, method: 'GET', path: PATH, query, response: EntryPage })).value
@@ -77,18 +63,8 @@ export function createMarketApi({ send, run }: Requester): MarketApi {
     },
     withdraw: (id, version, options) =>
       run({ ...options, method: 'DELETE', path: publicationOf(id), query: { version } }),
-    deprecate: (id, body, options) => run({ ...options, method: 'PUT', path: deprecationOf(id), body }),
-    async notices(contexts, options) {
-      const path = `${PATH}/notices`
-      return (await send({ ...options, method: 'POST', path, body: { contexts }, response: Notices })).value.items
-    },
     setStar: (id, isStarred, options) =>
       run({ ...options, method: isStarred ? 'PUT' : 'DELETE', path: pathOf(id, '/star') }),
-    async isCounted(options) {
-      return (await send({ ...options, method: 'GET', path: COUNTING, response: Counting })).value.isCounted
-    },
-    setCounted: (isCounted, options) => run({ ...options, method: 'PUT', path: COUNTING, body: { isCounted } }),
     report: (id, reason, options) => run({ ...options, method: 'PUT', path: pathOf(id, '/report'), body: { reason } }),
-    endDeprecation: (id, options) => run({ ...options, method: 'DELETE', path: deprecationOf(id) }),
   }
 }

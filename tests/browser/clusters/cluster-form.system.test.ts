@@ -97,8 +97,7 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
     expect(await saved('lab')).toBeUndefined()
     await button('Launch 1 machine').click()
     await page.getByRole('heading', { level: 1, name: 'lab' }).waitFor()
-    const { id = '', definition } = (await saved('lab')) ?? {}
-    expect(await alice.api.clusters.origin(id)).toMatchObject({ name: 'muster/slurm' })
+    const { definition } = (await saved('lab')) ?? {}
     expect(definition).toMatchObject({
       services: [
         { flavor: { memoryMiB: 1024 }, volumes: [{ sizeGiB: 200 }] },

@@ -128,7 +128,7 @@ describe.runIf(hasChromium())('the market', () => {
     expect(consoleErrors).toEqual([])
   })
 
-  test('a cluster created from a definition shows later changes and that its contexts are outdated', async () => {
+  test('a published definition can be copied, and its listing shows what changed', async () => {
     const listing = { summary: 'A web farm', description: '', tags: [], license: 'MIT' }
     const { api } = alice
     const web = {
@@ -152,18 +152,10 @@ describe.runIf(hasChromium())('the market', () => {
     await page.getByRole('link', { name: 'Use this cluster' }).click()
     await page.getByLabel('Cluster name').fill('mine')
     await page.getByRole('button', { name: 'Save without launching' }).click()
-    await page.getByText('Copied from alice/farm, version 1').waitFor()
+    await page.getByRole('heading', { level: 1, name: 'mine' }).waitFor()
 
     await api.clusters.define(value.id, definition(50), etag)
     await api.market.publish(value.id, { version: 2, ...listing })
-    await api.market.deprecate(context, { reason: 'It is old.' })
-    await page.reload()
-    await page.getByText('alice/web@1 is deprecated: It is old.').waitFor()
-    await page.getByRole('button', { name: 'View changes' }).click()
-    await page.getByText('Machines: 0 to 10 → 0 to 50').waitFor()
-    expect(await findViolations(page)).toEqual([])
-    await page.getByRole('button', { name: 'Mark as reviewed' }).click()
-    await page.getByText('Copied from alice/farm, version 2').waitFor()
     await page.goto(`/market/${value.id}`)
     await page.getByRole('heading', { name: 'What’s new' }).waitFor()
     await page.getByText('Machines: 0 to 10 → 0 to 50').waitFor()

@@ -106,7 +106,6 @@ function reporting(pairing: MachinePairing, orders: MachineOrders, pinRequests: 
     onPinRequest: pinRequests.take,
     changed: pairing.source.changed,
     onReported: pairing.reported,
-    onNotice: pairing.noted,
     onForgotten: pairing.forgotten,
   }
 }

@@ -1,12 +1,9 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
 import type { AssignmentRecord, ContextOutcome } from './assignment-state.ts'
 
 /** Human-readable status of an assignment. Contains no secrets. */
 export interface AssignmentView {
   readonly context: string
-  /** A deprecation or withdrawal notice for the context. */
-  readonly notice: EntryNotice | undefined
   /** Undefined unless the machine is draining. */
   readonly draining: string | undefined
 }
@@ -14,13 +11,12 @@ export interface AssignmentView {
 /** Formats an assignment for the console and `status`; undefined if there is none. */
 export function assignmentViewOf(record: AssignmentRecord | undefined): AssignmentView | undefined {
   if (record === undefined) return undefined
-  const { context, notice, isDraining } = record.assignment
+  const { context, isDraining } = record.assignment
   return {
     context:
       context === undefined
         ? 'no context'
         : `${printable(context.name)}, version ${context.version}: ${OUTCOMES[record.outcome?.phase ?? 'none']}`,
-    notice,
     draining: isDraining ? 'not accepting new work: drained by its owner, or about to be deleted' : undefined,
   }
 }

@@ -1,4 +1,3 @@
-import { noticeLines } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import {
   formatApplyCounts,
@@ -244,10 +243,9 @@ function assignmentFacts(record: AssignmentRecord | undefined) {
 function assignmentLines(record: AssignmentRecord | undefined): readonly (readonly [string, string])[] {
   const view = assignmentViewOf(record)
   if (view === undefined) return []
-  const { context, notice, draining } = view
+  const { context, draining } = view
   return [
     ['assigned', context],
-    ...noticeLines(notice),
     ...(record?.move === undefined ? [] : requestLines(record.move, record.assignment.isDraining)),
     ...(draining === undefined ? [] : [['draining', draining] as const]),
   ]

@@ -1,4 +1,3 @@
-import { noticeLines } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import {
   formatApplyCounts,
@@ -9,7 +8,6 @@ import {
 } from '@muster/protocol/format/apply-result.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import { MINUTE_MS } from '@muster/protocol/time/units.ts'
-import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
 import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { formatMembership, type MeshView } from '../cluster/mesh-view.ts'
@@ -75,15 +73,6 @@ export function formatCurrentContext(body: {
 }): string {
   if (body.context === undefined) return 'none yet'
   return `${formatContext(body.context)}${body.isFollowing ? '; updates automatically' : ''}`
-}
-
-/** Formats a context's deprecation or withdrawal notice as labeled sentences. */
-export function contextNotices({
-  notice,
-}: {
-  readonly notice: EntryNotice | undefined
-}): readonly (readonly [label: string, sentence: string])[] {
-  return noticeLines(notice).map(([token, sentence]) => [token === 'deprecated' ? 'Deprecated' : 'Withdrawn', sentence])
 }
 
 const OUTCOMES: Readonly<Record<ApplySummary['outcome'], string>> = {
@@ -197,7 +186,7 @@ export function formatConnections(view: ConsoleView): readonly (readonly [label:
   const hint = refusalHint(view.cluster)
   if (hint !== undefined) rows.push(['', hint])
   if (view.assignment !== undefined) {
-    rows.push(['Assigned', view.assignment.context], ...contextNotices(view.assignment))
+    rows.push(['Assigned', view.assignment.context])
   }
   if (view.assignment?.draining !== undefined) rows.push(['Draining', view.assignment.draining])
   if (view.waitingFor.length > 0) rows.push(['Waiting for', view.waitingFor.join(', ')])

@@ -1,6 +1,5 @@
 import { formatTime } from '@muster/protocol/format/time.ts'
 import {
-  contextNotices,
   countdown,
   formatActivity,
   formatApply,
@@ -137,7 +136,6 @@ function bodyText(view: ConsoleView): readonly string[] {
 
 function pairedText(view: ConsoleView, body: Extract<ConsoleBody, { kind: 'paired' }>): readonly string[] {
   const lines = [`This machine belongs to ${body.owner}.`, '', label('Context', formatCurrentContext(body))]
-  for (const [name, sentence] of contextNotices(body)) lines.push(label(name, sentence))
   if (body.lastApply !== undefined) {
     lines.push(label('Last apply', formatApply(body.lastApply)))
     lines.push(label('', formatTime(body.lastApply.finishedAt)))

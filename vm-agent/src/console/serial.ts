@@ -2,7 +2,6 @@ import { formatTime } from '@muster/protocol/format/time.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { formatMembership } from '../cluster/mesh-view.ts'
 import {
-  contextNotices,
   countdown,
   formatActivity,
   formatApply,
@@ -152,10 +151,8 @@ function pinBlock(body: PinBody, view: ConsoleView): readonly string[] {
 function pairedChanges(before: ConsoleBody | undefined, body: PairedBody, view: ConsoleView): readonly string[] {
   if (before?.kind !== 'paired' || before.owner !== body.owner)
     return [`This machine belongs to ${body.owner}.`, ...contextLines(body)]
-  const notices = noticeText(body)
-  const isNewNotice = notices.join() !== '' && notices.join() !== noticeText(before).join()
   const isNewApply = body.lastApply?.finishedAt !== before.lastApply?.finishedAt
-  if (isNewApply || isNewNotice || body.isFollowing !== before.isFollowing) return contextLines(body)
+  if (isNewApply || body.isFollowing !== before.isFollowing) return contextLines(body)
   if (body.outage !== undefined) {
     return isSameProblem(before, body.outage)
       ? []
@@ -170,18 +167,13 @@ function pairedChanges(before: ConsoleBody | undefined, body: PairedBody, view: 
 function contextLines(body: PairedBody): readonly string[] {
   return [
     ...(body.context === undefined ? ['It has no context yet.'] : [`Context: ${formatCurrentContext(body)}`]),
-    ...noticeText(body),
     ...(body.lastApply === undefined ? [] : [`Last apply: ${formatApply(body.lastApply)}`]),
   ]
 }
 
 function assignedText(view: Pick<ConsoleView, 'assignment'> | undefined): readonly string[] {
   const assignment = view?.assignment
-  return assignment === undefined ? [] : [`Assigned: ${assignment.context}`, ...noticeText(assignment)]
-}
-
-function noticeText(about: Parameters<typeof contextNotices>[0]): readonly string[] {
-  return contextNotices(about).map(([label, sentence]) => `${label}: ${sentence}`)
+  return assignment === undefined ? [] : [`Assigned: ${assignment.context}`]
 }
 
 function identityLines(view: ConsoleView): readonly string[] {

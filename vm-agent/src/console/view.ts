@@ -1,5 +1,4 @@
 import type { Secret } from '@muster/protocol/secret.ts'
-import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
 import type { ApplySummary, ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import type { MachineFacts } from '@muster/protocol/wire/machines/pairings.ts'
 import type { UsageEntry } from '@muster/protocol/wire/machines/usage.ts'
@@ -38,8 +37,6 @@ export type ConsoleBody =
       readonly kind: 'paired'
       readonly owner: string
       readonly context: ContextReference | undefined
-      /** A deprecation or withdrawal notice for the context. */
-      readonly notice: EntryNotice | undefined
       readonly lastApply: ApplySummary | undefined
       /** Whether new versions of the context are applied automatically. */
       readonly isFollowing: boolean

@@ -1,8 +1,7 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { MachineClient } from '@muster/protocol/api/machine-client.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
-import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
-import type { MachineStatus, ReportedContext } from '@muster/protocol/wire/machines/machines.ts'
+import type { MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
 import { type ExchangeResponse, MAX_EXCHANGE_WAIT_MS } from '@muster/protocol/wire/machines/orders.ts'
 import { runUnless } from '@muster/runtime/async/run-unless.ts'
 import { createPace } from '@muster/runtime/async/token-bucket.ts'
@@ -34,8 +33,6 @@ export interface ExchangeDeps {
   /** Resolves when something may have changed. */
   readonly changed: (signal: AbortSignal) => Promise<void>
   readonly onReported: (failure: CallFailure | undefined) => void
-  /** Called after each exchange with the coordinator's notice about the context, if any. */
-  readonly onNotice: (notice: EntryNotice | undefined, context: ReportedContext | undefined) => void
   /** Called when the owner requests a PIN on the console. Repeated until the status acknowledges the request. */
   readonly onPinRequest: (requestId: string) => Promise<void>
   /** Called when the machine has been removed from the coordinator. */
@@ -122,8 +119,7 @@ export function createExchangeService(deps: ExchangeDeps): Service {
   async function send(report: Report, waitMs: number, signal: AbortSignal): Promise<void> {
     const done = await exchange(report, waitMs, signal)
     if (done === undefined) return
-    const { pinRequest, notice } = done.response
-    if (done.response !== EMPTY_RESPONSE) deps.onNotice(notice, report.status.context)
+    const { pinRequest } = done.response
     if (pinRequest !== undefined) await deps.onPinRequest(pinRequest)
     await orders.take(done.response, done.sent)
   }

@@ -1,15 +1,8 @@
-import { isDeepStrictEqual } from 'node:util'
 import type { MachineClient } from '@muster/protocol/api/machine-client.ts'
 import { isKept } from '@muster/protocol/format/apply-result.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
 import type { Keyring, PartyKeys } from '@muster/protocol/wire/accounts/keyring.ts'
-import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
-import type {
-  ApplySummary,
-  ContextReference,
-  MachineStatus,
-  ReportedContext,
-} from '@muster/protocol/wire/machines/machines.ts'
+import type { ApplySummary, ContextReference, MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
 import type { MachineFacts } from '@muster/protocol/wire/machines/pairings.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { createTaskGroup } from '@muster/runtime/async/task-group.ts'
@@ -107,8 +100,6 @@ export interface MachinePairing {
   notice(text: string): void
   /** Records the result of the last status report; undefined means success. */
   reported(failure: CallFailure | undefined): void
-  /** Records the coordinator's deprecation or withdrawal notice for a context. */
-  noted(notice: EntryNotice | undefined, context: ReportedContext | undefined): void
 }
 
 /** Runs the `nextPairing` state machine and executes its effects. */
@@ -236,17 +227,11 @@ export function createMachinePairing(deps: PairingDeps, options: PairingOptions)
       activity = { ...activity, reportOutage: outage }
       if (before?.problem.cause !== outage?.problem.cause) notifier.notify()
     },
-    noted(notice, context) {
-      const noted = notice === undefined || context === undefined ? undefined : { notice, context }
-      if (isDeepStrictEqual(noted, activity.noted)) return
-      activity = { ...activity, noted }
-      notifier.notify()
-    },
   }
 }
 
 function firstActivity({ context, lastApply }: PairingOptions): MachineActivity {
-  return { context, lastApply, reportOutage: undefined, noted: undefined }
+  return { context, lastApply, reportOutage: undefined }
 }
 
 function outageAfter(

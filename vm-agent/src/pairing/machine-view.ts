@@ -1,7 +1,6 @@
 import { waitsForValues } from '@muster/protocol/format/apply-result.ts'
 import { formatPin } from '@muster/protocol/pairing/pin.ts'
 import { Secret } from '@muster/protocol/secret.ts'
-import type { EntryNotice } from '@muster/protocol/wire/contexts/entry-notices.ts'
 import type {
   ApplySummary,
   ContextReference,
@@ -18,8 +17,6 @@ export interface MachineActivity {
   readonly lastApply: ApplySummary | undefined
   /** Set while a paired machine's reports to the coordinator fail. */
   readonly reportOutage: Outage | undefined
-  /** The coordinator's notice, and the context that it refers to. */
-  readonly noted: { readonly context: ReportedContext; readonly notice: EntryNotice } | undefined
 }
 
 /** Builds the main part of the console view. @param at - monotonic ms */
@@ -45,7 +42,6 @@ export function consoleBodyOf(state: PairingState, activity: MachineActivity, at
         kind: 'paired',
         owner: state.machine.owner.login,
         context: activity.context,
-        notice: noticeOf(activity),
         lastApply: activity.lastApply,
         isFollowing: false,
         activity: { step: 'idle' },
@@ -54,11 +50,6 @@ export function consoleBodyOf(state: PairingState, activity: MachineActivity, at
     case 'forgotten':
       return { kind: 'forgotten', owner: state.machine.owner.login }
   }
-}
-
-function noticeOf({ context, noted }: MachineActivity): EntryNotice | undefined {
-  const isPresent = noted?.context.id === context?.id && noted?.context.version === context?.version
-  return isPresent ? noted?.notice : undefined
 }
 
 function pinBody(state: PhaseState<'showing' | 'handshaking'>, at: number): ConsoleBody {

@@ -59,16 +59,6 @@ test('an apply is printed at its start and at its end', () => {
   expect(text.match(/Last apply: applied/g)).toHaveLength(1)
 })
 
-test('a context that becomes outdated is reported once, with its replacement', () => {
-  const successor = { id: 'ctx_01hzzzzzzzzzzzzzzzzzzzzzzz', owner: 'alice', name: 'atlas-25' }
-  const notice = { deprecation: { reason: 'ATLAS has left this release.', successor }, isWithdrawn: true } as const
-  const outdated = viewOf({ ...pairedBody, notice })
-  const text = printed(viewOf(pairedBody), outdated, { ...outdated }, viewOf(pairedBody))
-  expect(text.replaceAll(/\s+/g, ' ').match(/Deprecated: [^:]*/g)).toEqual([
-    'Deprecated: ATLAS has left this release. Use alice/atlas-25 instead. Withdrawn',
-  ])
-})
-
 test('a notice is printed once', () => {
   const noticed = viewOf(pairedBody, { notices: ['An apply was taken back.'] })
   expect(printed(noticed, noticed).match(/taken back/g)).toHaveLength(1)
@@ -111,8 +101,7 @@ test('the cluster state is printed, but not each member that joins or leaves', (
 
 test('assignment changes are printed, including the upcoming removal of the machine', () => {
   const context = 'worker, version 1: applied'
-  const assigned = (draining?: string) =>
-    viewOf({ kind: 'member' }, { assignment: { context, notice: undefined, draining } })
+  const assigned = (draining?: string) => viewOf({ kind: 'member' }, { assignment: { context, draining } })
   const text = printed(
     viewOf({ kind: 'member' }),
     assigned(),

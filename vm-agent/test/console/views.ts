@@ -22,7 +22,6 @@ export const pairedBody: Extract<ConsoleBody, { kind: 'paired' }> = {
   kind: 'paired',
   owner: 'alice',
   context: { name: 'atlas', version: 3, digest: 'a'.repeat(64) },
-  notice: undefined,
   lastApply: {
     finishedAt: '2026-11-22T15:04:05Z',
     outcome: 'applied',

@@ -31,7 +31,6 @@ function createMachine() {
   const outcomes: (CallFailure | undefined)[] = []
   const taken: ExchangeResponse[] = []
   const pinRequests: string[] = []
-  const notices: ExchangeResponse['notice'][] = []
   const state = {
     report: undefined as Report | undefined,
     responses: [] as OrderReport['responses'],
@@ -63,7 +62,6 @@ function createMachine() {
     },
     changed: (signal) => notifier.next(signal),
     onReported: (failure) => outcomes.push(failure),
-    onNotice: (notice) => notices.push(notice),
     onPinRequest: async (id) => void pinRequests.push(id),
     onForgotten: () => {
       state.forgotten += 1
@@ -80,7 +78,7 @@ function createMachine() {
     stop.abort()
     await run
   }
-  return { clock, sent, log, outcomes, taken, pinRequests, notices, state, set, end }
+  return { clock, sent, log, outcomes, taken, pinRequests, state, set, end }
 }
 
 test('an unpaired machine sends nothing', async () => {
@@ -157,22 +155,6 @@ test('a coordinator with no long-poll capacity is retried at the time it request
   await clock.advance(5 * 60_000)
   expect(sent.length - before).toBeLessThanOrEqual(10)
   expect(outcomes.every((outcome) => outcome === undefined)).toBe(true)
-  await end()
-})
-
-test('context updates come with each response, and are kept when there is no long-poll capacity', async () => {
-  const { clock, notices, set, end } = createMachine()
-  const notice = { deprecation: { reason: 'Old.' } }
-  await set({ report, reply: () => Response.json({ ...nothing, notice }) })
-  await clock.advance(1_000)
-  expect(notices.at(-1)).toEqual(notice)
-  const before = notices.length
-  await set({ reply: () => problem(429, 'too-many-streams', { 'retry-after': '30' }) })
-  await clock.advance(60_000)
-  expect(notices).toHaveLength(before)
-  await set({ reply: () => Response.json(nothing) })
-  await clock.advance(60_000)
-  expect(notices.at(-1)).toBeUndefined()
   await end()
 })
 

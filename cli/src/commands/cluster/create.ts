@@ -1,5 +1,4 @@
 import { findUnsignedVersion, type SavedCluster, signVersion } from '@muster/clusters/deploy/hand-joined.ts'
-import { recordFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { Cluster, NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -7,7 +6,7 @@ import type { Command } from 'commander'
 import { APPROVE_CLIENT_HINT, openOwnerClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
 import { CliError } from '../../cli-error.ts'
-import { requireClusterWithOrigin } from '../../clusters/definition-file.ts'
+import { requireClusterFile } from '../../clusters/definition-file.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
@@ -37,7 +36,7 @@ export function addClusterCreate(parent: Command, host: CommandHost): void {
 }
 
 async function create(deps: CliDeps, file: string, options: CreateOptions): Promise<ExitCode> {
-  const { cluster: spec, origin } = await requireClusterWithOrigin(deps, file)
+  const { cluster: spec } = await requireClusterFile(deps, file)
   const api = await openServer(deps)
   const [present] = (await api.clusters.list({ name: spec.name, signal: deps.signal })).items
   if (present !== undefined && options.update !== true) {
@@ -46,7 +45,6 @@ async function create(deps: CliDeps, file: string, options: CreateOptions): Prom
     })
   }
   const cluster = await publish(deps, api, present, spec)
-  await recordFileOrigin(api, cluster.id, origin, { signal: deps.signal })
   const { name, id, version } = cluster
   const { name: _name, ...definition } = spec
   // Sign the file's content, and not the coordinator's copy of it.

@@ -5,9 +5,6 @@ import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import { isDeployable } from '@muster/clusters/planning/plan-deployment.ts'
 import { formatClusterReview } from '@muster/clusters/review/format-review.ts'
 import { readClusterReview } from '@muster/clusters/review/read-review.ts'
-import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
-import { contextNotices, formatContextNotices } from '@muster/contexts/market/notices.ts'
-import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openReadingClient } from '../../auth/owner-client.ts'
@@ -83,8 +80,6 @@ async function plan(
   if (code !== undefined) terminal.print(code)
   for (const line of dataLossLines(draft.dataLoss)) terminal.print(line)
   if (draft.dataLoss.length > 0) terminal.print('Deploying this needs a confirmation of its own (--delete-data).')
-  const notices = await contextNotices(api, copyDefinition(draft), { signal: deps.signal })
-  for (const notice of formatContextNotices(notices)) terminal.print(printable(notice))
   warnAboutDraft(terminal, draft)
   warnAboutDeployerFlags(deps, draft, flags)
   for (const { service, count } of draft.plan.missing)
@@ -92,7 +87,7 @@ async function plan(
   if (draft.plan.missing.length > 0) terminal.note('Choose other clouds with --on, or change the definition.')
   for (const { severity, message, hint } of draft.plan.problems)
     if (severity === 'error') terminal.print(`Cannot deploy: ${message}. ${hint}`)
-  terminal.printJson({ ...draftJson(draft), changes, notices, review })
+  terminal.printJson({ ...draftJson(draft), changes, review })
   if (!isDeployable(draft.plan)) return EXIT.failed
   return isNoOp(draft.steps) && changes.length + draft.agentChanges.length === 0 ? EXIT.done : EXIT.differences
 }

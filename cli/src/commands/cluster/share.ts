@@ -74,8 +74,7 @@ async function clone(deps: CliDeps, reference: string, name: string, out: string
   requireRight(cluster, 'use')
   // Imported lazily to keep the YAML writer out of startup.
   const { writeClusterFile } = await import('@muster/clusters/definition/write-definition.ts')
-  const origin = `${referenceOf(cluster)}@${cluster.version}`
-  await writeNewFile(out, writeClusterFile(name, copyDefinition(cluster), origin))
+  await writeNewFile(out, writeClusterFile(name, copyDefinition(cluster)))
   deps.terminal.print(
     `Wrote ${printable(referenceOf(cluster))} to ${out}. Deploy it with: muster cluster deploy ${out}`,
   )

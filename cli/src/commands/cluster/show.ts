@@ -5,7 +5,6 @@ import { volumesOfCluster, volumeTable } from '@muster/clusters/operations/volum
 import { neededMachines } from '@muster/clusters/status/desired-counts.ts'
 import { findLogins, formatLogin } from '@muster/clusters/status/logins.ts'
 import { networkStatus } from '@muster/clusters/status/network-status.ts'
-import { formatContextNotices, formatDeprecation } from '@muster/contexts/market/notices.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
@@ -21,7 +20,6 @@ import { countsTable, MACHINE_HEAD, machineRow, statusText } from '../../cluster
 import { watchOverview } from '../../clusters/watch-overview.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
-import { formatOrigin } from '../../sharing/origin.ts'
 import { formatFields, formatTable } from '../../terminal/table.ts'
 
 /** `muster cluster show` */
@@ -40,13 +38,13 @@ export function addClusterShow(parent: Command, host: CommandHost): void {
 
 async function show(deps: CliDeps, reference: string): Promise<ExitCode> {
   const { cluster: saved, describe } = await openCluster(deps, reference)
-  const { deployed, deleteDataAtEnd, deployment, status, user, ...marketStatus } = await describe()
+  const { deployed, deleteDataAtEnd, deployment, status, user } = await describe()
   const cluster = { ...saved, ...deployed }
   const pending = `Version ${saved.version} is saved but not deployed. To compare them, run "muster cluster diff ${saved.name}@${cluster.version} ${saved.name}".`
   const isEndKnown = deployment?.state === 'running' && deleteDataAtEnd !== undefined
   const outcome = isEndKnown ? `. ${formatEnd(cluster.definition, deleteDataAtEnd)}` : ''
   const parts = [
-    ...definitionParts(deps, cluster, marketStatus, outcome),
+    ...definitionParts(deps, cluster, outcome),
     ...(saved.version > cluster.version ? [pending] : []),
     ...(status ? statusParts(deps, cluster, status, { deployment, user }) : []),
   ]
@@ -55,7 +53,6 @@ async function show(deps: CliDeps, reference: string): Promise<ExitCode> {
   deps.terminal.printJson({
     cluster,
     savedVersion: saved.version,
-    ...marketStatus,
     status,
     ...(deployment === undefined ? {} : { deployment: shownDeployment }),
   })
@@ -63,20 +60,13 @@ async function show(deps: CliDeps, reference: string): Promise<ExitCode> {
 }
 
 /** @param endOutcome - text to append to the end time */
-function definitionParts(
-  { terminal }: CliDeps,
-  cluster: Cluster,
-  { origin, notices = [] }: Omit<ClusterDetails, 'deployment' | 'status'>,
-  endOutcome: string,
-): readonly string[] {
+function definitionParts({ terminal }: CliDeps, cluster: Cluster, endOutcome: string): readonly string[] {
   const { definition } = cluster
   const fields = formatFields(terminal, [
     ['name', cluster.name],
     ['id', cluster.id],
     ['owner', cluster.owner],
     ['description', definition.description],
-    ['deprecated', cluster.deprecation && formatDeprecation(cluster.deprecation)],
-    ['copied from', origin && formatOrigin(origin)],
     ['version', String(cluster.version)],
     ['clouds', definition.clouds.map(({ name }) => name).join(', ')],
     ['ends', definition.endsAt && `${formatTime(definition.endsAt)}${endOutcome}`],
@@ -86,12 +76,7 @@ function definitionParts(
     ['updated', cluster.updatedAt && formatTime(cluster.updatedAt)],
   ])
   const head = ['SERVICE', 'KIND', 'MACHINES', 'PORTS', 'DEPENDS ON', 'CONTEXT']
-  const noticeText = formatContextNotices(notices).map(printable).join('\n')
-  return [
-    fields,
-    formatTable(terminal, head, definition.services.map(rowOf)),
-    ...(noticeText === '' ? [] : [noticeText]),
-  ]
+  return [fields, formatTable(terminal, head, definition.services.map(rowOf))]
 }
 
 function rowOf(service: ClusterService): readonly string[] {

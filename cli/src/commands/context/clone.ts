@@ -28,7 +28,7 @@ async function clone(deps: CliDeps, name: string, target: string): Promise<ExitC
   const note = `from ${source.contextName}@${source.version}`
   const { format, body } = source
   const created = await api.contexts.create(
-    { name: newName, description: '', note, format, body, origin: { id: source.contextId, version: source.version } },
+    { name: newName, description: '', note, format, body },
     { signal: deps.signal },
   )
   deps.terminal.print(`Created ${printable(created.value.name)}@1 from ${printable(name)}.`)

@@ -1,4 +1,3 @@
-import { isBehind } from '@muster/contexts/market/notices.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -7,7 +6,6 @@ import { openServer } from '../../auth/server.ts'
 import type { CommandHost } from '../../command-host.ts'
 import { findContext, findVersion, parseContextName, plainText } from '../../contexts/stored-context.ts'
 import type { CliDeps } from '../../deps.ts'
-import { diffCommand, formatOrigin, readOrigin } from '../../sharing/origin.ts'
 import { RIGHT_LABELS } from '../../sharing/permissions.ts'
 import { timeAgo } from '../../terminal/format-age.ts'
 import { formatFields, formatTable } from '../../terminal/table.ts'
@@ -42,14 +40,12 @@ async function show(deps: CliDeps, input: string, options: ShowOptions): Promise
   const context = await findContext(deps, api, reference)
   const all = await allItems((page) => api.contexts.listVersions(context.id, page), { signal: deps.signal })
   const versions = all.filter(({ version }) => reference.version === undefined || version === reference.version)
-  const origin = await readOrigin(deps, api.contexts, context)
   deps.terminal.print(
     formatFields(deps.terminal, [
       ['name', context.name],
       ['description', context.description || undefined],
       ['owner', context.owner],
       ['you can', context.right && RIGHT_LABELS[context.right]],
-      ['copied from', origin && formatOrigin(origin)],
       ['used by others', context.othersMachineCount ? formatCount(context.othersMachineCount, 'machine') : undefined],
       ['id', context.id],
       ['changed', timeAgo(deps, context.updatedAt)],
@@ -67,9 +63,6 @@ async function show(deps: CliDeps, input: string, options: ShowOptions): Promise
   deps.terminal.print(
     formatTable(deps.terminal, ['VERSION', 'SEALED', 'BYTES', 'YOUR MACHINES', 'CREATED', 'NOTE'], rows),
   )
-  if (origin !== undefined && isBehind(origin)) {
-    deps.terminal.note(`See what changed: ${diffCommand('context', origin)}`)
-  }
-  deps.terminal.printJson({ context, versions, ...(origin === undefined ? {} : { origin }) })
+  deps.terminal.printJson({ context, versions })
   return EXIT.done
 }

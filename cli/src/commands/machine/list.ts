@@ -1,6 +1,5 @@
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { readableContexts } from '@muster/contexts/context/readable-contexts.ts'
-import { noticeLabel } from '@muster/contexts/market/notices.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
@@ -71,11 +70,10 @@ async function list(deps: CliDeps): Promise<ExitCode> {
   return EXIT.done
 }
 
-/** Formats a machine's context, noting any newer version and any deprecation. */
+/** Formats a machine's context, noting any newer version. */
 function formatContext(machine: Machine, contexts: readonly Context[]): string {
   const newer = newerVersion(machine, contexts)
-  const labels = [newer === undefined ? undefined : `new: ${newer}`, noticeLabel(machine.notice)].filter(Boolean)
-  return labels.length === 0 ? describeContext(machine) : `${describeContext(machine)} (${labels.join(', ')})`
+  return newer === undefined ? describeContext(machine) : `${describeContext(machine)} (new: ${newer})`
 }
 
 function formatState({ isOnline, status }: Machine): string {

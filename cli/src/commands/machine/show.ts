@@ -1,6 +1,5 @@
 import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { readableContext } from '@muster/contexts/context/readable-contexts.ts'
-import { noticeLines } from '@muster/contexts/market/notices.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
@@ -54,7 +53,6 @@ async function show(deps: CliDeps, reference: string): Promise<ExitCode> {
       ['state', machine.isOnline ? formatOutcome(status.state) : `offline, was ${formatOutcome(status.state)}`],
       ['context', describeContext(machine) || 'none'],
       ['new version', newer === undefined ? undefined : `${newer}: ${applyCommand(machine, context)}`],
-      ...noticeLines(machine.notice),
       ['last apply', describeApply(deps, machine, context)],
       ['hostname', status.hostname],
       ['addresses', status.addresses.join(', ') || undefined],
@@ -67,8 +65,7 @@ async function show(deps: CliDeps, reference: string): Promise<ExitCode> {
   const notDone = view?.history && notDoneReasons(view.history[0]?.warnings ?? [])
   for (const reason of notDone ?? []) deps.terminal.print(`Not done: ${printable(reason)}`)
   for (const line of usageLines(view?.usage)) deps.terminal.print(line)
-  const deprecation = machine.notice?.deprecation
-  deps.terminal.printJson({ machine, newerVersion: newer, deprecation, notDone, usage: view?.usage })
+  deps.terminal.printJson({ machine, newerVersion: newer, notDone, usage: view?.usage })
   return EXIT.done
 }
 

@@ -24,7 +24,7 @@ export function addMarketSearch(parent: Command, host: CommandHost): void {
     .option('--owner <login>', 'Filter by owner')
     .addOption(new Option('--kind <kind>', 'Filter by kind').choices(ENTRY_KINDS))
     .addOption(new Option('--category <name>', 'Filter by category').choices(Category.enum))
-    .addOption(new Option('--sort <order>', 'Sort order; deprecated entries are always last').choices(MARKET_SORTS))
+    .addOption(new Option('--sort <order>', 'Sort order').choices(MARKET_SORTS))
   search.action((terms: readonly string[], options: SearchOptions) =>
     host.run(search, (deps) => searchMarket(deps, terms, options)),
   )
@@ -46,7 +46,7 @@ async function searchMarket(
     referenceOf(entry),
     isCluster(entry) ? 'cluster' : 'context',
     String(entry.version),
-    `${entry.deprecation === undefined ? '' : '(deprecated) '}${entry.summary}`,
+    entry.summary,
   ])
   const table = formatTable(deps.terminal, ['NAME', 'TYPE', 'VERSION', 'SUMMARY'], rows)
   deps.terminal.print(rows.length === 0 ? 'Nothing found.' : table)

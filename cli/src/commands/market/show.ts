@@ -1,8 +1,6 @@
 import { formatClusterReview } from '@muster/clusters/review/format-review.ts'
 import { readClusterReview } from '@muster/clusters/review/read-review.ts'
 import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
-import { formatEntryUsage } from '@muster/contexts/market/format-usage.ts'
-import { formatDeprecation } from '@muster/contexts/market/notices.ts'
 import { readParameters } from '@muster/contexts/parameters/declarations.ts'
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
 import { formatReview } from '@muster/contexts/review/format-review.ts'
@@ -123,12 +121,10 @@ function printHead(deps: CliDeps, entry: MarketEntryDetails, version: number): v
     formatFields(deps.terminal, [
       ['name', referenceOf(entry)],
       ['summary', entry.summary],
-      ['deprecated', entry.deprecation && formatDeprecation(entry.deprecation)],
       ['tags', entry.tags.join(', ') || undefined],
       ['license', entry.license],
       ['official', entry.isOfficial ? 'yes' : undefined],
       ['stars', String(entry.stars)],
-      ['used by', entry.usage && formatEntryUsage(entry.usage)],
       ['version', String(version)],
       ['latest', `${entry.version}, published ${timeAgo(deps, entry.publishedAt)}`],
     ]),

@@ -7,14 +7,9 @@ export function countContexts(machines: readonly Pick<MachineReport, 'context'>[
   const counts = new Map<string, DeployedContext>()
   for (const { context } of machines) {
     if (context?.id === undefined) continue
-    const { id, version, state } = context
+    const { id, version } = context
     const key = `${id}@${version}`
-    const before = counts.get(key) ?? { id, version, machines: 0, failed: 0 }
-    counts.set(key, {
-      ...before,
-      machines: before.machines + 1,
-      failed: before.failed + (state === 'failed' ? 1 : 0),
-    })
+    counts.set(key, { id, version, machines: (counts.get(key)?.machines ?? 0) + 1 })
   }
   return [...counts.values()].toSorted(
     (left, right) => compareStrings(left.id, right.id) || left.version - right.version,

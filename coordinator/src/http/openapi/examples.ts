@@ -139,9 +139,7 @@ export const EXAMPLES: Readonly<Record<string, unknown>> = {
   Publication: { ...listing, description: 'Installs samtools from the distribution’s packages.' },
   MarketEntry: entry,
   MarketEntryDetails: { ...entry, versions: [1], description: 'Installs samtools.', isStarred: false },
-  DeprecationRequest: { reason: 'No longer maintained.' },
   NewReport: { reason: 'It adds an ssh key that the description does not mention.' },
-  Counting: { isCounted: true },
   Moderation: { isOfficial: true },
 
   Machine: {

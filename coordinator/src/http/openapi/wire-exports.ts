@@ -27,7 +27,6 @@ import * as usage from '@muster/protocol/wire/clusters/usage.ts'
 import * as users from '@muster/protocol/wire/clusters/users.ts'
 import * as volumes from '@muster/protocol/wire/clusters/volumes.ts'
 import * as contexts from '@muster/protocol/wire/contexts/contexts.ts'
-import * as entryNotices from '@muster/protocol/wire/contexts/entry-notices.ts'
 import * as market from '@muster/protocol/wire/contexts/market.ts'
 import * as administration from '@muster/protocol/wire/coordinator/administration.ts'
 import * as meta from '@muster/protocol/wire/coordinator/meta.ts'
@@ -69,7 +68,6 @@ export const WIRE_EXPORTS: Readonly<Record<string, unknown>> = {
   ...users,
   ...volumes,
   ...contexts,
-  ...entryNotices,
   ...market,
   ...administration,
   ...meta,

@@ -30,7 +30,6 @@ import { etagOf, requireMatch } from '../../http/etag.ts'
 import { createIdempotencyGuard } from '../../http/idempotency.ts'
 import { IdempotencyKey, IfMatch, needsAccount, noContent, problems, success } from '../../http/route-schemas.ts'
 import { NO_NUL } from '../../http/validation/json-body.ts'
-import { readDeprecations } from '../../market/deprecate.ts'
 import { readPublishedCluster } from '../../market/published-cluster.ts'
 import type { App, Parts } from '../../parts.ts'
 import { OwnerQuery, ownerFilterOf } from '../../sharing/owner-filter.ts'
@@ -109,7 +108,7 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
         cluster === undefined ? [await readPublishedCluster(read, id)] : await presentClusters(read, by, [cluster])
       if (presented === undefined) throw notFound()
       reply.header('etag', etagOf(id, presented.version))
-      return await withDeprecation(read, presented)
+      return presented
     },
   })
 
@@ -278,12 +277,6 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
       return reply.code(204).send(null)
     },
   })
-}
-
-async function withDeprecation(read: Repositories, cluster: Cluster): Promise<Cluster> {
-  const entry = await read.market.find(cluster.id)
-  const deprecation = entry && (await readDeprecations(read, [entry])).get(entry.id)
-  return deprecation === undefined ? cluster : { ...cluster, deprecation }
 }
 
 /** Returns a cluster that the caller owns. @throws {ApiError} not-found, whether it is missing or another user's */

@@ -1,6 +1,5 @@
 import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
-import { EntryId } from '@muster/protocol/wire/contexts/entry-notices.ts'
-import { Counting, ModeratedEntry, Moderation, NewReport } from '@muster/protocol/wire/contexts/market.ts'
+import { EntryId, ModeratedEntry, Moderation, NewReport } from '@muster/protocol/wire/contexts/market.ts'
 import { Type } from 'typebox'
 import { accountOf } from '../../http/auth/guard.ts'
 import { notFound } from '../../http/errors/api-error.ts'
@@ -17,7 +16,7 @@ const ById = Type.Object({ id: EntryId })
 const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
 const refusals = ['not-signed-in', 'scope-missing', 'not-operator', 'cross-site'] as const
 
-/** Registers the routes for stars, reports, usage statistics and moderation in the market. */
+/** Registers the routes for stars, reports and moderation in the market. */
 export function registerMarketFeedbackRoutes(app: App, parts: Parts): void {
   const { store } = parts
   const tags = ['market']
@@ -28,7 +27,6 @@ export function registerMarketFeedbackRoutes(app: App, parts: Parts): void {
       requireDiskSpace(parts, ROW_BYTES)
       await act(tx)
     })
-  const refused = ['not-signed-in', 'scope-missing', 'cross-site'] as const
 
   for (const [method, isStarred] of [
     ['PUT', true],
@@ -72,36 +70,6 @@ export function registerMarketFeedbackRoutes(app: App, parts: Parts): void {
       const { accountId, requestedAt: reportedAt } = accountOf(request)
       const { reason } = request.body
       await change(id, (tx) => tx.marketFeedback.report(id, accountId, { reason, reportedAt }))
-      return reply.code(204).send(null)
-    },
-  })
-
-  app.get('/account/counting', {
-    onRequest: parts.guards.account('contexts:read'),
-    schema: {
-      tags,
-      operationId: 'getUsageCounting',
-      summary: 'Get whether your machines count toward market usage statistics',
-      ...needsAccount('contexts:read'),
-      response: { 200: success(Counting, 'Off by default.'), ...problems(...refused) },
-    },
-    handler: async (request) => ({ isCounted: await store.read.marketUsage.isCounted(accountOf(request).accountId) }),
-  })
-
-  app.put('/account/counting', {
-    bodyLimit: SMALL_BODY,
-    onRequest: parts.guards.account('contexts:write'),
-    schema: {
-      tags,
-      operationId: 'setUsageCounting',
-      summary: 'Opt in to or out of market usage statistics',
-      ...needsAccount('contexts:write'),
-      body: Counting,
-      response: { 204: noContent, ...problems(...refused) },
-    },
-    handler: async (request, reply) => {
-      const { isCounted } = request.body
-      await store.write((tx) => tx.marketUsage.setCounted(accountOf(request).accountId, isCounted))
       return reply.code(204).send(null)
     },
   })

@@ -1,15 +1,12 @@
 import { Login } from '@muster/protocol/wire/accounts/accounts.ts'
 import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
-import { EntryId } from '@muster/protocol/wire/contexts/entry-notices.ts'
 import {
   Category,
-  ContextNotice,
   ENTRY_KINDS,
+  EntryId,
   MARKET_SORTS,
   MarketEntry,
   MarketEntryDetails,
-  MIN_COUNTED_USERS,
-  NoticeRequest,
   Tag,
 } from '@muster/protocol/wire/contexts/market.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
@@ -19,7 +16,6 @@ import { accountOf } from '../../http/auth/guard.ts'
 import { notFound } from '../../http/errors/api-error.ts'
 import { needsAccount, problems, success } from '../../http/route-schemas.ts'
 import { NO_NUL } from '../../http/validation/json-body.ts'
-import { readContextNotices } from '../../market/context-notices.ts'
 import { presentEntries } from '../../market/present.ts'
 import { createReaderGuard } from '../../market/reader-guard.ts'
 import { searchTerms } from '../../market/search-terms.ts'
@@ -45,7 +41,6 @@ const ListQuery = Type.Object({
 
 /** Registers the routes for browsing and searching the market. */
 export function registerMarketRoutes(app: App, parts: Parts): void {
-  const { guards, store } = parts
   const { read } = parts.store
   const reader = createReaderGuard(parts)
   // In OpenAPI, an empty requirement makes authentication optional.
@@ -60,7 +55,7 @@ export function registerMarketRoutes(app: App, parts: Parts): void {
       security,
       querystring: ListQuery,
       response: {
-        200: success(pageOf(MarketEntry), 'In the requested order, with deprecated entries last.'),
+        200: success(pageOf(MarketEntry), 'In the requested order.'),
         ...problems(...account, 'invalid-cursor'),
       },
     },
@@ -94,25 +89,6 @@ export function registerMarketRoutes(app: App, parts: Parts): void {
     },
     handler: (request) => entryDetails(read, request.principal ? accountOf(request) : undefined, request.params.id),
   })
-
-  app.post('/market/notices', {
-    bodyLimit: 50_000,
-    onRequest: guards.account('contexts:read'),
-    schema: {
-      tags,
-      operationId: 'getMarketNotices',
-      summary: 'Get deprecation and withdrawal notices for a definition’s contexts',
-      ...needsAccount('contexts:read'),
-      body: NoticeRequest,
-      response: {
-        200: success(pageOf(ContextNotice), 'Contexts that are deprecated or whose version was withdrawn.'),
-        ...problems(...account),
-      },
-    },
-    handler: async (request) => ({
-      items: [...(await readContextNotices(store.read, accountOf(request), request.body.contexts))],
-    }),
-  })
 }
 
 /** Returns the details of a market entry. @throws {ApiError} not-found, also if all versions were withdrawn */
@@ -125,9 +101,8 @@ export async function entryDetails(
   const [presented] = entry === undefined || !isListed(entry) ? [] : await presentEntries(read, [entry])
   if (presented === undefined) throw notFound()
   const isStarred = caller !== undefined && (await read.marketFeedback.hasStarred(id, caller.accountId))
-  const usage = await read.marketUsage.of(id)
   const description = await read.market.description(id)
   const published = (await read.market.versions(id)).filter(({ isWithdrawn }) => !isWithdrawn)
   const versions = published.map(({ version }) => version)
-  return { ...presented, versions, description, isStarred, ...(usage.people < MIN_COUNTED_USERS ? {} : { usage }) }
+  return { ...presented, versions, description, isStarred }
 }

@@ -1,11 +1,9 @@
 import { VersionNumber } from '@muster/protocol/wire/contexts/contexts.ts'
-import { DeprecationRequest } from '@muster/protocol/wire/contexts/entry-notices.ts'
 import { MarketEntryDetails, Publication } from '@muster/protocol/wire/contexts/market.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { accountOf } from '../../http/auth/guard.ts'
 import { needsAccount, noContent, nounOf, problems, success } from '../../http/route-schemas.ts'
-import { deprecate } from '../../market/deprecate.ts'
 import { publishToMarket, requireNothingPrivate, withdrawFromMarket } from '../../market/publish.ts'
 import { PUBLISHED_CLUSTERS, PUBLISHED_CONTEXTS, type PublishedKind } from '../../market/published-kinds.ts'
 import type { App, Parts } from '../../parts.ts'
@@ -19,7 +17,7 @@ const BODY_LIMIT = 250_000
 const tags = ['market']
 const account = ['not-signed-in', 'scope-missing', 'cross-site'] as const
 
-/** Registers the routes for publishing, withdrawing and deprecating contexts and clusters. */
+/** Registers the routes for publishing and withdrawing contexts and clusters. */
 export function registerPublicationRoutes(app: App, parts: Parts): void {
   for (const kind of [PUBLISHED_CONTEXTS, PUBLISHED_CLUSTERS]) registerKind(app, parts, kind)
 }
@@ -29,8 +27,6 @@ function registerKind(app: App, parts: Parts, kind: PublishedKind): void {
   const { path, scopes } = kind
   const noun = nounOf(path)
   const ById = Type.Object({ id: kind.idSchema })
-  const change = (request: FastifyRequest, id: string, input: DeprecationRequest | undefined) =>
-    parts.store.write(async (tx) => deprecate(tx, await findOwn(tx, request, kind, id), input))
 
   app.put(`${path}/:id/publication`, {
     bodyLimit: BODY_LIMIT,
@@ -88,40 +84,6 @@ function registerKind(app: App, parts: Parts, kind: PublishedKind): void {
         const resource = await findOwn(tx, request, kind, request.params.id)
         await withdrawFromMarket(parts, tx, accountOf(request), resource, request.query.version)
       })
-      return reply.code(204).send(null)
-    },
-  })
-
-  app.put(`${path}/:id/deprecation`, {
-    bodyLimit: 5000,
-    onRequest: parts.guards.account(scopes.write),
-    schema: {
-      tags,
-      operationId: `deprecate${noun}`,
-      summary: 'Deprecate a market entry',
-      ...needsAccount(scopes.write),
-      params: ById,
-      body: DeprecationRequest,
-      response: { 204: noContent, ...problems(...account, 'not-found', 'right-missing') },
-    },
-    handler: async (request, reply) => {
-      await change(request, request.params.id, request.body)
-      return reply.code(204).send(null)
-    },
-  })
-
-  app.delete(`${path}/:id/deprecation`, {
-    onRequest: parts.guards.account(scopes.write),
-    schema: {
-      tags,
-      operationId: `undeprecate${noun}`,
-      summary: 'Remove the deprecation',
-      ...needsAccount(scopes.write),
-      params: ById,
-      response: { 204: noContent, ...problems(...account, 'not-found', 'right-missing') },
-    },
-    handler: async (request, reply) => {
-      await change(request, request.params.id, undefined)
       return reply.code(204).send(null)
     },
   })

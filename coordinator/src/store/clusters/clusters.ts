@@ -88,8 +88,6 @@ export interface ClusterStore {
   definition(clusterId: string, version: number): Promise<StoredDefinition | undefined>
   /** Lists versions without their content, newest first. @param among - only these versions */
   versions(clusterId: string, page: PageRequest, among?: readonly number[]): Promise<readonly StoredVersion[]>
-  /** Returns the versions of a definition that an account's clusters were copied from. */
-  copiedVersions(ownerId: string, clusterId: string): Promise<readonly number[]>
 }
 
 /** Creates the queries for clusters. */
@@ -270,16 +268,6 @@ export function createClusterStore(db: Db): ClusterStore {
       if (among !== undefined) query = query.where('version', 'in', among)
       if (after !== undefined) query = query.where('version', '<', Number(after))
       return await query.orderBy('version', 'desc').limit(limit).execute()
-    },
-    async copiedVersions(ownerId, clusterId) {
-      const rows = await db
-        .selectFrom('cluster_origins')
-        .innerJoin('clusters', 'clusters.id', 'cluster_origins.cluster_id')
-        .select('cluster_origins.version as copied')
-        .where('origin_id', '=', clusterId)
-        .where('owner_id', '=', ownerId)
-        .execute()
-      return rows.map(({ copied }) => copied)
     },
     async latestDefinition(clusterId) {
       const row = await select().where('clusters.id', '=', clusterId).executeTakeFirst()

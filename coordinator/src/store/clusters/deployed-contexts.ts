@@ -1,4 +1,3 @@
-import { prepareQuery } from '../database/prepared-query.ts'
 import type { Db } from '../query.ts'
 import type { DeployedCloudKey } from './deployed-clouds.ts'
 
@@ -11,8 +10,6 @@ export interface ContextVersionKey {
 /** Machines with one version of a context, in one cloud of one cluster. */
 export interface DeployedContext extends ContextVersionKey {
   readonly machines: number
-  /** How many of these machines failed to apply it. */
-  readonly failed: number
 }
 
 /**
@@ -21,23 +18,11 @@ export interface DeployedContext extends ContextVersionKey {
 export interface DeployedContextStore {
   /** Replaces the counts for this cluster and cloud. */
   set(key: DeployedCloudKey, contexts: readonly DeployedContext[]): Promise<void>
-  /** Returns the distinct context versions in use in a cloud, sorted. */
-  inCloud(cloudId: string): Promise<readonly ContextVersionKey[]>
 }
 
 /** Creates the queries. */
 export function createDeployedContextStore(db: Db): DeployedContextStore {
-  const inCloud = prepareQuery(db, (cloudId: string) =>
-    db
-      .selectFrom('deployed_contexts')
-      .select(['context_id as id', 'version'])
-      .distinct()
-      .where('cloud_id', '=', cloudId)
-      .orderBy('context_id')
-      .orderBy('version'),
-  )
   return {
-    inCloud,
     async set({ clusterId, cloudId }, contexts) {
       const query = db.deleteFrom('deployed_contexts').where('cluster_id', '=', clusterId)
       await query.where('cloud_id', '=', cloudId).execute()

@@ -36,7 +36,7 @@ export interface Match {
 export interface MarketTermStore {
   /** Replaces an entry's terms. */
   set(entryId: string, terms: readonly MarketTerm[]): Promise<void>
-  /** Returns the listed entries that match all terms, deprecated ones last. `after` is the `cursor` of a match. */
+  /** Returns the listed entries that match all terms. `after` is the `cursor` of a match. */
   search(requested: readonly SearchTerm[], page: PageRequest, options?: SearchOptions): Promise<readonly Match[]>
 }
 
@@ -68,7 +68,7 @@ function sortKeys(sort: MarketSort, hasTerms: boolean): readonly RawBuilder<unkn
     // Shortened, because the key must fit into a cursor.
     title: [sql`lower(substr(title, 1, 24))`],
   }
-  return [sql`case when deprecation is null then 0 else 1 end`, ...keys[sort]]
+  return keys[sort]
 }
 
 function filtersOf({ owner, name, kind, category }: SearchOptions): RawBuilder<unknown>[] {

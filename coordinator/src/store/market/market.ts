@@ -1,4 +1,3 @@
-import type { DeprecationRequest } from '@muster/protocol/wire/contexts/entry-notices.ts'
 import type { Appearance } from '@muster/protocol/wire/contexts/market.ts'
 import { prepareQuery } from '../database/prepared-query.ts'
 import type { Db } from '../query.ts'
@@ -18,10 +17,6 @@ export interface StoredEntry extends Appearance {
   readonly version: number
   /** When it was published. */
   readonly publishedAt: number
-  /** Why it should no longer be used. */
-  readonly deprecation: string | null
-  /** The entry to use instead. */
-  readonly successorId: string | null
   /** Operators have endorsed it. */
   readonly isOfficial: boolean
   /** Operators have hidden it. */
@@ -58,16 +53,12 @@ export interface MarketStore {
   withdraw(id: string, version: number, withdrawnAt: number): Promise<boolean>
   /** Newest first, with those that were withdrawn. */
   versions(id: string): Promise<readonly PublishedVersion[]>
-  /** The withdrawn versions of all these entries. */
-  withdrawn(ids: readonly string[]): Promise<readonly { readonly id: string; readonly version: number }[]>
   /** Changes the owner and removes the official status. */
   setOwner(id: string, ownerId: string): Promise<void>
   /** Moves an entry to a resource that replaces it and has a new owner. */
   move(id: string, next: Pick<StoredEntry, 'id' | 'ownerId'>): Promise<void>
   /** Deletes the entry and all related rows, when its resource is deleted. */
   remove(id: string): Promise<void>
-  /** @param deprecation - undefined removes it */
-  setDeprecation(id: string, deprecation: DeprecationRequest | undefined): Promise<void>
 }
 
 /** Whether an entry is publicly listed: it has a published version and is not hidden. */
@@ -82,17 +73,10 @@ export function createMarketStore(db: Db): MarketStore {
       .selectFrom('market_entries')
       .innerJoin('accounts', 'accounts.id', 'market_entries.owner_id')
       .select(['market_entries.id', 'owner_id as ownerId', 'login as owner', 'name', 'summary', 'tags', 'license'])
-      .select(['version', 'published_at as publishedAt', 'deprecation', 'successor_id as successorId'])
+      .select(['version', 'published_at as publishedAt'])
       .select(['title', 'category', 'icon', 'official_at as officialAt', 'hidden_at as hiddenAt'])
 
   const byIds = prepareQuery(db, (ids: readonly string[]) => from().where('market_entries.id', 'in', ids))
-  const withdrawn = prepareQuery(db, (ids: readonly string[]) =>
-    db
-      .selectFrom('market_versions')
-      .select(['entry_id as id', 'version'])
-      .where('entry_id', 'in', ids)
-      .where('withdrawn_at', 'is not', null),
-  )
 
   /** Makes the latest version that was not withdrawn the one that is shown. */
   async function showLatest(id: string): Promise<void> {
@@ -114,7 +98,6 @@ export function createMarketStore(db: Db): MarketStore {
 
   return {
     versions,
-    withdrawn: async (ids) => (ids.length === 0 ? [] : await withdrawn(ids)),
     async find(id) {
       const row = await from().where('market_entries.id', '=', id).executeTakeFirst()
       return row === undefined ? undefined : fromRow(row)
@@ -160,10 +143,6 @@ export function createMarketStore(db: Db): MarketStore {
       await showLatest(id)
       return result.numUpdatedRows > 0n
     },
-    async setDeprecation(id, deprecation) {
-      const changed = { deprecation: deprecation?.reason ?? null, successor_id: deprecation?.successor ?? null }
-      await db.updateTable('market_entries').set(changed).where('id', '=', id).execute()
-    },
     async remove(id) {
       await db.deleteFrom('market_entries').where('id', '=', id).execute()
     },
@@ -175,8 +154,6 @@ export function createMarketStore(db: Db): MarketStore {
       for (const table of ['market_versions', 'market_stars', 'market_reports'] as const) {
         await db.updateTable(table).set({ entry_id: next.id }).where('entry_id', '=', id).execute()
       }
-      const successor = { successor_id: next.id }
-      await db.updateTable('market_entries').set(successor).where('successor_id', '=', id).execute()
       await db.deleteFrom('market_entries').where('id', '=', id).execute()
     },
     async setOwner(id, ownerId) {

@@ -222,7 +222,6 @@ interface DeployedContextsTable {
   context_id: string
   version: number
   machines: number
-  failed: number
 }
 
 /** Console requests for cloud agents, stored only while a client waits. */

@@ -1,21 +1,12 @@
 import type { Category, EntryIcon } from '@muster/protocol/wire/contexts/market.ts'
 
-/** The tables of the market and of copies' origins. */
+/** The tables of the market. */
 export interface MarketTables {
-  context_origins: { context_id: string } & OriginColumns
-  cluster_origins: { cluster_id: string } & OriginColumns
   market_entries: MarketEntriesTable
   market_versions: MarketVersionsTable
   market_terms: MarketTermsTable
   market_stars: MarketStarsTable
   market_reports: MarketReportsTable
-  counted_accounts: CountedAccountsTable
-}
-
-interface OriginColumns {
-  origin_id: string
-  name: string
-  version: number
 }
 
 interface MarketEntriesTable {
@@ -35,15 +26,8 @@ interface MarketEntriesTable {
   /** Latest version that was not withdrawn; 0 when there is none. */
   version: number
   published_at: number
-  /** Why it should no longer be used. */
-  deprecation: string | null
-  successor_id: string | null
   official_at: number | null
   hidden_at: number | null
-}
-
-interface CountedAccountsTable {
-  account_id: string
 }
 
 interface MarketStarsTable {

@@ -221,44 +221,6 @@ test('no search query causes an error', async () => {
   await found(bob, 'query=%FF%')
 })
 
-test('a copy shows its original and newer versions, even when the original is gone', async () => {
-  const { alice, bob, id, path } = await start()
-  const copy = (version: number) =>
-    write(bob, CONTEXTS, { name: `copy-${version}`, format: 'plain', body: 'mine', origin: { id, version } })
-  for (const version of [1, 9]) expect((await copy(version)).status).toBe(404)
-  const origin = `${CONTEXTS}/${textAt(await copy(2), 'id')}/origin`
-  expect((await bob.call('GET', origin)).json).toEqual({
-    origin: { id, name: 'alice/atlas', version: 2, latest: 2 },
-  })
-  await publish(alice, id, 3)
-  expect((await bob.call('GET', origin)).json).toMatchObject({ origin: { version: 2, latest: 3 } })
-  expect((await bob.call('PUT', origin, { body: { version: 3 } })).status).toBe(204)
-  expect((await bob.call('GET', origin)).json).toMatchObject({ origin: { version: 3, latest: 3 } })
-  for (const version of [2, 3]) await withdraw(alice, id, version)
-  expect((await bob.call('GET', origin)).json).toEqual({ origin: { name: 'alice/atlas', version: 3 } })
-  expect((await alice.call('GET', `${path}/origin`)).json).toEqual({})
-  expect((await alice.call('GET', origin)).status).toBe(404)
-})
-
-test('a user who finds or uses a deprecated context sees the reason and the replacement', async () => {
-  const { alice, bob, id, path } = await start()
-  const next = await create(alice, 'atlas-2')
-  const deprecate = (body: object) => alice.call('PUT', `${path}/deprecation`, { body })
-  for (const successor of [next, id]) {
-    expect((await deprecate({ reason: 'Old.', successor })).json).toMatchObject({ code: 'invalid-request' })
-  }
-  await publish(alice, next)
-  expect((await deprecate({ reason: 'Old.', successor: next })).status).toBe(204)
-  const deprecation = { reason: 'Old.', successor: { id: next, owner: 'alice', name: 'atlas-2' } }
-  expect((await bob.call('GET', `${MARKET}/${id}`)).json).toMatchObject({ deprecation })
-  expect((await bob.call('GET', path)).json).toMatchObject({ deprecation })
-  await withdraw(alice, next, 1)
-  expect((await bob.call('GET', path)).json['deprecation']).toEqual({ reason: 'Old.' })
-  expect((await alice.call('DELETE', `${path}/deprecation`)).status).toBe(204)
-  expect((await bob.call('GET', path)).json).not.toHaveProperty('deprecation')
-  expect((await bob.call('DELETE', `${path}/deprecation`)).status).toBe(404)
-})
-
 test('users star and report entries; operators hide them from everyone not using them, or mark them as official', async () => {
   const { testApp, alice, bob, id, path } = await start()
   const operator = await testApp.signUp('operator')
@@ -295,27 +257,6 @@ test('users star and report entries; operators hide them from everyone not using
   await alice.call('PUT', `${path}/shares`, { body: { with: 'bob', right: 'own' } })
   await write(bob, `${path}/owner`, {})
   expect((await bob.call('GET', entry)).json).toMatchObject({ owner: 'bob', isOfficial: false })
-})
-
-test('an entry shows how many opted-in users run it, once there are at least five', async () => {
-  const { testApp, bob, id } = await start()
-  const context = { id, name: 'atlas', version: 2 }
-  const usage = async () => (await bob.call('GET', `${MARKET}/${id}`)).json['usage']
-  const count = (person: TestPerson, isCounted: boolean) =>
-    person.call('PUT', '/api/v2/account/counting', { body: { isCounted } })
-  for (const login of ['one', 'two', 'three', 'four', 'five']) {
-    expect(await usage()).toBeUndefined()
-    const person = await testApp.signUp(login)
-    expect((await person.call('GET', '/api/v2/account/counting')).json).toEqual({ isCounted: false })
-    await count(person, true)
-    await exchange(await pairMachine(testApp, person), { status: statusBody({ context }) })
-  }
-  expect(await usage()).toEqual({ people: 5, machines: 5, failed: 0 })
-  const other = await testApp.signUp('other')
-  await exchange(await pairMachine(testApp, other), { status: statusBody({ context }) })
-  expect(await usage()).toMatchObject({ people: 5 })
-  await count(other, true)
-  expect(await usage()).toMatchObject({ people: 6 })
 })
 
 test('a cluster definition is published without owner-specific parts, once its contexts are published', async () => {

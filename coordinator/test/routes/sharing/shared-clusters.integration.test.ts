@@ -62,8 +62,6 @@ test('a definition is transferred with its versions, but without anything create
   await bob.call('POST', '/api/v2/contexts', { body: { name: 'queue', ...context }, ...once('queue') })
   await define(alice, [{ name: 'north' }], ['web@3', 'queue', 'bob/own', 'carol/other@2'])
   await alice.call('PUT', `${path}/shares`, { body: { with: 'carol', right: 'own' } })
-  const copied = `/api/v2/clusters/${await createCluster(carol, [cloud], 'copy')}/origin`
-  await carol.call('PUT', copied, { body: { id: path.split('/').at(-1), version: 2 } })
   await share('own')
   expect((await bob.call('POST', `${path}/owner`)).status).toBe(204)
   expect([(await alice.call('GET', path)).status, (await bob.call('GET', path)).status]).toEqual([404, 404])
@@ -76,7 +74,6 @@ test('a definition is transferred with its versions, but without anything create
   ])
   expect(text).not.toContain(cloud.identity.peer)
   expect((await carol.call('GET', next)).json).toMatchObject({ owner: 'bob', right: 'edit' })
-  expect((await carol.call('GET', copied)).json).toMatchObject({ origin: { id: taken?.['id'], version: 2 } })
   expect(listAt(await bob.call('GET', `${next}/costs`), 'items')).toEqual([])
 })
 

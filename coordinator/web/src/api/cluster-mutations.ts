@@ -6,7 +6,6 @@ import {
   type UnsignedVersion,
 } from '@muster/clusters/deploy/hand-joined.ts'
 import { rememberUsers } from '@muster/clusters/deploy/inherited-users.ts'
-import { recordFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
 import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import type {
   Cluster,
@@ -19,22 +18,11 @@ import { ensureOwner } from '../orders/owner-query.ts'
 import { api } from './api.ts'
 import { clusterQuery } from './queries.ts'
 
-/** Input for creating a cluster. */
-interface CreateClusterInput {
-  readonly cluster: NewCluster
-  /** The definition that it is copied from, as `OWNER/NAME@VERSION`. */
-  readonly origin?: string | undefined
-}
-
 /** Creates a cluster with version 1 of its definition. */
 export function useCreateCluster() {
   const client = useQueryClient()
   return useMutation({
-    mutationFn: async ({ cluster, origin }: CreateClusterInput) => {
-      const created = await api.clusters.create(cluster)
-      await recordFileOrigin(api, created.value.id, origin, {})
-      return created
-    },
+    mutationFn: (cluster: NewCluster) => api.clusters.create(cluster),
     onSuccess: (created) => {
       client.setQueryData(clusterQuery(created.value.id).queryKey, created)
       return client.invalidateQueries({ queryKey: ['clusters', 'list'] })

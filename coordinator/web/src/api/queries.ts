@@ -1,11 +1,9 @@
 import { readableContexts } from '@muster/contexts/context/readable-contexts.ts'
-import { contextNotices } from '@muster/contexts/market/notices.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { browserName } from '@muster/protocol/format/browser-name.ts'
 import type { Session } from '@muster/protocol/wire/accounts/accounts.ts'
 import { includesRight } from '@muster/protocol/wire/accounts/sharing.ts'
-import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { queryOptions } from '@tanstack/react-query'
 import { api } from './api.ts'
 import { maybeSignedIn, setSignedInHint } from './session-hint.ts'
@@ -68,14 +66,6 @@ export function contextQuery(id: string) {
   return queryOptions({
     queryKey: ['contexts', 'one', id],
     queryFn: ({ signal }) => api.contexts.get(id, { signal }),
-  })
-}
-
-/** The context that this one was copied from, or null if it is not a copy. */
-export function originQuery(id: string) {
-  return queryOptions({
-    queryKey: ['contexts', 'origin', id],
-    queryFn: async ({ signal }) => (await api.contexts.origin(id, { signal })) ?? null,
   })
 }
 
@@ -174,22 +164,6 @@ export function clusterVersionQuery(id: string, version: number) {
     queryKey: ['definition-version', id, version],
     queryFn: ({ signal }) => api.clusters.version(id, version, { signal }),
     staleTime: Number.POSITIVE_INFINITY,
-  })
-}
-
-/** The definition that a cluster was copied from, or null if it is not a copy. */
-export function clusterOriginQuery(id: string) {
-  return queryOptions({
-    queryKey: ['clusters', 'origin', id],
-    queryFn: async ({ signal }) => (await api.clusters.origin(id, { signal })) ?? null,
-  })
-}
-
-/** Deprecation and withdrawal notices for the contexts that a definition references. */
-export function contextNoticesQuery({ services }: Pick<ClusterDefinition, 'services'>) {
-  return queryOptions({
-    queryKey: ['market', 'notices', services.map(({ context = '' }) => context)],
-    queryFn: ({ signal }) => contextNotices(api, { services }, { signal }),
   })
 }
 

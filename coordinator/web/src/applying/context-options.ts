@@ -37,7 +37,7 @@ interface Choices {
  */
 export function contextGroups({ contexts, machines, entries, chosen, present }: Choices): ContextGroup[] {
   const known = new Set(contexts.map(({ id }) => id))
-  const available: (Context | MarketEntry)[] = entries.filter((one) => !isCluster(one) && one.deprecation === undefined)
+  const available: (Context | MarketEntry)[] = entries.filter((one) => !isCluster(one))
   if (chosen !== undefined && available.every(({ id }) => id !== chosen.id)) available.unshift(chosen)
   const others = available.filter(({ id }) => !known.has(id))
   const optionOf = (one: Context | MarketEntry) => ({ value: one.id, label: labelOf(one, present) })

@@ -1,10 +1,8 @@
 import { Stack } from '@mantine/core'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useNavigate } from '@tanstack/react-router'
-import { DeprecationNote } from '../market/deprecation-note.tsx'
 import { PublishedNote } from '../market/published-note.tsx'
 import { SharedNote } from '../sharing/shared-note.tsx'
-import { ClusterNotices } from './cluster-notices.tsx'
 import { SHARED_CLUSTERS } from './cluster-sharing.ts'
 import { DefinitionView } from './definition/definition-view.tsx'
 
@@ -18,8 +16,6 @@ export function SharedCluster({ cluster, etag }: { readonly cluster: Cluster; re
       ) : (
         <SharedNote kind={SHARED_CLUSTERS} thing={cluster} onGone={() => void navigate({ to: '/clusters' })} />
       )}
-      <DeprecationNote deprecation={cluster.deprecation} />
-      <ClusterNotices cluster={cluster} />
       <DefinitionView cluster={cluster} etag={etag} />
     </Stack>
   )

@@ -40,7 +40,7 @@ function CopyForm({ context, onCancel }: { readonly context: Context; readonly o
     const { format, body } = text.data
     const note = `from ${referenceOf(context)}@${latest.version}`
     create.mutate(
-      { name: name.trim(), description, note, format, body, origin: { id, version: latest.version } },
+      { name: name.trim(), description, note, format, body },
       { onSuccess: ({ value }) => void navigate({ to: '/contexts/$id', params: { id: value.id }, search: {} }) },
     )
   }

@@ -8,7 +8,6 @@ import { IconArrowUp, IconForms, IconSwitchHorizontal } from '@tabler/icons-reac
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
 import { usableContextsQuery } from '../api/queries.ts'
-import { NoticeAlerts } from '../market/notice-alerts.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { LastApply } from './last-apply.tsx'
 import { MachineContext } from './machine-context.tsx'
@@ -59,7 +58,6 @@ export function ContextSection({ machine, connection, view }: ContextSectionProp
             )}
           </Group>
         </Group>
-        <NoticeAlerts notice={machine.notice} />
         {latest !== undefined && context?.id !== undefined && (
           <NewVersion machineId={machine.id} contextId={context.id} version={latest} isRefused={isUnfilled} />
         )}

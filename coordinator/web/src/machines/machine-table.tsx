@@ -1,7 +1,6 @@
 import { Stack, Text } from '@mantine/core'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { Link } from '@tanstack/react-router'
-import { NoticeBadge } from '../market/notice-badge.tsx'
 import { type Column, RowTable } from '../shell/row-table.tsx'
 import { AgeText } from '../shell/time/age-text.tsx'
 import { MachineContext } from './machine-context.tsx'
@@ -18,7 +17,6 @@ const COLUMNS: readonly Column<Machine>[] = [
       <Stack gap={2} align="flex-start">
         <MachineContext context={machine.status.context} />
         <NewerVersion machine={machine} />
-        <NoticeBadge notice={machine.notice} />
       </Stack>
     ),
   },

@@ -2,7 +2,6 @@ import { Stack } from '@mantine/core'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { useQuery } from '@tanstack/react-query'
 import { sharedMachinesQuery } from '../api/queries.ts'
-import { NoticeBadge } from '../market/notice-badge.tsx'
 import { SHARED_COLUMNS, SharedTable } from '../sharing/shared-table.tsx'
 import type { Column } from '../shell/row-table.tsx'
 import { AgeText } from '../shell/time/age-text.tsx'
@@ -17,10 +16,9 @@ const COLUMNS: readonly Column<Machine>[] = [
   {
     label: 'Context',
     isPlain: true,
-    cell: ({ status, notice }) => (
+    cell: ({ status }) => (
       <Stack gap={2} align="flex-start">
         <MachineContext context={status.context} />
-        <NoticeBadge notice={notice} />
       </Stack>
     ),
   },

@@ -1,7 +1,6 @@
 import { Paper, Stack, Title } from '@mantine/core'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { useNavigate } from '@tanstack/react-router'
-import { NoticeAlerts } from '../market/notice-alerts.tsx'
 import { SharedNote } from '../sharing/shared-note.tsx'
 import { LastApply } from './last-apply.tsx'
 import { MachineFactsList } from './machine-facts-list.tsx'
@@ -17,7 +16,6 @@ export function SharedMachine({ machine }: { readonly machine: Machine }) {
         thing={machine}
         onGone={() => void navigate({ to: '/machines' })}
       />
-      <NoticeAlerts notice={machine.notice} />
       <Paper component="section" withBorder p="md" aria-label="Last apply">
         <Stack gap="sm">
           <Title order={2}>Last apply</Title>

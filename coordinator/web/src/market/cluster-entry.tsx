@@ -4,7 +4,6 @@ import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.
 import type { MarketEntry } from '@muster/protocol/wire/contexts/market.ts'
 import { useQuery } from '@tanstack/react-query'
 import { clusterQuery } from '../api/queries.ts'
-import { ClusterNotices } from '../clusters/cluster-notices.tsx'
 import { CopyCluster } from '../clusters/copy-cluster.tsx'
 import { CompareDefinitionVersions } from '../clusters/definition/compare-definition-versions.tsx'
 import { DefinitionParts } from '../clusters/definition/definition-view.tsx'
@@ -28,7 +27,6 @@ export function ClusterContents({ entry: { id, owner } }: { readonly entry: Mark
       <QueryView query={cluster} what="definition">
         {({ value: { definition } }) => (
           <Stack gap="lg">
-            <ClusterNotices cluster={{ owner, definition }} />
             <DefinitionParts definition={copyDefinition({ owner, definition })} isOwn={false} />
             <EntryReview definition={copyDefinition({ owner, definition })} />
           </Stack>

@@ -5,7 +5,6 @@ import { isCluster, type MarketEntry } from '@muster/protocol/wire/contexts/mark
 import { Link } from '@tanstack/react-router'
 import { AgeText } from '../shell/time/age-text.tsx'
 import { CATEGORIES, ListingIcon } from './appearance.tsx'
-import { NoticeBadge } from './notice-badge.tsx'
 
 /** Card for one listing in the market. */
 export function EntryCard({ entry }: { readonly entry: MarketEntry }) {
@@ -26,7 +25,6 @@ export function EntryCard({ entry }: { readonly entry: MarketEntry }) {
         </Text>
         <Group gap={6}>
           <EntryBadges entry={entry} />
-          <NoticeBadge notice={entry} />
         </Group>
         <Text size="xs" c="dimmed" component="div">
           {entry.stars > 0 && `${formatCount(entry.stars, 'star')} · `}

@@ -4,7 +4,6 @@ import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useMemo, useState } from 'react'
 import { QueryView } from '../shell/query-view.tsx'
-import { DeprecateForm } from './deprecate-form.tsx'
 import { ListingStatus } from './listing-status.tsx'
 import { ownEntryQuery } from './market-queries.ts'
 import { PrivateValueAlert } from './private-value-alert.tsx'
@@ -38,7 +37,6 @@ export function PublishCluster({ cluster: { id, name, version, definition } }: {
                 onAccept={() => setAccepted(true)}
               />
             )}
-            {published !== null && <DeprecateForm entry={published} />}
           </>
         )}
       </QueryView>

@@ -3,7 +3,6 @@ import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
 import { useQuery } from '@tanstack/react-query'
 import { VersionText } from '../contexts/versions/version-text.tsx'
 import { QueryView } from '../shell/query-view.tsx'
-import { DeprecateForm } from './deprecate-form.tsx'
 import { ListingStatus } from './listing-status.tsx'
 import { ownEntryQuery } from './market-queries.ts'
 import { PrivateValueCheck } from './private-value-check.tsx'
@@ -40,7 +39,6 @@ export function PublishSection({ context, etag }: PublishSectionProps) {
                   )}
                 </VersionText>
               )}
-              {published !== null && <DeprecateForm entry={published} />}
             </>
           )}
         </QueryView>

@@ -58,11 +58,6 @@ test("the user's own contexts come first, and nothing is listed twice", () => {
   ])
 })
 
-test('deprecated contexts are not listed', () => {
-  const outdated = entry('ctx_1', 'old', { deprecation: { reason: 'Use the new one' } })
-  expect(contextGroups({ ...NOTHING, entries: [outdated] })).toEqual([])
-})
-
 test('the selected context stays in the list, whatever the market search is', () => {
   const chosen = { ...context('ctx_1', 'atlas-desktop'), owner: 'muster' }
   const groups = contextGroups({ ...NOTHING, chosen, entries: [entry('ctx_2', 'other')] })

@@ -1,6 +1,5 @@
 import { type Static, Type } from 'typebox'
 import { MAX_REASON_LENGTH, Timestamp } from '../common.ts'
-import { EntryNotice } from '../contexts/entry-notices.ts'
 import { ApplySummary } from '../machines/machines.ts'
 import { ClusterLabel } from './clusters.ts'
 import { MachineSetup } from './machine-setup.ts'
@@ -134,8 +133,6 @@ export const Assignment = Type.Object({
   ),
   /** Applied along with the context. Absent if there is no context. */
   setup: Type.Optional(MachineSetup),
-  /** A market notice about that context, shown on the console. */
-  notice: Type.Optional(EntryNotice),
   /** Values for the `{{cluster.secret.NAME}}` placeholders in the context. */
   secrets: Type.Record(Type.String({ pattern: '^[a-z0-9-]{1,63}$' }), Type.String({ maxLength: 4096 })),
   /** The services whose ports the machine must be able to reach; absent if there are none. */

@@ -3,7 +3,6 @@ import { AccountId, Login } from '../accounts/accounts.ts'
 import { MAX_KEYRING_VERSIONS, SealingKey, StatementText } from '../accounts/keyring.ts'
 import { Audience } from '../accounts/sharing.ts'
 import { idSchema, MAX_MESSAGE_LENGTH, Timestamp } from '../common.ts'
-import { EntryNotice } from '../contexts/entry-notices.ts'
 import { AccessText, OwnershipTransfer } from '../machines/machine-access.ts'
 import { MAX_EXCHANGE_WAIT_MS } from '../machines/orders.ts'
 import { CloudCatalog, CloudUser } from './clouds.ts'
@@ -49,9 +48,6 @@ export const MAX_REPORTED_USERS = MAX_CLOUD_USERS + MAX_AGENT_CLUSTERS
 
 /** Maximum number of amendments per exchange. The rest follow in the next one. */
 export const MAX_AMENDMENTS = 20
-
-/** Maximum number of context notices per exchange response. */
-export const MAX_NOTICES = 500
 
 /** Maximum number of daily cost records per exchange. The rest follow in the next one. */
 export const MAX_REPORTED_DAYS = 500
@@ -268,14 +264,6 @@ export const AgentExchange = Type.Object({
 })
 export type AgentExchange = Static<typeof AgentExchange>
 
-/** A market notice about one version of a context. */
-export const VersionNotice = Type.Object({
-  id: Type.String({ maxLength: 40 }),
-  version: Type.Integer({ minimum: 1 }),
-  ...EntryNotice.properties,
-})
-export type VersionNotice = Static<typeof VersionNotice>
-
 /** Response to an `AgentExchange`. */
 export const AgentExchangeResponse = Type.Object({
   isEnabled: Type.Boolean(),
@@ -294,8 +282,6 @@ export const AgentExchangeResponse = Type.Object({
   newOwner: Type.Optional(OwnershipTransfer),
   /** Signed `Keyring`s newer than the agent's, oldest first within each account. */
   keyrings: Type.Optional(Type.Array(StatementText, { maxItems: MAX_KEYRING_VERSIONS })),
-  /** Notices about the contexts in use here, for the machines' consoles. These never end the long poll early. */
-  notices: Type.Optional(Type.Array(VersionNotice, { maxItems: MAX_NOTICES })),
   /** Console requests that users are waiting on. Resent until the agent responds. */
   consoleRequests: Type.Optional(Type.Array(PendingConsoleRequest, { maxItems: MAX_CONSOLE_REQUESTS })),
   /**

@@ -1,7 +1,6 @@
 import { type Static, Type } from 'typebox'
 import { SHARED_FIELDS } from '../accounts/sharing.ts'
 import { idSchema, Timestamp } from '../common.ts'
-import { Deprecation } from '../contexts/entry-notices.ts'
 import { DistributionName } from './clouds.ts'
 import { GpuCount, GpuModel } from './gpus.ts'
 import { HomeSpec } from './home.ts'
@@ -278,8 +277,6 @@ export const Cluster = Type.Object({
   isAdministered: Type.Optional(Type.Literal(true)),
   /** True if the account has access only through the market, and sees only the published versions. */
   isPublished: Type.Optional(Type.Literal(true)),
-  /** Set if its market entry is deprecated. */
-  deprecation: Type.Optional(Deprecation),
   /** Only in `GET /clusters` without a `name`, and only for those who may see the cluster's machines. */
   status: Type.Optional(StatusSummary),
 })

@@ -1,7 +1,6 @@
 import { type Static, Type } from 'typebox'
 import { SHARED_FIELDS } from '../accounts/sharing.ts'
 import { DisplayName, idSchema, Timestamp } from '../common.ts'
-import { Deprecation, EntryId, EntryNotice } from './entry-notices.ts'
 
 export const ContextId = idSchema('ctx')
 
@@ -56,8 +55,6 @@ export const Context = Type.Object({
   ...SHARED_FIELDS,
   /** True if the account has access only through the market, and sees only the published versions. */
   isPublished: Type.Optional(Type.Literal(true)),
-  /** Set if its market entry is deprecated. */
-  deprecation: Type.Optional(Deprecation),
 })
 export type Context = Static<typeof Context>
 
@@ -72,42 +69,12 @@ const versionBody = {
   note: Type.String({ maxLength: 500, default: '' }),
 }
 
-/** The context version that a copy was made from. */
-export const OriginVersion = Type.Object({ id: ContextId, version: VersionNumber })
-export type OriginVersion = Static<typeof OriginVersion>
-
-/** The source of a copy. If `latest` is absent, the original was deleted or is no longer shared. */
-export const Origin = Type.Object({
-  id: Type.Optional(EntryId),
-  /** `NAME`, or `OWNER/NAME` if it belongs to another user. */
-  name: Type.String(),
-  /** The last version that was merged or reviewed. */
-  version: VersionNumber,
-  latest: Type.Optional(VersionNumber),
-  /** A market notice about that version. */
-  notice: Type.Optional(EntryNotice),
-})
-export type Origin = Static<typeof Origin>
-
-/** `GET /contexts/{id}/origin`, `GET /clusters/{id}/origin`: empty unless the resource is a copy. */
-export const OriginResponse = Type.Object({ origin: Type.Optional(Origin) })
-
-/** `PUT /contexts/{id}/origin`, `PUT /clusters/{id}/origin`: marks the original as reviewed up to this version. */
-export const SeenOrigin = Type.Object({
-  /** Required the first time if no origin was recorded when the copy was made. */
-  id: Type.Optional(EntryId),
-  version: VersionNumber,
-})
-export type SeenOrigin = Static<typeof SeenOrigin>
-
 /**
  * `POST /contexts` (Idempotency-Key required): creates a context with version 1. Names are unique per owner, else 409.
  */
 export const NewContext = Type.Object({
   name: DisplayName,
   description: Type.String({ maxLength: 2000, default: '' }),
-  /** Set for a copy. */
-  origin: Type.Optional(OriginVersion),
   ...versionBody,
 })
 export type NewContext = Static<typeof NewContext>

@@ -1,8 +1,10 @@
 import { type Static, Type } from 'typebox'
 import { Login } from '../accounts/accounts.ts'
-import { DisplayName, Timestamp } from '../common.ts'
+import { DisplayName, idSchema, Timestamp } from '../common.ts'
 import { VersionNumber } from './contexts.ts'
-import { Deprecation, EntryId, EntryNotice } from './entry-notices.ts'
+
+/** The id of a publishable resource: a context or a cluster definition. */
+export const EntryId = Type.Union([idSchema('ctx'), idSchema('clu')])
 
 /** A keyword for searching and filtering entries, such as `atlas` or `batch`. */
 export const Tag = Type.String({
@@ -45,7 +47,7 @@ export const ENTRY_KINDS = ['cluster', 'context'] as const
 export type EntryKind = (typeof ENTRY_KINDS)[number]
 
 /**
- * Sort orders. Deprecated entries are last in each. Without a query, `relevance` lists official clusters, then official
+ * Sort orders. Without a query, `relevance` lists official clusters, then official
  * contexts, then the rest, newest first.
  */
 export const MARKET_SORTS = ['relevance', 'stars', 'newest', 'title'] as const
@@ -125,19 +127,12 @@ export const MarketEntry = Type.Object({
   version: VersionNumber,
   /** When this version was published. */
   publishedAt: Timestamp,
-  deprecation: Type.Optional(Deprecation),
   /** True if this coordinator's operators endorse the entry. */
   isOfficial: Type.Boolean(),
   /** Number of users who have starred it. */
   stars: Type.Integer({ minimum: 0 }),
 })
 export type MarketEntry = Static<typeof MarketEntry>
-
-/** Minimum number of users before usage is shown. With fewer, individuals could be identified. */
-export const MIN_COUNTED_USERS = 5
-
-/** `GET` and `PUT /account/counting`: whether the account's machines are included in the market's usage statistics. */
-export const Counting = Type.Object({ isCounted: Type.Boolean() })
 
 /** `GET /market/{id}`: an entry with its description. Its versions are those of the context. */
 export const MarketEntryDetails = Type.Object({
@@ -147,24 +142,8 @@ export const MarketEntryDetails = Type.Object({
   description: Description,
   /** Whether this account has starred it. */
   isStarred: Type.Boolean(),
-  /** Usage by accounts that opted in. Absent if there are fewer than `MIN_COUNTED_USERS`. */
-  usage: Type.Optional(
-    Type.Object({
-      people: Type.Integer(),
-      machines: Type.Integer(),
-      /** Machines whose last apply failed. */
-      failed: Type.Integer(),
-    }),
-  ),
 })
 export type MarketEntryDetails = Static<typeof MarketEntryDetails>
-
-/** `POST /market/notices`: looks up notices for context references from a cluster definition. */
-export const NoticeRequest = Type.Object({ contexts: Type.Array(Type.String({ maxLength: 160 }), { maxItems: 64 }) })
-
-/** One item of the response. Contexts without a notice are omitted. */
-export const ContextNotice = Type.Object({ context: Type.String(), ...EntryNotice.properties })
-export type ContextNotice = Static<typeof ContextNotice>
 
 /** `PUT /market/{id}/report` (204): reports an entry to the operators, replacing this account's earlier report. */
 export const NewReport = Type.Object({ reason: Type.String({ minLength: 1, maxLength: 500 }) })

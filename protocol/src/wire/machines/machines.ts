@@ -3,7 +3,6 @@ import { Login } from '../accounts/accounts.ts'
 import { SigningKey, StatementText } from '../accounts/keyring.ts'
 import { SHARED_FIELDS } from '../accounts/sharing.ts'
 import { DisplayName, idSchema, Timestamp } from '../common.ts'
-import { EntryNotice } from '../contexts/entry-notices.ts'
 
 export const MachineId = idSchema('mch')
 
@@ -125,8 +124,6 @@ export const Machine = Type.Object({
   /** True if it was seen within the last 90 seconds. */
   isOnline: Type.Boolean(),
   status: MachineStatus,
-  /** A notice about its context, if that is or was in the market. */
-  notice: Type.Optional(EntryNotice),
   /** A signed `MachineKeys`. Without it, the machine accepts no orders until its owner pairs it again. */
   keys: Type.Optional(StatementText),
   ...SHARED_FIELDS,

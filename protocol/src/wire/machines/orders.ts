@@ -2,7 +2,6 @@ import { type Static, Type } from 'typebox'
 import { AccountId } from '../accounts/accounts.ts'
 import { MAX_KEYRING_VERSIONS, StatementText } from '../accounts/keyring.ts'
 import { idSchema, Timestamp } from '../common.ts'
-import { EntryNotice } from '../contexts/entry-notices.ts'
 import { AccessText, OwnershipTransfer } from './machine-access.ts'
 import { MachineId, MachineStatus, PinRequestId } from './machines.ts'
 
@@ -143,7 +142,5 @@ export const ExchangeResponse = Type.Object({
    * A request to show a PIN on the console. Resent until the status refers to it, and only to machines that support it.
    */
   pinRequest: Type.Optional(PinRequestId),
-  /** A notice about the reported context, for the console. It never ends the long poll early. */
-  notice: Type.Optional(EntryNotice),
 })
 export type ExchangeResponse = Static<typeof ExchangeResponse>

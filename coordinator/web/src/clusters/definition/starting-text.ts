@@ -16,14 +16,8 @@ export interface Creator {
 /**
  * Writes a template or someone else's definition as a file with the creator's clouds, and the creator as its admin.
  * Shared clouds are never chosen for her, because their owners would receive the cluster's secrets.
- *
- * @param origin - `OWNER/NAME@VERSION` of a copy
  */
-export function startingText(
-  { name, ...original }: NewCluster,
-  { login, clouds, target }: Creator,
-  origin?: string,
-): string {
+export function startingText({ name, ...original }: NewCluster, { login, clouds, target }: Creator): string {
   const services = original.services.map((service) => {
     const flavor = { ...service.flavor, ...(target && fitFlavor(service, target, false)) }
     return Object.keys(flavor).length === 0 ? service : { ...service, flavor }
@@ -33,5 +27,5 @@ export function startingText(
   // Without any cloud to choose from, the original ones stay, so that the definition can be saved.
   const placed = clouds.length === 0 ? definition : replaceClouds(definition, own)
   const users = [{ name: userNameOf(login), admin: true }]
-  return writeClusterFile(name, isForPeople(placed) ? { ...placed, users } : placed, origin)
+  return writeClusterFile(name, isForPeople(placed) ? { ...placed, users } : placed)
 }

@@ -10,7 +10,6 @@ import { IdentitySection } from '../../settings/identity-section.tsx'
 import { PasswordSection } from '../../settings/password-section.tsx'
 import { SessionSection } from '../../settings/session-section.tsx'
 import { TokenSection } from '../../settings/token-section.tsx'
-import { UsageStatisticsSection } from '../../settings/usage-statistics-section.tsx'
 import { Page } from '../../shell/page.tsx'
 import { AgeText } from '../../shell/time/age-text.tsx'
 
@@ -52,7 +51,6 @@ export function SettingsPage() {
       <ClientSection />
       <SessionSection />
       <TokenSection />
-      <UsageStatisticsSection />
       {session && <DeleteAccount login={session.account.login} />}
     </Page>
   )

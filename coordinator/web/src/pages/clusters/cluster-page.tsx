@@ -6,14 +6,11 @@ import { useParams } from '@tanstack/react-router'
 import { overviewQuery } from '../../api/deployment-queries.ts'
 import { presentData } from '../../api/gone.ts'
 import { clusterQuery } from '../../api/queries.ts'
-import { ClusterNotices } from '../../clusters/cluster-notices.tsx'
-import { ClusterOrigin } from '../../clusters/cluster-origin.tsx'
 import { ClusterTabs } from '../../clusters/cluster-tabs.tsx'
 import { CopyCluster } from '../../clusters/copy-cluster.tsx'
 import { AuthorizeMachine } from '../../clusters/members/authorize-machine.tsx'
 import { UnsignedVersionNotice } from '../../clusters/members/unsigned-version.tsx'
 import { SharedCluster } from '../../clusters/shared-cluster.tsx'
-import { DeprecationNote } from '../../market/deprecation-note.tsx'
 import { Page } from '../../shell/page.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
 import { ClusterStatusPanel } from '../../status/cluster-status-panel.tsx'
@@ -41,16 +38,12 @@ export function ClusterPage() {
               {(current) => (
                 <UnlessStale receivedAt={overview.dataUpdatedAt}>
                   <ClusterStatusPanel status={current.status} />
-                  {isOwn ? (
-                    <ClusterOrigin clusterId={id} />
-                  ) : (
+                  {!isOwn && (
                     <Alert color="blue" variant="light" title={`You co-administer ${value.owner}’s cluster`}>
                       Its machines run at {value.owner}’s expense. Contexts and clouds without an owner in their name
                       are {value.owner}’s.
                     </Alert>
                   )}
-                  <DeprecationNote deprecation={value.deprecation} />
-                  <ClusterNotices cluster={value} />
                   {isOwn && <UnsignedVersionNotice cluster={value} />}
                   <ClusterTabs cluster={value} etag={etag} overview={current} />
                 </UnlessStale>

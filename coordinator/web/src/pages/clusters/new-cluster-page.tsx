@@ -3,18 +3,15 @@ import { type ImportNote, isCernvmOnlineCluster } from '@muster/clusters/definit
 import { decodeClusterFile, MAX_DEFINITION_CHARS } from '@muster/clusters/definition/parse-definition.ts'
 import { unavailableReason } from '@muster/clusters/planning/fetch-catalogs.ts'
 import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
-import { recordFileOrigin } from '@muster/clusters/sharing/record-origin.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { IconUpload } from '@tabler/icons-react'
 import { queryOptions, useQuery } from '@tanstack/react-query'
 import { useNavigate, useSearch } from '@tanstack/react-router'
 import { useEffect, useMemo, useState } from 'react'
-import { api } from '../../api/api.ts'
 import { catalogQuery, cloudsQuery } from '../../api/cloud-queries.ts'
 import { useCreateCluster } from '../../api/cluster-mutations.ts'
 import { clusterQuery, sessionQuery } from '../../api/queries.ts'
-import { ClusterNotices } from '../../clusters/cluster-notices.tsx'
 import { DefinitionEditor } from '../../clusters/definition/definition-editor.tsx'
 import { ImportNotes, ImportOldCluster } from '../../clusters/definition/import-old-cluster.tsx'
 import { READY_CLUSTERS } from '../../clusters/definition/ready-clusters.ts'
@@ -70,8 +67,7 @@ function templateText(name: string, creator: Creator): string {
 }
 
 function copyText(source: Cluster, creator: Creator): string {
-  const origin = source.owner && `${referenceOf(source)}@${source.version}`
-  return startingText({ name: source.name, ...copyDefinition(source) }, creator, origin)
+  return startingText({ name: source.name, ...copyDefinition(source) }, creator)
 }
 
 function NewCluster({ creator, source }: { readonly creator: Creator; readonly source?: Cluster }) {
@@ -82,7 +78,7 @@ function NewCluster({ creator, source }: { readonly creator: Creator; readonly s
   const [notes, setNotes] = useState<readonly ImportNote[]>([])
   const isOld = useMemo(() => isCernvmOnlineCluster(text), [text])
   const decoded = useMemo(() => decodeClusterFile(text), [text])
-  const { cluster, origin } = decoded
+  const { cluster } = decoded
   const create = useCreateCluster()
   const navigate = useNavigate()
 
@@ -101,7 +97,7 @@ function NewCluster({ creator, source }: { readonly creator: Creator; readonly s
   }
   const save = async () => {
     if (cluster === undefined || isPending) return
-    const created = await create.mutateAsync({ cluster, origin })
+    const created = await create.mutateAsync(cluster)
     await open(created.value.id)
   }
   const take = (definition: string, found: readonly ImportNote[]) => {
@@ -133,12 +129,9 @@ function NewCluster({ creator, source }: { readonly creator: Creator; readonly s
         {notes.length > 0 && <ImportNotes notes={notes} />}
       </>
     ) : (
-      <>
-        <Text size="sm">
-          Based on <b>{referenceOf(source)}</b>, version {source.version}.
-        </Text>
-        <ClusterNotices cluster={source} />
-      </>
+      <Text size="sm">
+        Based on <b>{referenceOf(source)}</b>, version {source.version}.
+      </Text>
     )
   return (
     <>
@@ -147,7 +140,7 @@ function NewCluster({ creator, source }: { readonly creator: Creator; readonly s
         text={text}
         decoded={isOld ? { cluster, diagnostics: [] } : decoded}
         onChange={setText}
-        onDeployed={({ id }) => void recordFileOrigin(api, id, origin, {}).finally(() => void open(id))}
+        onDeployed={({ id }) => void open(id)}
         header={header}
         notice={error !== null && <ProblemAlert error={error} />}
         buttons={

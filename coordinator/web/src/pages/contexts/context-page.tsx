@@ -9,10 +9,8 @@ import { RunOnComputer } from '../../computers/run-on-computer.tsx'
 import { SHARED_CONTEXTS } from '../../contexts/context-sharing.ts'
 import { ContextTabs } from '../../contexts/context-tabs.tsx'
 import { CopyContext } from '../../contexts/copy-context.tsx'
-import { OriginNote } from '../../contexts/origin-note.tsx'
 import { OutdatedMachines } from '../../contexts/outdated-machines.tsx'
 import { SealVersion } from '../../contexts/versions/seal-version.tsx'
-import { DeprecationNote } from '../../market/deprecation-note.tsx'
 import { PublishedNote } from '../../market/published-note.tsx'
 import { SharedNote } from '../../sharing/shared-note.tsx'
 import { Page } from '../../shell/page.tsx'
@@ -77,8 +75,6 @@ export function ContextPage() {
                     onGone={() => void navigate({ to: '/contexts' })}
                   />
                 )}
-                {tagged.value.owner === undefined && <OriginNote contextId={id} />}
-                <DeprecationNote deprecation={tagged.value.deprecation} />
                 <OutdatedMachines context={tagged.value} />
                 <ContextTabs context={tagged.value} etag={tagged.etag} versions={all} />
               </Stack>

@@ -1,5 +1,4 @@
 import { Group, Stack, Text, Typography } from '@mantine/core'
-import { formatEntryUsage } from '@muster/contexts/market/format-usage.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { isCluster, type MarketEntry } from '@muster/protocol/wire/contexts/market.ts'
 import { useQuery } from '@tanstack/react-query'
@@ -10,7 +9,6 @@ import { RunOnComputer } from '../../computers/run-on-computer.tsx'
 import { ListingIcon } from '../../market/appearance.tsx'
 import { ClusterActions, ClusterContents } from '../../market/cluster-entry.tsx'
 import { ContextActions, ContextContents } from '../../market/context-entry.tsx'
-import { DeprecationNote } from '../../market/deprecation-note.tsx'
 import { EntryBadges, TagList } from '../../market/entry-card.tsx'
 import { ListingActions } from '../../market/listing-actions.tsx'
 import { renderDescription } from '../../market/markdown.ts'
@@ -36,10 +34,9 @@ export function EntryPage() {
     >
       <QueryView query={entry} what="listing">
         {(loaded) => {
-          const { tags, license, version, publishedAt, description, deprecation, usage } = loaded
+          const { tags, license, version, publishedAt, description } = loaded
           return (
             <Stack gap="xl">
-              <DeprecationNote deprecation={deprecation} />
               <Group wrap="nowrap" align="flex-start">
                 <ListingIcon icon={loaded.icon} category={loaded.category} size={56} />
                 <Stack gap={8} miw={0}>
@@ -54,7 +51,6 @@ export function EntryPage() {
                 </Stack>
               </Group>
               {!isVisitor && <ListingActions entry={loaded} />}
-              {usage !== undefined && <Text size="sm">Used by {formatEntryUsage(usage)}.</Text>}
               {description !== '' && <Description text={description} />}
               {isVisitor ? (
                 <Text size="sm" c="dimmed">
