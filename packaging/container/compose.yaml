@@ -1,4 +1,4 @@
-# Muster's coordinator with PostgreSQL, and Caddy for TLS. Requires Compose 2.23.1; see docs/guides/install.md.
+# Muster's coordinator with PostgreSQL, and Caddy for TLS. Requires Compose 2.23.1; see docs/guides/operating/install.md.
 name: muster
 
 services:

@@ -1,4 +1,4 @@
-# Prometheus alert rules for Muster; see docs/guides/monitoring.md.
+# Prometheus alert rules for Muster; see docs/guides/operating/monitoring.md.
 # muster_coordinator_* describes one replica. The other metrics are the same on all replicas, so rules take their max.
 groups:
   - name: muster

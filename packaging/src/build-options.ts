@@ -7,7 +7,7 @@ Builds each program as a single executable, with an SBOM and checksums, and the 
 For system packages, container images and arm64, use "npm run build:release".
 
   --node FILE   Embed a Node binary that you have downloaded and verified (default: the one from npm);
-                see docs/guides/updates.md
+                see docs/guides/operating/updates.md
   --check       Smoke-test the programs, and rebuild to verify that the build is reproducible
   --out DIR     Output folder (default: dist)
   --help        Show this help`

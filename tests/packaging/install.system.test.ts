@@ -159,7 +159,7 @@ function fileOf(pattern: RegExp): string {
 
 /** The commands in a section of the operator's guide, with the DNS name replaced as the guide says. */
 function commandsOf(heading: string): readonly string[] {
-  const guide = readFileSync(join(PROJECT_ROOT, 'docs/guides/install.md'), 'utf8').replaceAll(
+  const guide = readFileSync(join(PROJECT_ROOT, 'docs/guides/operating/install.md'), 'utf8').replaceAll(
     'muster.example.org',
     DOMAIN,
   )

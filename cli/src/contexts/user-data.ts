@@ -84,7 +84,7 @@ export async function chooseRelease(deps: CliDeps, options: UserDataFlags): Prom
     {
       hint:
         others === ''
-          ? 'An operator must publish a release first. See docs/guides/bootstrap.md.'
+          ? 'An operator must publish a release first. See docs/guides/machines/bootstrap.md.'
           : `Available channels: ${others}.`,
     },
   )

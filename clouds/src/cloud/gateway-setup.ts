@@ -2,7 +2,7 @@ import { type Static, Type } from 'typebox'
 
 /*
  * What the CLI and `muster-cloud-agent gateway` agree on: the layout of a gateway, and the JSON that they exchange over
- * ssh. See docs/guides/gateway.md.
+ * ssh. See docs/guides/compute/gateway.md.
  */
 
 /** The mount point of the state volume. */

@@ -13,7 +13,7 @@ test('the published schema matches the code (update with `vitest run -u`)', asyn
 })
 
 test("the guide's examples are valid queue reports", () => {
-  const guide = readFileSync(new URL('guides/queue.md', DOCS), 'utf8')
+  const guide = readFileSync(new URL('guides/clusters/queue.md', DOCS), 'utf8')
   const examples = Array.from(guide.matchAll(/```json\n([\s\S]*?)```/g), ([, text = '']) => text)
   expect(examples).toHaveLength(2)
   for (const text of examples) expect(Value.Errors(QueueReport, JSON.parse(text)), text).toEqual([])

@@ -36,7 +36,7 @@ ${table('nobody')}
 })
 
 test('the examples in the guide have no problems', () => {
-  const guide = readFileSync(new URL('guides/cloud-config.md', DOCS), 'utf8')
+  const guide = readFileSync(new URL('guides/machines/cloud-config.md', DOCS), 'utf8')
   const examples = Array.from(guide.matchAll(/```yaml\n(.*?)```/gs), ([, text = '']) => planText(text))
   expect(examples.map(({ codes }) => codes)).toEqual([[], [], [], []])
 })

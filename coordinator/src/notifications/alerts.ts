@@ -63,7 +63,7 @@ const END_WARNING_MS = 3 * DAY_MS
 const END_CRITICAL_MS = 3 * HOUR_MS
 const MAX_DETAILS = 3
 
-/** Derives a cluster's alerts. The rules are documented in docs/guides/notifications.md. */
+/** Derives a cluster's alerts. The rules are documented in docs/guides/clusters/notifications.md. */
 export function observeCluster(facts: ClusterFacts): Observation {
   const { status, deployment, name } = facts
   const specific = [...conditionAlerts(facts), ...budgetAlerts(facts), ...endAlerts(facts)]

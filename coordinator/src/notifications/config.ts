@@ -62,5 +62,5 @@ export function isEmailAddress(address: string): boolean {
 }
 
 function invalid(message: string): ConfigError {
-  return new ConfigError('invalid', message, { hint: 'See docs/guides/notifications.md.' })
+  return new ConfigError('invalid', message, { hint: 'See docs/guides/clusters/notifications.md.' })
 }

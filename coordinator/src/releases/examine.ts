@@ -7,7 +7,7 @@ import { openReleases } from './open-releases.ts'
 import type { Channel, ReleaseFolder } from './release-folder.ts'
 
 const check = 'releases'
-const fix = 'Publish the release again: see docs/guides/bootstrap.md.'
+const fix = 'Publish the release again: see docs/guides/machines/bootstrap.md.'
 
 /** Checks that every file listed by a channel exists and matches its checksum. */
 export async function examineReleases(config: ReleaseConfig | undefined): Promise<readonly Finding[]> {

@@ -48,7 +48,7 @@ describe.runIf(hasChromium())('a new user with an empty account', () => {
     await page.getByRole('button', { name: /Boot a stock image/ }).click()
     const line = page.getByText('This coordinator has no agent to install yet')
     expect(await line.textContent()).toContain('npm run release')
-    await expectHelp(line.getByRole('link'), '/help/guides/bootstrap.html')
+    await expectHelp(line.getByRole('link'), '/help/guides/machines/bootstrap.html')
     // Navigate within the app, which already knows that there is no release.
     await page.goBack()
     await page.waitForURL(context)
@@ -58,9 +58,9 @@ describe.runIf(hasChromium())('a new user with an empty account', () => {
 
   test('finds help for PINs, contexts and clusters, and in the account menu', async () => {
     const links = [
-      ['/pair', 'pairing', '/help/guides/pairing.html'],
+      ['/pair', 'pairing', '/help/guides/machines/pairing.html'],
       ['/contexts', 'contexts', '/help/reference/contexts.html'],
-      ['/clusters', 'clusters', '/help/guides/clusters.html'],
+      ['/clusters', 'clusters', '/help/guides/clusters/clusters.html'],
     ] as const
     for (const [path, about, document] of links) {
       await page.goto(path)

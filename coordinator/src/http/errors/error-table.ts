@@ -303,7 +303,7 @@ export const ERROR_TABLE = {
   'no-release': {
     status: 503,
     title: 'No agent release is available',
-    hint: 'Ask the operator to publish a release (see /help/guides/bootstrap.html).',
+    hint: 'Ask the operator to publish a release (see /help/guides/machines/bootstrap.html).',
     explanation: 'This coordinator has no release in this channel, or the release does not contain an agent.',
   },
   'release-broken': {

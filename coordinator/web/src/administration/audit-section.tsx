@@ -21,7 +21,7 @@ export function AuditSection() {
       </Title>
       <Text c="dimmed">
         Sign-ins and changes in all accounts. Leave the date empty to export everything.{' '}
-        <HelpLink document="guides/monitoring" about="monitoring and the audit log" />
+        <HelpLink document="guides/operating/monitoring" about="monitoring and the audit log" />
       </Text>
       <Group align="flex-end">
         <TextInput

@@ -26,7 +26,7 @@ export function ProviderSection() {
           all.length === 0 ? (
             <Text c="dimmed">
               None configured. All users sign in with a password.{' '}
-              <HelpLink document="guides/sign-on" about="single sign-on" />
+              <HelpLink document="guides/operating/sign-on" about="single sign-on" />
             </Text>
           ) : (
             <RowTable

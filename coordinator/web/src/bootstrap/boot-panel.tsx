@@ -44,7 +44,7 @@ function NoRelease({ list }: { readonly list: ReleaseList }) {
     <>
       <Text size="sm">
         This coordinator has no agent to install yet. Its operator can publish one with <code>npm run release</code>.{' '}
-        <HelpLink document="guides/bootstrap" about="publishing the agent" />
+        <HelpLink document="guides/machines/bootstrap" about="publishing the agent" />
       </Text>
       {list.broken.map(({ channel, detail }) => (
         <Text size="sm" key={channel} mt="xs">

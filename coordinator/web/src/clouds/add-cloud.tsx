@@ -56,7 +56,7 @@ function UpCommand() {
       <Text size="sm">
         Run this on the computer that has your cloud credentials. It shows what it will create and what that costs, and
         then sets up a small gateway VM and {isOnGateway ? 'extends your cluster to that cloud' : 'a Slurm cluster'}.{' '}
-        <HelpLink document="guides/gateway" about="gateways" />
+        <HelpLink document="guides/compute/gateway" about="gateways" />
       </Text>
       <Command text={isOnGateway ? 'muster up --add-cloud NAME' : 'muster up --cloud NAME'} />
       <Text size="sm" c="dimmed">

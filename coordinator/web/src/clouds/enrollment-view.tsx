@@ -40,7 +40,7 @@ export function EnrollmentView({ enrollment, onClose }: EnrollmentViewProps) {
       />
       <Text size="sm">
         Run this on the agent’s host, and paste the token when prompted.{' '}
-        <HelpLink document="guides/deploying" about="cloud agents" />
+        <HelpLink document="guides/clusters/deploying" about="cloud agents" />
       </Text>
       <Command text={`muster-cloud-agent enroll --coordinator ${url}`} />
       {owner?.isKnown !== true && (

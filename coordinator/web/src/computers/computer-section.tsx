@@ -36,7 +36,7 @@ function ComputerCard({ computer }: { readonly computer: Machine }) {
         {view !== undefined && (
           <Text size="sm" c="dimmed" className="breakable">
             Limits: {formatVmSize(view.policy.limits)}. Allowed folders: {view.policy.folders.join(', ') || 'none'}.{' '}
-            <HelpLink document="guides/run-on-my-computer" about="limits and folders" />
+            <HelpLink document="guides/machines/run-on-my-computer" about="limits and folders" />
           </Text>
         )}
         {view?.vms.length === 0 && (

@@ -69,7 +69,7 @@ export function RegisterComputer({ isPending, error, onSubmit }: RegisterCompute
       <Text size="sm">
         Register your computer once. A small program then starts at login and runs the virtual machines that you confirm
         here. They get up to half of its CPUs and memory, and none of your folders.{' '}
-        <HelpLink document="guides/run-on-my-computer" about="running VMs on your computer" />
+        <HelpLink document="guides/machines/run-on-my-computer" about="running VMs on your computer" />
       </Text>
       <Text fw={600}>1. Run this in a terminal</Text>
       <SegmentedControl aria-label="Your system" data={[...SYSTEMS]} value={system} onChange={setSystem} />

@@ -26,7 +26,7 @@ export function InstallCommand({ installer, lead }: InstallCommandProps) {
     return (
       <Text size="sm" c="dimmed">
         This coordinator has no download of <Code>{program}</Code>. In a checkout of Muster, run it as{' '}
-        <Code>bin/{program}</Code>. <HelpLink document="guides/install" about="installing Muster" />
+        <Code>bin/{program}</Code>. <HelpLink document="guides/operating/install" about="installing Muster" />
       </Text>
     )
   }

@@ -22,7 +22,7 @@ export function NotificationSection() {
             <Title order={2}>Notifications</Title>
             <Text size="sm" c="dimmed">
               Get a message when a cluster or cloud needs attention, a volume fills up, or a budget or end date is near.{' '}
-              <HelpLink document="guides/notifications" about="notifications" />
+              <HelpLink document="guides/clusters/notifications" about="notifications" />
             </Text>
           </Stack>
           <Button leftSection={<IconPlus size={16} />} onClick={dialog.open} disabled={channels.data === undefined}>

@@ -50,7 +50,7 @@ export function PinForm({ initialPin, isPending, error, onSubmit }: PinFormProps
           )}
           <Group justify="space-between">
             <Text size="sm" c="dimmed">
-              No PIN on the console? <HelpLink document="guides/pairing" about="pairing" />
+              No PIN on the console? <HelpLink document="guides/machines/pairing" about="pairing" />
             </Text>
             <Button type="submit" size="md" loading={isPending} disabled={!isCompletePin(pin) || pause > 0}>
               Find machine

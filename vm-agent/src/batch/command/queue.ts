@@ -49,6 +49,6 @@ function decodeReport(program: string, text: string): QueueReport {
   const [first] = report === undefined ? [] : Value.Errors(PrintedReport, report)
   const where = first === undefined ? 'it is not JSON' : `${first.instancePath || 'it'} ${first.message}`
   throw new QueueError('bad-report', `The output of ${program} is not a valid queue report: ${where}`, {
-    hint: 'See docs/guides/queue.md for the format.',
+    hint: 'See docs/guides/clusters/queue.md for the format.',
   })
 }

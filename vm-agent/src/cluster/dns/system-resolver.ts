@@ -79,7 +79,7 @@ export function createSystemResolver({ root = '/', host, clock, log }: SystemRes
       const attempt = async (isAttached: boolean) => {
         const found = await reconcile(isAttached).then(() => undefined, messageOf)
         if (found !== undefined && found !== problem)
-          log.warn({ error: found }, `cannot configure the resolver for ${ZONE}; see docs/guides/services.md`)
+          log.warn({ error: found }, `cannot configure the resolver for ${ZONE}; see docs/guides/clusters/services.md`)
         problem = found
       }
       while (!signal.aborted) {

@@ -51,7 +51,7 @@ async function resolveName(
   signal: AbortSignal,
 ): Promise<DoctorResult> {
   const name = `${service}.${SERVICE_DOMAIN}`
-  const hint = `Forward queries for the domain ${ZONE} to ${formatListenAddress(dnsListen)}; docs/guides/services.md explains how for each resolver.`
+  const hint = `Forward queries for the domain ${ZONE} to ${formatListenAddress(dnsListen)}; docs/guides/clusters/services.md explains how for each resolver.`
   const aborted = Promise.withResolvers<never>()
   signal.addEventListener('abort', () => aborted.reject(signal.reason), { once: true })
   try {

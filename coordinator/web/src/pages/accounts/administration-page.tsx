@@ -33,7 +33,7 @@ export function AdministrationPage() {
       lead={
         <>
           Status of the coordinator and of all accounts. User content is not shown.{' '}
-          <HelpLink document="operations" about="operating a coordinator" />
+          <HelpLink document="guides/operating/operations" about="operating a coordinator" />
         </>
       }
     >

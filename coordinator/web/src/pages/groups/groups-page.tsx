@@ -26,7 +26,7 @@ export function GroupsPage() {
       title="Groups"
       lead={
         <>
-          Share with several people at once. <HelpLink document="guides/sharing" about="sharing" />
+          Share with several people at once. <HelpLink document="guides/teams/sharing" about="sharing" />
         </>
       }
       actions={<NewGroup />}

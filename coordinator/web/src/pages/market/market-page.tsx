@@ -26,7 +26,7 @@ export function MarketPage() {
       lead={
         <>
           Ready-made clusters, and contexts that set up a single machine. Listings by <b>muster</b> are built in, and
-          the rest are published by users. <HelpLink document="guides/market" about="the market" />
+          the rest are published by users. <HelpLink document="guides/teams/market" about="the market" />
         </>
       }
     >
