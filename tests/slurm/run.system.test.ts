@@ -53,9 +53,10 @@ describe.skipIf(slurmMissing() !== undefined || !hasProgram('sshd'))('jobs from 
       'env/pyvenv.cfg': '',
       'out/old': '',
       '.musterignore': 'out/\n',
+      'clouds.yaml': 'mine',
       notes: 'old',
       'job.sh': `ls -A >&2; printf '[%s]' "$@" "$SLURM_CPUS_PER_TASK" "$SLURM_MEM_PER_NODE"; mv in out; echo new >notes
-mkdir .git; touch .git/hook; exit 7`,
+mkdir .git; touch .git/hook lab.yaml; exit 7`,
     })
     const args = ['a b', `'"$HOME\`x\``, '', '--json', '*\n']
     const ended = await laptop.muster(folder, ['run', '--cpus', '2', '--mem', '0.5G', '--', 'sh', 'job.sh', ...args])
@@ -64,7 +65,10 @@ mkdir .git; touch .git/hook; exit 7`,
     expect(ended.code).toBe(7)
     expect(ended.stderr).toContain('#top\n.musterignore\nin\njob.sh\nnotes\n')
     expect(ended.stderr).toContain('failed with exit code 7')
-    for (const name of names) expect([read(folder, 'in', name), read(folder, 'out', name)]).toEqual([name, name])
+    expect(ended.stderr).toContain('Credentials are not copied: clouds.yaml')
+    expect(ended.stderr).toMatch(/\.muster-review-\d+: lab\.yaml, out\/-rf\n/)
+    for (const name of names) expect(read(folder, 'in', name)).toBe(name)
+    for (const name of names.filter((one) => one !== '-rf')) expect(read(folder, 'out', name)).toBe(name)
     expect(read(folder, 'notes')).toBe('new\n')
     expect(readdirSync(join(folder, '.git'))).toEqual(['config'])
     expect(globSync('.muster-results-*', { cwd: folder })).toEqual([])

@@ -2,6 +2,7 @@ import { ContextError } from '@muster/protocol/errors/coded-error.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { rememberSecretFile } from '../files/secret-files.ts'
 import { readBytes } from '../files/text-file.ts'
 
 /** Maximum size of a passphrase file. */
@@ -25,6 +26,7 @@ export async function readSecretLine(deps: CliDeps, file: string, what: string):
  */
 export async function readSecretLines(deps: CliDeps, file: string): Promise<(what: string) => Secret> {
   const bytes = await readBytes(deps.terminal, file, MAX_FILE_BYTES)
+  await rememberSecretFile(deps, file)
   const lines = bytes.length > MAX_FILE_BYTES ? [] : new TextDecoder().decode(bytes).split(/\r?\n/)
   let at = 0
   return (what) => {

@@ -10,6 +10,7 @@ import { openOwnerClient } from '../auth/owner-client.ts'
 import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { rememberSecretFile } from '../files/secret-files.ts'
 import { readBytes } from '../files/text-file.ts'
 import type { ownedName } from '../option-parsers.ts'
 import { requireClusterFile } from './definition-file.ts'
@@ -127,18 +128,19 @@ function addsOnlyClouds(draft: DeploymentDraft): boolean {
 }
 
 /** Reads `--secret` values from files, so that they never appear in an argument list. */
-async function readSecrets({ terminal }: CliDeps, assignments: readonly string[]): Promise<Record<string, string>> {
+async function readSecrets(deps: CliDeps, assignments: readonly string[]): Promise<Record<string, string>> {
   const secrets = new Map<string, string>()
   for (const assignment of assignments) {
     const [, name, file] = /^([a-z0-9-]{1,63})=(.+)$/.exec(assignment) ?? []
     if (name === undefined || file === undefined) throw new CliError('usage', '--secret expects NAME=FILE')
-    const bytes = await readBytes(terminal, file, MAX_SECRET_FILE_BYTES).catch((cause: unknown) => {
+    const bytes = await readBytes(deps.terminal, file, MAX_SECRET_FILE_BYTES).catch((cause: unknown) => {
       // The usual message would repeat the file name, which may be the secret itself.
       if (!(cause instanceof CliError)) throw cause
       throw new CliError('bad-file', `Cannot read the file for the secret "${name}"`, {
         hint: '--secret takes the name of a file, or "-" for standard input, and not the value.',
       })
     })
+    await rememberSecretFile(deps, file)
     secrets.set(name, new TextDecoder().decode(bytes).split(/\r?\n/)[0] ?? '')
   }
   return Object.fromEntries(secrets)

@@ -22,8 +22,8 @@ export interface Connection extends AsyncDisposable {
   stream(script: string, signal: AbortSignal, onReport: (report: Report) => void): Promise<void>
   /** Runs rsync in a local folder. */
   rsync(args: readonly string[], options: { folder: string; input?: string; signal: AbortSignal }): Promise<void>
-  /** Forwards a local port to a loopback port of a worker. Never resolves. */
-  forward(ports: { local: number; node: string; remote: number }, signal: AbortSignal): Promise<void>
+  /** Forwards a Unix socket to a loopback port of a worker. Never resolves. */
+  forward(ports: { local: string; node: string; remote: number }, signal: AbortSignal): Promise<void>
 }
 
 const SSH_FAILED = 255
@@ -49,6 +49,8 @@ export async function openConnection(deps: CliDeps, host: string): Promise<Conne
     ...(environment.home === accountHome() ? [] : ['-F', join(environment.home, '.ssh', 'config')]),
     // After a laptop wakes up, the dead connection is noticed within half a minute.
     ...['-T', '-oServerAliveInterval=10', '-oServerAliveCountMax=3', '-oRemoteCommand=none', '-oLogLevel=ERROR'],
+    // Whatever the user's configuration says: root on the cluster could use her keys and her screen.
+    ...['-oForwardAgent=no', '-oForwardX11=no'],
     ...(terminal.isInteractive ? [] : ['-oBatchMode=yes']),
   ]
   const sharing = ['-oControlMaster=auto', `-oControlPath=${socket}`, '-oControlPersist=30']
@@ -92,7 +94,12 @@ export async function openConnection(deps: CliDeps, host: string): Promise<Conne
     rsync: (args, request) =>
       execute('rsync', [...PORTABLE_RSYNC, '-e', ['ssh', ...options].map(quoteForDisplay).join(' '), ...args], request),
     async forward({ local, node, remote }, signal) {
-      const tunnel = ['-oControlPath=none', '-oExitOnForwardFailure=yes', `-L127.0.0.1:${local}:127.0.0.1:${remote}`]
+      const tunnel = [
+        '-oControlPath=none',
+        '-oExitOnForwardFailure=yes',
+        '-oStreamLocalBindUnlink=yes',
+        `-L${local}:127.0.0.1:${remote}`,
+      ]
       // Unlike -N, this ends when standard input closes, so the tunnel cannot outlive a killed CLI.
       await execute('ssh', [...common, ...tunnel, '--', `${node}.${host}`, 'cat'], { signal, isInputOpen: true })
       throw new CliError('cluster-unreachable', `${node} closed the connection`)

@@ -1,28 +1,32 @@
 import { existsSync } from 'node:fs'
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { printable } from '@muster/protocol/encoding/printable.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
-import { formatCount } from '@muster/protocol/format/count.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { acceptResults, type Results } from './accept-results.ts'
 import { type Connection, reconnecting } from './connection.ts'
 import { endOf, type JobStatus } from './job-status.ts'
 import { readUpload, removeUpload, type Upload, withFolderLock } from './local-state.ts'
-import { type MergedResults, mergeResults } from './merge-results.ts'
 import type { Run } from './runs.ts'
 import { collectScript, RUNS_FOLDER, releaseScript } from './scripts.ts'
 import { formatJobCommand } from './select-cluster.ts'
 
-const NOTHING: MergedResults = { fetched: [], conflicts: [] }
-const MAX_NAMED = 8
+const NOTHING: Results = { fetched: [], replaced: [], conflicts: [] }
+
+/** Options of {@link finishJob}. */
+export interface FinishOptions {
+  /** A folder for the results, instead of the one that the job came from. */
+  readonly to?: string | undefined
+  /** See {@link acceptResults}. */
+  readonly isAttended?: boolean
+}
 
 /**
  * If a job has ended, fetches its results and explains its end. Prints the JSON result.
  *
- * @param to - a folder for the results, instead of the one that the job came from
  * @returns the job's exit code, or 0 if it has not ended
  */
 export async function finishJob(
@@ -30,7 +34,7 @@ export async function finishJob(
   connection: Connection,
   run: Run,
   status: JobStatus,
-  to?: string,
+  options: FinishOptions = {},
 ): Promise<ExitCode> {
   const { terminal } = deps
   const end = endOf(status)
@@ -41,7 +45,7 @@ export async function finishJob(
       error: { code: 'job-failed', message, hint: end.hint },
     })
   }
-  const results = end !== undefined && run.hasFiles ? await fetchResults(deps, connection, run, to) : NOTHING
+  const results = end !== undefined && run.hasFiles ? await fetchResults(deps, connection, run, options) : NOTHING
   terminal.printJson({
     cluster: connection.host,
     job: run.job,
@@ -57,9 +61,9 @@ async function fetchResults(
   deps: CliDeps,
   connection: Connection,
   run: Run,
-  to: string | undefined,
-): Promise<MergedResults> {
-  const { terminal, environment } = deps
+  { to, isAttended = false }: FinishOptions,
+): Promise<Results> {
+  const { terminal } = deps
   const logs = await formatJobCommand(deps, connection.host, `logs ${run.job}`)
   const recorded = await readUpload(deps, run.name)
   const upload = to === undefined || to === recorded?.folder ? recorded : { folder: to, stamps: new Map() }
@@ -69,23 +73,14 @@ async function fetchResults(
       terminal.warn(`This job's folder is not on this computer. To fetch its results, run: ${logs} --to FOLDER`)
     return NOTHING
   }
-  const results = await withFolderLock(deps, upload.folder, () => download(deps, connection, run, upload, logs)).catch(
-    (cause: unknown) => {
-      const hint = `The results are still on the cluster, in ${RUNS_FOLDER}/${run.name}/files. To fetch them, run: ${logs}`
-      if (deps.signal.aborted) terminal.warn(hint)
-      if (deps.signal.aborted || !(cause instanceof CliError || systemCode(cause) !== undefined)) throw cause
-      throw new CliError('job-failed', `Cannot fetch the results: ${messageOf(cause)}`, { cause, hint })
-    },
-  )
-  const { fetched, conflicts } = results
-  if (fetched.length > 0) {
-    const where = upload.folder === environment.workingFolder ? '' : ` into ${upload.folder}`
-    const names = [...fetched.slice(0, MAX_NAMED), ...(fetched.length > MAX_NAMED ? ['…'] : [])].join(', ')
-    terminal.note(printable(`Fetched ${formatCount(fetched.length, 'file')}${where}: ${names}`))
-  }
-  for (const { path, savedAs } of conflicts)
-    terminal.warn(printable(`Kept your ${path}, which differs from the job's. The job's version is ${savedAs}`))
-  return results
+  return await withFolderLock(deps, upload.folder, () =>
+    download(deps, connection, run, upload, { logs, isAttended }),
+  ).catch((cause: unknown) => {
+    const hint = `The results are still on the cluster, in ${RUNS_FOLDER}/${run.name}/files. To fetch them, run: ${logs}`
+    if (deps.signal.aborted) terminal.warn(hint)
+    if (deps.signal.aborted || !(cause instanceof CliError || systemCode(cause) !== undefined)) throw cause
+    throw new CliError('job-failed', `Cannot fetch the results: ${messageOf(cause)}`, { cause, hint })
+  })
 }
 
 async function download(
@@ -93,8 +88,8 @@ async function download(
   connection: Connection,
   run: Run,
   { folder, stamps }: Upload,
-  logs: string,
-): Promise<MergedResults> {
+  { logs, isAttended }: { readonly logs: string; readonly isAttended: boolean },
+): Promise<Results> {
   const { terminal, signal } = deps
   const { host } = connection
   const retrying = <T>(work: () => Promise<T>) => reconnecting(deps, host, work)
@@ -102,9 +97,10 @@ async function download(
   // It stays after an interruption, so that the next attempt continues.
   const target = join(folder, `.muster-results-${run.name}`)
   await mkdir(target, { recursive: true })
-  const args = ['-r', '--partial', `${host}:${RUNS_FOLDER}/${run.name}/results/`, '.']
+  // On a case-insensitive disk, a link `a` that leads outside would let rsync write there through a folder `A`.
+  const args = ['-r', '--safe-links', '--partial', `${host}:${RUNS_FOLDER}/${run.name}/results/`, '.']
   await retrying(() => connection.rsync(args, { folder: target, signal }))
-  const results = await mergeResults({ download: target, folder, stamps, job: run.job })
+  const results = await acceptResults(deps, { download: target, folder, stamps, job: run.job }, isAttended)
   await rm(target, { recursive: true, force: true })
   if ((await retrying(() => connection.run(releaseScript(run.name), signal))).length === 0)
     await removeUpload(deps, run.name)

@@ -1,3 +1,4 @@
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { type Connection, type Report, reconnecting } from './connection.ts'
@@ -40,7 +41,7 @@ export async function followJob(
     const lines = await explainWait({ ...deps, signal: AbortSignal.any([signal, done.signal]) }, connection.host)
     explainAt = clock.monotonic() + EXPLAIN_MS.next
     if (done.signal.aborted || status === undefined || !needsWorker(status) || lines.length === 0) return
-    for (const line of lines) if (!explained.includes(line)) terminal.note(`  ${line}`)
+    for (const line of lines) if (!explained.includes(line)) terminal.note(`  ${printable(line)}`)
     explained = lines
   }
 

@@ -1,15 +1,19 @@
 import { createHash } from 'node:crypto'
 import { type BigIntStats, createReadStream, lstatSync } from 'node:fs'
-import { chmod, mkdir, readdir, readlink, rename } from 'node:fs/promises'
-import { join, parse } from 'node:path'
+import { chmod, mkdir, readdir, readlink, rename, rm } from 'node:fs/promises'
+import { dirname, join, parse } from 'node:path'
 import ignore from 'ignore'
+import { foldPath } from './inspect-file.ts'
 import { stampOf } from './project-files.ts'
+import { isPlainData, type NeedsReview } from './result-policy.ts'
 import { NEVER_COPIED } from './scripts.ts'
 
 /** What a job's results changed in the user's folder. Paths are relative to it. */
 export interface MergedResults {
   /** Files that were created or updated. */
   readonly fetched: readonly string[]
+  /** Those of them that existed before. */
+  readonly replaced: readonly string[]
   /** Files that changed on both sides. The local one is untouched, and the job's is `savedAs`. */
   readonly conflicts: readonly { readonly path: string; readonly savedAs: string }[]
 }
@@ -24,15 +28,68 @@ export interface MergeInput {
   readonly job: string
 }
 
+/** Results that were kept out of the user's folder. */
+export interface Quarantine {
+  /** Absolute path of the folder that they are in. */
+  readonly folder: string
+  /** Relative paths. That of a folder ends with a slash. */
+  readonly paths: readonly string[]
+}
+
+/** Moves the results that need a review from the download to a new folder. It must precede {@link mergeResults}. */
+export async function quarantineResults(
+  { download, folder, job }: MergeInput,
+  needsReview: NeedsReview,
+): Promise<Quarantine | undefined> {
+  // The cluster applies these too, but it must not be able to plant a git hook.
+  const rules = ignore({ allowRelativePaths: true }).add([...NEVER_COPIED])
+  // Always new, because an earlier one may contain links.
+  let quarantine = join(folder, `.muster-review-${job}`)
+  for (let attempt = 2; statsOf(quarantine) !== undefined; attempt += 1)
+    quarantine = join(folder, `.muster-review-${job}-${attempt}`)
+  const paths: string[] = []
+
+  async function sanitize(parent: string): Promise<void> {
+    await chmod(parent, 0o700)
+    for (const entry of await readdir(parent, { withFileTypes: true })) {
+      const path = join(parent, entry.name)
+      // Never setuid, setgid or writable by others.
+      const mode = Number(statsOf(path)?.mode) & (isPlainData(entry.name) ? 0o644 : 0o755)
+      if (rules.ignores(foldPath(entry.name) || entry.name)) await rm(path, { recursive: true })
+      else if (entry.isDirectory()) await sanitize(path)
+      else if (entry.isFile()) await chmod(path, mode | 0o400)
+    }
+  }
+
+  async function visit(parent: string): Promise<void> {
+    for (const name of (await readdir(join(download, parent))).toSorted()) {
+      const path = join(parent, name)
+      const source = join(download, path)
+      const isFolder = statsOf(source)?.isDirectory() === true
+      if (!needsReview(source, path)) {
+        if (isFolder) await visit(path)
+      } else if (await isSame(source, join(folder, path)).catch(() => false)) await rm(source)
+      else {
+        await mkdir(dirname(join(quarantine, path)), { recursive: true })
+        await rename(source, join(quarantine, path))
+        paths.push(isFolder ? `${path}/` : path)
+      }
+    }
+  }
+
+  await sanitize(download)
+  await visit('')
+  return paths.length === 0 ? undefined : { folder: quarantine, paths }
+}
+
 /**
  * Moves results into the user's folder. It replaces a file only if that is unchanged since the upload, deletes nothing,
  * and never writes through a symbolic link. Repeating it with the same results changes nothing.
  */
 export async function mergeResults({ download, folder, stamps, job }: MergeInput): Promise<MergedResults> {
   const fetched: string[] = []
+  const replaced: string[] = []
   const conflicts: { path: string; savedAs: string }[] = []
-  // The cluster applies these too, but it must not be able to plant a git hook.
-  const rules = ignore({ allowRelativePaths: true }).add(NEVER_COPIED)
 
   async function merge(path: string, preferred: string): Promise<void> {
     const isFolder = statsOf(join(download, path))?.isDirectory() === true
@@ -46,7 +103,6 @@ export async function mergeResults({ download, folder, stamps, job }: MergeInput
   async function tryFolder(path: string, target: string): Promise<boolean> {
     if (statsOf(join(folder, target))?.isDirectory() === false) return false
     await mkdir(join(folder, target), { recursive: true })
-    await chmod(join(download, path), 0o700)
     await mergeFolder(path, target)
     return true
   }
@@ -57,22 +113,20 @@ export async function mergeResults({ download, folder, stamps, job }: MergeInput
     // After the comparison, during which the user may have saved the file.
     const ours = statsOf(local)
     if (ours !== undefined && (!isOwnName || ours.isDirectory() || stamps.get(target) !== stampOf(ours))) return false
-    const theirs = statsOf(source)
-    // Without setuid and setgid.
-    if (theirs?.isFile()) await chmod(source, Number(theirs.mode) & 0o777)
     await rename(source, local)
     if (isOwnName) fetched.push(target)
+    if (ours !== undefined) replaced.push(target)
     return true
   }
 
   async function mergeFolder(path: string, target: string): Promise<void> {
     for (const name of (await readdir(join(download, path))).toSorted()) {
-      if (!rules.ignores(name)) await merge(join(path, name), join(target, name))
+      await merge(join(path, name), join(target, name))
     }
   }
 
   await mergeFolder('', '')
-  return { fetched, conflicts }
+  return { fetched, replaced, conflicts }
 }
 
 /** Keeps the extension, so that the file still opens: `plot.job-12.png`. */

@@ -1,5 +1,10 @@
-import { rm } from 'node:fs/promises'
-import { createServer } from 'node:net'
+import { once, setMaxListeners } from 'node:events'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { connect, createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { addAbortSignal, pipeline } from 'node:stream'
+import { findFreePort } from '@muster/clouds/hypervisors/free-port.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { CliDeps } from '../deps.ts'
 import { openSecretUrl, pathForBrowser } from '../platform/platform.ts'
@@ -29,7 +34,7 @@ export async function serveNotebook(
   opensBrowser: boolean,
 ): Promise<void> {
   const { terminal, environment } = deps
-  const local = await freePort(JUPYTER_PORT).catch(() => freePort(0))
+  const local = await findFreePort(JUPYTER_PORT)
   const origin = `http://127.0.0.1:${local}`
   const url = `${origin}/lab?token=${server.token}`
   const page = await pathForBrowser(environment, statePath(deps, `notebook-${local}.html`))
@@ -43,11 +48,14 @@ export async function serveNotebook(
     if (opensBrowser) await openSecretUrl(environment, url, page)
   }
 
-  const ports = { local, node: server.node, remote: server.port }
+  const folder = await mkdtemp(join(tmpdir(), 'muster-'))
+  const ports = { local: join(folder, 's'), node: server.node, remote: server.port }
   try {
+    await listenForBrowser(local, ports.local, signal)
     await Promise.all([show(), reconnecting({ ...deps, signal }, server.node, () => connection.forward(ports, signal))])
   } finally {
     failed.abort()
+    await rm(folder, { recursive: true, force: true })
     await rm(page, { force: true })
   }
 }
@@ -72,12 +80,24 @@ async function responds({ clock, signal, fetch }: CliDeps, origin: string): Prom
   }
 }
 
-function freePort(port: number): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer().once('error', reject)
-    server.listen(port, '127.0.0.1', () => {
-      const address = server.address()
-      server.close(() => resolve(typeof address === 'object' && address !== null ? address.port : port))
+/**
+ * Passes the connections to a loopback port on to a Unix socket, if they address it as 127.0.0.1. Cookies ignore ports,
+ * so under the name `localhost` the cluster would receive the session of `muster open`.
+ */
+export async function listenForBrowser(port: number, socket: string, signal: AbortSignal): Promise<void> {
+  const server = createServer((browser) => {
+    addAbortSignal(signal, browser).on('error', () => undefined)
+    // A browser sends Host near the start of a request, and never reuses a connection for another host.
+    browser.once('data', (start) => {
+      if (/^host: *(\S+)\r$/im.exec(start.toString())?.[1] !== `127.0.0.1:${port}`) {
+        browser.end(`HTTP/1.1 403 Forbidden\r\nconnection: close\r\n\r\nUse http://127.0.0.1:${port}\n`)
+        return
+      }
+      browser.pause().unshift(start)
+      pipeline(browser, connect(socket), browser, () => undefined)
     })
   })
+  // There is one for each connection.
+  setMaxListeners(0, signal)
+  await once(server.listen({ port, host: '127.0.0.1', signal }), 'listening', { signal })
 }

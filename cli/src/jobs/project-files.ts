@@ -4,6 +4,8 @@ import { printable } from '@muster/protocol/encoding/printable.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import ignore from 'ignore'
 import { CliError } from '../cli-error.ts'
+import { type CredentialFinder, hasCredentialName } from './credential-files.ts'
+import { followLinks, matchLocations, readStart } from './inspect-file.ts'
 import { NEVER_COPIED } from './scripts.ts'
 
 /** The files of a folder that are copied to the cluster. */
@@ -16,6 +18,8 @@ export interface ProjectFiles {
   readonly sizes: ReadonlyMap<string, number>
   /** Symbolic links whose target is not copied. */
   readonly outsideLinks: readonly string[]
+  /** Files that are left out because they are credentials. */
+  readonly credentials: readonly string[]
 }
 
 const IGNORE_FILE = '.musterignore'
@@ -31,44 +35,35 @@ export function stampOf({ size, mtimeNs }: BigIntStats): string {
   return `${size}:${mtimeNs}`
 }
 
-/** Lists a folder. `.gitignore` does not apply, because it often lists a job's input data. @throws {CliError} bad-file */
-export function listProjectFiles(folder: string): ProjectFiles {
-  const stamps = new Map<string, string>()
-  const sizes = new Map<string, number>()
-  const outsideLinks: string[] = []
-  const rules = ignore({ ignorecase: false, allowRelativePaths: true })
-  let fileCount = 0
-
-  function isCopied(path: string, stats: BigIntStats): boolean {
-    if (!stats.isDirectory()) return (stats.isFile() || stats.isSymbolicLink()) && !rules.ignores(path)
-    return !rules.ignores(`${path}/`) && !ENVIRONMENT_FILES.some((file) => existsSync(join(folder, path, file)))
-  }
-
-  function addFile(path: string, stats: BigIntStats): void {
-    fileCount += 1
-    const [top = ''] = path.split('/')
-    sizes.set(top, (sizes.get(top) ?? 0) + Number(stats.size))
-    const target = stats.isSymbolicLink() ? readlinkSync(join(folder, path)) : ''
-    if (isAbsolute(target) || /^\.\.(\/|$)/.test(join(dirname(path), target))) outsideLinks.push(path)
-  }
-
-  function visit(parent: string): void {
-    for (const name of readdirSync(join(folder, parent))) {
-      const path = join(parent, name)
-      const stats = lstatSync(join(folder, path), { bigint: true })
-      if (!isCopied(path, stats)) continue
-      stamps.set(path, stampOf(stats))
-      if (stamps.size > MAX_ENTRIES)
-        throw new CliError('bad-file', `${folder} has more than ${MAX_ENTRIES} files`, { hint: IGNORE_HINT })
-      if (stats.isDirectory()) visit(path)
-      else addFile(path, stats)
-    }
-  }
-
+/**
+ * Lists what is copied of a folder. `.gitignore` does not apply, because it often lists a job's input data.
+ *
+ * @param allowed - absolute paths of the credentials that the user wants copied
+ * @throws {CliError} bad-file
+ */
+export function listProjectFiles(
+  folder: string,
+  finder: CredentialFinder,
+  allowed: readonly string[] = [],
+): ProjectFiles {
   try {
-    rules.add(NEVER_COPIED)
-    if (existsSync(join(folder, IGNORE_FILE))) rules.add(readFileSync(join(folder, IGNORE_FILE), 'utf8'))
-    visit('')
+    const real = followLinks(folder)
+    const { entries, namedCredentials } = walk(real)
+    // A credential's name also covers the file that it links to, and its copies.
+    const isNamed = matchLocations(namedCredentials)
+    const namedTexts = new Set(namedCredentials.map(readStart).filter((text) => text.trim() !== ''))
+    const allowedPaths = new Set(allowed.map((path) => followLinks(path)))
+    const isCredential = (path: string) => {
+      if (allowedPaths.has(path)) return false
+      if (isNamed(path) || finder.isLocation(path)) return true
+      const text = readStart(path)
+      return namedTexts.has(text) || finder.isContent(text)
+    }
+    const credentials = [...entries].flatMap(([path, stats]) =>
+      stats.isFile() && isCredential(join(real, path)) ? path : [],
+    )
+    for (const path of credentials) entries.delete(path)
+    return { ...summarize(real, entries), credentials }
   } catch (cause) {
     if (cause instanceof CliError) throw cause
     throw new CliError('bad-file', `Cannot read this folder: ${printable(messageOf(cause))}`, {
@@ -76,5 +71,52 @@ export function listProjectFiles(folder: string): ProjectFiles {
       hint: IGNORE_HINT,
     })
   }
-  return { stamps, fileCount, bytes: [...sizes.values()].reduce((sum, size) => sum + size, 0), sizes, outsideLinks }
+}
+
+function walk(folder: string) {
+  const entries = new Map<string, BigIntStats>()
+  const namedCredentials: string[] = []
+  const rules = ignore({ ignorecase: false, allowRelativePaths: true }).add([...NEVER_COPIED])
+  if (existsSync(join(folder, IGNORE_FILE))) rules.add(readFileSync(join(folder, IGNORE_FILE), 'utf8'))
+
+  function isCopied(path: string, stats: BigIntStats): boolean {
+    if (!stats.isDirectory()) return (stats.isFile() || stats.isSymbolicLink()) && !rules.ignores(path)
+    return !rules.ignores(`${path}/`) && !isEnvironment(join(folder, path))
+  }
+
+  function visit(parent: string): void {
+    for (const name of readdirSync(join(folder, parent))) {
+      const path = join(parent, name)
+      const stats = lstatSync(join(folder, path), { bigint: true })
+      if (hasCredentialName(path, stats.isDirectory())) namedCredentials.push(join(folder, path))
+      if (!isCopied(path, stats)) continue
+      entries.set(path, stats)
+      if (entries.size > MAX_ENTRIES)
+        throw new CliError('bad-file', `${folder} has more than ${MAX_ENTRIES} files`, { hint: IGNORE_HINT })
+      if (stats.isDirectory()) visit(path)
+    }
+  }
+
+  visit('')
+  return { entries, namedCredentials }
+}
+
+/** Whether a folder is a Python or conda environment. */
+export function isEnvironment(folder: string): boolean {
+  return ENVIRONMENT_FILES.some((file) => existsSync(join(folder, file)))
+}
+
+function summarize(folder: string, entries: ReadonlyMap<string, BigIntStats>): Omit<ProjectFiles, 'credentials'> {
+  const files = [...entries].filter(([, stats]) => !stats.isDirectory())
+  const sizes = new Map<string, number>()
+  const outsideLinks: string[] = []
+  for (const [path, stats] of files) {
+    const [top = ''] = path.split('/')
+    sizes.set(top, (sizes.get(top) ?? 0) + Number(stats.size))
+    const target = stats.isSymbolicLink() ? readlinkSync(join(folder, path)) : ''
+    if (isAbsolute(target) || /^\.\.(\/|$)/.test(join(dirname(path), target))) outsideLinks.push(path)
+  }
+  const stamps = new Map([...entries].map(([path, stats]) => [path, stampOf(stats)]))
+  const bytes = [...sizes.values()].reduce((sum, size) => sum + size, 0)
+  return { stamps, fileCount: files.length, bytes, sizes, outsideLinks }
 }

@@ -26,6 +26,7 @@ export const NEVER_COPIED = [
   '.ruff_cache',
   '.DS_Store',
   '.muster-results-*',
+  '.muster-review-*',
 ] as const
 
 /** Number of runs that are listed and searched, newest first. */

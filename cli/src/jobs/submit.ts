@@ -1,3 +1,4 @@
+import { resolve } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatBytes } from '@muster/protocol/format/bytes.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
@@ -5,6 +6,8 @@ import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { type Connection, reconnecting } from './connection.ts'
+import { openCredentialFinder } from './credential-files.ts'
+import { followLinks, matchLocations } from './inspect-file.ts'
 import { projectOf, removeUpload, saveUpload, withFolderLock } from './local-state.ts'
 import { IGNORE_HINT, listProjectFiles, type ProjectFiles } from './project-files.ts'
 import {
@@ -24,6 +27,7 @@ export interface SubmitFlags extends Resources {
   readonly cluster?: string
   /** False for --no-copy. */
   readonly copy: boolean
+  readonly copySecret: readonly string[]
   readonly yes?: boolean
 }
 
@@ -51,12 +55,13 @@ export async function submitJob(
   const { host } = connection
   const folder = environment.workingFolder
   const project = projectOf(deps, folder)
-  if (flags.copy && `${environment.home}/`.startsWith(folder.replace(/\/?$/, '/'))) {
+  if (flags.copy && matchLocations([folder])(followLinks(environment.home))) {
     throw new CliError('usage', 'This would copy your whole home folder, including your keys, to the cluster', {
       hint: "Change to your project's folder, or use --no-copy.",
     })
   }
-  const files = flags.copy ? listProjectFiles(folder) : undefined
+  const allowed = flags.copySecret.map((file) => resolve(folder, file))
+  const files = flags.copy ? listProjectFiles(folder, await openCredentialFinder(deps), allowed) : undefined
   if (files !== undefined) await reviewFiles(deps, files, flags)
   const workers = await prepare(deps, connection, project, flags)
   const submittedAt = deps.clock.now()
@@ -99,7 +104,11 @@ export async function submitJob(
 }
 
 async function reviewFiles({ terminal, signal }: CliDeps, files: ProjectFiles, { yes }: SubmitFlags): Promise<void> {
-  const { outsideLinks, bytes, fileCount, sizes } = files
+  const { outsideLinks, bytes, fileCount, sizes, credentials } = files
+  if (credentials.length > 0) {
+    const names = printable(credentials.join(', '))
+    terminal.warn(`Credentials are not copied: ${names}. If the job needs one, add --copy-secret FILE.`)
+  }
   if (outsideLinks.length > 0) {
     const names = printable(outsideLinks.slice(0, 5).join(', '))
     terminal.warn(`Links that point outside this folder are copied without their targets: ${names}`)

@@ -3,6 +3,7 @@ import { type Readable, Writable } from 'node:stream'
 import { styleText } from 'node:util'
 import { Secret } from '@muster/protocol/secret.ts'
 import { CliError } from '../cli-error.ts'
+import { createEscapeFilter } from './escape-filter.ts'
 
 /** Text styles. A style must never be the only carrier of meaning. */
 export type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'cyan'
@@ -36,7 +37,7 @@ export interface Terminal {
   print(text: string): void
   /** Prints text verbatim, without a newline. Does nothing with --json. */
   printText(text: string): void
-  /** Passes on a job's output unchanged. With --json, it becomes `{"stdout": …}` or `{"stderr": …}` on standard error. */
+  /** Passes on a job's output, filtered for a terminal. With --json, it becomes `{"stdout": …}` on standard error. */
   relay(stream: 'stdout' | 'stderr', bytes: Uint8Array): void
   /** Prints the machine-readable result. Does nothing without --json. */
   printJson(value: unknown): void
@@ -65,9 +66,10 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
   const isInteractive = input.isTTY === true && errors.isTTY === true && !options.isJson
   const isSilent = options.isQuiet || options.isJson
   const decoders = { stdout: new TextDecoder(), stderr: new TextDecoder() }
+  const filters = { stdout: createEscapeFilter(), stderr: createEscapeFilter() }
 
   function report(text: string, value: Readonly<Record<string, unknown>>): void {
-    errors.write(`${options.isJson ? JSON.stringify(value) : text}\n`)
+    errors.write(`${options.isJson ? formatJson(value) : text}\n`)
   }
 
   async function prompt(
@@ -109,11 +111,13 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
       if (!options.isJson) output.write(text)
     },
     relay(stream, bytes) {
-      if (options.isJson) report('', { [stream]: decoders[stream].decode(bytes, { stream: true }) })
-      else (stream === 'stdout' ? output : errors).write(bytes)
+      const target = stream === 'stdout' ? output : errors
+      const decode = () => decoders[stream].decode(bytes, { stream: true })
+      if (options.isJson) report('', { [stream]: decode() })
+      else target.write(target.isTTY === true ? filters[stream](decode()) : bytes)
     },
     printJson(value) {
-      if (options.isJson) output.write(`${JSON.stringify(value, undefined, 2)}\n`)
+      if (options.isJson) output.write(`${formatJson(value, 2)}\n`)
     },
     note(text) {
       if (!isSilent) errors.write(`${text}\n`)
@@ -130,6 +134,12 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
     promptHidden: async (message, signal, option) => new Secret(await prompt(message, true, signal, option)),
     readInput: (maxBytes) => readAll(input, maxBytes),
   }
+}
+
+/** Also escapes the C1 control characters, which JSON allows and some terminals obey. */
+function formatJson(value: unknown, indent = 0): string {
+  const text = JSON.stringify(value ?? null, undefined, indent)
+  return text.replaceAll(/[\u007f-\u009f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`)
 }
 
 async function readAll(input: AsyncIterable<Uint8Array | string>, maxBytes: number): Promise<Uint8Array> {

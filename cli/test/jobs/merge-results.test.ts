@@ -1,48 +1,94 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
-import { mergeResults } from '../../src/jobs/merge-results.ts'
-import { listProjectFiles } from '../../src/jobs/project-files.ts'
-
-let root = ''
-beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'muster-merge-'))
-})
-afterEach(() => rmSync(root, { recursive: true, force: true }))
-
-function write(files: Readonly<Record<string, string>>): void {
-  for (const [name, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(root, name)), { recursive: true })
-    writeFileSync(join(root, name), text)
-  }
-}
-const read = (name: string) => readFileSync(join(root, name), 'utf8')
-const upload = () => listProjectFiles(join(root, 'local'))
-const merge = ({ stamps }: ReturnType<typeof upload>) =>
-  mergeResults({ download: join(root, 'job'), folder: join(root, 'local'), stamps, job: '7' })
+import { existsSync, readdirSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { createLaptop } from './laptop.ts'
 
 test('a file is replaced only if it is unchanged since the upload, and a repeated merge adds nothing', async () => {
+  const { write, read, upload, merge } = createLaptop()
   write({ 'local/same': 'old', 'local/edited.txt': 'old', 'local/edited.job-7.txt': 'other' })
-  const uploaded = upload()
+  const uploaded = await upload()
   write({ 'local/edited.txt': 'mine', 'local/equal': 'job' })
   const results = { 'job/same': 'job', 'job/edited.txt': 'job', 'job/equal': 'job', 'job/sub/new': 'job' }
   const conflicts = [{ path: 'edited.txt', savedAs: 'edited.job-7-2.txt' }]
   write(results)
-  expect(await merge(uploaded)).toEqual({ fetched: ['same', 'sub/new'], conflicts })
+  expect(await merge(uploaded)).toEqual({ fetched: ['same', 'sub/new'], replaced: ['same'], conflicts })
   write(results)
-  expect(await merge(uploaded)).toEqual({ fetched: [], conflicts })
+  expect(await merge(uploaded)).toEqual({ fetched: [], replaced: [], conflicts })
   const names = ['same', 'edited.txt', 'edited.job-7.txt', 'edited.job-7-2.txt']
   expect(names.map((name) => read(`local/${name}`))).toEqual(['job', 'mine', 'other', 'job'])
 })
 
 test('a cluster can neither write through a link, replace a folder, nor plant a git hook', async () => {
+  const { root, write, read, upload, merge } = createLaptop()
   write({ 'outside/key': 'secret', 'local/folder/kept': '' })
   symlinkSync('../outside', join(root, 'local/link'))
-  const uploaded = upload()
+  const uploaded = await upload()
   expect(uploaded.outsideLinks).toEqual(['link'])
   write({ 'job/link/key': 'job', 'job/folder': 'job', 'job/.GIT/hooks/pre-commit': 'job' })
   await merge(uploaded)
   expect([read('outside/key'), read('local/link.job-7/key')]).toEqual(['secret', 'job'])
   expect(readdirSync(join(root, 'local')).toSorted()).toEqual(['folder', 'folder.job-7', 'link', 'link.job-7'])
+})
+
+test.each([
+  ...['clouds.yaml', 'sub/Clouds.JSON', 'cloudſ.json', 'clouds-public.json', 'my-openrc.png', 'cloudstack.ini'],
+  ...['lab.yaml', 'LAB.YAML.', 'new/worker.context', '.musterignore', '\u200c.envrc', '.vscode/tasks.json'],
+  ...['numpy/__init__.py', 'Makefile', 'requirements.txt', 'x.dist-info/entry_points.txt', 'data/pyvenv.cfg'],
+  ...['GIT~1/config', 'repo/HEAD', '--checkpoint=1.csv'],
+])('a new %s is quarantined and named', async (path) => {
+  const { root, write, read, upload, merge, printed } = createLaptop()
+  write({ [`job/${path}`]: 'job', 'job/plot.png': '' })
+  expect((await merge(await upload())).fetched).toEqual(['plot.png'])
+  expect(existsSync(join(root, 'local', path))).toBe(false)
+  expect(read(`local/.muster-review-7/${path}`)).toBe('job')
+  expect(printed()).toContain(path.split('/')[0])
+  expect((await upload()).fileCount).toBe(1)
+})
+
+test('a file that is in use is protected under any name', async () => {
+  const { root, write, read, upload, merge } = createLaptop({ ONE_AUTH: 'auth.dat' })
+  write({
+    'local/lab.json': JSON.stringify({
+      services: { a: { context: './a.txt' }, b: { context: './new/b.log', path: root } },
+    }),
+    'above.yaml': 'services:\n  c:\n    context: ./local/c.dat\n',
+    'local/a.txt': 'mine',
+    'local/script': '#!/bin/sh',
+  })
+  symlinkSync('shell.log', join(root, 'local/.envrc'))
+  const paths = ['a.txt', 'auth.dat', 'c.dat', 'lab.json', 'new/B.log', 'script', 'shell.log']
+  write(Object.fromEntries([...paths, 'new/metrics.yaml'].map((path) => [`job/${path}`, 'job'])))
+  write({ 'job/tool': '' }, 0o755)
+  symlinkSync('lab.json', join(root, 'job/view.png'))
+  expect(await merge(await upload())).toMatchObject({
+    fetched: ['new/metrics.yaml'],
+    quarantine: { paths: [...paths, 'tool', 'view.png'] },
+  })
+  expect(read('local/a.txt')).toBe('mine')
+})
+
+test('many pictures hide neither a replaced file nor one of an unknown kind', async () => {
+  const { write, upload, merge, printed } = createLaptop()
+  write({ 'local/z.csv': 'old', 'job/z.csv': 'new', 'job/z.unknown': '' })
+  write(Object.fromEntries(Array.from({ length: 20 }, (_, index) => [`job/a${index}.png`, ''])))
+  await merge(await upload())
+  expect(printed()).toMatch(/^Fetched 22 files: z\.unknown, a0\.png, .*…\nReplaced: z\.csv\n$/)
+})
+
+test.each([
+  ['y', 'new'],
+  ['', 'old'],
+])('after a notebook, the reply "%s" leaves the %s code in the folder', async (reply, text) => {
+  const { write, read, upload, merge, input } = createLaptop()
+  write({ 'local/fit.py': 'old', 'job/fit.py': 'new' })
+  input.write(`${reply}\n`)
+  await merge(await upload(), true)
+  expect(read('local/fit.py')).toBe(text)
+})
+
+test("a job's output keeps its colors, but cannot control the terminal or hide what follows", () => {
+  const { deps, printed } = createLaptop()
+  for (const piece of ['\x1b[3', '1mred\x1b[0m\r\x1b', ']52;c;eA==\x07\x1b[2A\x1b[6n\u009b', '\x1b[8m'])
+    deps.terminal.relay('stdout', Buffer.from(piece))
+  expect(printed()).toBe('\x1b[31mred\x1b[0m\r]52;c;eA==\x1b[8m\x1b[0m')
 })

@@ -5,6 +5,7 @@ import { type ParameterOptions, withParameterOptions } from '../../contexts/para
 import { filledContext } from '../../contexts/user-data.ts'
 import type { CliDeps } from '../../deps.ts'
 import { requireNewFile, writeNewFile } from '../../files/new-file.ts'
+import { rememberSecretFile } from '../../files/secret-files.ts'
 
 interface RenderOptions extends ParameterOptions {
   readonly passphraseFile?: string
@@ -43,6 +44,7 @@ async function render(deps: CliDeps, reference: string, options: RenderOptions):
     deps.terminal.printJson({ text })
   } else {
     await writeNewFile(options.out, text)
+    await rememberSecretFile(deps, options.out)
     deps.terminal.printJson({ file: options.out })
   }
   return EXIT.done

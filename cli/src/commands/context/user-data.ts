@@ -14,6 +14,7 @@ import { withParameterOptions } from '../../contexts/parameters.ts'
 import { chooseRelease, isLoopback, readExtraContent, type UserDataFlags } from '../../contexts/user-data.ts'
 import type { CliDeps } from '../../deps.ts'
 import { requireNewFile, writeNewFile } from '../../files/new-file.ts'
+import { rememberSecretFile } from '../../files/secret-files.ts'
 import { collect } from '../../option-parsers.ts'
 
 interface UserDataOptions extends UserDataFlags {
@@ -80,6 +81,7 @@ async function makeUserData(deps: CliDeps, reference: string | undefined, option
     deps.terminal.printJson({ userData: { ...result, text } })
   } else {
     await writeNewFile(out, content)
+    await rememberSecretFile(deps, out)
     deps.terminal.printJson({ userData: result, file: out })
   }
   const where = out === undefined ? '' : ` in ${out}`

@@ -1,3 +1,4 @@
+import { printable } from '@muster/protocol/encoding/printable.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
@@ -61,7 +62,7 @@ async function findOrSubmit(deps: CliDeps, connection: Connection, flags: Flags)
   // Otherwise the new notebook would start without the work of one that ended while the laptop was closed.
   const quiet = { ...deps, terminal: { ...terminal, printJson: () => undefined } }
   for (const ended of own.filter(({ hasFiles }) => hasFiles).toReversed())
-    await finishJob(quiet, connection, ended, ended.status)
+    await finishJob(quiet, connection, ended, ended.status, { isAttended: terminal.isInteractive })
   const command = { name: 'notebook', script: NOTEBOOK_COMMAND, display: 'notebook', isNotebook: true }
   const run = await submitJob(deps, connection, command, { time: DEFAULT_HOURS * 60, ...flags })
   const limit = flags.time === undefined ? ` It ends after ${DEFAULT_HOURS} hours at the latest.` : ''
@@ -83,7 +84,8 @@ async function attach(deps: CliDeps, connection: Connection, run: Run, { browser
       {
         onOutput(stream, bytes) {
           if (stream === 'stderr') errors = Buffer.concat([errors, bytes]).subarray(-SHOWN_ERROR_BYTES)
-          else if (tunnel === undefined) terminal.note(Buffer.from(bytes).toString().trimEnd())
+          else if (tunnel === undefined)
+            terminal.note(Buffer.from(bytes).toString().trimEnd().split('\n').map(printable).join('\n'))
         },
         onNotebook(server) {
           if (server.token === tunnel?.token) return

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { parseGpus, parseMemory, parseTime } from '../../jobs/resources.ts'
-import { integerOption } from '../../option-parsers.ts'
+import { collect, integerOption } from '../../option-parsers.ts'
 
 /** Adds `--cluster`. */
 export function addClusterOption(command: Command): Command {
@@ -18,6 +18,7 @@ export function addSubmitOptions(command: Command, defaultTime: string): Command
     .option('--gpus <count>', 'GPUs, such as 1 or a100:2', parseGpus)
     .option('--time <duration>', `Time limit, such as 30m or 1d12h (default: ${defaultTime})`, parseTime)
     .option('--no-copy', 'Run in your home folder on the cluster, and copy nothing')
+    .option('--copy-secret <file>', 'Copy this file although it looks like a credential (repeatable)', collect, [])
     .option('--yes', 'Copy a large folder without confirmation')
 }
 

@@ -27,8 +27,9 @@ Examples:
   muster run --cpus 8 --mem 32G --time 2h -- ./simulate
   muster run --detach -- bash -c 'make && ./train > train.log'
 
-Copies this folder to the cluster, except for what .musterignore lists, and runs the
-command there. New and changed files come back, and never overwrite your own changes.
+Copies this folder to the cluster, except for credentials and what .musterignore lists,
+and runs the command there. New and changed files come back, and never overwrite your
+own changes. Code and settings among them are set aside for you to review.
 The exit code is the job's. If you close your laptop, the job keeps running: continue
 with "muster logs". Ctrl-C asks whether to cancel the job.`
 
@@ -89,9 +90,14 @@ async function run(deps: CliDeps, argv: readonly string[], flags: RunFlags): Pro
     : await finishJob(deps, connection, submitted, status)
 }
 
-async function confirmCancel({ terminal, signal }: CliDeps, job: string): Promise<boolean> {
-  // SIGTERM does not come from the person at the terminal.
-  if (!terminal.isInteractive || !String(signal.reason).includes('Ctrl-C')) return false
+/** Whether the user has just pressed Ctrl-C. SIGTERM does not come from the person at the terminal. */
+function isAttended({ terminal, signal }: CliDeps): boolean {
+  return terminal.isInteractive && String(signal.reason).includes('Ctrl-C')
+}
+
+async function confirmCancel(deps: CliDeps, job: string): Promise<boolean> {
+  const { terminal } = deps
+  if (!isAttended(deps)) return false
   terminal.note('')
   return await terminal
     .confirm(`Cancel job ${job}? Otherwise it keeps running.`, new AbortController().signal)
@@ -104,7 +110,7 @@ export async function cancelAndFinish(interrupted: CliDeps, connection: Connecti
   deps.terminal.note(`Canceling job ${run.job}…`)
   await connection.run(cancelScript(run.name), deps.signal)
   const status = await followJob(deps, connection, run, { onOutput: () => undefined })
-  return await finishJob(deps, connection, run, status)
+  return await finishJob(deps, connection, run, status, { isAttended: isAttended(interrupted) })
 }
 
 async function reportDetached(deps: CliDeps, host: string, job: string): Promise<void> {
@@ -122,5 +128,5 @@ async function logs(deps: CliDeps, job: string | undefined, { cluster, follow, t
     await reportDetached(deps, connection.host, found.job)
     throw error
   })
-  return await finishJob(deps, connection, found, status, to && resolve(deps.environment.workingFolder, to))
+  return await finishJob(deps, connection, found, status, { to: to && resolve(deps.environment.workingFolder, to) })
 }

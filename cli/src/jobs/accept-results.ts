@@ -1,0 +1,71 @@
+import { rm } from 'node:fs/promises'
+import { relative } from 'node:path'
+import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import type { CliDeps } from '../deps.ts'
+import {
+  type MergedResults,
+  type MergeInput,
+  mergeResults,
+  type Quarantine,
+  quarantineResults,
+} from './merge-results.ts'
+import { isPlainData, openResultPolicy } from './result-policy.ts'
+
+/** What became of a job's results. */
+export interface Results extends MergedResults {
+  readonly quarantine?: Quarantine | undefined
+}
+
+/** Only new files with plain data go unnamed, beyond this many. */
+const MAX_NAMED = 8
+
+/**
+ * Moves downloaded results into the user's folder, except those that need a review, and reports what has changed.
+ *
+ * @param isAttended - whether the user is known to be at the terminal, and can accept the others at once
+ */
+export async function acceptResults(deps: CliDeps, input: MergeInput, isAttended = false): Promise<Results> {
+  const { terminal, environment, signal } = deps
+  const quarantine = await quarantineResults(input, await openResultPolicy(deps, input))
+  const merged = await mergeAndReport(deps, input)
+  if (quarantine === undefined) return merged
+  const [from, to] = [quarantine.folder, input.folder].map((path) =>
+    quoteForDisplay(relative(environment.workingFolder, path) || '.'),
+  )
+  terminal.warn(
+    printable(
+      `These results could configure or run something on this computer, so they are in ${from}: ${quarantine.paths.join(', ')}`,
+    ),
+  )
+  const prompt = 'If these are your own changes, move them into your folder?'
+  if (!isAttended || !(await terminal.confirm(prompt, signal).catch(() => false))) {
+    terminal.note(printable(`Review them, and then take them with: cp -Ri ${from}/. ${to}`))
+    return { ...merged, quarantine }
+  }
+  const accepted = await mergeAndReport(deps, { ...input, download: quarantine.folder })
+  await rm(quarantine.folder, { recursive: true })
+  return {
+    fetched: [...merged.fetched, ...accepted.fetched],
+    replaced: [...merged.replaced, ...accepted.replaced],
+    conflicts: [...merged.conflicts, ...accepted.conflicts],
+  }
+}
+
+async function mergeAndReport({ terminal, environment }: CliDeps, input: MergeInput): Promise<MergedResults> {
+  const merged = await mergeResults(input)
+  const { fetched, replaced, conflicts } = merged
+  const others = fetched.filter((path) => !isPlainData(path))
+  const data = fetched.filter(isPlainData)
+  const names = [...others, ...data.slice(0, MAX_NAMED), ...(data.length > MAX_NAMED ? ['…'] : [])].join(', ')
+  const where = input.folder === environment.workingFolder ? '' : ` into ${input.folder}`
+  const summary = printable(`Fetched ${formatCount(fetched.length, 'file')}${where}: ${names}`)
+  // Unlike a note, a report is also printed with --quiet.
+  if (others.length > 0) terminal.report(summary, { fetched })
+  else if (fetched.length > 0) terminal.note(summary)
+  if (replaced.length > 0) terminal.report(printable(`Replaced: ${replaced.join(', ')}`), { replaced })
+  for (const { path, savedAs } of conflicts)
+    terminal.warn(printable(`Kept your ${path}, which differs from the job's. The job's version is ${savedAs}`))
+  return merged
+}

@@ -1,0 +1,129 @@
+import { existsSync, lstatSync } from 'node:fs'
+import { basename, dirname, extname, join, resolve } from 'node:path'
+import { parseClientYaml } from '@muster/clouds/drivers/settings/client-files.ts'
+import type { CliDeps } from '../deps.ts'
+import { loadUpState } from '../up/up-state.ts'
+import { hasCredentialName, openCredentialFinder } from './credential-files.ts'
+import { foldPath, followLinks, matchLocations, pathsIn, readStart, withParents } from './inspect-file.ts'
+import type { Upload } from './local-state.ts'
+import { isEnvironment } from './project-files.ts'
+
+/*
+ * A job's results are untrusted. What is known to configure or run something is quarantined. No list of that is
+ * complete, so everything else is named to the user, unless it is known to be plain data.
+ */
+
+/** Whether a downloaded file or folder must stay out of the project. @param path - relative to the project */
+export type NeedsReview = (source: string, path: string) => boolean
+
+const extensions = (list: string) => new Set(list.split(/\s+/).map((name) => `.${name}`))
+
+const DATA = extensions(`png jpg jpeg gif webp tif tiff pdf mp4 wav csv tsv dat log out err jsonl npy npz parquet arrow
+  h5 hdf5 nc fits root vtk vtu xyz pdb dcd xtc fa fasta fastq bam vcf nii safetensors`)
+const CODE = extensions(`py pyc pyw pyx pyd ipy sh bash zsh csh fish ps1 bat cmd vbs r rmd qmd jl m pl pm rb lua tcl php
+  js mjs cjs jsx ts mts cts tsx c h cc cpp cxx hpp cu f f90 rs go java scala class jar so dylib dll exe o a whl egg mk
+  cmake gradle nix tf smk nf wdl cwl sbatch slurm el vim sty cls desktop service plist command lnk url code-workspace
+  rproj context`)
+const SETTINGS = extensions('yaml yml toml ini cfg conf config env lock pem crt')
+/** Folders that Python or macOS loads code from. */
+const BUNDLES = extensions('app egg egg-info dist-info')
+const NAMES = [
+  /^((gnu)?make|docker|container|snake|vagrant|just|rake|gem|pip|proc|jenkins)file(\.|$)/,
+  /^(cmakelists|(.*-)?(requirements|constraints).*)\.(txt|in)$|^(sconstruct|meson\.build|latexmkrc|go\.mod)$/,
+  /^(package(-lock)?|[jt]sconfig|composer|deno|kernel|jupyter_\w+_config|clouds-public)\.json$/,
+]
+/** Hidden files of the Zarr data format. */
+const HIDDEN_DATA = /^\.z(array|attrs|group|metadata)$/
+/** A script, a program, a context, user-data, or the HEAD that makes git read a folder's `config` and `hooks`. */
+const ACTIVE_CONTENT = /^(#!\s*\/|.ELF|#cloud-(config|boothook)|ref:\s*refs\/)|(^|\n)\[amiconfig\]/
+
+/** Whether a name is that of plain data: a picture, a table, a log, or a numbered chunk. */
+export function isPlainData(path: string): boolean {
+  return DATA.has(extname(foldPath(path).replace(/\.(gz|xz|zst)$/, ''))) || /(^|[./])\d+$/.test(path)
+}
+
+/** Returns the test for the results that go into one folder. Apply it before any of them is moved there. */
+export async function openResultPolicy(deps: CliDeps, upload: Upload): Promise<NeedsReview> {
+  const folder = followLinks(upload.folder)
+  const credentials = await openCredentialFinder(deps)
+  const isInUse = matchLocations(await findFilesInUse(deps, { ...upload, folder }))
+  return (source, path) => {
+    const target = join(folder, path)
+    const stats = lstatSync(source)
+    const name = foldPath(basename(path))
+    // A link would redirect whatever the user writes to it later.
+    if (!stats.isFile() && !stats.isDirectory()) return true
+    if (isHiddenOrDeceptive(name) || hasCredentialName(path, stats.isDirectory())) return true
+    if (isInUse(target) || credentials.isLocation(target)) return true
+    if (stats.isDirectory()) return BUNDLES.has(extname(name)) || isEnvironment(source) || isEnvironment(target)
+    // Nothing reads settings from a folder that the job has created.
+    if (isCode(name) || name === 'head' || (SETTINGS.has(extname(name)) && existsSync(dirname(target)))) return true
+    // On a FAT or Windows drive, data is executable too.
+    if (!isPlainData(name) && [source, target].some(isExecutable)) return true
+    return [source, target]
+      .map(readStart)
+      .some(
+        (text) => ACTIVE_CONTENT.test(text) || credentials.isContent(text) || parseDefinition(name, text) !== undefined,
+      )
+  }
+}
+
+function isCode(name: string): boolean {
+  return CODE.has(extname(name)) || /\.so\.[\d.]+$/.test(name) || NAMES.some((pattern) => pattern.test(name))
+}
+
+/** Includes a name that `*` expands to an option, and a short name of Windows, such as `GIT~1`. */
+function isHiddenOrDeceptive(name: string): boolean {
+  return /^[.-]|^[^.]{1,6}~\d+(\.|$)|\\/.test(name) && !HIDDEN_DATA.test(name)
+}
+
+function isExecutable(path: string): boolean {
+  const stats = existsSync(path) ? lstatSync(path) : undefined
+  return stats?.isFile() === true && (stats.mode & 0o111) !== 0
+}
+
+/** Lists what configures this computer under any name: definitions, the files that they name, and targets of links. */
+async function findFilesInUse(deps: CliDeps, { folder, stamps }: Upload): Promise<readonly string[]> {
+  const deployed = Object.values((await loadUpState(deps)).clusters).map(({ file }) => file)
+  const uploaded = [...stamps.keys()].map((path) => join(folder, path))
+  const nearby = [...withParents(folder), deps.environment.home].flatMap(pathsIn)
+  const paths = [...new Set([...deployed, ...uploaded, ...nearby])]
+  const named = paths.filter(mayBeDefinition).flatMap((path) => {
+    const files = stringsIn(parseDefinition(path, readStart(path))).filter((text) =>
+      /^[^\n\0]*[./][^\n\0]+$/.test(text),
+    )
+    return files.map((file) => resolve(dirname(path), file))
+  })
+  const linked = paths.filter((path) => {
+    const name = foldPath(basename(path))
+    const isActive =
+      name.startsWith('.') || isCode(name) || SETTINGS.has(extname(name)) || hasCredentialName(name, false)
+    return isActive && followLinks(path) !== path
+  })
+  const inUse = [...deployed, ...named, ...linked, ...pathsIn(join(folder, '.git', 'hooks'))]
+  // A mount point in a definition, such as /home, must not cover the whole project.
+  return inUse.filter((path) => foldPath(followLinks(path)).startsWith(`${foldPath(folder)}/`))
+}
+
+function mayBeDefinition(path: string): boolean {
+  return /\.(ya?ml|json)$/i.test(path)
+}
+
+function parseDefinition(path: string, text: string): object | undefined {
+  if (!mayBeDefinition(path) || !text.includes('services')) return undefined
+  try {
+    const value = parseClientYaml(text, path)
+    return 'services' in value || 'definition' in value ? value : undefined
+  } catch {
+    // It may be in the middle of an edit, so its paths still count.
+    return text.match(/\.\/[^\s"',}]+/g) ?? undefined
+  }
+}
+
+function stringsIn(value: unknown, seen = new Set<object>()): readonly string[] {
+  if (typeof value === 'string') return [value]
+  // A YAML alias can form a cycle.
+  if (typeof value !== 'object' || value === null || seen.has(value)) return []
+  seen.add(value)
+  return Object.values(value).flatMap((item) => stringsIn(item, seen))
+}

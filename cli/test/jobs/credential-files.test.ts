@@ -1,0 +1,50 @@
+import { linkSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { readPassphrase } from '../../src/auth/read-secret.ts'
+import { createLaptop } from './laptop.ts'
+
+test.each([
+  ...['clouds.yaml', 'sub/Secure.yml', '.clouds.yaml.swp', 'lab-openrc.sh', '.aws/config', '.env', 'secret-key'].map(
+    (name) => [name, 'x'],
+  ),
+  ['renamed', 'clouds:\n  a:\n    auth:\n      password: x\n'],
+  ['env.sh', 'export OS_APPLICATION_CREDENTIAL_SECRET="x"'],
+  ['aws', '[default]\naws_secret_access_key = x\n'],
+  ['cs', '[a]\nendpoint = https://a\nkey = x\nsecret = y\n'],
+  ['ci', `mst_${'a'.repeat(43)}\n`],
+  ['enroll', `mse_${'a'.repeat(43)}.pin\n`],
+  ['access.json', `{"clientKey":"mck_acc_${'a'.repeat(26)}.x"}`],
+  ['node', `[muster]\ntoken = ${'a'.repeat(32)}\n`],
+  ['tls', '-----BEGIN EC PRIVATE KEY-----'],
+])('%s is copied only if the user names it', async (name, text) => {
+  const { root, write, upload } = createLaptop()
+  write({ [`local/${name}`]: text, 'local/.musterignore': '!*\n' })
+  const { credentials, stamps } = await upload()
+  expect(credentials).toEqual([name])
+  expect(stamps.has(name)).toBe(false)
+  expect((await upload([join(root, 'local', name)])).stamps.has(name)).toBe(true)
+})
+
+test('a bare password is recognized by a variable, an earlier use, or a link', async () => {
+  const { root, deps, write, upload } = createLaptop({ ONE_AUTH: 'a' })
+  write({ 'local/a': '1', 'local/b': '2', 'local/c': '3', 'local/d': '4', '.one/one_auth': '5', 'local/data': '6' })
+  await readPassphrase(deps, join(root, 'local/b'))
+  symlinkSync('c', join(root, 'local/clouds.yaml'))
+  symlinkSync('../local/d', join(root, '.one/other'))
+  linkSync(join(root, '.one/one_auth'), join(root, 'local/e'))
+  expect((await upload()).credentials).toEqual(['a', 'b', 'c', 'd', 'e'])
+})
+
+test('code and data that only mention credentials are copied', async () => {
+  const { write, upload } = createLaptop()
+  write({
+    'local/s3.py': 'aws_secret_access_key = os.environ["AWS_SECRET_ACCESS_KEY"]',
+    'local/job.sh': 'export OS_PASSWORD="$1"',
+    'local/lab.yaml': 'clouds: [a]\nbackup:\n  password: x\n',
+    'local/tokenizer.json': '{}',
+    'local/clouds.csv': '1',
+    'local/id_ed25519.pub': 'ssh-ed25519 A',
+  })
+  expect(await upload()).toMatchObject({ credentials: [], fileCount: 6 })
+})
