@@ -45,7 +45,10 @@ export async function bundleInParts(
   const paths = Object.keys(metafile.outputs)
   const main = new Set([program.entry, ...program.startsWith].flatMap((entry) => neededFor(metafile, entry)))
   const scripts = new Map<string, string>()
-  for (const { path, text } of outputFiles) scripts.set(`./${basename(path)}`, await scriptOf(text))
+  for (const { path, text } of outputFiles) {
+    const isShared = basename(path).startsWith('chunk-')
+    scripts.set(`./${basename(path)}`, await scriptOf(isShared ? withInlinableExports(text) : text))
+  }
   const names = paths.map((path) => `./${basename(path)}`)
   const inMain = names.filter((_, position) => main.has(paths[position] ?? ''))
   const entry = `./${basename(outputOf(metafile, program.entry))}`
@@ -74,6 +77,20 @@ function outputOf(metafile: Metafile, entry: string): string {
   const found = Object.entries(metafile.outputs).find(([, { entryPoint }]) => entryPoint === entry)
   if (found !== undefined) return found[0]
   throw new BuildError(`${entry} is never imported dynamically`, 'Fix startsWith in packaging/src/shipped-program.ts.')
+}
+
+/**
+ * Turns a shared chunk's exports into getters on a prototype, which V8 inlines. The bundler's own getters make each call
+ * between chunks so slow that scrypt takes ten times as long. Nothing enumerates the exports of a shared chunk.
+ */
+function withInlinableExports(text: string): string {
+  return text.replace(/\bexport\{([\w$, ]+)\};\s*$/, (_, list: string) => {
+    const getters = list.split(',').map((item) => {
+      const [local, exported = local] = item.split(' as ')
+      return `get ${exported}(){return ${local}}`
+    })
+    return `module.exports=Object.create({${getters.join(',')}});`
+  })
 }
 
 /** Wraps a chunk in a CommonJS module function. */
