@@ -11,6 +11,7 @@ import type { MachineControls } from '../lifecycle/retention.ts'
 import { dependentsOf } from './dependents.ts'
 import { lastFailoverGeneration } from './effective-deployment.ts'
 import type { Deployment } from './open-deployment.ts'
+import { plannedLimit, unplannedCount, workerBounds } from './worker-bounds.ts'
 
 /** The deployment's entry for a service in this cloud, or undefined if there is none. */
 export function machinesHere(
@@ -46,7 +47,14 @@ export function desiredStateOf(
       isOverflow: isOverflow && service.kind === 'per-cloud',
       // A service with no machines here stays in the list, so its remaining machines terminate after their dependents.
       count: deployment.isTerminating ? 0 : (here?.count ?? 0),
-      notReadyElsewhere: service.kind === 'scalable' ? countNotReadyElsewhere(deployment, service.name, readyIn) : 0,
+      notReadyElsewhere:
+        service.kind === 'scalable'
+          ? Math.min(
+              countNotReadyElsewhere(deployment, service.name, readyIn),
+              unplannedCount(deployment.machines, service),
+            )
+          : 0,
+      ...(service.kind === 'scalable' && plannedLimit(deployment, service)),
       ...(hasMoved(deployment, service.name) ? { isFailingOver: !deployment.isTerminating } : {}),
       ...(isEvacuating && service.kind === 'scalable' ? { isEvacuating: true } : {}),
       lastUsedGeneration: Math.max(
@@ -55,14 +63,22 @@ export function desiredStateOf(
       ),
       dependsOn: service.dependsOn ?? [],
       dependents: dependentsOf(definition, service.name),
-      specHash: here === undefined ? '' : specHashOf(service, here),
+      specHash: specHashOf(deployment, service),
       size: flavors.find((item) => item.flavor === flavor) ?? { flavor, cpus: 0, memoryMiB: 0 },
       ...(hasSpot && service.spot !== undefined ? { spot: service.spot } : {}),
     }
   })
   const cordoned = new Set(deployment.drained.map((slot) => instanceName(cluster, slot)))
   const expiry = deployment.isExpired === true ? { isExpired: true } : {}
-  return { cluster, cloud, services, cordoned, controls: controlsOf(deployment), ...expiry }
+  return {
+    cluster,
+    cloud,
+    services,
+    bounds: workerBounds(deployment),
+    cordoned,
+    controls: controlsOf(deployment),
+    ...expiry,
+  }
 }
 
 function controlsOf({
@@ -119,6 +135,9 @@ function countNotReadyElsewhere(
  * Hashes the settings that require a replacement when they change. The context is not one of them: it is updated on
  * running machines.
  */
-function specHashOf({ access }: ClusterService, { flavor, image }: DeployedMachines): string {
-  return hash('sha256', JSON.stringify([flavor, image, access ?? 'private'])).slice(0, 16)
+export function specHashOf(deployment: Deployment, { name, access }: ClusterService): string {
+  const here = machinesHere(deployment, name)
+  return here === undefined
+    ? ''
+    : hash('sha256', JSON.stringify([here.flavor, here.image, access ?? 'private'])).slice(0, 16)
 }

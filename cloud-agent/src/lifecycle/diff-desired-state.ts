@@ -1,3 +1,4 @@
+import { maxSurge } from '@muster/clusters/definition/surge.ts'
 import { spotCount } from '@muster/clusters/planning/spot-share.ts'
 import type { SpotSpec } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
@@ -37,6 +38,10 @@ export interface ServiceSpec {
   /** Whether this is a per-cloud service in an overflow cloud, whose count is 0 only while the cloud is not in use. */
   readonly isOverflow?: boolean
   readonly count: number
+  /** No record is added while the service has this many here, in any phase. @default no limit */
+  readonly limit?: number
+  /** Whether a queue sets the count. Outdated machines are then drained at once, and the head launches what jobs need. */
+  readonly followsQueue?: boolean
   /**
    * Number of the service's machines in other clouds that are not ready yet. Up to that many surplus machines keep
    * running here in the meantime.
@@ -66,12 +71,21 @@ export interface ServiceSpec {
   readonly isEvacuating?: boolean
 }
 
+/** What the signed definition allows in this cloud, whatever the head requests. */
+export interface WorkerBounds {
+  /** The cloud's `max`, less its fixed machines. */
+  readonly inCloud: number
+  /** `max` plus the surge, for each scalable service. */
+  readonly byService: ReadonlyMap<string, number>
+}
+
 /** The desired state of one cluster in this cloud. */
 export interface DesiredState {
   readonly cluster: string
   /** The name of this cloud in the cluster's definition. */
   readonly cloud: string
   readonly services: readonly ServiceSpec[]
+  readonly bounds?: WorkerBounds
   /** Names of the records whose machines are cordoned: they keep running but take no new work. */
   readonly cordoned: ReadonlySet<string>
   /** Names of the records whose machines have requested replacement. They are treated as outdated. */
@@ -91,9 +105,6 @@ export interface RecordDiff {
   readonly added: readonly InstanceRecord[]
   readonly updates: readonly RecordUpdate[]
 }
-
-/** Fraction of a service's machines that is replaced at a time. */
-const ROLLING_UPDATE_FRACTION = 0.1
 
 /** Inputs of `diffDesiredState` besides the desired state and the records. */
 export interface DiffInputs {
@@ -117,7 +128,7 @@ export interface DiffInputs {
  * changes.
  *
  * Fixed services start in dependency order and terminate in reverse. A replacement joins before the old machine is
- * drained, except in fixed services. The slot of a lost machine counts as free, because the next generation
+ * drained, except in fixed services and behind a queue. The slot of a lost machine counts as free, because the next generation
  * fences the lost one out of the cluster.
  *
  * @param records - all of the cluster's records in this cloud
@@ -166,6 +177,7 @@ function diffService(
     if (service.isStateful === true && isDeletionConfirmed(desired, record)) return false
     // An outdated machine that is cordoned is replaced only after its owner resumes it.
     if (hasData(record) || isCordoned(record)) return true
+    if (service.followsQueue === true) return !isOutdatedWorker(record, service.specHash)
     return record.specHash === service.specHash && desired.replacementRequested?.has(record.name) !== true
   }
   const current = active.filter(isCurrent)
@@ -174,8 +186,7 @@ function diffService(
   const resumed = serviceRecords
     .filter((record) => canResume(record, service) && isCurrent(record) && !removed.has(record))
     .slice(0, Math.max(0, shortfall))
-  const replacedCount = serviceRecords.filter(({ termination }) => termination?.reason === 'replaced').length
-  const headroom = service.count + surgeOf(service) - current.length - outdated.length - replacedCount
+  const headroom = launchHeadroom(service, serviceRecords, active.length)
   const areDependenciesReady = service.dependsOn.every(inputs.isReady)
   const mayStart = areDependenciesReady && !(service.isSingleton && inputs.hasOrphans)
   const toLaunch = mayStart ? Math.min(shortfall - resumed.length, headroom) : 0
@@ -282,9 +293,19 @@ function canResume({ phase, termination, specHash }: InstanceRecord, service: Se
   return phase === 'draining' && isReversible && specHash === service.specHash
 }
 
-/** Maximum number of machines above the desired count during a rolling update. */
-function surgeOf({ isFixed, count }: ServiceSpec): number {
-  return isFixed ? 0 : Math.max(1, Math.floor(count * ROLLING_UPDATE_FRACTION))
+/** How many records a service may add, within its limit and the pace of a rolling update. */
+function launchHeadroom(service: ServiceSpec, records: readonly InstanceRecord[], activeCount: number): number {
+  const { count, limit = Number.POSITIVE_INFINITY, isFixed, followsQueue } = service
+  const replacedCount = records.filter(({ termination }) => termination?.reason === 'replaced').length
+  const surge = followsQueue === true ? 0 : (isFixed ? 0 : maxSurge(count)) - replacedCount
+  return Math.min(limit - records.length, count + surge - activeCount)
+}
+
+/** Whether a queue's worker is to be removed for its spec. One that this agent has never reached cannot be drained. */
+export function isOutdatedWorker(record: InstanceRecord, specHash: string): boolean {
+  return (
+    isActive(record) && record.specHash !== specHash && record.maintenance === undefined && !isAwaitingContact(record)
+  )
 }
 
 /** The machines above the desired count that can be drained now. */
@@ -312,13 +333,16 @@ function outdatedToDrain(
   outdated: readonly InstanceRecord[],
 ): readonly InstanceRecord[] {
   if (service.count === 0 || outdated.length === 0) return []
+  if (service.followsQueue === true) return outdated
   const notJoined = outdated.filter((record) => !hasJoined(record))
   const joined = outdated.filter(hasJoined)
   if (service.isFixed) {
     const areAllSlotsFilled = current.length + outdated.length >= service.count && current.every(hasJoined)
     return [...notJoined, ...(areAllSlotsFilled && notJoined.length === 0 ? joined.slice(0, 1) : [])]
   }
-  const surplusCount = current.filter(hasJoined).length + joined.length - service.count
+  // Without a share of the surge, an old machine has to make way for each new one.
+  const minAvailable = service.limit === service.count ? service.count - 1 : service.count
+  const surplusCount = current.filter(hasJoined).length + joined.length - minAvailable
   return [...notJoined, ...joined.slice(0, Math.max(0, surplusCount))]
 }
 

@@ -1,6 +1,8 @@
 import type { ScaleState } from '@muster/protocol/wire/clusters/scaling.ts'
-import { machinesHere } from '../deployments/desired-state.ts'
+import { machinesHere, specHashOf } from '../deployments/desired-state.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
+import { plannedLimit } from '../deployments/worker-bounds.ts'
+import { isOutdatedWorker } from '../lifecycle/diff-desired-state.ts'
 import { type InstanceRecord, isActive, isWorking, mayExist } from '../lifecycle/instance-record.ts'
 import { effectiveTargetCount, type ScalingTargets } from './scaling-targets.ts'
 
@@ -21,7 +23,7 @@ export function countInstances(
   records: readonly InstanceRecord[],
   isBlocked: (record: InstanceRecord) => boolean,
   context: CountInputs,
-): Pick<ScaleState, 'live' | 'provisioning' | 'draining' | 'drained' | 'allowed'> {
+): Pick<ScaleState, 'live' | 'provisioning' | 'draining' | 'drained' | 'allowed' | 'leaving' | 'reserved'> {
   const active = records.filter(isActive)
   const reachable = active.filter((record) => !context.isLost(record))
   const desired = countDesired(service, active.length, context)
@@ -30,6 +32,9 @@ export function countInstances(
   const blockedCount = active.filter((record) => !mayExist(record) && isBlocked(record)).length
   // Only joined machines can be lost, so this covers every record that has not joined.
   const unjoined = reachable.length - joined.length
+  const allowed = Math.max(desired, active.length - blockedCount)
+  const existing = records.filter(({ phase }) => phase !== 'gone').length
+  const reserved = Math.max(existing, currentLimit(service, context))
   return {
     live: working - Math.min(working, countSurplus(service, joined.length, context)),
     // Machines without a record wait behind the pending ones, so they are blocked if those are.
@@ -37,8 +42,29 @@ export function countInstances(
       unjoined - blockedCount + (context.isReady && blockedCount === 0 ? Math.max(0, desired - reachable.length) : 0),
     draining: records.filter(({ phase }) => phase === 'draining').length,
     drained: joined.length - working,
-    allowed: Math.max(desired, active.length - blockedCount),
+    allowed,
+    ...(existing > reachable.length && { leaving: existing - reachable.length }),
+    ...(reserved !== allowed && { reserved }),
   }
+}
+
+function currentLimit(service: string, { deployment, targets }: CountInputs): number {
+  const target = targets.of(deployment.cluster)?.targets.find((item) => item.service === service)
+  if (target !== undefined) return target.limit ?? target.count
+  const defined = deployment.definition.services.find(({ name }) => name === service)
+  return (defined && plannedLimit(deployment, defined).limit) ?? 0
+}
+
+/** For each scalable service, the spec that its counts stand for: the old one while they include outdated workers. */
+export function countedSpecs(deployment: Deployment, records: readonly InstanceRecord[]): Record<string, string> {
+  const scalable = deployment.definition.services.filter(({ kind }) => kind === 'scalable')
+  return Object.fromEntries(
+    scalable.map((service) => {
+      const current = specHashOf(deployment, service)
+      const outdated = records.find((one) => one.slot.service === service.name && isOutdatedWorker(one, current))
+      return [service.name, outdated?.specHash ?? current]
+    }),
+  )
 }
 
 /**
@@ -62,5 +88,8 @@ function countDesired(service: string, active: number, { deployment, targets, no
   const stored = targets.of(deployment.cluster)
   const target = stored?.targets.find((item) => item.service === service)
   const planned = machinesHere(deployment, service)?.count ?? 0
-  return stored && target ? effectiveTargetCount(stored, target, active, now) : planned
+  const defined = deployment.definition.services.find(({ name }) => name === service)
+  return stored && target && defined
+    ? effectiveTargetCount(stored, target, active, now, specHashOf(deployment, defined))
+    : planned
 }

@@ -41,9 +41,9 @@ export function moveCandidates(
       .slice(0, MAX_MOVABLE)
       .map(slotNumberOf)
   const requestingSlots = moveRequests.size === 0 ? [] : movableSlots((record) => moveRequests.has(record.name))
-  const moving = records.filter(
-    (item) => (item.phase === 'draining' && item.termination?.reason === 'moved') || isSelected(item),
-  ).length
+  const isLeavingForGood = ({ phase, termination }: InstanceRecord) =>
+    phase === 'draining' && (termination?.reason === 'moved' || termination?.reason === 'replaced')
+  const moving = records.filter((item) => isLeavingForGood(item) || isSelected(item)).length
   const unreplaced = countUnreplaced(storedTargets?.evicted, name)
   const isOldEnoughToMove = ({ requestedAt, since }: InstanceRecord) =>
     now - (requestedAt ?? since) > MIN_AGE_FOR_PRICE_MOVE_MS

@@ -22,6 +22,7 @@ import type { Assignments } from '../assignments/assignments.ts'
 import type { CatalogPoller } from '../catalog/catalog-poller.ts'
 import type { Deployments } from '../deployments/deployments.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
+import { boundTargets, workerBounds } from '../deployments/worker-bounds.ts'
 import type { EventLog } from '../events/event-log.ts'
 import { clusterReadiness } from '../health/readiness.ts'
 import { type AgentState, recordsOf } from '../lifecycle/agent-state.ts'
@@ -31,7 +32,7 @@ import type { CloudLimits } from '../lifecycle/limits.ts'
 import { type Usage, usageOf } from '../lifecycle/usage.ts'
 import { serviceBackoffOf, whyPending } from '../lifecycle/why-pending.ts'
 import type { Reconciler } from '../reconciler/reconciler.ts'
-import { type CountInputs, countInstances, countWithoutRecord } from './count-instances.ts'
+import { type CountInputs, countedSpecs, countInstances, countWithoutRecord } from './count-instances.ts'
 import { clusterAddressOf } from './deleted-machine-addresses.ts'
 import { flagEvictionsAsReported, settleReportedEvictions } from './evicted-workers.ts'
 import { createIdleTimeTracker } from './idle-time.ts'
@@ -45,6 +46,8 @@ import type { ScalingTargets, StoredTargets } from './scaling-targets.ts'
 export interface ScaleContext extends CountInputs {
   /** Sequence number of the last response. */
   readonly number: number
+  /** The `countedSpecs` of the last response. */
+  readonly specHashes?: StoredTargets['specHashes'] | undefined
   readonly members: readonly MemberView[]
   readonly targets: ScalingTargets
   /** The cluster's records. */
@@ -98,6 +101,7 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
   const { clock, reconciler, deployments, scaling, catalogPoller, launchPolicy, events, changeNotifier } = deps
   const { cluster } = node.mesh
   let number = deps.random.integer(MAX_INITIAL_SEQUENCE)
+  let specHashes: ScaleContext['specHashes']
   const trackIdleTime = createIdleTimeTracker((idleMs) => reconciler.dispatch({ type: 'idle', cluster, idleMs }))
   const onRejected = createRejectionLog(cluster, deps)
   return (request, peer) => {
@@ -113,6 +117,7 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
     const response = handleScaleRequest(request, peer, {
       deployment,
       number,
+      specHashes,
       members: node.mesh.members(),
       targets: scaling,
       records: recordsOf(state, cluster),
@@ -137,6 +142,7 @@ export function createScaleRequestHandler(node: MeshNode, deps: ScaleHandlerDeps
       },
     })
     number += 1
+    specHashes = countedSpecs(deployment, recordsOf(state, cluster))
     if (!isSameJson(knownQueue, readQueue())) changeNotifier.notify()
     trackIdleTime(scaling.of(cluster))
     // Wake the long polls of workers that are waiting for the outcome of a move request.
@@ -193,7 +199,12 @@ function targetsOf(request: ScaleRequest, generation: number, context: ScaleCont
   const { targets, allowances, problem, phase, loads, workers, activity } = request
   if (targets === undefined) return undefined
   const { evicted, queue } = context.targets.of(context.deployment.cluster) ?? {}
-  const stored: StoredTargets = { generation, at: context.now, targets }
+  const stored: StoredTargets = {
+    generation,
+    at: context.now,
+    targets: boundTargets(targets, workerBounds(context.deployment)),
+  }
+  if (context.specHashes !== undefined) stored.specHashes = context.specHashes
   if (allowances !== undefined) stored.allowances = allowances
   if (problem !== undefined && problem !== '') stored.problem = problem
   if (phase !== undefined) stored.phase = phase
@@ -281,12 +292,7 @@ function stateOf(
     pendingReasons.find((message) => message !== undefined) ??
     (flavor === undefined ? 'the deployment has no flavor and image for this service in this cloud' : undefined)
   const [stored, moveRequests] = [targets.of(deployment.cluster), targets.moveRequests.of(deployment.cluster)]
-  const { live, provisioning, draining, drained, allowed } = countInstances(
-    service,
-    serviceRecords,
-    (record) => blockedRecords.has(record),
-    context,
-  )
+  const counts = countInstances(service, serviceRecords, (record) => blockedRecords.has(record), context)
   const moveFields = moveCandidates(serviceDefinition, serviceRecords, {
     storedTargets: stored,
     moveRequests,
@@ -294,7 +300,7 @@ function stateOf(
     isLost,
     now,
   })
-  const state: ScaleState = { service, live, provisioning, draining, drained, allowed, ...moveFields }
+  const state: ScaleState = { service, ...counts, ...moveFields }
   Object.assign(
     state,
     maxInstancesOf(serviceRecords, { quotas: [catalog?.quota, userQuota], flavor: catalogFlavor, isFull: isCloudFull }),

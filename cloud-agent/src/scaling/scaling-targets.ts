@@ -8,6 +8,7 @@ import {
   ServiceLoad,
 } from '@muster/protocol/wire/clusters/scaling.ts'
 import { type Static, Type } from 'typebox'
+import { boundTargets } from '../deployments/worker-bounds.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { DesiredState } from '../lifecycle/diff-desired-state.ts'
 import { type InstanceRecord, isActive } from '../lifecycle/instance-record.ts'
@@ -23,6 +24,8 @@ const StoredTargetsSchema = Type.Object({
   /** When the targets were received, by this agent's clock. */
   at: Type.Integer(),
   targets: Type.Array(ScaleTarget),
+  /** For each service, the spec of the workers that the head has counted. */
+  specHashes: Type.Optional(Type.Record(Type.String(), Type.String())),
   /** The machine counts allowed in every cloud. */
   allowances: Type.Optional(Type.Array(Allowance)),
   phase: Type.Optional(CloudPhase),
@@ -83,6 +86,7 @@ export function openScalingTargets(
       // Skip the write if the targets are unchanged, since the request is then only a heartbeat.
       const persistedFields = (item?: StoredTargets) => [
         item?.targets,
+        item?.specHashes,
         item?.phase,
         item?.problem,
         item?.allowances,
@@ -138,15 +142,21 @@ export function scaleDesiredState(
 ): DesiredState {
   if (stored === undefined) return desired
   const active = records.filter(isActive)
+  // The bounds may have been lowered since the targets arrived.
+  const targets = desired.bounds === undefined ? stored.targets : boundTargets(stored.targets, desired.bounds)
   const services = desired.services.map((service) => {
-    const target = stored.targets.find((item) => item.service === service.service)
+    const target = targets.find((item) => item.service === service.service)
     if (service.isFixed || target === undefined) return service
     const serviceRecords = active.filter(({ slot }) => slot.service === service.service)
     const cordonedRecords = serviceRecords.filter(({ name }) => desired.cordoned.has(name))
-    const count = Math.max(effectiveTargetCount(stored, target, serviceRecords.length, now), cordonedRecords.length)
+    const count = Math.max(
+      effectiveTargetCount(stored, target, serviceRecords.length, now, service.specHash),
+      cordonedRecords.length,
+    )
     return {
       ...service,
       count,
+      limit: target.limit ?? target.count,
       notReadyElsewhere: 0,
       idle: new Set(target.idle),
       ...(target.moves && { workersToMove: target.moves }),
@@ -159,15 +169,18 @@ export function scaleDesiredState(
  * The desired count of a service according to the latest targets.
  *
  * @param activeCount - number of machines that are running or launching
+ * @param specHash - the current spec. A target that counted other workers launches nothing, or idle ones would be replaced
  */
 export function effectiveTargetCount(
-  { at, evicted }: StoredTargets,
+  { at, evicted, specHashes }: StoredTargets,
   target: ScaleTarget,
   activeCount: number,
   now: number,
+  specHash?: string,
 ): number {
   const count = Math.max(0, target.count - countUnreplaced(evicted, target.service))
-  return isFresh(at, now) ? count : Math.min(count, activeCount)
+  const isSameSpec = (specHashes?.[target.service] ?? specHash) === specHash
+  return isFresh(at, now) && isSameSpec ? count : Math.min(count, activeCount)
 }
 
 /** Whether targets received at this time are recent enough to trigger a scale-up. */

@@ -1,3 +1,4 @@
+import { maxSurge } from '@muster/clusters/definition/surge.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ScaleTarget } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
@@ -88,7 +89,8 @@ function targetOf(service: ClusterService, deployment: Deployment, deps: VacuumC
     fizzle: deps.scaling.fizzles.of(cluster, name),
     now,
   })
-  return { service: name, count, idle: [], why: [why] }
+  const limit = shareOf(service, deployment) + shareOf({ max: maxSurge(service.max ?? 0) }, deployment)
+  return { service: name, count, limit, idle: [], why: [why] }
 }
 
 /** This cloud's share of a service's `max`, by weight. The shares of all clouds never add up to more than `max`. */

@@ -174,6 +174,8 @@ describe('the head of a cluster', () => {
         draining: 1,
         drained: 1,
         allowed: 4,
+        leaving: 1,
+        reserved: 6,
         refusal: 'quota: no more instances',
       },
     ])

@@ -24,6 +24,7 @@ import {
 import { type Ceilings, nextCeilings, withCurrentCapacity } from './capacity-ceilings.ts'
 import { withCloudMinimums } from './cloud-minimums.ts'
 import { acceptsTargets, buildCloudView, withUnreachedClouds } from './cloud-view.ts'
+import { limitTargets } from './limit-targets.ts'
 import {
   type DrainingMigration,
   decideMigrations,
@@ -200,11 +201,12 @@ export function decideScaling(rawInput: AutoscalerInput, state: AutoscalerState)
   const toRemove = [...new Set([...blackHolesAmong(workers, blackHoles), ...idleWorkersToRemove])]
   const responsiveClouds = clouds.filter(({ name }) => acceptsTargets(input.clouds.get(name), now))
   const removals = { toRemove, unregistered, drainingMigrations, waiting, notes }
+  const byService = services.map((service) => {
+    const desired = new Map(responsiveClouds.map((cloud) => [cloud, scaleTargetOf(service, cloud, scaleUp, removals)]))
+    return limitTargets(service, clouds, desired, surges.has(service.name))
+  })
   const targets = new Map(
-    responsiveClouds.map((cloud) => [
-      cloud.name,
-      services.map((service) => scaleTargetOf(service, cloud, scaleUp, removals)),
-    ]),
+    responsiveClouds.map((cloud) => [cloud.name, byService.flatMap((one) => one.get(cloud) ?? [])]),
   )
   const growingClouds = new Set(scaleUp.requests.map(({ cloud }) => cloud))
   const phaseDecision = decidePhases(
@@ -330,10 +332,12 @@ function allowancesAfter(
   targets: ReadonlyMap<string, readonly ScaleTarget[]>,
 ): readonly Allowance[] {
   return clouds.flatMap(({ name: cloud, services }) =>
-    Array.from(services, ([service, { allowed }]) => {
+    Array.from(services, ([service, { allowed, reserved = allowed }]) => {
       const target = targets.get(cloud)?.find((candidate) => candidate.service === service)
-      return { service, cloud, count: Math.max(allowed, target?.count ?? 0) }
-    }).filter(({ count }) => count > 0),
+      const count = Math.max(allowed, target?.count ?? 0)
+      const limit = Math.max(reserved, target?.limit ?? target?.count ?? 0)
+      return { service, cloud, count, ...(limit !== count && { limit }) }
+    }).filter(({ count, limit = 0 }) => count + limit > 0),
   )
 }
 

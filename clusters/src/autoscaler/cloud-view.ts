@@ -37,7 +37,9 @@ export function withUnreachedClouds(input: AutoscalerInput): AutoscalerInput {
       const sent = Array.from(
         Map.groupBy(cloudAllowances, ({ service }) => service),
         ([service, serviceAllowances]) => {
-          return { service, count: Math.max(...serviceAllowances.map(({ count }) => count)), idle: [], why: [] }
+          const count = Math.max(...serviceAllowances.map((one) => one.count))
+          const limit = Math.max(...serviceAllowances.map((one) => one.limit ?? one.count))
+          return { service, count, limit, idle: [], why: [] }
         },
       )
       const services = sent.map(({ service }) => ({ service, ...NO_MACHINES }))
@@ -84,10 +86,12 @@ export function buildCloudView(
     const { service, live, provisioning } = counts
     const countOf = (workers: readonly WorkerId[]) =>
       workers.filter((worker) => worker.service === service && worker.cloud === name).length
-    const sent = snapshot.sentTargets?.find((target) => target.service === service)?.count ?? 0
+    const { count: sent = 0, limit = sent } = snapshot.sentTargets?.find((target) => target.service === service) ?? {}
+    const reserved = Math.max(counts.reserved ?? counts.allowed, limit)
     const allowed = Math.max(counts.allowed, sent)
     // Removing a lost cloud from the cluster (`max: 0`) declares its machines gone.
-    if (isLost) return [service, { ...NO_MACHINES, allowed: max === 0 ? 0 : allowed, ...unresponsiveFields }] as const
+    if (isLost)
+      return [service, { ...NO_MACHINES, ...(max > 0 && { allowed, reserved }), ...unresponsiveFields }] as const
     const joinedCount = Math.max(live, sent - provisioning - counts.drained)
     const registeredCount = queue === undefined ? joinedCount : Math.min(joinedCount, countOf(queue.workers))
     const unlistedCount = Math.max(0, joinedCount - registeredCount - countOf(unregistered))
@@ -103,6 +107,7 @@ export function buildCloudView(
         provisioning: isLeaving ? 0 : startingCount,
         drained,
         allowed,
+        reserved,
         ...unresponsiveFields,
       },
     ] as const

@@ -1,6 +1,7 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
 import type { ScalableService } from '../definition/scalable-services.ts'
+import { maxSurge } from '../definition/surge.ts'
 import { sumOf } from '../planning/spread-machines.ts'
 import { cancelDrains, requestLaunches } from './choose-clouds.ts'
 import type { Shortage } from './overflow-clouds.ts'
@@ -25,9 +26,6 @@ const MAX_QUEUE_AGE_MS = 90_000
  * one bad queue report from filling a cloud.
  */
 export const MIN_BATCH_LIMIT = 32
-
-/** Fraction of a service's machines that may be migrating at the same time. */
-const MIGRATION_FRACTION = 0.1
 
 /** A number of machines to add to (or remove from) one service in one cloud. */
 export interface ScalingRequest {
@@ -206,7 +204,7 @@ function countEvacuable(service: ScalableService, clouds: readonly CloudView[]):
 
 /** How many more machines of a service may start migrating now, for any reason. */
 export function disruptionBudget(service: ScalableService, clouds: readonly CloudView[]): number {
-  const maxConcurrent = Math.max(1, Math.floor(countAcross(service, clouds, 'live') * MIGRATION_FRACTION))
+  const maxConcurrent = Math.max(1, maxSurge(Math.min(service.max, countAcross(service, clouds, 'live'))))
   const inProgress = clouds.reduce((sum, cloud) => {
     const { draining, moving = 0 } = serviceIn(service, cloud)
     return sum + (cloud.isLeaving === true ? draining : moving)

@@ -37,7 +37,10 @@ export interface QueueView {
  * The inherited fields come from the agent; see `ScaleState`.
  */
 export interface ServiceInCloud
-  extends Pick<ScaleState, 'currency' | 'aged' | 'moveRequested' | 'moving' | 'isEvicting' | 'unreplaced'> {
+  extends Pick<
+    ScaleState,
+    'currency' | 'aged' | 'moveRequested' | 'moving' | 'isEvicting' | 'unreplaced' | 'leaving' | 'reserved'
+  > {
   readonly live: number
   /**
    * Machines that are requested, being created or booting. A machine is counted until it has joined or is confirmed

@@ -1,4 +1,5 @@
 import type { World } from '@muster/cloud-agent/simulator/world.ts'
+import { maxSurge } from '@muster/clusters/definition/surge.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { workersOf } from './invariants.ts'
 import {
@@ -156,7 +157,7 @@ const orphans = scenario({
 /** @param fallback - whether on-demand machines replace evicted ones; otherwise the head chooses another cloud */
 const spotWave = (fallback: boolean) =>
   scenario({
-    name: 'a cloud evicts most of its workers, one without notice: replacements launch immediately, and only that one loses jobs',
+    name: 'a cloud evicts most of its workers, one without notice: replacements use the surge immediately, and only that one loses jobs',
     definition: clusterWith({ max: SPOT_WORKERS, spot: { share: 1, fallback } }),
     // A worker whose notice is withdrawn briefly runs alongside its replacement.
     surge: 1,
@@ -181,7 +182,7 @@ const spotWave = (fallback: boolean) =>
       world.evictions.withdraw(kept)
       await cluster.run(3 * MINUTE)
       world.cloud.hasSpotCapacity = true
-      return atMost(0, reported.length - after.size, 'workers are not replaced within ten seconds')
+      return atMost(0, maxSurge(SPOT_WORKERS) - after.size, 'workers are not replaced within ten seconds')
     },
     judge: (cluster) => atMost(SLOTS, cluster.queue.lost, 'jobs lost'),
   })

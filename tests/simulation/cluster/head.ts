@@ -10,7 +10,7 @@ import type { JobQueue } from './jobs.ts'
 /** Dependencies of a head. */
 export interface HeadOptions {
   readonly clock: Clock
-  readonly definition: ClusterDefinition
+  readonly definition: () => ClusterDefinition
   readonly queue: Pick<JobQueue, 'report' | 'forget'>
   /** The members that the head can reach. */
   readonly members: () => readonly MemberView[]
@@ -23,7 +23,7 @@ export async function runHead(options: HeadOptions, signal: AbortSignal): Promis
   const follow = createQueueFollower({
     clock,
     log: silentLog,
-    readDefinition: async () => definition,
+    readDefinition: async () => definition(),
     sendScaleRequest,
     readQueue: async () => queue.report(),
     removeMachines: async (_, addresses) => queue.forget(addresses),

@@ -1,5 +1,6 @@
 import { type InstanceRecord, isActive } from '@muster/cloud-agent/lifecycle/instance-record.ts'
 import type { SimulatedMachine } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
+import { workerLimit } from '@muster/clusters/definition/surge.ts'
 import type { JobQueue } from './jobs.ts'
 import type { Site } from './site.ts'
 
@@ -10,7 +11,9 @@ const UNOWNED_MS = 360_000
 export interface InvariantsOptions {
   readonly sites: readonly Site[]
   readonly queue: Pick<JobQueue, 'isBusy' | 'wronged' | 'changes'>
-  /** Maximum number of workers. */
+  /** No worker may be added beyond this many in all clouds, in any phase. */
+  readonly limit: () => number
+  /** Maximum number of workers that are not leaving. */
   readonly max: number
   /** How long a machine without a record may exist once its cloud lists it. @default UNOWNED_MS */
   readonly unownedMs?: number | undefined
@@ -28,6 +31,23 @@ export function createInvariants(options: InvariantsOptions): () => readonly str
   const tooMany = () => {
     const workers = sites.flatMap(workersOf).filter(isActive).length
     return workers > max ? [`${workers} workers, of at most ${max}`] : []
+  }
+
+  // Workers may outlast a lowered bound until their jobs end, so the bounds are checked whenever one is added.
+  const seen = new Set<string>()
+  const beyondBounds = (site: Site) => {
+    const workers = workersOf(site)
+    const added = workers.filter(({ name }) => !seen.has(name))
+    if (added.length === 0) return []
+    for (const { name } of added) seen.add(name)
+    const { services, clouds } = site.definition()
+    const signed = [services.find(({ name }) => name === 'worker'), clouds.find(({ name }) => name === site.name)]
+    const local = Math.min(...signed.map((one) => workerLimit(one?.max)))
+    const total = sites.flatMap(workersOf).length
+    return [
+      ...(workers.length > local ? [`${site.name}: ${workers.length} workers exist, of at most ${local}`] : []),
+      ...(total > options.limit() ? [`${total} workers exist, of at most ${options.limit()}`] : []),
+    ]
   }
 
   const killed = (site: Site) =>
@@ -74,6 +94,7 @@ export function createInvariants(options: InvariantsOptions): () => readonly str
     queueChanges = queue.changes
     const found = [
       ...tooMany(),
+      ...sites.flatMap(beyondBounds),
       ...[...queue.wronged].map((address) => `${address} counts as gone, and exists`),
       ...sites.flatMap((site) => [...killed(site), ...early(site), ...unowned(site), ...site.world.violations]),
     ]

@@ -67,6 +67,11 @@ export const MUTATIONS: readonly Mutation[] = [
     firstSeed: 7,
   },
   {
+    without: 'counting the workers that are leaving against the surge',
+    tampering: () => ({ changeExchange: changeResponses(withoutReserved) }),
+    scenario: SCENARIOS.randomChanges,
+  },
+  {
     without: 'agents that store the allowances of other clouds',
     tampering: () => ({ changeExchange: changeResponses(({ allowances: _, ...handle }) => handle) }),
     scenario: SCENARIOS.lateCloud,
@@ -92,6 +97,10 @@ type ChangeExchange = NonNullable<Tampering['changeExchange']>
 
 function changeResponses(change: (handle: ScaleResponse) => ScaleResponse): ChangeExchange {
   return (_, handle) => (request) => change(handle(request))
+}
+
+function withoutReserved(response: ScaleResponse): ScaleResponse {
+  return { ...response, services: response.services.map(({ reserved: _, ...one }) => one) }
 }
 
 function onlyPresent(handle: ScaleResponse): ScaleResponse {

@@ -1,7 +1,14 @@
 import { AGENT_SCENARIOS } from './agent-scenarios.ts'
+import { CHANGE_SCENARIOS } from './change-scenarios.ts'
 import { CLOUD_SCENARIOS } from './cloud-scenarios.ts'
 import { HEAD_SCENARIOS } from './head-scenarios.ts'
 import { NETWORK_SCENARIOS } from './network-scenarios.ts'
 
 /** All scenarios except `dayApart`, which is slow and has its own benchmark. */
-export const SCENARIOS = { ...HEAD_SCENARIOS, ...CLOUD_SCENARIOS, ...AGENT_SCENARIOS, ...NETWORK_SCENARIOS } as const
+export const SCENARIOS = {
+  ...HEAD_SCENARIOS,
+  ...CLOUD_SCENARIOS,
+  ...AGENT_SCENARIOS,
+  ...NETWORK_SCENARIOS,
+  ...CHANGE_SCENARIOS,
+} as const

@@ -2,6 +2,7 @@ import type { ScalingTargets } from '@muster/cloud-agent/scaling/scaling-targets
 import type { DisabledSafeguard } from '@muster/cloud-agent/simulator/disabled-safeguard.ts'
 import type { CloudFaults } from '@muster/cloud-agent/simulator/simulated-cloud.ts'
 import { findQueueService, scalableServices } from '@muster/clusters/definition/scalable-services.ts'
+import { workerLimit } from '@muster/clusters/definition/surge.ts'
 import type { MemberView } from '@muster/mesh/mesh.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { createVirtualClock, settlePromises, type VirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
@@ -64,6 +65,8 @@ export interface SimulatedCluster {
   site(name: string): Site
   /** Fraction of steps in which each agent is killed. */
   agentDeaths: number
+  /** See `InvariantsOptions.limit`. A scenario that changes `max` updates it. */
+  workerLimit: number
   /** Clouds whose workers fail every job. */
   readonly blackHoles: Set<string>
   /** Restarts the head's process, which loses all its state. */
@@ -120,7 +123,13 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
       return network.send(home, agent, handle, request, signal)
     }
     void runHead(
-      { clock: headClock, definition: withAgents(definition), queue, members: mesh.viewOfHead, sendScaleRequest },
+      {
+        clock: headClock,
+        definition: () => withAgents(site(home).definition()),
+        queue,
+        members: mesh.viewOfHead,
+        sendScaleRequest,
+      },
       stop.signal,
     )
   }
@@ -146,10 +155,17 @@ export function createSimulatedCluster(options: ClusterOptions): SimulatedCluste
   )
   const allMachines = createSameList<JobMachine>()
 
-  const checkInvariants = createInvariants({ sites, queue, unownedMs, max: (worker?.max ?? 0) + (options.surge ?? 0) })
+  const checkInvariants = createInvariants({
+    sites,
+    queue,
+    unownedMs,
+    max: (worker?.max ?? 0) + (options.surge ?? 0),
+    limit: () => cluster.workerLimit,
+  })
   const broken: string[] = []
   const cluster: SimulatedCluster = {
     ...{ clock, random, queue, network, mesh, sites, site, agentDeaths: 0, blackHoles, broken },
+    workerLimit: workerLimit(worker?.max),
     restartHead: stopHead,
     async run(ms) {
       for (const end = clock.now() + ms; clock.now() < end; ) {

@@ -36,6 +36,7 @@ import type { Random } from '@muster/runtime/time/random.ts'
 import { createSameItems } from './same-list.ts'
 
 const SIZE = { flavor: 'small', cpus: 4, memoryMiB: 4096 }
+const FLAVORS = [SIZE, { ...SIZE, flavor: 'other' }]
 const BOOT_TIMEOUT_MS = 900_000
 const CUT_OFF: MachineStatus = {
   ...{ at: 0, context: undefined, summary: undefined },
@@ -43,6 +44,13 @@ const CUT_OFF: MachineStatus = {
     conditions: [{ type: 'dependency-unreachable', message: 'cannot reach head:6817', since: '2027-01-15T08:00:00Z' }],
     isInQueue: false,
   },
+}
+
+/** What an owner can change. Flavor and image are the workers'. */
+export interface Revision {
+  readonly definition: ClusterDefinition
+  readonly flavor?: 'small' | 'other'
+  readonly image?: string
 }
 
 /** Dependencies of a site. */
@@ -83,6 +91,10 @@ export interface Site {
   workerFault: 'reported' | 'silent' | undefined
   /** Why the agent launches no workers, if that is so. */
   whyBlocked(): string | undefined
+  /** Delivers the next revision to the agent. */
+  deploy(revision: Revision): void
+  /** The definition that the agent has. */
+  definition(): ClusterDefinition
   /** Evacuates the workers to other clouds. */
   leave(): void
   /** Submits or withdraws a worker's move request. */
@@ -98,12 +110,12 @@ export function createSite(options: SiteOptions): Site {
   world.now += aheadMs
   const entries = createMemoryEntries()
   const evacuatingClouds: string[] = []
-  const deployment = { ...deploymentOf(options), evacuatingClouds }
+  let deployment = { ...deploymentOf(options, options), evacuatingClouds }
   let catalog: CloudCatalog | undefined
   const start = () =>
     startAgent(
       options,
-      { world, deployment, catalog: () => catalog },
+      { world, deployment: () => deployment, catalog: () => catalog },
       options.changeTargets(openScalingTargets(entries)),
     )
   let [agent, deaths] = [start(), world.crashes]
@@ -148,6 +160,10 @@ export function createSite(options: SiteOptions): Site {
     memberOf: (record) => memberOf(record, definition),
     members: () => visible().all,
     fixedMembers: () => visible().fixed,
+    deploy(next) {
+      deployment = { ...deploymentOf(options, next), revision: deployment.revision + 1, evacuatingClouds }
+    },
+    definition: () => deployment.definition,
     leave: () => void evacuatingClouds.push(name),
     requestMove(record, moveRequest) {
       const service = () => definition.services.find((one) => one.name === record.slot.service)
@@ -200,7 +216,7 @@ function createVisibleMembers(world: World, viewOf: (record: InstanceRecord) => 
 /** State outside the journal that survives an agent restart. */
 interface Surroundings {
   readonly world: World
-  readonly deployment: Deployment
+  readonly deployment: () => Deployment
   readonly catalog: () => CloudCatalog | undefined
 }
 
@@ -215,15 +231,15 @@ function startAgent(
   let inPhase: { readonly phase: CloudPhase | undefined; readonly deployment: Deployment } | undefined
   const present = () => {
     const known = scaling.of(CLUSTER)
-    if (inPhase === undefined || !isSameJson(inPhase.phase, known?.phase)) {
-      inPhase = { phase: known?.phase, deployment: deploymentInPhase(deployment, known) }
+    if (inPhase?.deployment.revision !== deployment().revision || !isSameJson(inPhase.phase, known?.phase)) {
+      inPhase = { phase: known?.phase, deployment: deploymentInPhase(deployment(), known) }
     }
     return inPhase.deployment
   }
   let planned: { readonly deployment: Deployment; readonly desired: DesiredState } | undefined
   const desiredOf = (current: Deployment) => {
     if (planned?.deployment !== current) {
-      planned = { deployment: current, desired: desiredStateOf(current, { flavors: [SIZE], hasSpot: true }, () => 0) }
+      planned = { deployment: current, desired: desiredStateOf(current, { flavors: FLAVORS, hasSpot: true }, () => 0) }
     }
     return planned.desired
   }
@@ -241,7 +257,7 @@ function startAgent(
         bootTimeoutMs: () => BOOT_TIMEOUT_MS,
         dispatch: () => undefined,
       },
-      deployments: { all: () => new Map([[CLUSTER, deployment]]) },
+      deployments: { all: () => new Map([[CLUSTER, deployment()]]) },
       scaling,
       catalogPoller: { current: catalog },
       assignments: { statusOf: () => undefined },
@@ -255,7 +271,7 @@ function startAgent(
     specs() {
       const known = scaling.of(CLUSTER)
       const now = clock.now()
-      const next = [known, world.state.records, isFresh(known?.at ?? 0, now)]
+      const next = [known, deployment(), world.state.records, isFresh(known?.at ?? 0, now)]
       if (next.every((one, index) => one === basis[index])) return specs
       basis = next
       const { services } = scaleDesiredState(desiredOf(present()), known, recordsOf(world.state, CLUSTER), now)
@@ -288,11 +304,15 @@ function memberOf({ slot, phase, peer = '', address }: InstanceRecord, { service
   }
 }
 
-function deploymentOf({ definition, name, home }: SiteOptions): Deployment {
+function deploymentOf(
+  { name, home }: SiteOptions,
+  { definition, flavor = 'small', image = 'debian' }: Revision,
+): Deployment {
   const machines = definition.services.flatMap(({ name: service, kind, count = 1 }) =>
     definition.clouds.map((cloud) => {
       const isThere = kind === 'per-cloud' || (kind === 'singleton' && cloud.name === home)
-      return { service, cloud: cloud.name, count: isThere ? count : 0, flavor: SIZE.flavor, image: 'debian' }
+      const spec = kind === 'scalable' ? { flavor, image } : { flavor: SIZE.flavor, image: 'debian' }
+      return { service, cloud: cloud.name, count: isThere ? count : 0, ...spec }
     }),
   )
   return sampleDeployment({ cluster: CLUSTER, definition, cloud: name, machines })

@@ -40,6 +40,11 @@ export type CloudPhase = Static<typeof CloudPhase>
 export const ScaleTarget = Type.Object({
   service: ClusterLabel,
   count: Count,
+  /**
+   * This cloud's share of `max` plus the surge. The agent launches only while it has fewer machines than this, including
+   * those that are leaving. @default count
+   */
+  limit: Type.Optional(Count),
   /** Slots of the machines to remove first on a scale-down: idle ones and migrating ones. */
   idle: Type.Array(Count, { maxItems: 2000 }),
   /**
@@ -104,7 +109,13 @@ export type ReportedQueue = Static<typeof ReportedQueue>
 const ResponseNumber = Type.Integer({ minimum: 0 })
 
 /** The head's upper bound on a service's machine count in one cloud. It may be too high, but never too low. */
-export const Allowance = Type.Object({ service: ClusterLabel, cloud: ClusterLabel, count: Count })
+export const Allowance = Type.Object({
+  service: ClusterLabel,
+  cloud: ClusterLabel,
+  count: Count,
+  /** The same bound, including machines that are leaving. @default count */
+  limit: Type.Optional(Count),
+})
 export type Allowance = Static<typeof Allowance>
 const Allowances = Type.Array(Allowance, { maxItems: 4096 })
 
@@ -154,6 +165,10 @@ export const ScaleState = Type.Object({
    * is higher.
    */
   allowed: Count,
+  /** Machines that still exist but are no part of the desired count: they are draining, lost or being deleted. */
+  leaving: Type.Optional(Count),
+  /** The number of machines in any state, or the last `limit` if that is higher. @default allowed */
+  reserved: Type.Optional(Count),
   /** Hourly price of one machine. */
   price: Type.Optional(Type.Number({ minimum: 0 })),
   /** Currency of the price. Like `aged`, it is sent only with `moveForPrice`. */
@@ -166,7 +181,7 @@ export const ScaleState = Type.Object({
   installing: Type.Optional(AllMachineNumbers),
   /** Slots of the live machines that have requested a move. */
   moveRequested: Type.Optional(MachineNumbers),
-  /** How many of the draining machines are migrating. */
+  /** How many of the draining machines are migrating or outdated, and so cannot be resumed. */
   moving: Type.Optional(Count),
   /** True while the cloud is reclaiming spot instances of this service. */
   isEvicting: Type.Optional(Type.Boolean()),
