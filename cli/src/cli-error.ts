@@ -4,6 +4,7 @@ import { CloudOrderError } from '@muster/clusters/operations/cloud-machines.ts'
 import { ConsoleError } from '@muster/clusters/operations/read-console.ts'
 import { DeployError, type DeployErrorCode } from '@muster/clusters/planning/deploy-error.ts'
 import { BootstrapError } from '@muster/contexts/bootstrap/bootstrap-error.ts'
+import { GatewayError } from '@muster/gateway/gateway-error.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import { CodedError, ContextError, PairingError } from '@muster/protocol/errors/coded-error.ts'
 import { OrderError, type OrderErrorCode } from '@muster/protocol/orders/order-error.ts'
@@ -12,7 +13,7 @@ import type { CloudOrderRefusal } from '@muster/protocol/wire/clusters/cloud-mac
 import type { ConsoleRefusal } from '@muster/protocol/wire/clusters/consoles.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import { GatewayError } from './gateway-error.ts'
+import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
 
 /**
  * Reasons why a command fails.
@@ -161,7 +162,7 @@ const EXIT_BY_DEPLOY: Readonly<Record<DeployErrorCode, ExitCode>> = {
 
 /** Maps an error to an exit code. Unexpected errors count as internal. */
 export function exitCodeOf(error: unknown): ExitCode {
-  if (error instanceof CliError) return EXIT_BY_CODE[error.code]
+  if (error instanceof CliError || error instanceof OperationError) return EXIT_BY_CODE[error.code]
   if (error instanceof ContextError || error instanceof BootstrapError || error instanceof ReleaseError)
     return EXIT.badInput
   if (error instanceof PairingError) return error.code === 'pin-format' ? EXIT.usage : EXIT.tryAgain

@@ -26,7 +26,7 @@ async function main(args: readonly string[]): Promise<number> {
   const deps = { clock: systemClock, random: systemRandom, signal: interrupted.signal }
   // The listener runs all day, so it must not load the other commands.
   if (args[0] === 'vm' && args[1] === 'listen' && args[2] !== undefined) {
-    const { listen } = await import('./computer/listener.ts')
+    const { listen } = await import('@muster/local-vm/computer/listener.ts')
     await listen(args[2], command, deps)
     return 0
   }

@@ -1,3 +1,5 @@
+import { noteStoppedProcesses } from '@muster/gateway/local/processes.ts'
+import { refreshBackups } from '@muster/gateway/remote/gateway-backups.ts'
 import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import type { Fetch } from '@muster/protocol/api/requester.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
@@ -7,8 +9,7 @@ import { type Command, CommanderError } from 'commander'
 import { exitCodeOf } from './cli-error.ts'
 import type { CommandHost, GlobalOptions } from './command-host.ts'
 import type { CliDeps } from './deps.ts'
-import { refreshBackups } from './gateway/gateway-backups.ts'
-import { noteStoppedProcesses } from './local/processes.ts'
+import { gatewayDeps } from './gateway/gateway-deps.ts'
 import { createProgram } from './program.ts'
 import { reportError } from './terminal/report-error.ts'
 import { createTerminal, type Terminal, type TerminalStreams } from './terminal/terminal.ts'
@@ -35,11 +36,11 @@ export async function runCli(inputs: CliInputs): Promise<ExitCode> {
         exitCode = await work(deps)
       } catch (error) {
         reportError(terminal, error)
-        if (exitCodeOf(error) === EXIT.unavailable) await noteStoppedProcesses(deps)
+        if (exitCodeOf(error) === EXIT.unavailable) await noteStoppedProcesses(gatewayDeps(deps))
         exitCode = exitCodeOf(error)
       }
       // Any command may have signed or seen a change, even one that failed.
-      await refreshBackups(deps)
+      await refreshBackups(gatewayDeps(deps))
     },
   }
   // On a usage error, commander exits before parsing options, so detect --json manually.

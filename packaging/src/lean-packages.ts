@@ -19,7 +19,10 @@ function narrowImports(): Plugin {
     name: 'narrow imports',
     setup({ onLoad }) {
       onLoad(
-        { filter: /\/(protocol|contexts|clusters|mesh|vm-agent|clouds|cloud-agent|coordinator|cli)\/src\/.*\.ts$/ },
+        {
+          filter:
+            /\/(protocol|contexts|clusters|mesh|vm-agent|clouds|cloud-agent|coordinator|gateway|local-vm|cli)\/src\/.*\.ts$/,
+        },
         ({ path }) => {
           const text = readFileSync(path, 'utf8')
           const contents = text

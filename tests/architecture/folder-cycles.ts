@@ -2,7 +2,7 @@ import { posix } from 'node:path'
 import type { SourceFile } from './source.ts'
 
 /** Packages whose folders must not import each other in a cycle. */
-export const ACYCLIC_PACKAGES = ['protocol', 'contexts', 'clusters', 'clouds', 'cloud-agent']
+export const ACYCLIC_PACKAGES = ['protocol', 'contexts', 'clusters', 'clouds', 'cloud-agent', 'gateway']
 
 /** Import cycles between the entries (folders and files) directly below one folder. */
 export interface Cycles {

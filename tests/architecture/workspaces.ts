@@ -21,6 +21,8 @@ const EVERYTHING = [
   'cloud-agent',
   'coordinator',
   'coordinator/web',
+  'gateway',
+  'local-vm',
   'cli',
   'image-hooks',
   'packaging',
@@ -50,7 +52,13 @@ export const WORKSPACES: readonly Workspace[] = [
   },
   { folder: 'coordinator/web', packageName: '@muster/web', mayImport: PURE_PACKAGES },
   { folder: 'coordinator', packageName: '@muster/coordinator', mayImport: [...PURE_PACKAGES, 'runtime', 'mesh'] },
-  { folder: 'cli', packageName: '@muster/cli', mayImport: [...PURE_PACKAGES, 'runtime', 'clouds'] },
+  { folder: 'gateway', packageName: '@muster/gateway', mayImport: [...PURE_PACKAGES, 'runtime', 'clouds'] },
+  { folder: 'local-vm', packageName: '@muster/local-vm', mayImport: [...PURE_PACKAGES, 'runtime', 'clouds'] },
+  {
+    folder: 'cli',
+    packageName: '@muster/cli',
+    mayImport: [...PURE_PACKAGES, 'runtime', 'clouds', 'gateway', 'local-vm'],
+  },
   { folder: 'image-hooks', packageName: '@muster/image-hooks', mayImport: [...PURE_PACKAGES, 'runtime'] },
   // Builds the executables by passing the other packages' sources to a bundler.
   { folder: 'packaging', packageName: '@muster/packaging', mayImport: [...PURE_PACKAGES, 'runtime'] },

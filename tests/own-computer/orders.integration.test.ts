@@ -1,16 +1,16 @@
 import { mkdirSync, readFileSync, renameSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
-import { createOrderHandler } from '@muster/cli/computer/handle-order.ts'
-import { readRegistration } from '@muster/cli/computer/registration.ts'
-import { openRemoteVms } from '@muster/cli/computer/remote-vms.ts'
-import type { CliDeps } from '@muster/cli/deps.ts'
 import { readEnvironment } from '@muster/cli/environment.ts'
 import { createTerminal } from '@muster/cli/terminal/terminal.ts'
-import { removeVm } from '@muster/cli/vm/lifecycle.ts'
-import { planVm } from '@muster/cli/vm/plan-vm.ts'
-import { saveVm } from '@muster/cli/vm/vm-folder.ts'
+import { vmDeps } from '@muster/cli/vm/vm-deps.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
+import { createOrderHandler } from '@muster/local-vm/computer/handle-order.ts'
+import { readRegistration } from '@muster/local-vm/computer/registration.ts'
+import { openRemoteVms } from '@muster/local-vm/computer/remote-vms.ts'
+import { removeVm } from '@muster/local-vm/vm/lifecycle.ts'
+import { planVm } from '@muster/local-vm/vm/plan-vm.ts'
+import { saveVm } from '@muster/local-vm/vm/vm-folder.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { signKeyring } from '@muster/protocol/orders/keyring.ts'
 import { decodeLink } from '@muster/protocol/orders/link.ts'
@@ -106,11 +106,11 @@ describe.runIf(HAS_PROGRAMS)('a registered computer', () => {
     return (await sealOrder(signer, [recipient], { type: 'change-vm', ticket, change: newVm('desk') })).body
   }
 
-  function depsOf(clock = systemClock): CliDeps {
+  function depsOf(clock = systemClock) {
     const stream = new PassThrough().resume()
     const terminal = createTerminal({ input: stream, output: stream, errors: stream }, { isJson: false, isQuiet: true })
     const environment = readEnvironment(home.env, { home: home.env.HOME, hostname: 'laptop' })
-    return { ...WAITING, clock, environment, terminal, fetch, random: systemRandom, server: undefined }
+    return vmDeps({ ...WAITING, clock, environment, terminal, fetch, random: systemRandom, server: undefined })
   }
 
   test('ignores orders that are forged, altered or meant for another computer', async () => {
@@ -213,7 +213,7 @@ describe.runIf(HAS_PROGRAMS)('a registered computer', () => {
 
   test('lets no order reach the computer itself, or a VM from the command line', async () => {
     await expect(openMachine(owner, keys, WAITING).plan(PROPOSAL)).resolves.toMatchObject({ code: 'is-computer' })
-    const { vm } = await planVm(depsOf(), { name: 'private', proposal: PROPOSAL, needsConfirmation: false })
+    const { vm } = await planVm(depsOf(), { name: 'private', proposal: PROPOSAL })
     await saveVm(vm)
     expect(await computer.list()).toMatchObject({ vms: [], reservedNames: ['private'] })
     await expect(computer.change(newVm('private'))).rejects.toMatchObject(refusal('name-taken'))

@@ -1,10 +1,11 @@
+import { approveOnGateway, findCoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
 import type { Command } from 'commander'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { approveOnGateway, findCoordinatorGateway } from '../gateway-access/gateway-session.ts'
+import { programFinder } from '../platform/linux-programs.ts'
 import { runDeviceFlow } from './device-flow.ts'
 import { readSecretLine } from './read-secret.ts'
 import { openServer } from './server.ts'
@@ -49,7 +50,8 @@ export async function inConfirmedSession<T>(
     const redeem = (code: string) => api.accounts.deviceSession(code, { signal })
     const gateway = browser ? undefined : await findCoordinatorGateway(deps, api.baseUrl)
     if (gateway === undefined) return await runDeviceFlow(deps, api, { kind: 'command', purpose }, redeem)
-    return await redeem((await approveOnGateway(deps, gateway, api, account.login)).reveal())
+    const computer = { ...deps, findProgram: programFinder(deps) }
+    return await redeem((await approveOnGateway(computer, gateway, api, account.login)).reveal())
   }
   return await inSession(deps, tokenApi.baseUrl, enter, async (api, entered) => {
     if (entered.account.id !== account.id) {

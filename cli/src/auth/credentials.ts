@@ -1,6 +1,6 @@
 import { join } from 'node:path'
+import { readPrivateFile, writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import { type Static, Type } from 'typebox'
-import { readPrivateFile, writePrivateFile } from '../files/private-file.ts'
 
 const StoredSignIn = Type.Object({ token: Type.String(), login: Type.String(), expiresAt: Type.String() })
 const CredentialsFile = Type.Object({

@@ -17,11 +17,11 @@ import { openParty, type Party } from '@muster/protocol/orders/party.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { withFileLock } from '@muster/runtime/workstation/file-lock.ts'
+import { readPrivateFile, writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import { Type } from 'typebox'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { withFileLock } from '../files/file-lock.ts'
-import { readPrivateFile, writePrivateFile } from '../files/private-file.ts'
 import { readSecretLine } from './read-secret.ts'
 
 /** This CLI's signing keys, by coordinator and account. Machines accept the orders that they sign. */

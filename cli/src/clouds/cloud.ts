@@ -1,13 +1,12 @@
-import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { isLoopback } from '@muster/protocol/api/pinned-url.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { joinEnrollmentToken } from '@muster/protocol/orders/keyring-pin.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
-import type { Cloud, EnrollmentToken, StoredCatalog } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { Cloud, EnrollmentToken } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { APPROVE_CLIENT_HINT, openOwnerClient } from '../auth/owner-client.ts'
 import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
-import { isLoopback } from '../contexts/user-data.ts'
 import type { CliDeps } from '../deps.ts'
 import { writeNewFile } from '../files/new-file.ts'
 
@@ -34,20 +33,6 @@ export async function openOwnCloud(
     throw new CliError('not-allowed', `You do not own ${referenceOf(cloud)}`, { hint: `Contact ${cloud.owner}.` })
   }
   return { cloud, client: await openOwnerClient(deps, api) }
-}
-
-/** Fetches a cloud's catalog. Returns undefined if its agent has not reported one yet. */
-export async function findCatalog(
-  api: ApiClient,
-  { id }: Cloud,
-  signal: AbortSignal,
-): Promise<StoredCatalog | undefined> {
-  try {
-    return await api.clouds.catalog(id, { signal })
-  } catch (error) {
-    if (error instanceof ApiError && error.code === 'no-catalog') return undefined
-    throw error
-  }
 }
 
 /** Returns a cloud's status label. `ready` means that machines can be launched there. */

@@ -2,11 +2,17 @@ import { writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import {
+  definesHost,
+  includeClusters,
+  removeSshFiles,
+  sshFilesOf,
+  updateFile,
+} from '@muster/runtime/workstation/ssh-config.ts'
 import { findServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { requirePosix } from '../platform/platform.ts'
-import { definesHost, includeClusters, removeSshFiles, sshFilesOf, updateFile } from '../ssh/config-files.ts'
 import { formatHosts, formatKnownHosts, formatRefreshing, isQuotable, type SshTarget } from '../ssh/format-config.ts'
 import { openCluster } from './cluster-control.ts'
 import { findSshTarget } from './ssh-target.ts'

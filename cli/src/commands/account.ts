@@ -1,4 +1,5 @@
 import { admitClient } from '@muster/clusters/deploy/sync-clusters.ts'
+import { findCoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import { decodeLink } from '@muster/protocol/orders/link.ts'
@@ -23,7 +24,6 @@ import { issueOwnToken, storeToken, warnIfUnencrypted } from '../auth/sign-in.ts
 import { CliError } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
 import type { CliDeps } from '../deps.ts'
-import { findCoordinatorGateway } from '../gateway-access/gateway-session.ts'
 import { timeAgo } from '../terminal/format-age.ts'
 import { matchesId, shortId } from '../terminal/short-id.ts'
 import { formatFields, formatTable } from '../terminal/table.ts'

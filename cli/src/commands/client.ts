@@ -9,6 +9,7 @@ import {
   rotateSecrets,
   syncClusters,
 } from '@muster/clusters/deploy/sync-clusters.ts'
+import { revokeOnGateways, trustOnGateways } from '@muster/gateway/access/authorize-clients.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { createClientKey } from '@muster/protocol/orders/client-key.ts'
@@ -37,7 +38,7 @@ import { CliError } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
 import type { CliDeps } from '../deps.ts'
 import { requireNewFile, writeNewFile } from '../files/new-file.ts'
-import { revokeOnGateways, trustOnGateways } from '../gateway-access/authorize-clients.ts'
+import { gatewayDeps } from '../gateway/gateway-deps.ts'
 import { timeAgo } from '../terminal/format-age.ts'
 import { formatTable } from '../terminal/table.ts'
 
@@ -227,7 +228,7 @@ async function removeByName(deps: CliDeps, reference: string, options: RemoveOpt
   await confirmOrFail(deps, options, `Stop trusting "${name}"?`)
   const { clusters: results, accessLists } = await removeClient(client, signing, approved, signingOptions(deps))
   terminal.print(`Your machines no longer trust "${name}".`)
-  await revokeOnGateways(deps, client)
+  await revokeOnGateways(gatewayDeps(deps), client)
   const report = reportSync(deps, results)
   const lists = reportSync(deps, accessLists, 'Re-signed')
   const rotated = results.length > 0 ? await rotateIfConfirmed(deps, client, options) : []
@@ -278,7 +279,7 @@ async function rotateIfConfirmed(
 async function syncAll(deps: CliDeps): Promise<ExitCode> {
   const client = await openOwnerClient(deps, await openServer(deps))
   const report = reportSync(deps, await syncClusters(client, signingOptions(deps)))
-  await revokeOnGateways(deps, client)
+  await revokeOnGateways(gatewayDeps(deps), client)
   if (report.failed.length === 0) deps.terminal.print('All your clusters are up to date with your clients.')
   deps.terminal.printJson(report)
   return report.failed.length === 0 ? EXIT.done : EXIT.failed
@@ -318,7 +319,7 @@ async function resetKeyring(deps: CliDeps, options: ConfirmOptions & Confirmatio
   const client = await openStoredClient(deps, await openServer(deps))
   if (await client.synchronize(signal)) {
     // Completes a reset that did not reach every gateway.
-    await trustOnGateways(deps, client)
+    await trustOnGateways(gatewayDeps(deps), client)
     return reportLinked(deps)
   }
   const kept = client.isLinked() ? client.keyring().clients.map(({ name }) => printable(name)) : ['this CLI']
@@ -334,7 +335,7 @@ On the host of each cloud agent:  muster-cloud-agent trust ${pin}
 Then, for each cluster:           muster cluster deploy FILE --force
 For each cloud that you share:    muster cloud share CLOUD   (review it, then add --renew within an hour)
 On each paired machine:           muster-agent pair --add`)
-  await trustOnGateways(deps, client)
+  await trustOnGateways(gatewayDeps(deps), client)
   terminal.printJson({ isKnown: true, pin })
   return EXIT.done
 }

@@ -1,3 +1,4 @@
+import { findCoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
 import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
@@ -6,7 +7,6 @@ import { CliError, isAbort } from '../cli-error.ts'
 import type { CommandHost } from '../command-host.ts'
 import type { CliDeps } from '../deps.ts'
 import { type PagesOptions, servePages } from '../gateway/serve-pages.ts'
-import { findCoordinatorGateway } from '../gateway-access/gateway-session.ts'
 import { integerOption } from '../option-parsers.ts'
 import { openBrowser } from '../platform/platform.ts'
 

@@ -160,8 +160,3 @@ async function contextText(deps: CliDeps, reference: string, passphraseFile: str
   const version = await findVersion(deps, await openServer(deps), parseContextName(reference), 'use')
   return await plainText(deps, version, passphraseFile)
 }
-
-/** Whether a URL points to a loopback address. */
-export function isLoopback(address: string): boolean {
-  return /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/.test(new URL(address).hostname)
-}

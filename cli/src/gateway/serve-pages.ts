@@ -6,6 +6,10 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { GATEWAY_COORDINATOR_PORT } from '@muster/clouds/cloud/gateway-setup.ts'
 import { admitClient } from '@muster/clusters/deploy/sync-clusters.ts'
+import { gatewaysFolder } from '@muster/gateway/access/gateway-records.ts'
+import { approveOnGateway, type CoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
+import { openTunnel } from '@muster/gateway/access/gateway-ssh.ts'
+import { refreshBackups } from '@muster/gateway/remote/gateway-backups.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -15,11 +19,8 @@ import { openOwnerClient } from '../auth/owner-client.ts'
 import { reportSync, signingOptions } from '../auth/report-sync.ts'
 import { openServer } from '../auth/server.ts'
 import type { CliDeps } from '../deps.ts'
-import { gatewaysFolder } from '../gateway-access/gateway-records.ts'
-import { approveOnGateway, type CoordinatorGateway } from '../gateway-access/gateway-session.ts'
-import { openTunnel } from '../gateway-access/gateway-ssh.ts'
 import { openSecretUrl, pathForBrowser } from '../platform/platform.ts'
-import { refreshBackups } from './gateway-backups.ts'
+import { gatewayDeps } from './gateway-deps.ts'
 
 /** The options of `muster open`. */
 export interface PagesOptions {
@@ -54,7 +55,7 @@ export async function servePages(deps: CliDeps, gateway: CoordinatorGateway, opt
   const callback = createServer()
 
   async function signInBrowser(): Promise<void> {
-    const code = await approveOnGateway(scoped, gateway, api, account.login)
+    const code = await approveOnGateway(gatewayDeps(scoped), gateway, api, account.login)
     await once(callback.listen(0, '127.0.0.1'), 'listening')
     const url = `${origin}/signin/cli#code=${encodeURIComponent(code.reveal())}&port=${(callback.address() as AddressInfo).port}`
     terminal.report(`This link signs you in, once: ${url}`, { url })
@@ -63,7 +64,7 @@ export async function servePages(deps: CliDeps, gateway: CoordinatorGateway, opt
       linkBrowser(scoped, client, callback, code, origin),
       options.browser && openSecretUrl(deps.environment, url, page),
     ])
-    await refreshBackups(scoped)
+    await refreshBackups(gatewayDeps(scoped))
   }
 
   try {

@@ -2,10 +2,11 @@ import { join } from 'node:path'
 import { explainCluster, type ServiceExplanation } from '@muster/clusters/status/explain-cluster.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import { openCluster } from '../clusters/cluster-control.ts'
 import type { CliDeps } from '../deps.ts'
-import { readIfPresent, sshFilesOf } from '../ssh/config-files.ts'
 import { parseRefreshing } from '../ssh/format-config.ts'
 
 const TIMEOUT_MS = 10_000

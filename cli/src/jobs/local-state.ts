@@ -4,10 +4,10 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { withFileLock } from '@muster/runtime/workstation/file-lock.ts'
 import { Type } from 'typebox'
 import type { CliDeps } from '../deps.ts'
-import { withFileLock } from '../files/file-lock.ts'
-import { readIfPresent } from '../ssh/config-files.ts'
 
 /** What this computer knows about a run whose results are still on the cluster. The cluster never chooses the folder. */
 export interface Upload {

@@ -1,10 +1,11 @@
 import { join } from 'node:path'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { listSshHosts } from '@muster/runtime/workstation/ssh-config.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { requirePosix } from '../platform/platform.ts'
-import { listSshHosts, readIfPresent } from '../ssh/config-files.ts'
 import { type Connection, openConnection } from './connection.ts'
 import { projectOf, statePath } from './local-state.ts'
 

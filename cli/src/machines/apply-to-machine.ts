@@ -4,6 +4,7 @@ import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { hasSucceeded } from '@muster/protocol/format/apply-result.ts'
 import type { FinishedApply, OwnedMachine, Proposal } from '@muster/protocol/orders/owned-machine.ts'
+import { nameOf } from '@muster/protocol/orders/owned-machine.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { countPlanned, type Planned, type Refused } from '@muster/protocol/wire/machines/order-messages.ts'
 import { usageLines } from '@muster/protocol/wire/machines/usage.ts'
@@ -13,7 +14,7 @@ import { DEFAULT_FACTS } from '../contexts/default-facts.ts'
 import { fillInMissing, showParameters } from '../contexts/parameters.ts'
 import type { CliDeps } from '../deps.ts'
 import { extraReportLines, showPlan, showRefusal, showSteps, summarizeApply } from './format-apply.ts'
-import { type ContextProposal, nameOf } from './proposal.ts'
+import type { ContextProposal } from './proposal.ts'
 
 /** Delay before a busy machine gets the request again. */
 export const BUSY_RETRY_MS = 15_000

@@ -28,8 +28,3 @@ export async function readProposal(deps: CliDeps, api: ApiClient, choice: Contex
   rejectInvalidValues(text, parameters)
   return { context, text, isStrict: choice.strict === true, parameters, isSealed: text !== version.body }
 }
-
-/** Formats a context as `NAME@VERSION`. */
-export function nameOf({ context }: Pick<Proposal, 'context'>): string {
-  return context.version === undefined ? context.name : `${context.name}@${context.version}`
-}

@@ -5,15 +5,13 @@ import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import { isSea } from 'node:sea'
 import { promisify } from 'node:util'
+import type { Architecture } from '@muster/gateway/deps.ts'
 import { CliError } from '../cli-error.ts'
 import { version } from '../version.ts'
 import type { Platform } from './platform.ts'
 
 /** A program that the CLI uploads to a gateway. */
 export type LinuxProgram = 'muster-cloud-agent' | 'muster-coordinator' | 'muster-agent'
-
-/** A processor architecture, as Node names it. */
-export type Architecture = 'x64' | 'arm64'
 
 interface Deps {
   readonly signal: AbortSignal
@@ -26,20 +24,13 @@ const ELF_MACHINES: Readonly<Record<Architecture, number>> = { x64: 62, arm64: 1
 const ELF_MACHINE_OFFSET = 18
 
 /**
- * Finds the Linux executables for an architecture: in MUSTER_PROGRAMS, in the companion npm package, or beside the
- * running executable. A checkout builds them.
+ * Returns a function that finds the path of a Linux executable: in MUSTER_PROGRAMS, in the companion npm package, or
+ * beside the running executable. A checkout builds it.
  *
- * @returns the path of each
  * @throws {CliError} not-found
  */
-export async function findLinuxPrograms<Name extends LinuxProgram>(
-  deps: Deps,
-  architecture: Architecture,
-  names: readonly Name[],
-): Promise<Readonly<Record<Name, string>>> {
-  const paths: Partial<Record<Name, string>> = {}
-  for (const name of names) paths[name] = await findProgram(deps, architecture, name)
-  return paths as Record<Name, string>
+export function programFinder(deps: Deps): (name: LinuxProgram, architecture: Architecture) => Promise<string> {
+  return (name, architecture) => findProgram(deps, architecture, name)
 }
 
 async function findProgram(deps: Deps, architecture: Architecture, name: LinuxProgram): Promise<string> {

@@ -63,11 +63,6 @@ export function childEnvironment(platform: Platform, env: NodeJS.ProcessEnv): Re
   return Object.fromEntries(names.map((name) => [name, env[name] ?? '']).filter(([, value]) => value !== ''))
 }
 
-/** Whether a file's mode gives other users access. Windows reports 0666 for every file, and protects the profile by ACL. */
-export function isSharedWithOthers(mode: number, system: NodeJS.Platform = process.platform): boolean {
-  return system !== 'win32' && (mode & 0o077) !== 0
-}
-
 /** Refuses a command that needs rsync, or a shell in the ssh configuration. @throws {CliError} unsupported-platform */
 export function requirePosix({ platform }: Pick<Computer, 'platform'>, command: string): void {
   if (platform !== 'windows') return

@@ -1,5 +1,6 @@
 import { hostKeyAlias } from '@muster/contexts/cluster/host-key.ts'
-import type { SshFiles } from './config-files.ts'
+import type { SshFiles } from '@muster/runtime/workstation/ssh-config.ts'
+import { quote } from '@muster/runtime/workstation/ssh-config.ts'
 
 /** Minimum time between two refreshes. No head is replaced faster. */
 const REFRESH_INTERVAL_SECONDS = 10
@@ -100,11 +101,6 @@ export function parseRefreshing(text: string): {
 /** Whether a path or an argument can be written into an ssh configuration. */
 export function isQuotable(text: string): boolean {
   return !/["'\\\p{Cc}]|\$\{/u.test(text)
-}
-
-/** Quotes a path for ssh, which expands tokens that start with a percent sign. */
-export function quote(text: string): string {
-  return `"${text.replaceAll('%', '%%')}"`
 }
 
 function quoteForShell(text: string): string {

@@ -4,6 +4,14 @@ import { findDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { requireDeployed } from '@muster/clusters/deploy/revise-deployment.ts'
 import { linkWith, syncClusters } from '@muster/clusters/deploy/sync-clusters.ts'
 import { withUser } from '@muster/clusters/planning/plan-users.ts'
+import { authorizeClients } from '@muster/gateway/access/authorize-clients.ts'
+import {
+  GatewayRecord,
+  gatewaysFolder,
+  listGatewaysOf,
+  saveGatewayRecord,
+} from '@muster/gateway/access/gateway-records.ts'
+import { bootstrapOwner } from '@muster/gateway/remote/remote-agent.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
@@ -15,6 +23,7 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { generateSshKey } from '@muster/runtime/workstation/ssh-keygen.ts'
 import { type Static, Type } from 'typebox'
 import { openClientOfKey, openOwnerClient, openStoredClient } from '../auth/owner-client.ts'
 import { reportSync, signingOptions } from '../auth/report-sync.ts'
@@ -26,10 +35,7 @@ import { installSshConfig } from '../clusters/configure-ssh.ts'
 import type { CliDeps } from '../deps.ts'
 import { requireNewFile, writeNewFile } from '../files/new-file.ts'
 import { readBytes } from '../files/text-file.ts'
-import { bootstrapOwner } from '../gateway/enroll-gateway.ts'
-import { authorizeClients } from '../gateway-access/authorize-clients.ts'
-import { GatewayRecord, gatewaysFolder, listGatewaysOf, saveGatewayRecord } from '../gateway-access/gateway-records.ts'
-import { generateSshKey } from '../gateway-access/gateway-ssh.ts'
+import { gatewayDeps } from '../gateway/gateway-deps.ts'
 import { requirePosix } from '../platform/platform.ts'
 import { findOwnUser, isKeyOf } from '../ssh/own-user.ts'
 import { findLocalKeys } from '../ssh/public-keys.ts'
@@ -130,7 +136,7 @@ async function linkComputer(deps: CliDeps, access: AccessFile): Promise<ApiClien
   try {
     const home = access.gateways.find(({ hasCoordinator }) => hasCoordinator)
     if (home !== undefined) {
-      const { token } = await bootstrapOwner(deps, { ...home, identityFile })
+      const { token } = await bootstrapOwner(gatewayDeps(deps), { ...home, identityFile })
       await signInAndLink(deps, access.server, new Secret(token))
     }
     const api = await openServer(deps)

@@ -2,11 +2,11 @@ import { resolve } from 'node:path'
 import type { LocalAccount } from '@muster/clouds/cloud/accounts.ts'
 import { PROVIDERS } from '@muster/clouds/drivers/providers.ts'
 import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
+import { LOCAL, localFolder } from '@muster/gateway/local/layout.ts'
+import { hostOf } from '@muster/local-vm/vm/host.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { LOCAL, localFolder } from '../local/layout.ts'
-import { hostOf } from '../vm/host.ts'
 
 /** A cloud account on this computer. */
 export interface NamedAccount {

@@ -4,26 +4,26 @@ import { ensureImage } from '@muster/clouds/hypervisors/images/stock-images.ts'
 import { keyFingerprint } from '@muster/clusters/definition/format-users.ts'
 import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import { isForPeople } from '@muster/clusters/planning/plan-users.ts'
+import { ensureGateway } from '@muster/gateway/ensure-gateway.ts'
+import type { GatewayCoordinator } from '@muster/gateway/gateway-job.ts'
+import { hostOf } from '@muster/local-vm/vm/host.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { probeCoordinator } from '../auth/probe-coordinator.ts'
 import { CliError, exitCodeOf, isAbort } from '../cli-error.ts'
 import { installSshConfig } from '../clusters/configure-ssh.ts'
 import { deployFile, previewChanges } from '../clusters/deploy-file.ts'
 import type { CliDeps } from '../deps.ts'
-import { ensureGateway } from '../gateway/ensure-gateway.ts'
-import { ensureLocalGateway } from '../gateway/ensure-local-gateway.ts'
-import type { GatewayCoordinator } from '../gateway/gateway-job.ts'
+import { gatewayDeps } from '../gateway/gateway-deps.ts'
 import { requirePosix } from '../platform/platform.ts'
-import { readIfPresent } from '../ssh/config-files.ts'
 import { findLocalKeys, readKeyArguments } from '../ssh/public-keys.ts'
 import { ensureSshKey, newKeyPath, requireSsh, verifyLogin } from '../ssh/ssh-login.ts'
 import { asStep, startSteps } from '../steps.ts'
 import { reportError } from '../terminal/report-error.ts'
-import { hostOf } from '../vm/host.ts'
 import { type DefinitionText, findDefinition } from './definition.ts'
 import { formatPlan } from './format-plan.ts'
 import { ownerOf, userOf } from './inventory.ts'
@@ -251,7 +251,7 @@ async function ensureGateways(deps: CliDeps, proposal: Proposal, flags: UpFlags,
       await restartMachines(deps, account.api, report)
       const driverSettings = { ...account.local.settings, ...choices.overrides }
       const job = { id: choices.gateway, coordinator, driverSettings, isEmulated: isEmulated(proposal) }
-      server = await ensureLocalGateway({ ...deps, server }, job, report)
+      server = (await ensureGateway(gatewayDeps(deps, report), job)).server
       continue
     }
     const machine = survey.gateway?.machine
@@ -269,7 +269,7 @@ async function ensureGateways(deps: CliDeps, proposal: Proposal, flags: UpFlags,
       architecture: architectureOf(machine.image),
       coordinator,
     }
-    server = (await ensureGateway({ ...deps, server }, job, report)).server
+    server = (await ensureGateway(gatewayDeps(deps, report), job)).server
   }
   if (isDefinitionUnknown(proposal)) await recoverDefinition({ ...deps, server }, proposal.definition)
   return server

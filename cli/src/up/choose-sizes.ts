@@ -3,6 +3,7 @@ import { findHomeVolume } from '@muster/clusters/definition/volumes.ts'
 import { chooseFlavorAndImage, type FlavorAndImageResult } from '@muster/clusters/planning/choose-flavor-and-image.ts'
 import { fitFlavor, type NamedCatalog } from '@muster/clusters/planning/fit-flavor.ts'
 import { DISTRIBUTION_IDS } from '@muster/contexts/distributions/distribution.ts'
+import { GATEWAY_MINIMUM } from '@muster/gateway/gateway-job.ts'
 import type {
   ClusterDefinition,
   ClusterService,
@@ -11,7 +12,6 @@ import type {
 } from '@muster/protocol/wire/clusters/clusters.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { CliError } from '../cli-error.ts'
-import { GATEWAY_MINIMUM } from '../gateway/gateway-job.ts'
 
 /** The flags that change a definition. Sizes are in GiB. */
 export interface SizeFlags {

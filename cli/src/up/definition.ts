@@ -5,13 +5,13 @@ import { writeClusterFile } from '@muster/clusters/definition/write-definition.t
 import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
 import { findCluster as findStored } from '@muster/clusters/sharing/find-cluster.ts'
 import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import { readIfPresent } from '@muster/runtime/files/read-file.ts'
 import type { Coordinator } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
 import { requireClusterFile } from '../clusters/definition-file.ts'
 import { findCluster } from '../clusters/find-cluster.ts'
 import type { CliDeps } from '../deps.ts'
 import { findTemplate, readTemplates } from '../files/templates.ts'
-import { readIfPresent } from '../ssh/config-files.ts'
 import { entryOf, type UpState } from './up-state.ts'
 
 /** A cluster's definition, as the text of its file. */

@@ -2,8 +2,8 @@ import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { gatewayOfTag } from '@muster/clouds/cloud/gateway-names.ts'
 import type { InfrastructureResource } from '@muster/clouds/cloud/infrastructure.ts'
 import type { Volume } from '@muster/clouds/cloud/volumes.ts'
+import { withRetries } from '@muster/gateway/retries.ts'
 import type { CliDeps } from '../deps.ts'
-import { withRetries } from '../gateway/retries.ts'
 import type { OpenAccount } from './open-account.ts'
 
 /** Everything in a cloud account that carries one gateway's ID. */

@@ -4,14 +4,15 @@ import type { GatewayProgram } from '@muster/clouds/cloud/gateway-setup.ts'
 import type { Infrastructure, PlannedResource } from '@muster/clouds/cloud/infrastructure.ts'
 import { findQemu } from '@muster/clouds/drivers/local/machines.ts'
 import { SMALLEST_MACHINE } from '@muster/clouds/drivers/local/sizes.ts'
+import { filesOf, readLocalGateway, readUsableLocalGateway, recordPath } from '@muster/gateway/local/layout.ts'
+import { findExecutable, findProcess, isCurrent, stopProcess } from '@muster/gateway/local/processes.ts'
+import { hostOf } from '@muster/local-vm/vm/host.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { CloudQuota } from '@muster/protocol/wire/clusters/clouds.ts'
 import { removeSignIn } from '../auth/credentials.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { filesOf, readLocalGateway, recordPath } from '../local/layout.ts'
-import { findExecutable, findProcess, isCurrent, stopProcess } from '../local/processes.ts'
-import { hostOf } from '../vm/host.ts'
+import { gatewayDeps } from '../gateway/gateway-deps.ts'
 import type { SizeFlags } from './choose-sizes.ts'
 
 /** What was read about this computer for the plan. */
@@ -33,10 +34,11 @@ export function requireLinux({ environment: { platform } }: Pick<CliDeps, 'envir
 
 /** Checks QEMU and the background processes. @throws {VmError} no-hypervisor; {CliError} not-found */
 export async function surveyComputer(deps: CliDeps, hasCoordinator: boolean): Promise<LocalSurvey> {
+  await readUsableLocalGateway(deps)
   const qemu = await findQemu(hostOf(deps), deps.signal)
   const processes: LocalSurvey['processes'][number][] = []
   for (const name of programsOf(hasCoordinator)) {
-    const action = (await isCurrent(deps, name, await findExecutable(deps, name))) ? 'keep' : 'start'
+    const action = (await isCurrent(deps, name, await findExecutable(gatewayDeps(deps), name))) ? 'keep' : 'start'
     processes.push({ action, kind: 'background process', name, detail: 'listens on 127.0.0.1 only' })
   }
   return { processes, emulation: await qemu.checkAcceleration(deps.signal) }

@@ -3,10 +3,10 @@ import type { DriverSettings, Infrastructure } from '@muster/clouds/cloud/infras
 import { decodeSettings } from '@muster/clouds/drivers/driver.ts'
 import { DRIVERS } from '@muster/clouds/drivers/drivers.ts'
 import { PROVIDERS } from '@muster/clouds/drivers/providers.ts'
+import { LOCAL } from '@muster/gateway/local/layout.ts'
+import { withRetries } from '@muster/gateway/retries.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { withRetries } from '../gateway/retries.ts'
-import { LOCAL } from '../local/layout.ts'
 import type { NamedAccount } from './accounts.ts'
 import { localInfrastructure, requireLinux } from './local-cloud.ts'
 

@@ -10,10 +10,10 @@ import { type CatalogResult, type DeploymentPlan, planDeployment } from '@muster
 import { planHome } from '@muster/clusters/planning/plan-home.ts'
 import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
 import { findServiceSoftware } from '@muster/clusters/planning/service-software.ts'
+import { GATEWAY_MINIMUM, type GatewayInspection, STATE_VOLUME_GIB } from '@muster/gateway/gateway-job.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { CatalogFlavor, CloudCatalog, CloudQuota, Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
-import { GATEWAY_MINIMUM, type GatewayInspection, STATE_VOLUME_GIB } from '../gateway/gateway-job.ts'
 import type { LocalSurvey } from './local-cloud.ts'
 
 /** What was read from one cloud for the plan. */

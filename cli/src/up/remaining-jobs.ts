@@ -1,13 +1,13 @@
 import { join } from 'node:path'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { listSshHosts } from '@muster/runtime/workstation/ssh-config.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { type Connection, openConnection } from '../jobs/connection.ts'
 import { endOf } from '../jobs/job-status.ts'
 import { listRuns } from '../jobs/runs.ts'
 import { CANCEL_ALL_SCRIPT, QUEUE_SCRIPT } from '../jobs/scripts.ts'
-import { listSshHosts } from '../ssh/config-files.ts'
 
 const TIMEOUT_MS = 30_000
 

@@ -1,11 +1,11 @@
 import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import type { Volume } from '@muster/clouds/cloud/volumes.ts'
+import { tryDeleteInstance } from '@muster/gateway/remote/gateway-instance.ts'
+import { poll } from '@muster/gateway/retries.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { tryDeleteInstance } from '../gateway/gateway-instance.ts'
-import { poll } from '../gateway/retries.ts'
 import { type AccountApis, hasRemovable, type Inventory, inventoryOf, listInventories } from './inventory.ts'
 
 type Deps = Pick<CliDeps, 'clock' | 'signal'>

@@ -1,13 +1,14 @@
 import type { CloudCatalog } from '@muster/clouds/cloud/cloud.ts'
 import type { InfrastructureSpec } from '@muster/clouds/cloud/infrastructure.ts'
 import { toWireCatalog } from '@muster/clouds/cloud/wire-catalog.ts'
+import { inspectGateway } from '@muster/gateway/remote/inspect-gateway.ts'
+import { withRetries } from '@muster/gateway/retries.ts'
+import { findCatalog } from '@muster/protocol/api/find-catalog.ts'
 import type { CatalogImage } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { Coordinator } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
-import { findCatalog } from '../clouds/cloud.ts'
 import type { CliDeps } from '../deps.ts'
-import { inspectGateway } from '../gateway/inspect-gateway.ts'
-import { withRetries } from '../gateway/retries.ts'
+import { gatewayDeps } from '../gateway/gateway-deps.ts'
 import { chooseGatewayMachine } from './choose-sizes.ts'
 import { nameOfVolume } from './inventory.ts'
 import { surveyComputer } from './local-cloud.ts'
@@ -54,7 +55,7 @@ export async function surveyCloud(
     machine,
     infrastructure,
     volumes,
-    inspection: await inspectGateway(deps, { gateway: choices.gateway, cloud: api, architecture }),
+    inspection: await inspectGateway(gatewayDeps(deps), { gateway: choices.gateway, cloud: api, architecture }),
     hasInstance: inventory.instances.length > 0,
     keptVolumes,
   }

@@ -1,8 +1,8 @@
 import { join } from 'node:path'
+import { isLocked, withFileLock } from '@muster/runtime/workstation/file-lock.ts'
+import { readPrivateFile, writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import { type Static, Type } from 'typebox'
 import type { CliDeps } from '../deps.ts'
-import { isLocked, withFileLock } from '../files/file-lock.ts'
-import { readPrivateFile, writePrivateFile } from '../files/private-file.ts'
 
 const Settings = Type.Record(Type.String(), Type.String())
 

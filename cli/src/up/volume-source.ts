@@ -1,9 +1,9 @@
+import { listGatewayRecords } from '@muster/gateway/access/gateway-records.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { probeCoordinator } from '../auth/probe-coordinator.ts'
 import { openServer } from '../auth/server.ts'
 import type { CliDeps } from '../deps.ts'
-import { listGatewayRecords } from '../gateway-access/gateway-records.ts'
 import { entryOf, loadUpState } from './up-state.ts'
 
 /** The flags that decide where volumes are looked up. */

@@ -5,12 +5,12 @@ import { dirname, join } from 'node:path'
 import { asVmError, findHypervisor } from '@muster/clouds/hypervisors/find-hypervisor.ts'
 import { type Host, HYPERVISOR_NAMES, type Hypervisor, VmError } from '@muster/clouds/hypervisors/hypervisor.ts'
 import { findProgram } from '@muster/clouds/hypervisors/programs.ts'
+import { hostOf } from '@muster/local-vm/vm/host.ts'
 import { formatBytes } from '@muster/protocol/format/bytes.ts'
 import { DEFAULT_VM_SIZE } from '@muster/protocol/wire/machines/computers.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
 import type { CliDeps } from '../deps.ts'
 import { installHint } from '../platform/platform.ts'
-import { hostOf } from './host.ts'
 
 /** Space for a stock image and a first boot, and for a VM with a desktop or a notebook. */
 const MIN_DISK_BYTES = 2 ** 30

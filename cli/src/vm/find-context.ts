@@ -9,7 +9,7 @@ import { isFile } from '../contexts/user-data.ts'
 import type { CliDeps } from '../deps.ts'
 import { findTemplate, readTemplates } from '../files/templates.ts'
 import { type ContextChoice, type ContextProposal, readProposal } from '../machines/proposal.ts'
-import type { VmRequest } from './plan-vm.ts'
+import type { RunRequest } from './interactive-run.ts'
 
 /**
  * Reads the context for a VM from a file or from the coordinator. Someone who is not signed in gets the copy of a
@@ -20,7 +20,7 @@ import type { VmRequest } from './plan-vm.ts'
 export async function findVmContext(
   deps: CliDeps,
   choice: ContextChoice,
-): Promise<Pick<VmRequest, 'proposal' | 'file' | 'api'>> {
+): Promise<Pick<RunRequest, 'proposal' | 'file' | 'api'>> {
   const reference = choice.context
   const file = resolve(reference)
   if (isFile(reference) || statSync(file, { throwIfNoEntry: false })?.isFile() === true) {

@@ -1,9 +1,10 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { isSharedWithOthers } from '@muster/runtime/workstation/private-json.ts'
 import { expect, onTestFinished, test } from 'vitest'
-import { findLinuxPrograms } from '../../src/platform/linux-programs.ts'
-import { browserCommand, isSharedWithOthers, pathForBrowser, userFolders } from '../../src/platform/platform.ts'
+import { programFinder } from '../../src/platform/linux-programs.ts'
+import { browserCommand, pathForBrowser, userFolders } from '../../src/platform/platform.ts'
 
 test('Windows keeps credentials in the local profile, and has no file modes', () => {
   expect(userFolders('windows', { LOCALAPPDATA: '/local' }, '/home').configFolder).toBe('/local/muster')
@@ -34,7 +35,7 @@ test('an executable for another architecture is never uploaded', async () => {
   const find = (architecture: 'x64' | 'arm64', programsFolder?: string) => {
     const environment = { platform: 'macos', programsFolder } as const
     const deps = { environment, terminal: { note: () => undefined }, signal: new AbortController().signal }
-    return findLinuxPrograms(deps, architecture, ['muster-agent'])
+    return programFinder(deps)('muster-agent', architecture)
   }
   expect(await find('arm64', folder)).toEqual({ 'muster-agent': join(folder, 'muster-agent') })
   await expect(find('x64', folder)).rejects.toThrow(`muster-agent for Linux on x64 is not in ${folder}`)

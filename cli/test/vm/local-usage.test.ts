@@ -1,11 +1,11 @@
 import { withExamples } from '@muster/contexts/parameters/fill-in.ts'
 import { planContext } from '@muster/contexts/plan/plan-context.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
+import { localUsage, ownLinkOf, readUsage } from '@muster/local-vm/vm/local-usage.ts'
 import { parseUsageLines, type UsageEntry, usageLines, withAddress } from '@muster/protocol/wire/machines/usage.ts'
 import { expect, test } from 'vitest'
 import { DEFAULT_FACTS } from '../../src/contexts/default-facts.ts'
 import { findTemplate, readTemplates } from '../../src/files/templates.ts'
-import { localUsage, ownLinkOf, readUsage } from '../../src/vm/local-usage.ts'
 
 /** The usage of a built-in context, as the agent in a local VM prints it. */
 async function usageOf(name: string) {

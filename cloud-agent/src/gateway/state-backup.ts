@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { gunzipSync, gzipSync } from 'node:zlib'
+import { GATEWAY_FORMAT } from '@muster/clouds/cloud/gateway-names.ts'
 import { type GatewayBackup, gatewayCoordinatorCommand } from '@muster/clouds/cloud/gateway-setup.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { openRegular, readUpTo } from '@muster/runtime/files/read-file.ts'
@@ -42,7 +43,7 @@ export async function backUpState(): Promise<GatewayBackup> {
       if (opened.sizeBytes > MAX_FILE_BYTES) throw installError(`${path} is too large to back up`)
       files[path] = gzipSync(await readUpTo(file, MAX_FILE_BYTES)).toString('base64')
     }
-    return { files }
+    return { format: GATEWAY_FORMAT, files }
   } finally {
     await removeSnapshot()
   }

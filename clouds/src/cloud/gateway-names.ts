@@ -5,6 +5,11 @@ import type { VolumeTags } from './volumes.ts'
 const GATEWAY_ID = /^gw[0-9a-f]{10}$/
 /** Marks the gateway's own instance and volume, so that its agent does not take them for leftovers of a cluster. */
 const OWN_SUFFIX = 'own'
+/** The part of a state volume's name that tells its generations apart. */
+const GENERATION_CHARS = 9
+
+/** The format of a gateway's state. Gateways and backups with another one are refused. */
+export const GATEWAY_FORMAT = 2
 
 /**
  * Makes a gateway's ID from five random bytes. The ID is also the tag of the gateway's cloud agent, so every instance
@@ -51,7 +56,20 @@ export function gatewayInstanceTags(gateway: string, generation: number): Instan
  */
 export function stateVolumeTags(gateway: string, owner: string, generation: number): VolumeTags {
   const label = `gateway:${owner.replaceAll(/[^\w.@-]/g, '-').slice(0, 100)}`
-  return { name: volumeName(gateway, 'state', generation), agent: ownTag(gateway), label }
+  return {
+    name: stateVolumePrefix(gateway) + volumeName(gateway, generation).slice(-GENERATION_CHARS),
+    agent: ownTag(gateway),
+    label,
+  }
+}
+
+/** Whether a state volume has `GATEWAY_FORMAT`. Its name shows that, so it need not be attached to anything. */
+export function hasCurrentFormat(gateway: string, { name }: VolumeTags): boolean {
+  return name.startsWith(stateVolumePrefix(gateway))
+}
+
+function stateVolumePrefix(gateway: string): string {
+  return volumeName(gateway, 'format', GATEWAY_FORMAT).slice(0, -GENERATION_CHARS)
 }
 
 /** Returns the gateway that an agent tag belongs to, and whether it marks the gateway's own instance or volume. */

@@ -1,4 +1,5 @@
 import { type Static, Type } from 'typebox'
+import { GATEWAY_FORMAT } from './gateway-names.ts'
 
 /*
  * What the CLI and `muster-cloud-agent gateway` agree on: the layout of a gateway, and the JSON that they exchange over
@@ -163,7 +164,10 @@ export const AuthorizeRequest = Type.Object({
 export type AuthorizeRequest = Static<typeof AuthorizeRequest>
 
 /** The output of `gateway backup`, and the input of `gateway restore`: base64 of gzip, by path. Contains secret keys. */
-export const GatewayBackup = Type.Object({ files: Type.Record(Type.String(), Type.String()) })
+export const GatewayBackup = Type.Object({
+  format: Type.Literal(GATEWAY_FORMAT),
+  files: Type.Record(Type.String(), Type.String()),
+})
 export type GatewayBackup = Static<typeof GatewayBackup>
 
 /** Maximum length of a request or a response. The largest is a backup. */

@@ -29,3 +29,8 @@ export function coordinatorIdentity(server: string): string {
   const pin = splitPinnedUrl(server)?.pin
   return pin === undefined ? server : `pin:${pin}`
 }
+
+/** Whether a URL points to a loopback address. */
+export function isLoopback(address: string): boolean {
+  return /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/.test(new URL(address).hostname)
+}

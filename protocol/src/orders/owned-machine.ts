@@ -121,3 +121,8 @@ export function cutShort(): OrderError {
     hint: 'Check the machine, then try again.',
   })
 }
+
+/** Formats a context as `NAME@VERSION`. */
+export function nameOf({ context }: Pick<Proposal, 'context'>): string {
+  return context.version === undefined ? context.name : `${context.name}@${context.version}`
+}

@@ -5,13 +5,14 @@ import {
   USER_DATA_FORMATS,
   type UserDataFormat,
 } from '@muster/contexts/bootstrap/user-data.ts'
+import { isLoopback } from '@muster/protocol/api/pinned-url.ts'
 import { DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, Option } from 'commander'
 import { CliError } from '../../cli-error.ts'
 import type { CommandHost } from '../../command-host.ts'
 import { withParameterOptions } from '../../contexts/parameters.ts'
-import { chooseRelease, isLoopback, readExtraContent, type UserDataFlags } from '../../contexts/user-data.ts'
+import { chooseRelease, readExtraContent, type UserDataFlags } from '../../contexts/user-data.ts'
 import type { CliDeps } from '../../deps.ts'
 import { requireNewFile, writeNewFile } from '../../files/new-file.ts'
 import { rememberSecretFile } from '../../files/secret-files.ts'

@@ -4,6 +4,7 @@ import { hasSucceeded, isKept } from '@muster/protocol/format/apply-result.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import type { FinishedApply, Proposal } from '@muster/protocol/orders/owned-machine.ts'
+import { nameOf } from '@muster/protocol/orders/owned-machine.ts'
 import { type Rolled, rollOut } from '@muster/protocol/orders/roll-out.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -18,7 +19,7 @@ import type { CliDeps } from '../../deps.ts'
 import { applyToMachine, reportApply } from '../../machines/apply-to-machine.ts'
 import { findMachine, listMachines } from '../../machines/find-machine.ts'
 import { summarizeApply } from '../../machines/format-apply.ts'
-import { nameOf, readProposal } from '../../machines/proposal.ts'
+import { readProposal } from '../../machines/proposal.ts'
 
 interface ApplyOptions extends ParameterOptions {
   readonly allWith?: string

@@ -1,6 +1,7 @@
 import { readableContext } from '@muster/contexts/context/readable-contexts.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { nameOf } from '@muster/protocol/orders/owned-machine.ts'
 import { includesRight, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
@@ -10,7 +11,6 @@ import { CliError } from '../../cli-error.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { findMachine } from '../../machines/find-machine.ts'
-import { nameOf } from '../../machines/proposal.ts'
 
 interface FollowOptions {
   readonly off?: boolean

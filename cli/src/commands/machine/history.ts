@@ -1,6 +1,7 @@
 import { formatProgramAddress } from '@muster/contexts/plan/program-name.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatOutcome, labelWarning } from '@muster/protocol/format/apply-result.ts'
+import { nameOf } from '@muster/protocol/orders/owned-machine.ts'
 import type { HistoryEntry } from '@muster/protocol/wire/machines/order-messages.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
@@ -9,7 +10,6 @@ import { openServer } from '../../auth/server.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { findMachine } from '../../machines/find-machine.ts'
-import { nameOf } from '../../machines/proposal.ts'
 import { timeAgo } from '../../terminal/format-age.ts'
 
 /** `muster machine history` */

@@ -1,5 +1,6 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { hasSucceeded } from '@muster/protocol/format/apply-result.ts'
+import { nameOf } from '@muster/protocol/orders/owned-machine.ts'
 import type { UndoView } from '@muster/protocol/wire/machines/order-messages.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
@@ -10,7 +11,6 @@ import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { findMachine } from '../../machines/find-machine.ts'
 import { showSteps } from '../../machines/format-apply.ts'
-import { nameOf } from '../../machines/proposal.ts'
 
 interface UndoOptions {
   readonly force?: boolean

@@ -1,10 +1,11 @@
+import { deleteVm } from '@muster/local-vm/vm/lifecycle.ts'
+import { findVm } from '@muster/local-vm/vm/vm-folder.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { CliError } from '../../cli-error.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
-import { deleteVm } from '../../vm/lifecycle.ts'
-import { findVm } from '../../vm/vm-folder.ts'
+import { vmDeps } from '../../vm/vm-deps.ts'
 
 /** `muster vm delete` */
 export function addVmDelete(parent: Command, host: CommandHost): void {
@@ -19,12 +20,12 @@ export function addVmDelete(parent: Command, host: CommandHost): void {
 }
 
 async function remove(deps: CliDeps, name: string, isSure: boolean): Promise<ExitCode> {
-  const vm = await findVm(deps, name)
+  const vm = await findVm(vmDeps(deps), name)
   const prompt = `Delete ${name} and everything on its disk?${vm.record.folders.length === 0 ? '' : ' Shared folders stay.'}`
   if (!isSure && !(await deps.terminal.confirm(prompt, deps.signal))) {
     throw new CliError('declined', 'Nothing was changed')
   }
-  const isForgotten = await deleteVm(deps, vm)
+  const isForgotten = await deleteVm(vmDeps(deps), vm)
   deps.terminal.print(`Deleted ${name}.`)
   deps.terminal.printJson({ name, isForgotten })
   return EXIT.done

@@ -1,10 +1,11 @@
+import { describeVm } from '@muster/local-vm/vm/lifecycle.ts'
+import { listVms } from '@muster/local-vm/vm/vm-folder.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { formatTable } from '../../terminal/table.ts'
-import { describeVm } from '../../vm/lifecycle.ts'
-import { listVms } from '../../vm/vm-folder.ts'
+import { vmDeps } from '../../vm/vm-deps.ts'
 
 /** `muster vm list` */
 export function addVmList(parent: Command, host: CommandHost): void {
@@ -14,7 +15,7 @@ export function addVmList(parent: Command, host: CommandHost): void {
 
 async function list(deps: CliDeps): Promise<ExitCode> {
   const { terminal } = deps
-  const vms = await Promise.all((await listVms(deps)).map((vm) => describeVm(deps, vm)))
+  const vms = await Promise.all((await listVms(vmDeps(deps))).map((vm) => describeVm(vmDeps(deps), vm)))
   const rows = vms.map((vm) => [
     vm.name,
     vm.state,

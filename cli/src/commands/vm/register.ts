@@ -1,8 +1,10 @@
+import { computerPath } from '@muster/local-vm/computer/registration.ts'
 import { MIN_VM_SIZE } from '@muster/protocol/wire/machines/computers.ts'
 import type { Command } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
-import type { RegisterOptions } from '../../computer/register.ts'
 import { collect, integerOption } from '../../option-parsers.ts'
+import type { RegisterOptions } from '../../vm/register.ts'
+import { vmDeps } from '../../vm/vm-deps.ts'
 
 const HELP = `
 Examples:
@@ -13,7 +15,7 @@ A small program then starts at every login and waits for orders that your browse
 
 /** `muster vm register` and `unregister`. `vm listen` is in `main.ts`. */
 export function addVmRegister(parent: Command, host: CommandHost): void {
-  const load = () => import('../../computer/register.ts')
+  const load = () => import('../../vm/register.ts')
   const register = parent
     .command('register')
     .description('Let "Run on my computer" in the browser start VMs here')
@@ -38,6 +40,13 @@ export function addVmRegister(parent: Command, host: CommandHost): void {
 
   const serve = parent.command('serve', { hidden: true })
   serve.action(() =>
-    host.run(serve, async (deps) => (await import('../../computer/worker.ts')).serve(deps, process.stdin)),
+    host.run(serve, async (deps) => {
+      // `register` has stored the agent there.
+      const environment = { ...deps.environment, programsFolder: computerPath(deps) }
+      return (await import('@muster/local-vm/computer/worker.ts')).serve(
+        vmDeps({ ...deps, environment }),
+        process.stdin,
+      )
+    }),
   )
 }

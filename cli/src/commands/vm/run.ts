@@ -1,5 +1,6 @@
 import { HYPERVISOR_NAMES, type HypervisorName } from '@muster/clouds/hypervisors/hypervisor.ts'
 import { DEFAULT_IMAGE, STOCK_IMAGE_NAMES } from '@muster/clouds/hypervisors/images/stock-images.ts'
+import type { PortForward } from '@muster/local-vm/vm/vm-folder.ts'
 import { DEFAULT_VM_SIZE, vmNameFor } from '@muster/protocol/wire/machines/computers.ts'
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
@@ -8,9 +9,8 @@ import { type ParameterOptions, withParameterOptions } from '../../contexts/para
 import type { CliDeps } from '../../deps.ts'
 import { integerOption } from '../../option-parsers.ts'
 import { findVmContext } from '../../vm/find-context.ts'
-import { presentVm } from '../../vm/open-usage.ts'
-import { runVm } from '../../vm/run-vm.ts'
-import type { PortForward } from '../../vm/vm-folder.ts'
+import { runVmInteractively } from '../../vm/interactive-run.ts'
+import { presentVm } from '../../vm/present-vm.ts'
 
 interface RunOptions extends ParameterOptions {
   readonly name?: string
@@ -59,7 +59,7 @@ export function addVmRun(parent: Command, host: CommandHost): void {
 
 async function run(deps: CliDeps, context: string, options: RunOptions): Promise<ExitCode> {
   const found = await findVmContext(deps, { ...options, context })
-  const { vm, exitCode } = await runVm(deps, {
+  const { vm, exitCode } = await runVmInteractively(deps, {
     ...found,
     name: options.name ?? vmNameFor(found.proposal.context.name),
     image: options.image,

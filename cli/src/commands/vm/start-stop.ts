@@ -1,10 +1,11 @@
+import { describeVm, startVm, stopVm } from '@muster/local-vm/vm/lifecycle.ts'
+import { findVm } from '@muster/local-vm/vm/vm-folder.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
-import { describeVm, startVm, stopVm } from '../../vm/lifecycle.ts'
-import { presentVm } from '../../vm/open-usage.ts'
-import { findVm } from '../../vm/vm-folder.ts'
+import { presentVm } from '../../vm/present-vm.ts'
+import { vmDeps } from '../../vm/vm-deps.ts'
 
 interface StartOptions {
   readonly open: boolean
@@ -29,17 +30,17 @@ export function addVmStartAndStop(parent: Command, host: CommandHost): void {
 }
 
 async function start(deps: CliDeps, name: string, options: StartOptions): Promise<ExitCode> {
-  const vm = await findVm(deps, name)
+  const vm = await findVm(vmDeps(deps), name)
   deps.terminal.note(`Starting ${name} …`)
-  await presentVm(deps, await startVm(deps, vm), options)
+  await presentVm(deps, await startVm(vmDeps(deps), vm), options)
   return EXIT.done
 }
 
 async function stop(deps: CliDeps, name: string, isHard: boolean): Promise<ExitCode> {
-  const vm = await findVm(deps, name)
+  const vm = await findVm(vmDeps(deps), name)
   if (!isHard) deps.terminal.note(`Shutting down ${name} …`)
-  await stopVm(deps, vm, isHard ? 'power-off' : 'shutdown')
+  await stopVm(vmDeps(deps), vm, isHard ? 'power-off' : 'shutdown')
   deps.terminal.print(`Stopped ${name}.`)
-  deps.terminal.printJson(await describeVm(deps, vm))
+  deps.terminal.printJson(await describeVm(vmDeps(deps), vm))
   return EXIT.done
 }

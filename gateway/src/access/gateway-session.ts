@@ -1,0 +1,39 @@
+import { gatewayCoordinatorCommand } from '@muster/clouds/cloud/gateway-setup.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import type { Computer } from '../deps.ts'
+import { type LocalGateway, readLocalGateway } from '../local/layout.ts'
+import { type ProgramDeps, runLocally } from '../local/processes.ts'
+import { exclusively, requireSuccess } from './gateway-commands.ts'
+import { listGatewaysOf } from './gateway-records.ts'
+import { runOnGateway, type SshTarget } from './gateway-ssh.ts'
+
+/** Where a coordinator that `muster up` has set up runs. */
+export type CoordinatorGateway = SshTarget | { readonly local: LocalGateway }
+
+/** The gateway that runs a coordinator, if it is this computer, or this computer has ssh access to it. */
+export async function findCoordinatorGateway(deps: Computer, server: string): Promise<CoordinatorGateway | undefined> {
+  const local = await readLocalGateway(deps)
+  if (local?.hasCoordinator === true && local.server === server) return { local }
+  return (await listGatewaysOf(deps, server)).find(({ hasCoordinator }) => hasCoordinator)
+}
+
+/**
+ * Starts a device sign-in and approves it on the gateway, which takes the place of the password that a gateway's owner lacks.
+ *
+ * @returns a device code that can be redeemed once, for a session that counts as re-authenticated
+ * @throws {GatewayError}; {ApiError}
+ */
+export async function approveOnGateway(
+  deps: ProgramDeps,
+  gateway: CoordinatorGateway,
+  api: ApiClient,
+  login: string,
+): Promise<Secret> {
+  const name = `muster, approved ${'local' in gateway ? 'on this computer' : 'over ssh'}`
+  const { userCode, deviceCode } = await api.accounts.startDevice('command', name, { signal: deps.signal })
+  const approve = ['user', 'approve', login, userCode]
+  if ('local' in gateway) await runLocally(deps, 'muster-coordinator', approve)
+  else requireSuccess(await runOnGateway(deps, gateway, exclusively(gatewayCoordinatorCommand(approve))))
+  return new Secret(deviceCode)
+}

@@ -1,0 +1,198 @@
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { readFile } from 'node:fs/promises'
+import { networkInterfaces } from 'node:os'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { MAX_GATEWAY_MESSAGE_CHARS } from '@muster/clouds/cloud/gateway-setup.ts'
+import { GATEWAY_PORTS } from '@muster/clouds/cloud/infrastructure.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { createFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
+import { systemCode } from '@muster/runtime/files/system-error.ts'
+import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
+import { generateSshKey, missingProgramError, sshKeygen } from '@muster/runtime/workstation/ssh-keygen.ts'
+import type { Computer } from '../deps.ts'
+import { GatewayError } from '../gateway-error.ts'
+import { type GatewayRecord, gatewaysFolder } from './gateway-records.ts'
+
+/** A gateway to connect to. A `GatewayRecord` is one. */
+export interface SshTarget extends Pick<GatewayRecord, 'id' | 'addresses' | 'hostKeys'> {
+  /** A private key to use instead of this computer's. */
+  readonly identityFile?: string
+}
+
+/** How a command on a gateway ended. */
+export interface RemoteResult {
+  readonly exitCode: number
+  readonly output: string
+  readonly errors: string
+}
+
+/** The exit code of ssh when it fails itself, as opposed to the remote command. */
+const SSH_FAILED = 255
+const LOGIN_KEY = 'ssh-key'
+
+/** These override the user's ssh configuration, which is still read, because it may name a jump host. */
+const OPTIONS = [
+  'BatchMode=yes',
+  'StrictHostKeyChecking=yes',
+  'GlobalKnownHostsFile=/dev/null',
+  'HostKeyAlgorithms=ssh-ed25519',
+  'CheckHostIP=no',
+  'UpdateHostKeys=no',
+  'VerifyHostKeyDNS=no',
+  'IdentitiesOnly=yes',
+  'PreferredAuthentications=publickey',
+  'ForwardAgent=no',
+  'ForwardX11=no',
+  'ControlPath=none',
+  'RemoteCommand=none',
+  'RequestTTY=no',
+  'ConnectTimeout=10',
+  'ServerAliveInterval=10',
+  'ServerAliveCountMax=6',
+  'LogLevel=ERROR',
+]
+
+/**
+ * The arguments of `ssh` for signing in to a gateway as root, with its host key pinned. They end with the destination,
+ * so options such as `-N -L …` go before them, and a command after them.
+ *
+ * @throws {GatewayError} gateway-unreachable - it has no address yet
+ */
+export async function gatewaySshArguments(
+  deps: Computer,
+  { id, addresses, hostKeys, identityFile }: SshTarget,
+): Promise<string[]> {
+  if (addresses === undefined) {
+    throw new GatewayError('gateway-unreachable', `The gateway ${id} has no address yet`, { hint: 'Run "muster up".' })
+  }
+  const knownHosts = join(gatewaysFolder(deps), `${id}.known_hosts`)
+  const lines = hostKeys.map((key) => `${id} ${key}\n`).join('')
+  if ((await readFile(knownHosts, 'utf8').catch(() => undefined)) !== lines) await replaceFile(knownHosts, lines)
+  const quote = (path: string) => `"${path.replaceAll('%', '%%')}"`
+  const options = [
+    ...OPTIONS,
+    `HostKeyAlias=${id}`,
+    `UserKnownHostsFile=${quote(knownHosts)}`,
+    `IdentityFile=${quote(identityFile ?? join(gatewaysFolder(deps), LOGIN_KEY))}`,
+    `Port=${(addresses.ports ?? GATEWAY_PORTS).ssh}`,
+  ]
+  return [...options.flatMap((option) => ['-o', option]), '--', `root@${addresses.public}`]
+}
+
+/**
+ * Runs a shell command on a gateway as root. Secrets belong in `input`.
+ *
+ * @throws {GatewayError} gateway-unreachable, gateway-intercepted
+ */
+export async function runOnGateway(
+  deps: Computer,
+  target: SshTarget,
+  command: string,
+  input: string | Readable = '',
+): Promise<RemoteResult> {
+  const args = [...(await gatewaySshArguments(deps, target)), command]
+  const child = spawn('ssh', args, { env: deps.environment.childEnv, signal: deps.signal })
+  // A command that ends without reading its input breaks the pipe, and its exit code says why.
+  pipeline(typeof input === 'string' ? Readable.from([input]) : input, child.stdin).catch(() => undefined)
+  return await resultOf(deps, target, child)
+}
+
+/**
+ * Forwards a port of this computer's loopback to the gateway's, until `deps.signal` aborts. Resolves once ssh listens.
+ *
+ * @returns `closed`, which rejects with the reason why the tunnel has ended
+ * @throws {GatewayError} gateway-unreachable, gateway-intercepted; {OperationError} usage - the local port is in use
+ */
+export async function openTunnel(deps: Computer, target: SshTarget, localPort: number, remotePort: number) {
+  // One by one, because ssh accepts a port of `localhost` that another program has in one address family.
+  const hasIpv6 = Object.values(networkInterfaces())
+    .flat()
+    .some((one) => one?.address === '::1')
+  const hosts = hasIpv6 ? ['127.0.0.1', '[::1]'] : ['127.0.0.1']
+  const forwards = hosts.flatMap((host) => ['-L', `${host}:${localPort}:127.0.0.1:${remotePort}`])
+  // The command starts once the ports are bound, and ends with its input, even if this process is killed.
+  const args = [
+    '-o',
+    'ExitOnForwardFailure=yes',
+    ...forwards,
+    ...(await gatewaySshArguments(deps, target)),
+    'echo; cat',
+  ]
+  const child = spawn('ssh', args, { env: deps.environment.childEnv, signal: deps.signal })
+  const closed = resultOf(deps, target, child).then(({ errors }) => Promise.reject(sshError(target, errors)))
+  await Promise.race([once(child.stdout, 'data'), closed]).catch((cause: unknown) => {
+    if (!(cause instanceof GatewayError && cause.message.includes('local forwarding'))) throw cause
+    throw new OperationError('usage', `Port ${localPort} of this computer is in use`, {
+      cause,
+      hint: 'If "muster open" is already running, stop it first. Otherwise, choose another port with --port.',
+    })
+  })
+  return { closed }
+}
+
+async function resultOf(
+  deps: Computer,
+  target: SshTarget,
+  child: ChildProcessWithoutNullStreams,
+): Promise<RemoteResult> {
+  const texts = { output: '', errors: '' }
+  const collect = (name: keyof typeof texts) => (chunk: string) => {
+    if (texts[name].length < MAX_GATEWAY_MESSAGE_CHARS) texts[name] += chunk
+  }
+  child.stdout.setEncoding('utf8').on('data', collect('output'))
+  child.stderr.setEncoding('utf8').on('data', collect('errors'))
+  const exitCode = await new Promise<number>((resolve, reject) => {
+    child.once('error', (error) => reject(systemCode(error) === 'ENOENT' ? missingProgramError('ssh') : error))
+    child.once('close', (code) => resolve(code ?? SSH_FAILED))
+  })
+  deps.signal.throwIfAborted()
+  if (exitCode === SSH_FAILED) throw sshError(target, texts.errors)
+  return { exitCode, ...texts }
+}
+
+/** Explains why ssh exited with 255, given its standard error. */
+export function sshError({ id, addresses }: SshTarget, errors: string): GatewayError {
+  const address = addresses?.public ?? id
+  if (/Host key verification failed|no matching host key type/.test(errors)) {
+    return new GatewayError(
+      'gateway-intercepted',
+      `Refused to connect: ${address} does not have the gateway's host key`,
+      {
+        hint: 'Nothing was sent to it. Someone may be intercepting the connection, the address may belong to another machine, or the image may not run cloud-init. Try again from another network.',
+      },
+    )
+  }
+  const isDenied = /Permission denied \(/.test(errors)
+  const reason = printable(errors.trim().split('\n').at(-1) ?? '').slice(0, 300) || 'the connection was lost'
+  return new GatewayError('gateway-unreachable', `Cannot reach the gateway at ${address} over ssh: ${reason}`, {
+    details: { isDenied },
+    hint: isDenied
+      ? "The gateway does not accept this computer's key. It may have been revoked. On a new gateway, the image may not run cloud-init, or may forbid root to sign in."
+      : `Check that this network allows connections to port ${(addresses?.ports ?? GATEWAY_PORTS).ssh} of ${address}. A private address may need a VPN, or a ProxyJump in ~/.ssh/config.`,
+  })
+}
+
+/** Whether a gateway proved its identity, and then rejected this computer's key. */
+export function isLoginDenied(error: unknown): boolean {
+  return error instanceof GatewayError && error.details['isDenied'] === true
+}
+
+async function readLoginKey(deps: Computer): Promise<string | undefined> {
+  const path = join(gatewaysFolder(deps), LOGIN_KEY)
+  const hasKey = await readFile(path).then(Boolean, () => false)
+  return hasKey ? await sshKeygen(deps, ['-y', '-f', path]) : undefined
+}
+
+/** Returns the public key with which this computer signs in to gateways. It is generated on first use. */
+export async function ensureLoginKey(deps: Computer): Promise<string> {
+  const existing = await readLoginKey(deps)
+  if (existing !== undefined) return existing
+  const { privateKey } = await generateSshKey(deps)
+  await createFile(join(gatewaysFolder(deps), LOGIN_KEY), privateKey).catch((error: unknown) => {
+    if (systemCode(error) !== 'EEXIST') throw error
+  })
+  return await ensureLoginKey(deps)
+}

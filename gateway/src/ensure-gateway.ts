@@ -1,0 +1,179 @@
+import { verifiedAgentPin } from '@muster/clusters/deploy/agent-pins.ts'
+import { ApiError } from '@muster/protocol/api/api-error.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { findCatalog } from '@muster/protocol/api/find-catalog.ts'
+import { allItems } from '@muster/protocol/api/paging.ts'
+import { joinEnrollmentToken } from '@muster/protocol/orders/keyring-pin.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
+import type { GatewayDeps } from './deps.ts'
+import { GatewayError } from './gateway-error.ts'
+import type { GatewayJob, ReadyGateway } from './gateway-job.ts'
+import type { Enrollment, GatewayHost } from './host.ts'
+import { type LocalGatewayJob, openLocalHost } from './local/local-host.ts'
+import { withRemoteHost } from './remote/remote-host.ts'
+import { waitFor } from './retries.ts'
+
+/** A token that expires sooner than this is replaced. */
+const RENEW_WITHIN_MS = 30 * 86_400_000
+const CATALOG_TIMEOUT_MS = 180_000
+
+/** What to do so that a gateway's agent serves a cloud. */
+type EnrollmentDecision =
+  | { readonly action: 'create' }
+  /** `keep`: it is that cloud's agent. `replace`: the cloud has no agent, or a predecessor. `refuse`: another one is online. */
+  | { readonly action: 'keep' | 'replace' | 'refuse'; readonly cloud: Cloud }
+
+/** A sign-in to the gateway's coordinator. */
+interface Session {
+  readonly api: ApiClient
+  /** How the agent reaches that coordinator. */
+  readonly agentUrl: string
+  readonly decision: EnrollmentDecision
+}
+
+/**
+ * Creates, repairs or upgrades a gateway until its cloud has a catalog at a coordinator that this computer is signed in
+ * to. It can be interrupted at any point: the next call finds what exists, and carries on.
+ *
+ * @throws {GatewayError} with the step and the end of the console; {CloudError}; {VmError}; {OperationError}; {ApiError}
+ */
+export async function ensureGateway(deps: GatewayDeps, job: GatewayJob | LocalGatewayJob): Promise<ReadyGateway> {
+  return 'spec' in job ? await withRemoteHost(deps, job, setUp) : await setUp(deps, await openLocalHost(deps, job))
+}
+
+async function setUp(deps: GatewayDeps, host: GatewayHost): Promise<ReadyGateway> {
+  const finish = async ({ api }: Session, id: string, stale?: Cloud['report']): Promise<ReadyGateway> => {
+    const cloud = await waitForCatalog(deps, host, api, id, stale)
+    await host.finish?.(cloud)
+    return { server: api.baseUrl, cloud: { id, name: cloud.name } }
+  }
+  const current = host.currentEnrollment && (await openSession(deps, host, host.currentEnrollment))
+  if (current?.decision.action === 'keep' && isHealthy(current.decision.cloud))
+    return await finish(current, current.decision.cloud.id)
+
+  const enrollment = await host.install()
+  const session = await openSession(deps, host, enrollment)
+  const cloud = await enrollAgent(deps, host, session)
+  const isStarted = await host.startAgent(
+    session.decision.action !== 'keep' || enrollment?.coordinatorUrl !== session.agentUrl,
+  )
+  if (isStarted || !cloud.isOnline) deps.emit({ type: 'step', message: "Waiting for the cloud's flavors and images" })
+  return await finish(session, cloud.id, isStarted ? cloud.report : undefined)
+}
+
+/** Installing again replaces a credential that the cloud rejects. */
+function isHealthy({ isOnline, report }: Cloud): boolean {
+  return isOnline && !report?.problems.some(({ code }) => code === 'auth' || code === 'denied')
+}
+
+async function openSession(deps: GatewayDeps, host: GatewayHost, enrollment: Enrollment): Promise<Session> {
+  const api = await signIn(deps, host)
+  const agentUrl = await host.useCoordinator(api.baseUrl)
+  const clouds = await allItems((page) => api.clouds.list(page), { signal: deps.signal })
+  return { api, agentUrl, decision: decideEnrollment(host.cloudName, enrollment, clouds) }
+}
+
+/** Decides by the keys that the coordinator lists, not by names, so that a renamed job does not enroll a second time. */
+function decideEnrollment(name: string, enrollment: Enrollment, clouds: readonly Cloud[]): EnrollmentDecision {
+  const own = clouds.filter(({ owner }) => owner === undefined)
+  const enrolled = own.find(
+    ({ id, peer, isEnrolled }) => isEnrolled && id === enrollment?.cloudId && peer === enrollment.peer,
+  )
+  if (enrolled !== undefined) return { action: 'keep', cloud: enrolled }
+  const named = own.find((cloud) => cloud.name === name)
+  if (named === undefined) return { action: 'create' }
+  return { action: named.isEnrolled && named.isOnline ? 'refuse' : 'replace', cloud: named }
+}
+
+/** Signs in to the gateway's own coordinator, unless this computer has a token that will last. */
+async function signIn(deps: GatewayDeps, { coordinator }: GatewayHost): Promise<ApiClient> {
+  if (typeof coordinator === 'string') return await deps.device.open(coordinator)
+  try {
+    const known = coordinator.knownServer()
+    const api = known === undefined ? undefined : await reuseSignIn(deps, known)
+    if (api !== undefined) return api
+    deps.emit({ type: 'step', message: "Signing in to the gateway's coordinator" })
+    const { server, token } = await coordinator.bootstrap()
+    return await deps.device.signIn(server, new Secret(token))
+  } catch (cause) {
+    if (!(cause instanceof ApiError && cause.status === 0)) throw cause
+    throw new GatewayError('gateway-failed', `The coordinator runs, but cannot be reached: ${cause.message}`, {
+      cause,
+      hint: "Check that this network and the cloud's firewall allow the connection. Behind a jump host, set HTTPS_PROXY.",
+    })
+  }
+}
+
+/** Returns a client with the stored token, unless that is missing, is rejected or expires soon. */
+async function reuseSignIn({ device, clock, signal }: GatewayDeps, server: string): Promise<ApiClient | undefined> {
+  const stored = await device.findSignIn(server)
+  if (stored === undefined || Date.parse(stored.expiresAt) - clock.now() <= RENEW_WITHIN_MS) return undefined
+  try {
+    await stored.api.accounts.session({ signal })
+    return stored.api
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 401) return undefined
+    throw error
+  }
+}
+
+/** Enrolls the agent unless it is enrolled, and pins its keys as they were read on its host. */
+async function enrollAgent(deps: GatewayDeps, host: GatewayHost, { api, agentUrl, decision }: Session): Promise<Cloud> {
+  const { device, signal } = deps
+  const name = host.cloudName
+  if (decision.action === 'refuse') {
+    throw new OperationError('usage', `You already have a cloud named ${name}, and its agent is online`, {
+      hint: 'Use another name, or run "muster down" on the computer that has it. If that agent is gone, try again in two minutes.',
+    })
+  }
+  const client = await device.openClient(api)
+  if (!client.isLinked()) {
+    throw new OperationError('not-allowed', 'The gateway is running, but this computer is not linked to your account', {
+      hint: 'Run "muster client link", or "muster client import FILE". If you have lost all linked devices and have no such file, run "muster client reset".',
+    })
+  }
+  await host.authorize?.(client)
+  let cloud: Cloud
+  if (decision.action === 'keep') cloud = decision.cloud
+  else {
+    deps.emit({ type: 'step', message: `Enrolling the cloud ${name}` })
+    const issued = await (decision.action === 'create'
+      ? api.clouds.create({ name }, { signal })
+      : device.reauthenticate(api.baseUrl, `replace the agent for the cloud ${name}`, ({ clouds }) =>
+          clouds.renewToken(decision.cloud.id, { signal }),
+        ))
+    await host.enrollAgent(agentUrl, joinEnrollmentToken(issued.token, client.keyring()))
+    cloud = issued.cloud
+  }
+  await client.pin(verifiedAgentPin(cloud.name, await host.connectAgent(agentUrl)))
+  return cloud
+}
+
+/**
+ * Waits until the cloud's agent is online and has reported a catalog.
+ *
+ * @param stale - the report of its previous run, which may show machines as ready that are now off
+ * @throws {GatewayError} gateway-failed
+ */
+async function waitForCatalog(
+  deps: GatewayDeps,
+  host: GatewayHost,
+  api: ApiClient,
+  id: string,
+  stale?: Cloud['report'],
+) {
+  return await waitFor(deps, 'the catalog', Number.POSITIVE_INFINITY, async (waitedMs) => {
+    const cloud = await api.clouds.get(id, { signal: deps.signal })
+    const isCurrent = (await host.isOwnReport(cloud.report)) && cloud.report?.run !== stale?.run
+    if (cloud.isOnline && isCurrent && (await findCatalog(api, cloud, deps.signal)) !== undefined) return cloud
+    if (waitedMs < CATALOG_TIMEOUT_MS) return undefined
+    const [problem] = cloud.report?.problems ?? []
+    const what = cloud.isOnline ? "has not listed the cloud's flavors and images" : 'has not reached the coordinator'
+    const reason = problem?.message ?? (await host.readAgentLog()).trim().replaceAll('\n', ' | ').slice(-1500)
+    throw new GatewayError('gateway-failed', `The cloud agent ${what}: ${reason}`, {
+      hint: problem?.hint ?? `Check that the gateway can reach its cloud's API and ${api.baseUrl}.`,
+    })
+  })
+}

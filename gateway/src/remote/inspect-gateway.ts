@@ -1,0 +1,56 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
+import { probeGateway } from '../access/gateway-commands.ts'
+import { readGatewayRecord } from '../access/gateway-records.ts'
+import { isLoginDenied } from '../access/gateway-ssh.ts'
+import type { Architecture, GatewayDeps } from '../deps.ts'
+import { GatewayError } from '../gateway-error.ts'
+import type { GatewayAction, GatewayInspection } from '../gateway-job.ts'
+import { findGatewayPrograms, isNewerThanCli } from './gateway-programs.ts'
+import { decideInstance, NO_ACCESS, surveyGateway } from './survey.ts'
+
+/** The gateway to inspect. */
+export interface InspectedGateway {
+  readonly gateway: string
+  readonly cloud: Cloud
+  /** Applies if this computer did not launch the instance. */
+  readonly architecture: Architecture
+}
+
+/** Determines what `ensureGateway` would do with a gateway, without changing it. */
+export async function inspectGateway(
+  deps: GatewayDeps,
+  { gateway, cloud, architecture }: InspectedGateway,
+): Promise<GatewayInspection> {
+  const record = await readGatewayRecord(deps, gateway)
+  const survey = await surveyGateway(cloud, gateway, record, deps.signal)
+  const result = (action: GatewayAction, reason?: string) => ({
+    action,
+    reason,
+    hasVolume: survey.volume !== undefined,
+  })
+  const decision = decideInstance(gateway, record, survey)
+  if (decision.action === 'create') return result('create')
+  if ('reason' in decision) return result(decision.action, decision.reason)
+  if (decision.action === 'start') return result('start', 'its instance is stopped')
+  if (record === undefined || record.launch?.hostKey !== undefined) return result('resume', 'its setup was interrupted')
+  try {
+    const { status } = await probeGateway(deps, record)
+    if (status?.setup === undefined || record.version === undefined)
+      return result('resume', 'its setup was interrupted')
+    if (!isNewerThanCli(status, deps.version)) {
+      const local = await findGatewayPrograms(deps, record.launch?.architecture ?? architecture, status.hasCoordinator)
+      if (!isDeepStrictEqual(local.digests, status.setup.programs))
+        return result(
+          'upgrade',
+          `it runs ${status.version === deps.version ? 'another build of ' : ''}Muster ${status.version}`,
+        )
+    }
+    return status.isRunning ? result('keep') : result('resume', 'one of its services is not running')
+  } catch (error) {
+    if (!(error instanceof GatewayError)) throw error
+    return isLoginDenied(error)
+      ? result('locked-out', NO_ACCESS)
+      : result('resume', 'it does not answer at its last address')
+  }
+}

@@ -1,0 +1,373 @@
+import { rm } from 'node:fs/promises'
+import { isDeepStrictEqual } from 'node:util'
+import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
+import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
+import { gatewayInstanceTags } from '@muster/clouds/cloud/gateway-names.ts'
+import {
+  GATEWAY_PROGRAMS_FOLDER,
+  type GatewaySetup,
+  GatewayStatus,
+  gatewayUserCommand,
+  type InstallRequest,
+  InstallResult,
+} from '@muster/clouds/cloud/gateway-setup.ts'
+import {
+  GATEWAY_PORTS,
+  type GatewayAddresses,
+  type InfrastructureSpec,
+  type Site,
+} from '@muster/clouds/cloud/infrastructure.ts'
+import type { Volume } from '@muster/clouds/cloud/volumes.ts'
+import { createConsoleFilter } from '@muster/clouds/hypervisors/console-text.ts'
+import { pinnedUrl, splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
+import { printable } from '@muster/protocol/encoding/printable.ts'
+import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
+import { authorizeClients } from '../access/authorize-clients.ts'
+import { callGateway, exclusively, probeGateway, requireSuccess } from '../access/gateway-commands.ts'
+import { backupPaths, type GatewayRecord, readGatewayRecord } from '../access/gateway-records.ts'
+import { isLoginDenied, runOnGateway } from '../access/gateway-ssh.ts'
+import type { GatewayDeps } from '../deps.ts'
+import { GatewayError } from '../gateway-error.ts'
+import type { GatewayJob } from '../gateway-job.ts'
+import type { GatewayHost, HostWork, OwnCoordinator } from '../host.ts'
+import { waitFor } from '../retries.ts'
+import { checkLostState, readBackup } from './gateway-backups.ts'
+import {
+  attachVolume,
+  deleteInstances,
+  ensureVolume,
+  flavorsOf,
+  launchInstance,
+  waitUntilRunning,
+} from './gateway-instance.ts'
+import { copyPrograms, findGatewayPrograms, isNewerThanCli, type LocalPrograms } from './gateway-programs.ts'
+import { type GatewayRun, startRun } from './gateway-run.ts'
+import {
+  AGENT_LOG,
+  bootstrapOwner,
+  connectAgent,
+  LOCAL_COORDINATOR,
+  redirectGateways,
+  requireSameCoordinator,
+  restartAgent,
+} from './remote-agent.ts'
+import { decideInstance, isRecordCurrent, lastingHostKeys, NO_ACCESS, type Survey, surveyGateway } from './survey.ts'
+
+/** How long an instance may take from running to accepting ssh. It may have to install an ssh server first. */
+const BOOT_TIMEOUT_MS = 480_000
+/** The same for one that has been running, and may be rebooting. */
+const RECONNECT_TIMEOUT_MS = 60_000
+/** Some images start sshd before cloud-init has installed the host key, so a wrong key is retried for this long. */
+const WRONG_KEY_GRACE_MS = 30_000
+const CONSOLE_LINES = 15
+const CONSOLE_TIMEOUT_MS = 15_000
+
+/** A gateway whose instance runs and accepts ssh. */
+interface Reached {
+  readonly cloud: Cloud
+  readonly site: Site
+  readonly volume: Volume
+  readonly instance: string
+  readonly addresses: GatewayAddresses
+  readonly programs: LocalPrograms
+  readonly status: GatewayStatus | undefined
+}
+
+/** Brings a gateway's instance up, and runs `work` on it. A {@link GatewayError} gets the step and the console. */
+export async function withRemoteHost<T>(deps: GatewayDeps, job: GatewayJob, work: HostWork<T>): Promise<T> {
+  const { gateway } = job.spec
+  const [stored, cloud] = await Promise.all([readGatewayRecord(deps, gateway), job.openCloud({})])
+  const survey = await surveyGateway(cloud, gateway, stored, deps.signal)
+  const decision = decideInstance(gateway, stored, survey)
+  if (decision.action === 'locked-out' && job.mayReplaceInstance !== true) throw lockedOutError(job, decision.reason)
+  if (survey.volume === undefined) await checkLostState(deps, job, survey)
+  const record = recordFor(job, stored, survey)
+  const finished = new AbortController()
+  const run = startRun(
+    { ...deps, signal: AbortSignal.any([deps.signal, finished.signal]) },
+    { ...job, spec: { ...job.spec, hasCoordinator: record.hasCoordinator } satisfies InfrastructureSpec },
+    record,
+  )
+  try {
+    return await work(run.deps, createHost(run, await reachGateway(run, survey)))
+  } catch (error) {
+    throw error instanceof GatewayError ? await explain(run, cloud, error) : error
+  } finally {
+    // Stops whatever ran in parallel with a step that failed.
+    finished.abort()
+  }
+}
+
+/** The record to start from. What it remembers about a state volume that is gone does not apply. */
+function recordFor(
+  { spec, cloudName, coordinator }: GatewayJob,
+  stored: GatewayRecord | undefined,
+  survey: Survey,
+): GatewayRecord {
+  const given = { id: spec.gateway, cloudName }
+  const hasCoordinator = coordinator.type === 'own'
+  const requested = stored?.volume?.id === undefined ? stored?.volume : undefined
+  if (stored !== undefined && isRecordCurrent(stored, survey)) {
+    // Being signed in to a gateway's coordinator must not take that coordinator away.
+    const isOwn = stored.hasCoordinator && coordinator.type === 'signed-in' && coordinator.server === stored.server
+    return { ...stored, ...given, hasCoordinator: hasCoordinator || isOwn }
+  }
+  return { ...given, hasCoordinator, hostKeys: [], ...(requested && { volume: requested }) }
+}
+
+async function reachGateway(run: GatewayRun, survey: Survey): Promise<Reached> {
+  const { deps, job } = run
+  const { spec, infrastructure } = job
+  const { launch } = run.record()
+  const existing = findInstanceToKeep(run, survey)
+  const architecture = (existing && launch?.architecture) ?? job.architecture
+  // First, so that nothing is created if they are missing.
+  const programs = await findGatewayPrograms(deps, architecture, spec.hasCoordinator)
+  await run.save({})
+  const site = await infrastructure.create(spec, run.step, deps.signal)
+  const cloud = await job.openCloud(site.gatewaySettings)
+  const volume = await ensureVolume(run, cloud, survey.volume)
+
+  const connectTo = async (instance: string, isBooting: boolean): Promise<Reached> => {
+    if (isBooting) {
+      run.step('Waiting for the gateway to boot')
+      await waitUntilRunning(run, cloud, instance)
+    }
+    const addresses = await waitFor(deps, "the gateway's address", RECONNECT_TIMEOUT_MS, () =>
+      infrastructure.expose(spec, instance, deps.signal),
+    )
+    const { ports, ...rest } = addresses
+    await run.save({ addresses: { ...rest, ...(ports && { ports }) } })
+    return { cloud, site, volume, instance, addresses, programs, ...(await waitForSsh(run, isBooting)) }
+  }
+  if (existing !== undefined) {
+    const isNew = launch?.hostKey !== undefined
+    if (isNew && launch.id === undefined) await run.save({ launch: { ...launch, id: existing.id } })
+    try {
+      const reached = await connectTo(existing.id, isNew || existing.state !== 'running')
+      const duplicates = survey.instances.filter(({ id }) => id !== existing.id)
+      await deleteInstances(run, cloud, duplicates)
+      return reached
+    } catch (error) {
+      if (isNew || !isLoginDenied(error) || architecture !== job.architecture) throw error
+      if (job.mayReplaceInstance !== true) throw lockedOutError(job, NO_ACCESS)
+    }
+  }
+  return await connectTo(await launchInstance(run, cloud, site, volume, survey.instances), true)
+}
+
+function findInstanceToKeep(run: GatewayRun, survey: Survey) {
+  const { job } = run
+  const decision = decideInstance(job.spec.gateway, run.record(), survey)
+  const { launch } = run.record()
+  // An instance that never came up is replaced if the user has since chosen another image or flavor.
+  const isSuperseded =
+    launch?.hostKey !== undefined && (launch.image !== job.image.id || !flavorsOf(job).includes(launch.flavor))
+  const found = 'instance' in decision ? decision.instance : undefined
+  const isOwnLaunch =
+    launch !== undefined && found?.tags?.name === gatewayInstanceTags(job.spec.gateway, launch.generation).name
+  return isSuperseded && isOwnLaunch ? undefined : found
+}
+
+function lockedOutError({ cloudName }: GatewayJob, reason: string): OperationError {
+  return new OperationError('not-allowed', `The gateway of ${cloudName} still exists, but ${reason}`, {
+    hint: 'It was left as it is. Use a computer that has access, or run "muster up" at a terminal and agree to replace its instance.',
+  })
+}
+
+function waitForSsh(run: GatewayRun, isBooting: boolean): ReturnType<typeof probeGateway> {
+  const isFirstBoot = run.record().launch?.hostKey !== undefined
+  const timeoutMs = isBooting ? BOOT_TIMEOUT_MS : RECONNECT_TIMEOUT_MS
+  let wrongKeyAtMs: number | undefined
+  return waitFor(run.deps, 'ssh', Number.POSITIVE_INFINITY, async (waitedMs) => {
+    try {
+      return await probeGateway(run.deps, run.record())
+    } catch (error) {
+      if (!(error instanceof GatewayError)) throw error
+      if (error.code === 'gateway-intercepted') wrongKeyAtMs ??= waitedMs
+      const isFinal =
+        error.code === 'gateway-intercepted'
+          ? !isFirstBoot || waitedMs - (wrongKeyAtMs ?? 0) >= WRONG_KEY_GRACE_MS
+          : isLoginDenied(error) && !isFirstBoot
+      if (isFinal || waitedMs >= timeoutMs) throw error
+      return undefined
+    }
+  })
+}
+
+function createHost(run: GatewayRun, reached: Reached): GatewayHost {
+  const { deps, job } = run
+  const { addresses, site, status: found } = reached
+  const server = job.spec.hasCoordinator || job.coordinator.type === 'own' ? undefined : job.coordinator.server
+  const coordinatorUrl = server ?? LOCAL_COORDINATOR
+  const newerPrograms = isNewerThanCli(found, deps.version) ? found?.setup?.programs : undefined
+  const setup: GatewaySetup = {
+    gateway: job.spec.gateway,
+    programs: newerPrograms ?? reached.programs.digests,
+    addresses: { public: addresses.public, private: addresses.private },
+    ports: addresses.ports ?? GATEWAY_PORTS,
+    forwardsPorts: site.forwardsPorts,
+    driver: job.driver,
+    driverSettings: site.agentSettings,
+  }
+  const isCurrent =
+    run.record().version !== undefined &&
+    run.record().launch?.hostKey === undefined &&
+    found?.isRunning === true &&
+    found.enrollment?.coordinatorUrl === coordinatorUrl &&
+    isDeepStrictEqual(found.setup, JSON.parse(JSON.stringify(setup)))
+  return {
+    cloudName: job.cloudName,
+    coordinator: server ?? ownCoordinator(run, `https://${addresses.public}:${setup.ports.coordinator}`),
+    currentEnrollment: isCurrent ? found.enrollment : undefined,
+    install: async () => (await install(run, reached, setup, server)).enrollment,
+    async useCoordinator(signedIn) {
+      const earlier = run.record().server
+      if (server === undefined && earlier !== undefined && earlier !== signedIn) await deps.device.signOut(earlier)
+      await run.save({ server: signedIn })
+      if (server === undefined) await redirectGateways(run, signedIn)
+      return coordinatorUrl
+    },
+    authorize: (client) => authorizeClients(deps, run.record(), client),
+    async enrollAgent(url, token) {
+      const enroll = gatewayUserCommand('muster-cloud-agent', ['enroll', '--coordinator', url])
+      requireSuccess(await runOnGateway(deps, run.record(), exclusively(enroll), token))
+    },
+    connectAgent: (url) => connectAgent(deps, run.record(), url),
+    async startAgent(mustRestart) {
+      // `install` has started an agent that was enrolled.
+      if (!mustRestart) return false
+      run.step('Starting the cloud agent')
+      await restartAgent(deps, run.record())
+      return true
+    },
+    // After a rebuild, the coordinator still has the report of the previous instance, and a deployment would sign its address.
+    isOwnReport: async (report) => report?.addresses.some((one) => one.includes(`/${addresses.private}/`)) === true,
+    readAgentLog: async () => (await runOnGateway(deps, run.record(), AGENT_LOG)).output,
+    async finish({ name }) {
+      await run.save({ cloudName: name, version: newerPrograms ? found?.version : deps.version })
+      await rm(backupPaths(deps, setup.gateway).attempt, { force: true })
+    },
+  }
+}
+
+function ownCoordinator({ deps, job, record }: GatewayRun, origin: string): OwnCoordinator {
+  return {
+    knownServer() {
+      const { server } = record()
+      return server !== undefined && splitPinnedUrl(server)?.url === new URL(origin).origin ? server : undefined
+    },
+    async bootstrap() {
+      const login = job.coordinator.type === 'own' ? job.coordinator.login : job.owner
+      const { pin, token } = await bootstrapOwner(deps, record(), login)
+      return { server: pinnedUrl(origin, pin), token }
+    },
+  }
+}
+
+/** @returns the status before the services were started */
+async function install(
+  run: GatewayRun,
+  { cloud, volume, instance, programs, status: found }: Reached,
+  setup: GatewaySetup,
+  server: string | undefined,
+): Promise<GatewayStatus> {
+  const { deps, job } = run
+  const issueCredential = async (): Promise<NonNullable<InstallRequest['credential']>> => {
+    const { files, settings, isFromMetadata } = await job.infrastructure.issueCredential(
+      job.spec,
+      instance,
+      deps.signal,
+    )
+    const revealed = Object.entries(files).map(([name, content]) => [name, content.reveal()])
+    return { files: Object.fromEntries(revealed), settings, isFromMetadata: isFromMetadata === true }
+  }
+  const { launch } = run.record()
+  const isOwnBuild = setup.programs === programs.digests
+  const prepareInCloud = async () => {
+    const access = await attachVolume(run, cloud, volume.id, instance)
+    if (launch?.hostKey === undefined) return { access, credential: undefined }
+    // A new instance gets a new credential, which also revokes its predecessor's. If that is denied, the stored one may do.
+    const credential = await issueCredential().catch((error: unknown) => {
+      if (!(error instanceof CloudError && error.code === 'denied')) throw error
+      return undefined
+    })
+    return { access, credential }
+  }
+  const [{ access, credential }] = await Promise.all([
+    prepareInCloud(),
+    isOwnBuild && copyPrograms(run, programs, server),
+  ])
+
+  run.step(found?.setup === undefined ? 'Installing the gateway' : 'Updating the gateway')
+  const agent = `${GATEWAY_PROGRAMS_FOLDER}/${setup.programs['muster-cloud-agent']}`
+  const mountRequest = { access, sizeGiB: volume.sizeGiB }
+  let status = await callGateway(deps, run.record(), [agent, 'gateway', 'mount'], GatewayStatus, mountRequest)
+  const backup = status.version === undefined ? await readBackup(deps, setup.gateway) : undefined
+  if (backup !== undefined) {
+    run.step("Restoring the gateway from this computer's backup")
+    status = await callGateway(deps, run.record(), [agent, 'gateway', 'restore'], GatewayStatus, backup)
+  }
+  // Saved before sshd switches to it.
+  const lasting = status.hostKey === undefined ? lastingHostKeys(run.record()) : [status.hostKey]
+  await run.save({ hostKeys: [...lasting, ...(launch?.hostKey === undefined ? [] : [launch.hostKey.publicKey])] })
+  if (isOwnBuild && isNewerThanCli(status, deps.version)) {
+    throw new OperationError(
+      'usage',
+      `This gateway has run Muster ${status.version}, and this CLI is ${deps.version}`,
+      {
+        hint: 'Upgrade Muster on this computer, and run "muster up" again. Nothing on its state volume was changed.',
+      },
+    )
+  }
+  requireSameCoordinator(status, server)
+
+  const send = (request: InstallRequest) =>
+    callGateway(deps, run.record(), [agent, 'gateway', 'install'], InstallResult, request)
+  if ((await send({ setup, ...(credential && { credential }) })).needsCredential) {
+    run.step('Issuing a credential for the gateway')
+    await send({ setup, credential: await issueCredential() })
+  }
+  const { hostKey: _, ...launched } = launch ?? { hostKey: undefined }
+  await run.save({ hostKeys: lasting, launch: 'generation' in launched ? launched : undefined })
+  return status
+}
+
+/** Adds the step and the end of the instance's console to an error. */
+async function explain(run: GatewayRun, cloud: Cloud, error: GatewayError): Promise<GatewayError> {
+  const id = run.record().launch?.id
+  const signal = AbortSignal.any([run.deps.signal, AbortSignal.timeout(CONSOLE_TIMEOUT_MS)])
+  const text = id === undefined ? undefined : await cloud.console(id, signal).catch(() => undefined)
+  const lines = createConsoleFilter()(text ?? '')
+    .split('\n')
+    .filter((line) => line.trim() !== '')
+  const hint = (error.code === 'gateway-failed' ? undefined : causeInConsole(lines)) ?? error.hint
+  return new GatewayError(error.code, `${error.message} (step: ${run.lastStep()})`, {
+    cause: error,
+    ...(hint !== undefined && { hint }),
+    details: {
+      step: run.lastStep(),
+      console: lines.slice(-CONSOLE_LINES).map((line) => printable(line).slice(0, 200)),
+    },
+  })
+}
+
+const CONSOLE_CAUSES: readonly (readonly [RegExp, string])[] = [
+  [
+    /Kernel panic|No bootable device|emergency mode|Gave up waiting for root/i,
+    'The image did not boot on this flavor. Choose another image or flavor for the gateway.',
+  ],
+  [
+    /DataSourceNone|Used fallback datasource|Giving up on md from|No active metadata service/i,
+    "The gateway could not read its user-data from the cloud's metadata service. On OpenStack, try --set config_drive=true.",
+  ],
+  [
+    /Temporary failure resolving|Could not resolve host|Unable to locate package/i,
+    'The gateway could not install an ssh server, because its network has no working DNS or no route to the internet.',
+  ],
+]
+
+/** The likely reason, according to its console, why an instance does not accept ssh. */
+export function causeInConsole(lines: readonly string[]): string | undefined {
+  return CONSOLE_CAUSES.find(([pattern]) => lines.some((line) => pattern.test(line)))?.[1]
+}

@@ -1,0 +1,66 @@
+import {
+  GATEWAY_SSHD_CONFIG,
+  GATEWAY_SSHD_SETTINGS,
+  installCommandsScript,
+} from '@muster/clouds/cloud/gateway-setup.ts'
+import type { Site } from '@muster/clouds/cloud/infrastructure.ts'
+import { BOOTHOOK } from '@muster/contexts/bootstrap/launch-script.ts'
+import { writeLines } from '@muster/contexts/bootstrap/script.ts'
+import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import type { SshKeyPair } from '@muster/runtime/workstation/ssh-keygen.ts'
+
+/** cloud-init would replace a key named `ssh_host_*` after a boothook has written it. */
+const FIRST_HOST_KEY = '/etc/ssh/muster_first_host_key'
+
+/**
+ * The user-data of a gateway. It only makes ssh work. Its one secret is a host key that is replaced during the setup,
+ * because user-data stays readable through the cloud's API and its metadata service.
+ */
+export function gatewayUserData(
+  loginKey: string,
+  hostKey: SshKeyPair,
+  { forwardsPorts, mayLackCloudInit }: Site,
+): Secret {
+  if (mayLackCloudInit === true) return new Secret(BOOTHOOK + startScript(loginKey, hostKey))
+  const startSshd = 'systemctl enable --now ssh 2>/dev/null || systemctl enable --now sshd'
+  const config = {
+    users: [],
+    disable_root: false,
+    ssh_authorized_keys: [loginKey],
+    allow_public_ssh_keys: false,
+    ssh_keys: { ed25519_private: hostKey.privateKey, ed25519_public: hostKey.publicKey },
+    write_files: [{ path: GATEWAY_SSHD_CONFIG, content: GATEWAY_SSHD_SETTINGS }],
+    runcmd: [
+      // Container images often have no ssh server.
+      ['sh', '-c', `[ -x /usr/sbin/sshd ] || { (${installCommandsScript(['sshd'])}) && { ${startSshd}; }; }`],
+      // `gateway install` would do this too, but here it overlaps with the upload.
+      ...(forwardsPorts ? [['sh', '-c', installCommandsScript(['nft', 'conntrack'])]] : []),
+    ],
+  }
+  // JSON is YAML.
+  return new Secret(`#cloud-config\n${JSON.stringify(config)}\n`)
+}
+
+/**
+ * The same as a script, `sh FILE [ROOT]`, for one-context and cloud-init alike. Both run it at every boot, and it must
+ * not bring back the first host key then. The default key is replaced too, for an sshd that reads no drop-ins.
+ */
+function startScript(loginKey: string, { privateKey, publicKey }: SshKeyPair): string {
+  return `#!/bin/sh
+set -eu
+root=\${1:-}
+[ ! -s "$root${GATEWAY_SSHD_CONFIG}" ] || exit 0
+umask 077
+mkdir -p "$root/root/.ssh" "$root/etc/ssh/sshd_config.d"
+printf '\\n%s\\n' ${quoteShell(loginKey)} >>"$root/root/.ssh/authorized_keys"
+for key in ${FIRST_HOST_KEY} /etc/ssh/ssh_host_ed25519_key; do
+  ${writeLines(privateKey, '"$root$key"')}
+  ${writeLines(publicKey, '"$root$key.pub"')}
+done
+${writeLines(`${GATEWAY_SSHD_SETTINGS}HostKey ${FIRST_HOST_KEY}`, `"$root${GATEWAY_SSHD_CONFIG}"`)}
+[ -z "$root" ] || exit 0
+restorecon -R /root/.ssh /etc/ssh 2>/dev/null || true
+for unit in ssh sshd; do systemctl --no-block try-restart $unit.service 2>/dev/null || true; done
+`
+}

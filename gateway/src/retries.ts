@@ -1,0 +1,78 @@
+import { CloudError, type CloudErrorCode } from '@muster/clouds/cloud/cloud-error.ts'
+import type { Computer } from './deps.ts'
+import { GatewayError } from './gateway-error.ts'
+
+const TRANSIENT: ReadonlySet<CloudErrorCode> = new Set(['unavailable', 'ambiguous', 'throttled'])
+const RETRY_DELAYS_MS = [500, 2000, 5000]
+const FIRST_POLL_MS = 200
+const MAX_POLL_MS = 3000
+/** The pause between polls as a share of the time waited so far, which bounds the delay that polling adds. */
+const POLL_SHARE = 0.05
+
+/** Whether a failed request may succeed if it is sent again. */
+function isTransient(error: unknown): error is CloudError {
+  return error instanceof CloudError && TRANSIENT.has(error.code)
+}
+
+/** Sends an idempotent cloud request, and retries it a few times after transient errors. */
+export async function withRetries<T>(
+  { clock, signal }: Pick<Computer, 'clock' | 'signal'>,
+  request: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  for (let attempt = 0; ; attempt += 1) {
+    try {
+      return await request(signal)
+    } catch (error) {
+      signal.throwIfAborted()
+      const delayMs = RETRY_DELAYS_MS[attempt]
+      if (delayMs === undefined || !isTransient(error)) throw error
+      await clock.sleep(delayMs, signal)
+    }
+  }
+}
+
+/**
+ * Repeats `attempt` until it returns a value. Transient errors and conflicts of the cloud count as "not yet".
+ *
+ * @param onTimeout - returns the error to throw, given that of the last attempt
+ */
+export async function poll<T>(
+  { clock, signal }: Pick<Computer, 'clock' | 'signal'>,
+  timeoutMs: number,
+  attempt: (waitedMs: number) => Promise<T | undefined>,
+  onTimeout: (cause: CloudError | undefined) => Error,
+): Promise<T> {
+  const startedAt = clock.monotonic()
+  for (;;) {
+    const waitedMs = clock.monotonic() - startedAt
+    let cause: CloudError | undefined
+    try {
+      const result = await attempt(waitedMs)
+      if (result !== undefined) return result
+    } catch (error) {
+      signal.throwIfAborted()
+      if (!(error instanceof CloudError && (error.code === 'conflict' || isTransient(error)))) throw error
+      cause = error
+    }
+    if (waitedMs >= timeoutMs) throw onTimeout(cause)
+    await clock.sleep(Math.min(MAX_POLL_MS, Math.max(FIRST_POLL_MS, waitedMs * POLL_SHARE)), signal)
+  }
+}
+
+/**
+ * Polls for the result of one step of a gateway's setup.
+ *
+ * @param what - completes "Timed out waiting for"
+ * @throws {GatewayError} gateway-failed - the timeout has passed
+ */
+export async function waitFor<T>(
+  deps: Pick<Computer, 'clock' | 'signal'>,
+  what: string,
+  timeoutMs: number,
+  attempt: (waitedMs: number) => Promise<T | undefined>,
+): Promise<T> {
+  return await poll(deps, timeoutMs, attempt, (cause) => {
+    const message = `Timed out after ${timeoutMs / 1000} s waiting for ${what}${cause ? `: ${cause.message}` : ''}`
+    return new GatewayError('gateway-failed', message, { cause, hint: 'Run the same command again to keep waiting.' })
+  })
+}

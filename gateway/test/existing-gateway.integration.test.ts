@@ -1,0 +1,113 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Cloud, Instance } from '@muster/clouds/cloud/cloud.ts'
+import { gatewayInstanceTags, stateVolumeTags } from '@muster/clouds/cloud/gateway-names.ts'
+import { volumeName } from '@muster/clouds/cloud/instance-name.ts'
+import { createProcessCloud } from '@muster/clouds/drivers/process/process-cloud.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { saveGatewayRecord } from '../src/access/gateway-records.ts'
+import type { GatewayDeps } from '../src/deps.ts'
+import { ensureGateway } from '../src/ensure-gateway.ts'
+import type { GatewayJob } from '../src/gateway-job.ts'
+import { saveLocalGateway } from '../src/local/layout.ts'
+import { inspectGateway } from '../src/remote/inspect-gateway.ts'
+
+const ID = 'gw0123456789'
+const ADDRESSES = { public: '192.0.2.1', private: '192.0.2.1' }
+const STATE = stateVolumeTags(ID, 'ada', 1)
+const DELETED = new Error('the instance was deleted')
+
+/** A running gateway, to which ssh fails with this message. */
+function createGateway(sshError = 'Permission denied (publickey).') {
+  const folder = mkdtempSync(join(tmpdir(), 'muster-gateway-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const ssh = join(folder, 'ssh')
+  writeFileSync(ssh, `#!/bin/sh\necho '${sshError}' >&2; exit 255\n`, { mode: 0o755 })
+  const instance: Instance = {
+    id: 'vm',
+    tags: gatewayInstanceTags(ID, 1),
+    state: 'running',
+    failure: undefined,
+    addresses: [],
+    createdAt: 0,
+  }
+  const cloud: Cloud = {
+    ...createProcessCloud({ folder, agentProgram: 'false', maxInstances: 0 }, systemClock),
+    list: async () => [instance],
+    get: async () => instance,
+    delete: () => Promise.reject(DELETED),
+  }
+  const { signal } = new AbortController()
+  let now = 0
+  const deps = {
+    environment: { configFolder: folder, stateFolder: folder, childEnv: { PATH: folder } },
+    // Every timeout has passed after the first attempt.
+    clock: { ...systemClock, monotonic: () => (now += 1e6) },
+    random: { integer: () => 2 },
+    signal,
+    findProgram: async () => ssh,
+    emit: () => undefined,
+  } as unknown as GatewayDeps
+  const job = {
+    spec: { gateway: ID },
+    cloudName: 'site',
+    coordinator: { type: 'own' },
+    flavor: { id: 'small' },
+    fallbackFlavors: [],
+    architecture: 'x64',
+    openCloud: async () => cloud,
+    infrastructure: { create: async () => ({}), expose: async () => ADDRESSES },
+  } as unknown as GatewayJob
+  return {
+    deps,
+    addVolume: (tags = STATE) => cloud.volumes.create({ tags, sizeGiB: 2, flavor: 'small', image: 'debian' }, signal),
+    remember: (id: string) =>
+      saveGatewayRecord(deps, {
+        id: ID,
+        cloudName: 'site',
+        hasCoordinator: true,
+        hostKeys: ['key'],
+        addresses: ADDRESSES,
+        volume: { generation: 1, id },
+      }),
+    inspect: () => inspectGateway(deps, { gateway: ID, cloud, architecture: 'x64' }),
+    ensure: (mayReplaceInstance = false) => ensureGateway(deps, { ...job, mayReplaceInstance }),
+  }
+}
+
+test.each([true, false])(
+  'a gateway that refuses this computer is replaced only on request (known: %s)',
+  async (isKnown) => {
+    const gateway = createGateway()
+    const volume = await gateway.addVolume()
+    if (isKnown) await gateway.remember(volume)
+    expect(await gateway.inspect()).toMatchObject({ action: 'locked-out' })
+    await expect(gateway.ensure()).rejects.toMatchObject({ code: 'not-allowed' })
+    await expect(gateway.ensure(true)).rejects.toBe(DELETED)
+  },
+)
+
+test.each(['Connection timed out', 'Host key verification failed.'])(
+  '"%s" never replaces a gateway',
+  async (message) => {
+    const gateway = createGateway(message)
+    await gateway.remember(await gateway.addVolume())
+    await expect(gateway.ensure(true)).rejects.toMatchObject({ code: expect.stringMatching(/^gateway-/) })
+  },
+)
+
+test('a state volume that a list omits does not count as gone', async () => {
+  await expect(createGateway().ensure()).rejects.toThrow('the cloud does not list its state volume')
+})
+
+test('state in an older format is refused, in a cloud and on this computer', async () => {
+  const { deps, addVolume, inspect, ensure } = createGateway()
+  await addVolume({ ...STATE, name: volumeName(ID, 'state', 1) })
+  await expect(inspect()).rejects.toThrow('older Muster')
+  await expect(ensure(true)).rejects.toThrow('older Muster')
+  await saveLocalGateway(deps, { id: ID, hasCoordinator: true, ports: { agent: 1, pages: 2, api: 3, mesh: 4 } })
+  const local = { id: ID, coordinator: { type: 'own', login: 'ada' }, driverSettings: {}, isEmulated: false } as const
+  await expect(ensureGateway(deps, local)).rejects.toThrow('older Muster')
+})

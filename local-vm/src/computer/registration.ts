@@ -1,0 +1,56 @@
+import { join } from 'node:path'
+import type { MachinesApi } from '@muster/protocol/api/machines-api.ts'
+import { ClientRecord } from '@muster/protocol/orders/client.ts'
+import { Secret } from '@muster/protocol/secret.ts'
+import { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
+import { ComputerPolicy } from '@muster/protocol/wire/machines/computers.ts'
+import { MachineId, MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
+import { readPrivateFile, writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
+import { type Static, Type } from 'typebox'
+import type { VmDeps } from '../deps.ts'
+import { REGISTRATION_FILE } from './listener.ts'
+
+/** The result of pairing this computer. Contains secrets, but none that gives access to the owner's account. */
+const Registration = Type.Object({
+  server: Type.String(),
+  /** The owner's username, according to the coordinator. */
+  login: Type.String(),
+  machineId: MachineId,
+  token: Type.String(),
+  party: ClientRecord.properties.party,
+  status: MachineStatus,
+  /** The clients whose orders this computer accepts. */
+  keyring: Keyring,
+  /** The highest keyring version that has arrived, verified or not. The listener starts no worker for it again. */
+  keyringSeen: Type.Integer(),
+})
+export type Registration = Static<typeof Registration>
+
+/** A file of its own, because the worker rewrites the registration. */
+export const POLICY_FILE = 'policy.json'
+const REMEDY = 'Delete the file, and run "muster vm register" again.'
+
+/** The folder with everything about this computer's registration, or a path in it. */
+export function computerPath({ environment }: Pick<VmDeps, 'environment'>, ...names: readonly string[]): string {
+  return join(environment.stateFolder, 'computer', ...names)
+}
+
+/** Undefined if this computer is not registered. @throws {OperationError} bad-credentials-file */
+export function readRegistration(deps: VmDeps): Promise<Registration | undefined> {
+  return readPrivateFile(computerPath(deps, REGISTRATION_FILE), Registration, REMEDY)
+}
+
+/** Replaces the registration atomically. */
+export function writeRegistration(deps: VmDeps, registration: Registration): Promise<void> {
+  return writePrivateFile(computerPath(deps, REGISTRATION_FILE), registration)
+}
+
+/** Undefined if the owner has allowed nothing. @throws {OperationError} bad-credentials-file */
+export function readPolicy(deps: VmDeps): Promise<ComputerPolicy | undefined> {
+  return readPrivateFile(computerPath(deps, POLICY_FILE), ComputerPolicy, REMEDY)
+}
+
+/** The API that this computer's token gives access to. */
+export function machinesApiOf(deps: VmDeps, { server, token }: Registration): MachinesApi {
+  return deps.connect(server, new Secret(token)).machines
+}

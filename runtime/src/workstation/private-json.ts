@@ -1,0 +1,47 @@
+import { readFile, stat } from 'node:fs/promises'
+import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import type { Static, TSchema } from 'typebox'
+import { replaceFile } from '../files/durable-file.ts'
+import { systemCode } from '../files/system-error.ts'
+import { OperationError } from './operation-error.ts'
+
+/** Maximum file size. Anything larger was not written by this CLI. */
+const MAX_FILE_BYTES = 1024 * 1024
+
+/**
+ * Reads a JSON file that contains secrets, or returns undefined if it does not exist.
+ *
+ * @param remedy - hint to show if the file is corrupt
+ * @throws {OperationError} bad-credentials-file - the file is malformed or readable by other users
+ */
+export async function readPrivateFile<S extends TSchema>(
+  path: string,
+  schema: S,
+  remedy: string,
+): Promise<Static<S> | undefined> {
+  const info = await stat(path).catch((error: unknown) => {
+    if (systemCode(error) === 'ENOENT') return undefined
+    throw error
+  })
+  if (info === undefined) return undefined
+  if (isSharedWithOthers(info.mode)) {
+    throw new OperationError('bad-credentials-file', `Other users of this machine can read ${path}`, {
+      hint: `Run: chmod 600 ${path}`,
+    })
+  }
+  const value = info.size > MAX_FILE_BYTES ? undefined : decodeJson(schema, await readFile(path, 'utf8'))
+  if (value !== undefined) return value
+  throw new OperationError('bad-credentials-file', `${path} is corrupt or was written by a newer version`, {
+    hint: remedy,
+  })
+}
+
+/** Replaces the file atomically and durably, with mode 0600. */
+export async function writePrivateFile(path: string, value: unknown): Promise<void> {
+  await replaceFile(path, `${JSON.stringify(value, undefined, 2)}\n`)
+}
+
+/** Whether a file's mode gives other users access. Windows reports 0666 for every file, and protects the profile by ACL. */
+export function isSharedWithOthers(mode: number, system: NodeJS.Platform = process.platform): boolean {
+  return system !== 'win32' && (mode & 0o077) !== 0
+}

@@ -1,0 +1,78 @@
+import { mkdir, readdir, realpath, rm, writeFile } from 'node:fs/promises'
+import { dirname, join, sep } from 'node:path'
+import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { replaceFile } from '../files/durable-file.ts'
+import { readIfPresent } from '../files/read-file.ts'
+import { systemCode } from '../files/system-error.ts'
+import { OperationError } from './operation-error.ts'
+
+/** The files of one cluster, in a folder next to the user's ssh configuration. */
+export interface SshFiles {
+  /** Included by the user's configuration. */
+  readonly entry: string
+  readonly hosts: string
+  readonly knownHosts: string
+  /** An empty file, written after each refresh. */
+  readonly refreshed: string
+}
+
+/** @param config - the user's ssh configuration */
+export function sshFilesOf(config: string, host: string): SshFiles {
+  const path = (ending: string) => join(dirname(config), 'muster', `${host}.${ending}`)
+  return { entry: path('conf'), hosts: path('hosts'), knownHosts: path('known_hosts'), refreshed: path('refreshed') }
+}
+
+/** Lists the names of the clusters that are set up for ssh, sorted. @param config - the user's ssh configuration */
+export async function listSshHosts(config: string): Promise<readonly string[]> {
+  const names = await readdir(dirname(sshFilesOf(config, '').entry)).catch((error: unknown) => {
+    if (systemCode(error) === 'ENOENT') return []
+    throw error
+  })
+  return names.flatMap((name) => /^([a-z0-9][a-z0-9_-]*)\.conf$/.exec(name)?.[1] ?? []).toSorted()
+}
+
+/** Whether the user's ssh configuration has a `Host` line with this name. */
+export async function definesHost(config: string, host: string): Promise<boolean> {
+  const lines = (await readIfPresent(config)).split('\n').map((line) => line.trim().split(/[\s=]+/))
+  return lines.some(([keyword, ...patterns]) => keyword?.toLowerCase() === 'host' && patterns.includes(host))
+}
+
+/** Replaces a file atomically, unless it has this text already. */
+export async function updateFile(path: string, text: string): Promise<void> {
+  if ((await readIfPresent(path)) !== text) await replaceFile(path, text)
+}
+
+/**
+ * Makes the user's ssh configuration include the files of all clusters and VMs. The line comes first, because after a `Host` line
+ * it would apply to that host only.
+ *
+ * @returns whether the line was added
+ * @throws {OperationError} bad-file
+ */
+export async function includeClusters(config: string): Promise<boolean> {
+  const line = `Include "${sshFilesOf(config, '*').entry.replaceAll(sep, '/')}"`
+  try {
+    const text = await readIfPresent(config)
+    if (text.split('\n').some((one) => one.trim() === line)) return false
+    await mkdir(dirname(config), { recursive: true, mode: 0o700 })
+    await writeFile(config, '', { flag: 'a', mode: 0o600 })
+    // The file may be a link into a repository of dotfiles.
+    await replaceFile(await realpath(config), `${line}\n${text === '' ? '' : '\n'}${text}`)
+    return true
+  } catch (cause) {
+    throw new OperationError('bad-file', `Cannot change ${config}: ${messageOf(cause)}`, {
+      cause,
+      hint: `Add this as its first line: ${line}`,
+    })
+  }
+}
+
+/** Deletes the files of one cluster. */
+export async function removeSshFiles(files: SshFiles): Promise<void> {
+  for (const path of Object.values(files)) await rm(path, { force: true })
+}
+
+/** Quotes a path for ssh, which expands tokens that start with a percent sign. */
+export function quote(text: string): string {
+  return `"${text.replaceAll('%', '%%')}"`
+}
