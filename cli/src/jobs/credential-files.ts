@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { absolutePath } from '@muster/clouds/drivers/settings/client-files.ts'
 import type { CliDeps } from '../deps.ts'
 import { listSecretFiles } from '../files/secret-files.ts'
-import { loadUpState } from '../up/up-state.ts'
+import { loadUpState } from '../files/up-state.ts'
 import { foldPath, matchLocations, pathsIn, readStart } from './inspect-file.ts'
 
 /** Recognizes the credentials of this computer. */

@@ -35,13 +35,13 @@ import { installSshConfig } from '../clusters/configure-ssh.ts'
 import type { CliDeps } from '../deps.ts'
 import { requireNewFile, writeNewFile } from '../files/new-file.ts'
 import { readBytes } from '../files/text-file.ts'
+import { entryOf, loadUpState, SavedCloud, updateUpState } from '../files/up-state.ts'
 import { gatewayDeps } from '../gateway/gateway-deps.ts'
 import { requirePosix } from '../platform/platform.ts'
 import { findOwnUser, isKeyOf } from '../ssh/own-user.ts'
 import { findLocalKeys } from '../ssh/public-keys.ts'
 import { ensureSshKey, verifyLogin } from '../ssh/ssh-login.ts'
 import { asStep } from '../steps.ts'
-import { entryOf, loadUpState, SavedCloud, updateUpState } from './up-state.ts'
 
 /** What another computer needs to link itself. Both keys are made for the file, so removing its client revokes it. */
 const AccessFile = Type.Object({

@@ -18,6 +18,7 @@ import { CliError, exitCodeOf, isAbort } from '../cli-error.ts'
 import { installSshConfig } from '../clusters/configure-ssh.ts'
 import { deployFile, previewChanges } from '../clusters/deploy-file.ts'
 import type { CliDeps } from '../deps.ts'
+import { loadUpState, updateUpState, withUpLock } from '../files/up-state.ts'
 import { gatewayDeps } from '../gateway/gateway-deps.ts'
 import { requirePosix } from '../platform/platform.ts'
 import { findLocalKeys, readKeyArguments } from '../ssh/public-keys.ts'
@@ -32,7 +33,6 @@ import { type Proposal, propose, type UpFlags } from './propose.ts'
 import { architectureOf, specOf } from './survey.ts'
 import { removeUnusedGateways } from './take-down.ts'
 import type { GatewayTarget } from './targets.ts'
-import { loadUpState, updateUpState, withUpLock } from './up-state.ts'
 
 /** `muster up`: plans, asks once, sets up the gateways, deploys the cluster, and verifies that ssh works. */
 export async function bringUp(deps: CliDeps, argument: string | undefined, flags: UpFlags): Promise<ExitCode> {

@@ -12,7 +12,7 @@ import { requireClusterFile } from '../clusters/definition-file.ts'
 import { findCluster } from '../clusters/find-cluster.ts'
 import type { CliDeps } from '../deps.ts'
 import { findTemplate, readTemplates } from '../files/templates.ts'
-import { entryOf, type UpState } from './up-state.ts'
+import { entryOf, type UpState } from '../files/up-state.ts'
 
 /** A cluster's definition, as the text of its file. */
 export interface DefinitionText {

@@ -9,12 +9,12 @@ import { CliError } from '../cli-error.ts'
 import { confirmVolumeLoss } from '../clouds/volumes.ts'
 import type { DataFlags } from '../clusters/confirm-data-loss.ts'
 import type { CliDeps } from '../deps.ts'
+import { entryOf, loadUpState, type UpState } from '../files/up-state.ts'
 import { formatTable } from '../terminal/table.ts'
 import { chooseAccount, findAccounts } from './accounts.ts'
 import { type AccountApis, nameOfVolume } from './inventory.ts'
 import { deleteVolume } from './remove-gateway.ts'
 import { type AccountFlags, listAccount, openOwnGateway } from './targets.ts'
-import { entryOf, loadUpState, type UpState } from './up-state.ts'
 
 /** A cluster's volume, as its cloud lists it. */
 export interface KeptVolume {

@@ -11,6 +11,7 @@ import { type Coordinator, probeCoordinator } from '../auth/probe-coordinator.ts
 import { CliError } from '../cli-error.ts'
 import type { DeployerFlags } from '../clusters/deployer.ts'
 import type { CliDeps } from '../deps.ts'
+import { entryOf, loadUpState } from '../files/up-state.ts'
 import { chooseServiceEdits, type SizeFlags } from './choose-sizes.ts'
 import { type DefinitionText, findDefinition, parseDefinition } from './definition.ts'
 import { formatGateway, nameOfVolume } from './inventory.ts'
@@ -18,7 +19,6 @@ import { defaultWorkers } from './local-cloud.ts'
 import { type CloudSurvey, planUp, type UpPlan } from './plan.ts'
 import { surveyCloud } from './survey.ts'
 import { type GatewayFlags, type Known, openTarget, type Target } from './targets.ts'
-import { entryOf, loadUpState } from './up-state.ts'
 
 /** The options of `muster up`. */
 export interface UpFlags extends GatewayFlags, SizeFlags, DeployerFlags {

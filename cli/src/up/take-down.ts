@@ -18,6 +18,7 @@ import { CliError, isAbort } from '../cli-error.ts'
 import type { DataFlags } from '../clusters/confirm-data-loss.ts'
 import { deleteCluster } from '../clusters/delete-cluster.ts'
 import type { CliDeps } from '../deps.ts'
+import { entryOf, loadUpState, type UpState, updateUpState, withUpLock } from '../files/up-state.ts'
 import { asStep, startSteps } from '../steps.ts'
 import { findAccounts } from './accounts.ts'
 import {
@@ -33,7 +34,6 @@ import type { OpenAccount } from './open-account.ts'
 import { cancelRemainingJobs, describeRemainingJobs } from './remaining-jobs.ts'
 import { formatRemovable, removeGateway } from './remove-gateway.ts'
 import { type AccountFlags, type GatewayTarget, openOwnGateway } from './targets.ts'
-import { entryOf, loadUpState, type UpState, updateUpState, withUpLock } from './up-state.ts'
 
 /** The options of `muster down`. */
 export interface DownFlags extends AccountFlags, DataFlags {

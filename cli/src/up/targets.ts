@@ -10,10 +10,10 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Coordinator } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { entryOf, type SavedCloud, type UpState } from '../files/up-state.ts'
 import { accountNamed, chooseAccount, findAccounts, type NamedAccount } from './accounts.ts'
 import { formatGateway, type Inventory, inventoryOf, listInventories, ownerOf } from './inventory.ts'
 import { type OpenAccount, openAccount } from './open-account.ts'
-import { entryOf, type SavedCloud, type UpState } from './up-state.ts'
 
 /** The flags that select a cloud account. */
 export interface AccountFlags {

@@ -4,7 +4,7 @@ import { allItems } from '@muster/protocol/api/paging.ts'
 import { probeCoordinator } from '../auth/probe-coordinator.ts'
 import { openServer } from '../auth/server.ts'
 import type { CliDeps } from '../deps.ts'
-import { entryOf, loadUpState } from './up-state.ts'
+import { entryOf, loadUpState } from '../files/up-state.ts'
 
 /** The flags that decide where volumes are looked up. */
 export interface VolumeSourceFlags {

@@ -37,7 +37,7 @@ test('an executable for another architecture is never uploaded', async () => {
     const deps = { environment, terminal: { note: () => undefined }, signal: new AbortController().signal }
     return programFinder(deps)('muster-agent', architecture)
   }
-  expect(await find('arm64', folder)).toEqual({ 'muster-agent': join(folder, 'muster-agent') })
+  expect(await find('arm64', folder)).toBe(join(folder, 'muster-agent'))
   await expect(find('x64', folder)).rejects.toThrow(`muster-agent for Linux on x64 is not in ${folder}`)
   await expect(find('x64')).rejects.toMatchObject({
     hint: expect.stringContaining('npm install --global ./muster-linux-x64'),
