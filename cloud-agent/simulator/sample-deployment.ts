@@ -28,8 +28,6 @@ export function sampleDeployment(change: Partial<Deployment>): Deployment {
     isPaused: false,
     evacuatingClouds: [],
     bundle: undefined,
-    amendment: undefined,
-    failovers: [],
     ...change,
   }
 }

@@ -13,6 +13,7 @@ export const COMMAND_LINE: CommandLine<AgentIo> = {
     ['forward', async () => (await import('./commands/forward.ts')).registerForward],
     ['instances', async () => (await import('./commands/instances.ts')).registerInstances],
     ['machines', async () => (await import('./commands/machines.ts')).registerMachines],
+    ['end', async () => (await import('./commands/end.ts')).registerEnd],
     ['trust', async () => (await import('./commands/trust.ts')).registerTrust],
     ['gateway', async () => (await import('./commands/gateway.ts')).registerGateway],
     ['doctor', async () => (await import('./commands/doctor/doctor.ts')).registerDoctor],

@@ -1,7 +1,6 @@
 import { parseSignedDocument } from '@muster/clusters/definition/signed-document.ts'
-import { foldChanges, type RevisionChanges } from '@muster/clusters/revisions/effective-state.ts'
 import { type DefinitionInput, signDeployment, signNextDefinition } from '@muster/clusters/revisions/sign-revision.ts'
-import { openAmendment, type SignedDeployment, verifyDeployment } from '@muster/clusters/revisions/verify-revision.ts'
+import { type SignedDeployment, verifyDeployment } from '@muster/clusters/revisions/verify-revision.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { signKeyring } from '@muster/protocol/orders/keyring.ts'
@@ -84,13 +83,12 @@ export async function signChange(person: Signatory, id: string, change: TestChan
   const texts = { base: stored.base, definition: signed.token, document }
   if (isDefinitionOnly) return texts
   const last = previous && stored.deployment ? verifyDeployment(previous, stored.deployment) : undefined
-  const folded = last && active && foldChanges({ ...last, definition: active }, changesOf(stored))
   const sealed = bundle ?? stored.bundle ?? BUNDLE
   const deployment = signDeployment(
     {
       definition: signed,
-      revision: revision ?? Math.max(stored.latestRevision, folded?.revision ?? 0) + 1,
-      state: { machines: [], drained: [], isPaused: false, leaving: [], ...folded?.state, isEnding: false, ...desired },
+      revision: revision ?? Math.max(stored.latestRevision, last?.revision ?? 0) + 1,
+      state: { machines: [], drained: [], isPaused: false, leaving: [], ...last?.state, isEnding: false, ...desired },
       agents: agents ?? (keepsDefinition ? last?.agents : undefined) ?? (await agentsOf(person, definition, last)),
       bundle: sealed,
       sealedTo: digestText(''),
@@ -134,16 +132,12 @@ export function openRequest(request: Readonly<Record<string, unknown>> | undefin
 /** What an agent reports once it has accepted this deployment. */
 export function receiptOf(request: Readonly<Record<string, unknown>> | undefined): ReceivedDeployment {
   const { cluster, revision, token } = openRequest(request)
-  return { cluster, revision, digest: digestText(token), amendment: 0, failovers: [] }
+  return { cluster, revision, digest: digestText(token) }
 }
 
 /** What an agent reports once it has accepted the latest revision. */
 export async function latestReceipt(person: Pick<Signatory, 'call'>, id: string): Promise<ReceivedDeployment> {
   return receiptOf(await read(person, `/clusters/${id}/signed`, SignedCluster))
-}
-
-function changesOf({ amendment, failovers = [] }: SignedCluster): RevisionChanges {
-  return { amendment: amendment === undefined ? undefined : openAmendment(amendment).content, failovers }
 }
 
 async function readKeyrings(person: Signatory): Promise<readonly string[]> {

@@ -17,8 +17,8 @@ test('a cluster stays within its budget, is paused by its owner and expires on t
   await using stack = new AsyncDisposableStack()
   const { coordinator, api, cli, muster, ...clouds } = await startTwoClouds(stack)
   const count = () => clouds.north.roots().length + clouds.south.roots().length
-  const explained = (text: string, ...via: string[]) =>
-    until(text, async () => (await muster('cluster', 'explain', 'farm', ...via)).includes(text) || undefined, LONG)
+  const explained = (text: string) =>
+    until(text, async () => (await muster('cluster', 'explain', 'farm')).includes(text) || undefined, LONG)
   const deploy = (more?: string) => muster('cluster', 'deploy', cli.file('farm.yaml', definitionOf(more)), '--yes')
 
   await deploy('budget: { machineHours: 0, per: day }')
@@ -28,26 +28,17 @@ test('a cluster stays within its budget, is paused by its owner and expires on t
   await deploy()
   expect(count()).toBe(1)
 
-  await coordinator.kill()
-  await muster('cluster', 'pause', 'farm', '--via')
-  await muster('cluster', 'scale', 'farm', 'worker=3', '--no-wait', '--via')
-  await explained('the cluster is paused', '--via')
+  await muster('cluster', 'pause', 'farm')
+  await muster('cluster', 'scale', 'farm', 'worker=3', '--no-wait')
+  await explained('the cluster is paused')
   expect(count()).toBe(1)
-  await muster('cluster', 'unpause', 'farm', '--via')
+  await muster('cluster', 'unpause', 'farm')
   await until('all three workers', () => count() === 3 || undefined, LONG)
-  const costs = JSON.parse(await muster('cluster', 'cost', 'farm', '--via', '--json'))
-  expect(costs.clouds.map(({ name }: { name: string }) => name).sort()).toEqual(['north', 'south'])
-  expect(costs.total).toMatchObject({ seconds: expect.any(Number), money: [] })
 
-  await coordinator.start()
   const deployment = async () => {
     const { id = '' } = (await api.clusters.list({ name: 'farm' })).items[0] ?? {}
     return await api.clusters.deployment(id)
   }
-  await until('the coordinator to agree', async () => {
-    const { machines, isPaused } = await deployment().catch(() => ({ machines: [], isPaused: undefined }))
-    return (isPaused === undefined && machines.reduce((sum, one) => sum + one.count, 0) === 3) || undefined
-  })
   await deploy(`endsAt: ${new Date(Date.now() + LIFE_MS).toISOString()}`)
   await coordinator.kill()
   await until('no machine to be left', () => count() === 0 || undefined, LONG)
@@ -55,5 +46,6 @@ test('a cluster stays within its budget, is paused by its owner and expires on t
   await until('the end to be known', async () => (await deployment()).state === 'ended' || undefined, LONG)
   expect(await muster('cluster', 'events', 'farm')).toContain('Terminating all machines: the cluster expired at')
   const whole = JSON.parse(await muster('cluster', 'cost', 'farm', '--json'))
-  expect(whole.total.seconds).toBeGreaterThan(costs.total.seconds)
+  expect(whole.clouds.map(({ name }: { name: string }) => name).sort()).toEqual(['north', 'south'])
+  expect(whole.total.seconds).toBeGreaterThan(0)
 }, 600_000)

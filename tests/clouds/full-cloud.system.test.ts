@@ -12,7 +12,7 @@ clouds: [{ agent: north, weight: 2, max: 1 }, { agent: south }]
 `
 const LONG = { timeoutMs: 300_000 }
 
-test('a head lost in a closed cloud fails over to another, where it displaces a worker, and its owner sees it there', async () => {
+test('a head that its owner moves out of a closed cloud displaces a worker, and its owner sees it there', async () => {
   await using stack = new AsyncDisposableStack()
   const { api, cli, muster, north, south } = await startTwoClouds(stack, ['max_machines = 1'])
   await muster('cluster', 'deploy', cli.file('farm.yaml', DEFINITION), '--yes')
@@ -20,6 +20,7 @@ test('a head lost in a closed cloud fails over to another, where it displaces a 
   const [cloud] = (await api.clouds.list({ name: 'north' })).items
   await api.clouds.change(cloud?.id ?? '', { isEnabled: false })
   await north.loseMachines()
+  await muster('cluster', 'replace', 'farm', 'head', '--old-is-gone', '--delete-data')
   const machinesIn = async () => (await south.command('instances')).stdout
   const isBack = async () => /head-0.*joined/.test(await machinesIn()) || undefined
   await until('the head in the other cloud', isBack, LONG)
@@ -33,7 +34,6 @@ test('a head lost in a closed cloud fails over to another, where it displaces a 
   }
   await until('the next revision', async () => (await location()).join() === 'south' || undefined, LONG)
   const events = await muster('cluster', 'events', 'farm')
-  expect(events).toMatch(/head is failing over to south because it cannot start here/)
   expect(events).toMatch(/worker-south-0 .*it was preempted for a higher-priority service: head/)
   await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
 }, 600_000)

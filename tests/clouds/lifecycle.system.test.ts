@@ -76,44 +76,27 @@ test('a head with volumes is replaced on request and for a new setting, and give
   expect(readFileSync(onHead('srv/data/thesis'), 'utf8')).toBe('chapter one')
 }, 600_000)
 
-test('users are changed without the coordinator, and outlast other changes, its return, and the cluster', async () => {
+test('changes to users outlast other changes, and the cluster', async () => {
   await using stack = new AsyncDisposableStack()
-  const { coordinator, cli, muster, attempt } = await startTwoClouds(stack)
+  const { cli, muster, attempt } = await startTwoClouds(stack)
   const head = { name: 'head', type: 'fixed', volumes: [{ name: 'data', sizeGiB: 1 }] }
   const file = cli.file('lab.yaml', definitionOf([head], { users: [{ name: 'bob', keys: [sshKeyOf('bob')] }] }))
   const key = cli.file('ada.pub', sshKeyOf('ada'))
   // These machines are folders, which cannot get all that users need.
   const deploy = () => attempt('cluster', 'deploy', file, '--yes', '--user', 'ada', '--ssh-key', key)
-  const users = async (...args: readonly string[]) =>
+  const users = async () =>
     Array.from(
-      (await muster('cluster', 'user', 'list', 'lab', ...args)).matchAll(/^(\S+) +\d+ +(\w+)/gm),
+      (await muster('cluster', 'user', 'list', 'lab')).matchAll(/^(\S+) +\d+ +(\w+)/gm),
       ([, name, role]) => `${name} ${role}`,
     )
   const changed = ['ada admin', 'emmy user', 'bob removed']
   await deploy()
-  const settings = await muster('cluster', 'ssh-config', 'lab', '--print')
-  const [south = ''] = /\/ip4\/\S+\/p2p\/12D3Koo\w+/.exec(await muster('cloud', 'show', 'south')) ?? []
-  await until(
-    'the other agent',
-    async () => (await attempt('cluster', 'show', 'lab', '--via', south)).code === 0 || undefined,
-  )
+  await muster('cluster', 'user', 'add', 'lab', 'emmy', '--key', sshKeyOf('emmy'), '--no-wait')
+  await muster('cluster', 'pause', 'lab')
+  await muster('cluster', 'user', 'remove', 'lab', 'bob', '--yes', '--no-wait')
+  await muster('cluster', 'unpause', 'lab')
+  expect(await users()).toEqual(changed)
 
-  await coordinator.kill()
-  expect(await muster('cluster', 'ssh-config', 'lab', '--print', '--via')).toBe(settings)
-  await muster('cluster', 'user', 'add', 'lab', 'emmy', '--key', sshKeyOf('emmy'), '--no-wait', '--via')
-  await muster('cluster', 'pause', 'lab', '--via')
-  await muster('cluster', 'user', 'remove', 'lab', 'bob', '--yes', '--no-wait', '--via')
-  await muster('cluster', 'unpause', 'lab', '--via')
-  expect(await muster('cluster', 'events', 'lab', '--via')).toMatch(/user emmy added.*user bob removed/s)
-  await until('the other agent', async () => (await users('--via', south)).join() === changed.join() || undefined, LONG)
-
-  await muster('cluster', 'delete', 'lab', '--yes', '--via')
-  await coordinator.start()
-  await until(
-    'the coordinator',
-    async () => (await muster('cluster', 'show', 'lab', '--json')).includes('"ended"') || undefined,
-    LONG,
-  )
   expect((await attempt('cluster', 'delete', 'lab', '--yes')).stderr).toContain('They return only if this CLI')
   expect((await deploy()).stderr).toContain('The users of the cluster that had lab.data return with it.')
   expect(await users()).toEqual(changed)

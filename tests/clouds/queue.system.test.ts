@@ -78,9 +78,9 @@ test("without the coordinator, jobs launch workers in the head's cloud, then in 
   await until('the cloud that workers were moved to', async () => (await isOpened()) || undefined, LONG)
   const explained = () => muster('cluster', 'explain', 'farm')
   expect(await explained()).toContain('You moved the workers to south')
-  await move('--from', 'south', '--to', 'north', '--via')
+  await move('--from', 'south', '--to', 'north')
   const isTurned = async () => (await explained()).includes('You moved the workers to north') || undefined
-  await until('the coordinator to hear of a move without it', isTurned, LONG)
+  await until('the move back', isTurned, LONG)
   await move('--to', 'south')
   expect(await explained()).not.toContain('You moved')
   await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')

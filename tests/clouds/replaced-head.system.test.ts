@@ -16,24 +16,22 @@ clouds: [{ agent: north, weight: 2 }, { agent: south }]
 `
 const LONG = { timeoutMs: 180_000 }
 
-test('a head replaced without the coordinator gets its dependencies in a closed cloud and stays there after later orders', async () => {
+test('a head replaced without its agent gets its dependencies in a closed cloud and stays there after later changes', async () => {
   await using stack = new AsyncDisposableStack()
-  const { coordinator, api, cli, muster, north, south } = await startTwoClouds(stack)
+  const { api, cli, muster, north, south } = await startTwoClouds(stack)
   const queue = join(cli.folder, 'queue.json')
   writeFileSync(queue, JSON.stringify({ waiting: [], machines: [] }))
   await muster('cluster', 'deploy', cli.file('farm.yaml', definitionOf(queue)), '--yes')
   const id = (await api.clusters.list({ name: 'farm' })).items[0]?.id ?? ''
   expect(south.roots()).toEqual([])
-  await coordinator.kill()
   await north.agent().stop('SIGKILL')
   for (const pid of await north.processes()) process.kill(-pid, 'SIGKILL')
 
-  await muster('cluster', 'replace', 'farm', 'head', '--old-is-gone', '--delete-data', '--via')
+  await muster('cluster', 'replace', 'farm', 'head', '--old-is-gone', '--delete-data')
   await until('the squid and the head', async () => (await south.processes()).length === 2 || undefined, LONG)
   const running = await south.processes()
-  await muster('cluster', 'pause', 'farm', '--via')
+  await muster('cluster', 'pause', 'farm')
 
-  await coordinator.start()
   const isPaused = (deployment: Deployment) => (deployment.isPaused === true ? deployment : undefined)
   const { machines } = await until('the next revision', async () => isPaused(await api.clusters.deployment(id)), LONG)
   const inSouth = machines.filter(({ cloud, count }) => cloud === 'south' && count > 0)

@@ -56,18 +56,11 @@ test("another user uses a cloud within the owner's limits, and neither can chang
     [bob, 'worker-here-0'],
   ] as const
   for (const [person, worker] of workers) expect(await person.muster('cluster', 'console', 'farm', worker)).not.toBe('')
-  const [address = ''] = /\/ip4\/\S+\/p2p\/12D3Koo\w+/.exec(await bob.muster('cloud', 'show', 'here')) ?? []
-
-  await coordinator.kill()
-  for (const [person, worker] of workers) {
-    expect(await person.muster('cluster', 'console', 'farm', worker, '--via', address)).not.toBe('')
-  }
-  const foreign = await bob.attempt('cluster', 'scale', alicesId, 'worker=0', '--via', address)
-  expect([foreign.code, foreign.stderr]).toEqual([expect.any(Number), expect.stringContaining('You have no cluster')])
-  await bob.muster('cluster', 'scale', 'farm', 'worker=2', '--via', address)
+  const foreign = await bob.attempt('cluster', 'scale', alicesId, 'worker=0')
+  expect(foreign.stderr).toContain('not-found')
+  await bob.muster('cluster', 'scale', 'farm', 'worker=2')
   expect(cloud.roots()).toHaveLength(4)
 
-  await coordinator.start()
   await cloud.agent().stop()
   await bob.muster('cloud', 'unshare', 'here', 'alice')
   cloud.start()
@@ -80,7 +73,6 @@ test("another user uses a cloud within the owner's limits, and neither can chang
   expect((await alice.attempt('cluster', 'scale', 'farm', 'worker=1')).code).not.toBe(0)
 
   await coordinator.kill()
-  for (const person of [alice, bob])
-    await person.muster('cluster', 'delete', 'farm', '--yes', '--delete-data', '--via', address)
+  expect((await cloud.command('end', 'bob/farm')).code).toBe(0)
   await until('no machine to be left', () => cloud.roots().length === 0 || undefined, { timeoutMs: 120_000 })
 }, 300_000)

@@ -61,14 +61,13 @@ test("a head's files outlast a power-off, a stop, a restart and the end time, un
   await stopped('expired')
   await muster('cluster', 'deploy', file(), '--yes')
   await runsAgain()
-  await muster('cluster', 'restart', 'farm', 'head-0', '--via')
+  await muster('cluster', 'restart', 'farm', 'head-0')
   await runsAgain()
 
   for (const command of [
     ['deploy', file(), '--on', 'south', '--yes'],
     ['replace', 'farm', 'head-0'],
     ['delete', 'farm', '--yes'],
-    ['delete', 'farm', '--yes', '--via'],
   ]) {
     const { code, stderr } = await attempt('cluster', ...command)
     expect([code, stderr], command.join(' ')).toEqual([

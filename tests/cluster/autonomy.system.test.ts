@@ -1,55 +1,48 @@
-import { STATE_FOLDER } from '@muster/contexts/plugins/slurm/layout.ts'
-import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { workerLimit } from '@muster/clusters/definition/surge.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { parseDocument } from 'yaml'
+import { sshKeyOf } from '../cli/harness/ssh-keys.ts'
+import { PROJECT_ROOT } from '../program.ts'
 import { until } from '../until.ts'
 import { type BatchCluster, startBatchCluster } from './batch-cluster.ts'
 import { readBed } from './bed.ts'
-import { queueDefinition } from './definition.ts'
 import { type JobLog, type JobRun, startJobLog } from './job-runs.ts'
-import { type ClusterMachine, instancesOf, lxc, setQuota } from './machines.ts'
+import { instancesOf, lxc, runIn, setQuota } from './machines.ts'
 
 /*
- * An unattended cluster. Its coordinator is killed before the first job arrives. Workers are killed and frozen, a cloud
- * fills up and is then closed, and the head is lost. The clouds' own instance lists decide whether anything is left
- * over.
+ * The ready-made cluster, with a cache in each cloud, is left unattended. Its coordinator is killed before the first job
+ * arrives. A cloud fills up, workers are killed and frozen, the head is lost, and a worker requests its own move. The
+ * clouds' own instance lists decide whether anything is left over.
  */
 
-const JOBS = 40
-const JOB_STATE = `${STATE_FOLDER}/job_state`
-/** Number of jobs that finish while there is no head. */
-const ENDED_ALONE = 6
-/** The head, its cache and four workers: with more, the first cloud is full. */
-const QUOTA_IN_A = 6
-/** All workers but one, the cache, and the head. */
-const QUOTA_IN_B = 9
-/** Slurm saves queue changes within 5 seconds, so a backup can lag by that much. */
-const WRITTEN_AFTER_MS = 6000
-/** The quota of both clouds in other tests. */
-const USUAL_QUOTA = 8
+const JOBS = 16
+const MAX_WORKERS = 4
+/** The head, its cache and two workers: with more, the first cloud is full. */
+const QUOTA_IN_A = 4
 /** The events that record the major decisions. */
 const REPORTED = [
   /Scaling worker 0 → \d+: pending jobs need \d+ slots/,
   /opened cloud-b: no capacity for \d+ machines in cloud-a/,
-  /head is failing over to cloud-b because it cannot start here: the owner of this cloud allows/,
-  /head-0 +restored the previous machine's backup/,
-  /workers move out of cloud-a/,
-  /closed cloud-a: the workers were moved out of this cloud/,
+  /disk errors/,
+  /closed cloud-b/,
 ]
 /** Far more than an idle host needs, so that a slow one does not fail. */
 const LONG = { timeoutMs: 900_000, everyMs: 2000 }
 
+type Machine = Awaited<ReturnType<typeof machines>>[number]
+
+const bed = readBed()
 let batch: BatchCluster
 let jobs: JobLog
 /** Machines that were killed or frozen on purpose. Their successors have the same names. */
-const lost: { readonly name: string; readonly instance: string; readonly at: number }[] = []
-/** When the head was back, with its queue. */
-let headBackAt = 0
+const lost: (Machine & { readonly at: number })[] = []
+let mostWorkers = 0
 
 beforeAll(async () => {
-  const bed = readBed()
   await setQuota(bed, 'cloud-a', QUOTA_IN_A)
-  await setQuota(bed, 'cloud-b', QUOTA_IN_B)
   batch = await startBatchCluster((line) => process.stdout.write(`${line}\n`))
   jobs = await startJobLog(bed.control.address)
   await batch.publish('spring')
@@ -57,117 +50,67 @@ beforeAll(async () => {
 afterAll(async () => {
   await jobs?.[Symbol.asyncDispose]()
   await batch?.[Symbol.asyncDispose]()
-  for (const cloud of ['cloud-a', 'cloud-b']) await setQuota(readBed(), cloud, USUAL_QUOTA)
 })
 
 beforeEach(({ onTestFailed }) => {
   onTestFailed(async () => {
-    for (const text of ['events', 'explain', 'show']) {
-      process.stdout.write(`${await batch.muster('cluster', text, 'batch', '--via').catch(String)}\n`)
-    }
-    process.stdout.write(
-      `${await batch.onHead('sinfo --Node --long; squeue --all; scontrol show jobs').catch(String)}\n`,
-    )
+    const queue = await onHead('sinfo --Node --long; squeue --all').catch(String)
+    process.stdout.write(`${JSON.stringify(await machines(), undefined, 2)}\n${queue}\n`)
   })
 })
 
 test('without jobs there is a head, and no worker', async () => {
-  await batch.muster('cluster', 'deploy', batch.file('batch.yaml', queueDefinition()), '--yes')
-  expect((await batch.machines()).map(slotOf).toSorted()).toEqual(['cache in cloud-a', 'head in cloud-a'])
+  await batch.muster('cluster', 'deploy', batch.file('batch.yaml', definition()), '--yes')
+  expect((await machines()).map(({ name }) => name)).toEqual(['cache-cloud-a-0', 'head-0'])
   await batch.coordinator.kill()
 })
 
 test('jobs launch workers, which overflow to a second cloud once the first is full', async () => {
-  await batch.onHead(`sbatch --array=1-${JOBS} --output=/dev/null <<'JOB'\n${jobs.script}JOB`)
-  const workers = await until(
-    'workers in both clouds',
-    async () => {
-      const joined = await joinedWorkers()
-      return joined.filter(({ cloud }) => cloud === 'cloud-b').length >= 4 ? joined : undefined
-    },
-    LONG,
-  )
-  expect(workers.filter(({ cloud }) => cloud === 'cloud-a')).toHaveLength(QUOTA_IN_A - 2)
+  await onHead(`cd /; sbatch --array=1-${JOBS} --output=/dev/null <<'JOB'\n${jobs.script}JOB`)
+  expect((await allAtWork()).map(({ cloud }) => cloud)).toEqual(['cloud-a', 'cloud-a', 'cloud-b', 'cloud-b'])
 })
 
 test('workers that are killed or frozen are replaced', async () => {
-  const workers = await joinedWorkers()
-  for (const cloud of ['cloud-a', 'cloud-b']) {
-    const [first, second, third] = workers.filter((worker) => worker.cloud === cloud)
-    await Promise.all([strike('stop', first), strike('stop', second), strike('pause', third)])
-  }
-  const isNew = (machine: ClusterMachine) => !workers.some(({ instance }) => instance === machine.instance)
-  await until('others in their place', async () => (await joinedWorkers()).filter(isNew).length >= 3 || undefined, LONG)
+  const workers = await machines('worker')
+  await Promise.all([strike('stop', workers.at(-1)), strike('pause', workers.at(-2))])
+  await allAtWork()
 })
 
-/** Slurm may save job starts many seconds late, and even later while workers are missing. */
-async function isCopied(): Promise<boolean> {
-  const begunAt = Math.max(...jobs.runs().map((run) => run.begunAt))
-  const writtenAt = 1000 * Number(await batch.onHead(`stat --format=%.3Y ${JOB_STATE}`))
-  return begunAt < writtenAt && writtenAt < batch.lastCopyAt()
-}
-
-test('a head lost while its cloud is closed fails over to the other cloud with its queue', async () => {
-  const [head] = await batch.machines('head')
-  const busy = (await batch.onHead('squeue --noheader --states=RUNNING --format=%N')).split('\n')
-  const worker = (await joinedWorkers()).find(
-    (one) => one.cloud === 'cloud-b' && busy.includes(one.name) && !isLost(one),
-  )
-  await until('a copy of the queue with all jobs that run', async () => (await isCopied()) || undefined, LONG)
-  await batch.close('cloud-a')
-  await Promise.all([strike('delete', head), strike('delete', worker)])
-  jobs.letEnd(ENDED_ALONE)
-  const running = async () => (await batch.onHead('squeue --noheader --states=RUNNING').catch(() => '')) !== ''
-  await until('its queue', async () => (await running()) || undefined, LONG)
-  headBackAt = systemClock.now()
-  expect((await batch.machines('head')).map(slotOf)).toEqual(['head in cloud-b'])
+test('a lost head is replaced onto its volume, with its queue, and forgets a worker that was lost with it', async () => {
+  // Slurm saves its state seconds after a change, and a job that has started since then would run again.
+  await onHead(`scontrol update JobId=$(squeue --noheader --states=RUNNING --format=%i | head -n 1) Comment=is-saved
+    state="$(scontrol show config | sed -n 's/^StateSaveLocation *= //p')/job_state"
+    timeout 120 sh -c "until grep -qa is-saved $state; do sleep 1; done"`)
+  await Promise.all([strike('delete', (await machines('head'))[0]), strike('delete', (await allAtWork()).at(-1))])
+  await allAtWork()
+  expect(await onHead('squeue --noheader --array | wc -l')).toBe(`${JOBS}`)
 })
 
-test('its queue does not wait for workers that were lost before the failover', async () => {
-  const hasLostNodes = async () => {
-    const live = (await joinedWorkers()).filter((one) => !isLost(one)).map(({ name }) => name)
-    const nodes = (await batch.onHead('sinfo --noheader --Node --format=%N')).split('\n')
-    return lost.some(({ name }) => nodes.includes(name) && !live.includes(name))
-  }
-  await until('the queue to forget lost workers', async () => !(await hasLostNodes()) || undefined, LONG)
-})
-
-test('workers leave a cloud once their jobs have ended', async () => {
-  const inA = async () => (await batch.machines('worker')).filter(({ cloud }) => cloud === 'cloud-a')
-  const busy = (await batch.onHead('squeue --noheader --states=RUNNING --format=%N')).split('\n')
-  expect((await inA()).filter(({ name }) => busy.includes(name)).length).toBeGreaterThan(0)
-  await batch.muster('cluster', 'move', 'batch', '--from', 'cloud-a', '--no-wait', '--yes', '--via')
-  await until('the first of them to take no further job', async () => (await inA()).some(isLeaving) || undefined, LONG)
+test('a worker that requests a move is first replaced in the other cloud, and leaves when its job has ended', async () => {
+  const [mover] = await allAtWork()
+  if (mover === undefined) throw new Error('there is no worker')
+  await runIn(bed, mover, 'muster-agent move --reason "disk errors"')
+  const phase = async () => (await machines()).find(({ instance }) => instance === mover.instance)?.phase
+  await until('it to drain', async () => (await phase()) === 'draining' || undefined, LONG)
+  const others = (await machines('worker')).filter((one) => one.phase === 'joined')
+  expect(others.map(({ cloud }) => cloud)).toEqual(['cloud-a', 'cloud-b', 'cloud-b', 'cloud-b'])
   jobs.letEnd(JOBS)
-  await until('the last of them to go', async () => (await inA()).length === 0 || undefined, LONG)
+  await until('it to go', async () => (await phase()) === undefined || undefined, LONG)
 })
 
-test('every job completes exactly once, except those on lost machines and those that the head has no record of', async () => {
-  await until('the last job', async () => ((await batch.onHead('squeue --noheader')) === '' ? true : undefined), LONG)
-  const runs = Map.groupBy(jobs.runs(), ({ job }) => job)
-  const ended = [...runs].filter(([, all]) => all.some(({ endedAt }) => endedAt !== undefined)).map(([job]) => job)
-  expect(ended.toSorted((one, other) => one - other)).toEqual(Array.from({ length: JOBS }, (_, index) => index + 1))
-  const events = await batch.musterJson('cluster', 'events', 'batch', '--via')
-  const copiedAt = Date.parse(/previous machine's backup from (\S+?Z)/.exec(events)?.[1] ?? '')
-  const isMissed = (at = 0) => at >= copiedAt - WRITTEN_AFTER_MS && at <= headBackAt
-  const isExcused = ({ machine, begunAt, endedAt }: JobRun) =>
-    lost.some(({ name, at }) => name === machine && begunAt <= at) || isMissed(begunAt) || isMissed(endedAt)
-  const twice = [...runs.values()].filter((all) => all.filter((run) => !isExcused(run)).length > 1)
-  expect(twice).toEqual([])
-})
-
-test('the workers are then removed, along with their supporting services in the first cloud', async () => {
-  const left = await until(
-    'the clouds to list the head and its cache alone',
-    async () => {
-      const listed = await instancesOf(readBed())
-      return listed.length === 2 ? listed : undefined
-    },
-    LONG,
+test('every job completes, and only those on lost machines ran twice', async () => {
+  await until('the last job', async () => (await onHead('squeue --noheader')) === '' || undefined, LONG)
+  const runs = jobs.runs().filter((run) => !wasLost(run))
+  expect(runs.filter(({ endedAt }) => endedAt === undefined)).toEqual([])
+  expect(runs.map(({ job }) => job).toSorted((one, other) => one - other)).toEqual(
+    Array.from({ length: JOBS }, (_, index) => index + 1),
   )
-  const machines = await batch.machines()
-  expect(machines.map(({ instance }) => instance).toSorted()).toEqual(left.toSorted())
-  expect(machines.map(slotOf).toSorted()).toEqual(['cache in cloud-b', 'head in cloud-b'])
+  expect(mostWorkers).toBe(workerLimit(MAX_WORKERS))
+})
+
+test('the workers are then removed, along with the cache in the second cloud', async () => {
+  await until('the head and its cache alone', async () => (await machines()).length === 2 || undefined, LONG)
+  expect((await instancesOf(bed)).toSorted()).toEqual((await machines()).map(({ instance }) => instance).toSorted())
 })
 
 test('the coordinator reports all of these events once it is back', async () => {
@@ -177,40 +120,64 @@ test('the coordinator reports all of these events once it is back', async () => 
     const log = await batch.musterJson('cluster', 'events', 'batch')
     return REPORTED.filter((pattern) => !pattern.test(log))
   }
-  await until('all reasons in its log', async () => (await missing()).length === 0 || undefined, LONG)
-  const isHead = ({ service, count }: Deployment['machines'][number]) => service === 'head' && count > 0
-  const shown = async () =>
-    (JSON.parse(await batch.musterJson('cluster', 'show', 'batch', '--json')) as { deployment: Deployment }).deployment
-  await until(
-    'the new place of the head',
-    async () => (await shown()).machines.find(isHead)?.cloud === 'cloud-b' || undefined,
-    LONG,
-  )
+  await expect.poll(missing, { timeout: 180_000, interval: LONG.everyMs }).toEqual([])
   await batch.muster('cluster', 'delete', 'batch', '--yes', '--delete-data')
-  expect(await instancesOf(readBed())).toEqual([])
+  expect(await instancesOf(bed)).toEqual([])
 })
 
-function slotOf({ service, cloud }: ClusterMachine): string {
-  return `${service} in ${cloud}`
+/** The ready-made definition, with this site's clouds, sizes and home, and with short timers. */
+function definition(): string {
+  const file = parseDocument(readFileSync(join(PROJECT_ROOT, 'clusters/library/slurm.yaml'), 'utf8'))
+  const worker = { max: MAX_WORKERS, flavor: { cpus: 1 }, idleSeconds: 20, dependsOn: ['cache', 'head'] }
+  const provides = [{ name: 'http', port: 3128, probe: { type: 'tcp' } }]
+  file.setIn(['metadata', 'name'], 'batch')
+  file.setIn(['services', 0, 'volumes', 0, 'sizeGiB'], 1)
+  for (const [key, value] of Object.entries(worker)) file.setIn(['services', 1, key], value)
+  file.addIn(['services'], { name: 'cache', type: 'fixed', placement: 'perCloud', context: 'cache', provides })
+  file.set('home', { mounted: true })
+  file.set('users', [{ name: 'alice', admin: true, keys: [sshKeyOf('alice')] }])
+  file.set('clouds', [
+    { agent: 'cloud-a', weight: 3 },
+    { agent: 'cloud-b', openAfterSeconds: 5, closeAfterSeconds: 20 },
+  ])
+  return file.toString()
 }
 
-async function joinedWorkers(): Promise<readonly ClusterMachine[]> {
-  return (await batch.machines('worker')).filter(({ phase }) => phase === 'joined')
+/** The machines that the agents list, by cloud and name. */
+async function machines(service = '') {
+  const lists = bed.clouds.map(async ({ name: cloud }) =>
+    (await batch.listedIn(cloud)).map(({ machine = '', ...listed }) => ({ ...listed, name: machine, cloud })),
+  )
+  const all = (await Promise.all(lists)).flat().filter(({ instance }) => instance !== undefined)
+  mostWorkers = Math.max(mostWorkers, all.filter(({ name }) => name.startsWith('worker')).length)
+  return all.filter(({ name }) => name.startsWith(service))
 }
 
-function isLost(machine: ClusterMachine): boolean {
-  return lost.some(({ instance }) => instance === machine.instance)
+async function onHead(command: string): Promise<string> {
+  const [head] = await machines('head')
+  if (head === undefined) throw new Error('there is no head')
+  return (await runIn(bed, head, command)).trim()
 }
 
-function isLeaving({ phase }: ClusterMachine): boolean {
-  return phase === 'draining' || phase === 'deleting'
+/** Waits until there are `max` workers, and each has started a job. */
+function allAtWork(): Promise<readonly Machine[]> {
+  const isAtWork = ({ name }: Machine) => jobs.runs().some((run) => run.machine === name && !wasLost(run))
+  const find = async () => {
+    const workers = await machines('worker')
+    return workers.length === MAX_WORKERS && workers.every(isAtWork) ? workers : undefined
+  }
+  return until('all workers to run jobs', find, LONG)
+}
+
+function wasLost({ machine, begunAt }: JobRun): boolean {
+  return lost.some(({ name, at }) => name === machine && begunAt <= at)
 }
 
 /** Stops, pauses or deletes a machine without notifying it or its agent. */
-async function strike(deed: 'stop' | 'pause' | 'delete', machine: ClusterMachine | undefined): Promise<void> {
+async function strike(deed: 'stop' | 'pause' | 'delete', machine: Machine | undefined): Promise<void> {
   if (machine?.instance === undefined) throw new Error('there is no such machine')
   const force = deed === 'pause' ? [] : ['--force']
-  const { code, stderr } = await lxc(readBed(), [deed, machine.instance, '--project', machine.cloud, ...force])
+  const { code, stderr } = await lxc(bed, [deed, machine.instance, '--project', machine.cloud, ...force])
   if (code !== 0) throw new Error(`cannot ${deed} ${machine.instance}: ${stderr}`)
-  lost.push({ name: machine.name, instance: machine.instance, at: systemClock.now() })
+  lost.push({ ...machine, at: systemClock.now() })
 }

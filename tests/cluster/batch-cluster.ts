@@ -5,16 +5,13 @@ import { type ClusterMachine, machinesOf, runIn } from './machines.ts'
 
 /** The cluster of this folder, and the person who changes it. */
 export interface BatchCluster
-  extends Pick<
-      ClusterWorld,
-      'api' | 'openPage' | 'muster' | 'musterJson' | 'file' | 'coordinator' | 'close' | 'lastCopyAt'
-    >,
+  extends Pick<ClusterWorld, 'api' | 'openPage' | 'muster' | 'musterJson' | 'file' | 'coordinator' | 'listedIn'>,
     AsyncDisposable {
   /** Saves the contexts of all its services. @param campaign - see `contextsOf` */
   publish(campaign: string): Promise<void>
   /** Writes the definition of `definitionOf`. @returns its path */
   define(workers: number): string
-  /** Machines as reported by the agents. Works without a coordinator. */
+  /** Machines as reported by the agents. */
   machines(service?: string): Promise<readonly ClusterMachine[]>
   /** Runs a command on the head. @returns its output */
   onHead(command: string): Promise<string>

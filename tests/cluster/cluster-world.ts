@@ -1,9 +1,10 @@
+import { requestAgent } from '@muster/cloud-agent/commands/request-agent.ts'
+import type { ListedMachine } from '@muster/cloud-agent/control/machine-list.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import type { Browser } from 'playwright-core'
 import { type MonitoredPage, openPageOf } from '../browser/chromium.ts'
 import { createCommandLine } from '../cli/harness/command-line.ts'
-import { copiesIn } from '../clouds/backups.ts'
 import { type ConfiguredAgent, configureAgent } from '../clouds/configured-agent.ts'
 import type { LxdCloud } from '../clouds/lxd/lxd-clouds.ts'
 import { privateNetworkOf } from '../clouds/lxd/private-networks.ts'
@@ -24,10 +25,8 @@ export interface ClusterWorld extends AsyncDisposable {
   muster(...args: readonly string[]): Promise<string>
   /** The same, but silent and in this process, for polling. */
   musterJson(...args: readonly string[]): Promise<string>
-  /** Closes a cloud to new machines, as its owner would. This restarts its agent. */
-  close(cloud: string): Promise<void>
-  /** Time of the newest backup on any agent, in epoch milliseconds. 0 before the first. */
-  lastCopyAt(): number
+  /** What a cloud's agent lists on its host, which works without the coordinator. */
+  listedIn(cloud: string): Promise<readonly ListedMachine[]>
   /** Writes a file for it. @returns its path */
   file(name: string, text: string): string
   /** The person's home folder, in which `muster` finds ssh keys and writes its ssh configuration. */
@@ -80,22 +79,16 @@ export async function startClusterWorld(
   // Starting a process every two seconds would take half a CPU away from the machines.
   const musterJson = async (...args: readonly string[]) => resultsOf(args, await cli.run(args, { env }))
 
-  const closing = new Map<string, () => Promise<void>>()
-  const stateFolders: string[] = []
+  const stateFolders = new Map<string, string>()
   await Promise.all(
     bed.clouds.map(async (cloud, index) => {
       const agent = stack.use(configureFor(cloud, bed, FIRST_PORT + index, prices[index]))
       const enrollment = agent.file('token', (await api.clouds.create({ name: cloud.name })).token)
       const enrolled = await agent.run('enroll', '--coordinator', coordinator.url, '--token-file', enrollment)
       if (enrolled.code !== 0) throw new Error(`the agent of ${cloud.name} cannot enroll:\n${enrolled.stderr}`)
-      stateFolders.push(agent.stateFolder)
-      let running = agent.start()
+      stateFolders.set(cloud.name, agent.stateFolder)
+      const running = agent.start()
       stack.defer(async () => void (await running.stop()))
-      closing.set(cloud.name, async () => {
-        await running.stop()
-        agent.change({ max_machines: '0' })
-        running = agent.start()
-      })
       await until(`the offer of ${cloud.name}`, () => catalogOf(api, cloud.name), START_LIMIT)
     }),
   )
@@ -108,8 +101,11 @@ export async function startClusterWorld(
       proxy.forwardTo(coordinator.url)
       return await openPageOf(person, browser, proxy.url)
     },
-    lastCopyAt: () => Math.max(0, ...stateFolders.flatMap(copiesIn).map(({ takenAt }) => Date.parse(takenAt))),
-    close: async (cloud) => await closing.get(cloud)?.(),
+    async listedIn(cloud) {
+      const decode = (message: object) => message as { type: string; machines: ListedMachine[] }
+      const settings = { stateFolder: stateFolders.get(cloud) ?? '' }
+      return (await requestAgent(settings, 'instances', decode, new AbortController().signal))?.machines ?? []
+    },
     [Symbol.asyncDispose]: () => started.disposeAsync(),
   }
 }

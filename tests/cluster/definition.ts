@@ -20,21 +20,9 @@ clouds: [{ agent: cloud-a }, { agent: cloud-b }]
 `
 }
 
-/** The same cluster with fast queue-driven scaling and a backup of its queue. */
-export function queueDefinition(): string {
-  return withQueue('max: 8, idleSeconds: 20', [
-    'agent: cloud-a, weight: 3, closeAfterSeconds: 20',
-    'agent: cloud-b, openAfterSeconds: 5, closeAfterSeconds: 20',
-  ])
-}
-
-/** The same with the default timers, and workers that stay without jobs. @param workers - by name of their cloud */
+/** The same with a queue, and workers that stay without jobs. @param workers - by name of their cloud */
 export function idleDefinition(workers: Readonly<Record<string, number>>): string {
   const clouds = Object.entries(workers).map(([cloud, min]) => `agent: ${cloud}, min: ${min}`)
-  return withQueue('max: 100', clouds)
-}
-
-function withQueue(worker: string, clouds: readonly string[]): string {
   return `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: batch }
@@ -47,10 +35,9 @@ services:
   - name: head
     type: fixed
     context: slurm-head
-    keep: [/var/lib/slurm/slurmctld]
     demand: { source: slurm }
     provides: [{ name: slurmctld, port: 6817, probe: { type: tcp } }]
-  - { name: worker, type: scalable, ${worker}, context: slurm-worker, dependsOn: [cache, head] }
+  - { name: worker, type: scalable, max: 100, context: slurm-worker, dependsOn: [cache, head] }
 clouds:
 ${clouds.map((cloud) => `  - { ${cloud} }`).join('\n')}
 `

@@ -15,14 +15,18 @@ export async function machinesOf(
   { musterJson }: Pick<ClusterWorld, 'musterJson'>,
   name: string,
 ): Promise<readonly ClusterMachine[]> {
-  const shown = JSON.parse(await musterJson('cluster', 'show', name, '--via', '--json')) as { deployment: Deployment }
+  const shown = JSON.parse(await musterJson('cluster', 'show', name, '--json')) as { deployment: Deployment }
   return shown.deployment.clouds.flatMap(({ name: cloud, machines }) =>
     machines.map((machine) => ({ ...machine, cloud })),
   )
 }
 
 /** Runs a shell command as root in a machine. @returns what it printed @throws when it fails */
-export async function runIn(bed: Bed, { cloud, instance = '' }: ClusterMachine, command: string): Promise<string> {
+export async function runIn(
+  bed: Bed,
+  { cloud, instance = '' }: Pick<ClusterMachine, 'cloud' | 'instance'>,
+  command: string,
+): Promise<string> {
   const { code, stdout, stderr } = await lxc(bed, ['exec', instance, '--project', cloud, '--', 'sh', '-c', command])
   if (code !== 0) throw new Error(`${command}\nended with ${code} in ${instance}:\n${stdout}${stderr}`)
   return stdout

@@ -8,7 +8,7 @@ import { installMissingPrograms } from '../run/programs.ts'
 import { installS3Server, S3_FOLDER_VARIABLE } from '../trees/s3-server.ts'
 import { batchCloudsMissing, startBatchClouds } from './batch-clouds.ts'
 
-const HELP = `npm run test:system -- cluster [autonomy | --open]
+const HELP = `npm run test:system -- cluster [--open]
 npm run test:system -- working-day [--open]
 npm run test:system -- one-cloud
 npm run test:system -- pages
@@ -23,7 +23,7 @@ of it is in namespaces and ends with the test. The first run builds their image,
 takes minutes. The image has neither Slurm nor the agent. Needs root.
 
   cluster   runs jobs while the owner scales the cluster up, changes its contexts and scales
-            it down; add "autonomy" to run that test next on the same clouds
+            it down
   working-day
             a user works over ssh on two clouds behind NAT, loses the head, deletes the
             cluster and deploys it again
@@ -32,9 +32,9 @@ takes minutes. The image has neither Slurm nor the agent. Needs root.
   pages     in Chromium, the form launches a cluster from the market, jobs make it grow, and a
             broken head turns the dashboard red and sends a mail
   restore   a home is backed up to an S3 server and restored, also in the other cloud; a volume
-            is removed, and users and the head are changed without the coordinator
+            is removed, and users and the head are changed
   autonomy  runs without a coordinator: jobs launch workers, machines are killed, a cloud
-            fills up and is closed, the head fails over, and workers move away
+            fills up, the head is replaced onto its volume, and a worker moves away
   outages   powers the head off for longer than every timeout, then puts each cloud behind NAT
   launches  blocks the cloud agent's port, then serves another file there; the events must say so
   --baked   uses an image that has the agent, Slurm and Squid
@@ -78,7 +78,7 @@ async function main(): Promise<number> {
   }
   report('starting two clouds …')
   const clouds = await startBatchClouds(values.baked ? 'baked' : 'stock', {
-    isLikeSite: positionals.includes('working-day') || positionals.includes('pages'),
+    isLikeSite: ['working-day', 'pages', 'autonomy'].some((name) => positionals.includes(name)),
     packages: positionals.includes('restore') ? ['restic'] : [],
   })
   try {

@@ -37,7 +37,7 @@ beforeEach(({ onTestFailed }) => {
   onTestFailed(async () => {
     for (const name of ['lab', 'far']) {
       for (const text of ['events', 'show'])
-        process.stdout.write(`${await world.muster('cluster', text, name, '--via').catch(String)}\n`)
+        process.stdout.write(`${await world.muster('cluster', text, name).catch(String)}\n`)
       for (const machine of await machinesOf(world, name).catch(() => []))
         process.stdout.write(
           `${await runIn(bed, machine, 'findmnt; journalctl --lines=60 --no-pager').catch(String)}\n`,
@@ -80,21 +80,17 @@ test('a volume that is removed from the definition is detached, but only once no
   )
 })
 
-test('without the coordinator, a user is added and the head is replaced, and ssh finds the new one', async () => {
-  await world.coordinator.kill()
-  await world.muster('cluster', 'user', 'add', 'lab', 'grace', '--key', keys.get('grace') ?? '', '--via')
+test('a user is added and the head is replaced, and ssh finds the new one', async () => {
+  await world.muster('cluster', 'user', 'add', 'lab', 'grace', '--key', keys.get('grace') ?? '')
   const [old] = await machinesOf(world, 'lab')
-  await world.muster('cluster', 'replace', 'lab', 'head', '--yes', '--via')
+  await world.muster('cluster', 'replace', 'lab', 'head', '--yes')
   const isNew = ({ instance, context }: NonNullable<typeof old>) =>
     instance !== old?.instance && context?.state === 'configured'
   await until('a new head', async () => (await machinesOf(world, 'lab')).find(isNew), LONG)
   await until('ssh to reach it', async () => (await laptop.ssh('lab', 'true')).code === 0 || undefined, LONG)
   expect(await laptop.run('lab', THESIS)).toBe('emmy\nchapter one')
-  await world.muster('cluster', 'ssh-config', 'lab', '--user', 'grace', '--host', 'grace', '--via')
+  await world.muster('cluster', 'ssh-config', 'lab', '--user', 'grace', '--host', 'grace')
   expect(await laptop.run('grace', 'echo mine >notes; id -un')).toBe('grace')
-  await world.coordinator.start()
-  const isListed = async () => /^grace /m.test(await world.musterJson('cluster', 'user', 'list', 'lab'))
-  await until('the coordinator to know her', async () => (await isListed()) || undefined, LONG)
 })
 
 test('a cluster in the other cloud gets the files with their owners', async () => {

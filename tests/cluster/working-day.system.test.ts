@@ -52,7 +52,7 @@ afterAll(() => world?.[Symbol.asyncDispose]())
 beforeEach(({ onTestFailed }) => {
   onTestFailed(async () => {
     for (const text of ['events', 'explain', 'network', 'show'])
-      process.stdout.write(`${await world.muster('cluster', text, 'lab', '--via').catch(String)}\n`)
+      process.stdout.write(`${await world.muster('cluster', text, 'lab').catch(String)}\n`)
     const logs = 'sinfo --Node --long; squeue --all; muster-agent network; journalctl --lines=60 --no-pager'
     for (const machine of await machinesOf(world, 'lab'))
       process.stdout.write(`--- ${machine.name}\n${await runIn(bed, machine, logs).catch(String)}\n`)
@@ -96,9 +96,7 @@ test('the workers reach each other by name across the clouds, and ssh reaches th
   expect(await laptop.run(`${near}.lab`, `timeout 60 ${banner}`)).toMatch(/^SSH-2\.0-/)
   expect(await laptop.run(`${far}.lab`, 'echo $(id -u) $(hostname)')).toBe(`${first.uid} ${far}`)
   const link = await until('the path to be measured', async () => {
-    const { links } = JSON.parse(
-      await world.musterJson('cluster', 'network', 'lab', '--via', '--json'),
-    ) as NetworkStatus
+    const { links } = JSON.parse(await world.musterJson('cluster', 'network', 'lab', '--json')) as NetworkStatus
     return links.find(({ clouds, mtu }) => clouds.join() === 'cloud-a,cloud-b' && mtu !== undefined)
   })
   expect(link).toMatchObject({ path: 'public', latencyMs: expect.any(Number) })

@@ -50,7 +50,6 @@ test('the printed commands run jobs, even without the coordinator, which restart
   onTestFinished(async () => void (await world.stop()))
   const printed = (what: string, pattern: RegExp) => until(what, () => pattern.exec(world.stdout())?.[1], LONG)
   const submit = await printed('the command for jobs', /^ +(\/\S+\/submit) 8$/m)
-  await printed('what --via needs before', /^ +(bin\/muster client link)$/m)
   const coordinator = await printed('the command that kills the coordinator', /^ +kill -9 (\d+)$/m)
   expect(await startProgram('kill', ['-9', coordinator]).ended).toMatchObject({ code: 0 })
   await printed('word of its end', /(Press Enter to restart)/)

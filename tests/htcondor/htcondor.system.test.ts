@@ -7,8 +7,6 @@ import { createNotifier } from '@muster/runtime/async/notifier.ts'
 import { runServices } from '@muster/runtime/lifecycle/service.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
-import { readFolders } from '@muster/vm-agent/backup/archive-folders.ts'
-import { restoreFolders } from '@muster/vm-agent/backup/restore-folders.ts'
 import { createCondorCheck } from '@muster/vm-agent/batch/htcondor/check.ts'
 import { createCondorJobs } from '@muster/vm-agent/batch/htcondor/drain.ts'
 import { condorEnded, decodeCondorEnded } from '@muster/vm-agent/batch/htcondor/parse-history.ts'
@@ -43,7 +41,6 @@ const HOSTS = {
   lost: '10.77.2.11',
   chief: '10.77.2.12',
   stranger: '10.77.2.13',
-  heir: '10.77.3.10',
 } as const
 const SMALL = 'transfer_executable = false\nrequest_memory = 10\nrequest_disk = 1\n'
 /** A job that runs until it is removed, and needs no account. */
@@ -388,26 +385,12 @@ describe.skipIf(condorMissing() !== undefined)('an HTCondor pool built from the 
     expect(await head.output(asUser)).toContain('near')
   })
 
-  test("a queue that one user has made too large for a backup is restored with the other users' jobs", async () => {
+  test("a user can read the environment of another user's jobs", async () => {
     await removeJobs()
     const parked = `${JOB}hold = true\n`
-    await head.submit(`${parked}+Note = "$(Process)${'x'.repeat(100_000)}"\nqueue 700`, 'man')
     await head.submit(`${parked}environment = "COLOR=blue"\nqueue 2`)
     // HTCondor cannot hide a job's attributes from other users, which the guide warns about.
     const environments = ['condor_q', 'games', '-autoformat', 'Environment']
     expect(await head.output(['setpriv', '--reuid=man', ...environments])).toContain('COLOR=blue')
-
-    const folders = [`/${QUEUE_FOLDER}`]
-    const root = join(folder, headAddress === HOSTS.boss ? 'boss' : 'chief')
-    const { archive } = await readFolders(root, folders, { clock: systemClock, signal: new AbortController().signal })
-    expect(archive.skipped).toContain('some jobs of man')
-    mkdirSync(join(folder, 'heir'))
-    await restoreFolders(join(folder, 'heir'), archive, folders)
-    await head.program.stop('SIGKILL')
-    headAddress = HOSTS.heir
-    head = start('east', 'heir', 'condor-head')
-    const jobs = ['condor_q', '-allusers', '-autoformat', 'Owner', 'ProcId', 'Environment']
-    expect(await until('the queue', () => head.output(jobs), EVERY)).toBe('games 0 COLOR=blue\ngames 1 COLOR=blue\n')
-    await head.submit(`${parked}queue 1`, 'man')
   })
 })

@@ -38,7 +38,7 @@ export const SUITES: readonly Suite[] = [
   {
     name: 'autonomy',
     command: ['tests/cluster/main.ts', 'autonomy'],
-    summary: 'the same cluster scales, heals and fails over without a coordinator',
+    summary: 'the ready-made cluster scales, heals, overflows and migrates without a coordinator',
   },
   {
     name: 'outages',

@@ -67,7 +67,7 @@ test('after a recovery, removing the lost device shows what it signed, and the a
   const lostKey = clients.find(({ isThis }: { isThis: boolean }) => isThis).signing
   await replacement.json(['client', 'recover', '--key-file', '-'], key)
 
-  // A change made with --via is signed again too, so it has to be named.
+  // The lost client's change is signed again too, so it has to be named.
   const definition = `apiVersion: muster/v1
 kind: Cluster
 metadata: { name: farm }
@@ -80,9 +80,7 @@ clouds: [{ agent: here }]
     const { clouds } = await alice.api.clusters.deployment(clusterId)
     return clouds[0]?.revision
   })
-  await lost.json(['cluster', 'show', 'farm'])
-  await lost.json(['cluster', 'pause', 'farm', '--via'])
-  await until('the change to reach the coordinator', async () => (await alice.api.clusters.signed(clusterId)).amendment)
+  await lost.json(['cluster', 'pause', 'farm'])
 
   const remove = (...flags: readonly string[]) =>
     replacement.run(['client', 'remove', '--yes', ...flags, '--', lostKey])

@@ -22,7 +22,6 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { keyringFingerprint, signKeyring, withClient } from '@muster/protocol/orders/keyring.ts'
 import { generateParty, openParty } from '@muster/protocol/orders/party.ts'
-import { signStatement } from '@muster/protocol/orders/statement.ts'
 import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeploymentRequest, SignedCluster } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
@@ -152,14 +151,12 @@ test('the agent refuses every altered, forged, replayed or misdirected deploymen
     ...alteredStatements(current.deployment ?? '').map((deployment) => ({ ...genuine, deployment })),
     ...(await forgeries(canary)),
   ]
-  const change = { type: 'end', deleteData: [{ service: 'head', cloud: 'here', slot: 0, generation: 1 }] }
-  const amendment = signStatement('amendment', { cluster: cluster.id, revision: 2, number: 1, change }, attacker.signer)
   const keyrings = [signKeyring(keyringWithAttacker(), attacker.signer)]
   const log = () => cloud.agent().stdout() + cloud.agent().stderr()
   const rejections = () => log().split('rejected a deployment').length - 1
   const earlier = rejections()
-  relay.inject({ deployments: refused, amendments: [encodeBase64url(amendment)], keyrings, ended: [cluster.id] })
-  await until('the amendment, which is handled last', () => log().includes('rejected a --via change') || undefined)
+  relay.inject({ deployments: refused, keyrings, ended: [cluster.id] })
+  await until('all rejections', () => rejections() - earlier >= refused.length || undefined)
   expect(rejections() - earlier).toBe(refused.length)
 
   // The agent waits before it contacts a coordinator that has sent something invalid. A restart skips the wait.

@@ -36,8 +36,6 @@ import { agentTagOf, type Enrollment } from '../enrollment/enrollment.ts'
 import { readKeyringPins } from '../enrollment/keyring-pins.ts'
 import { type EventLog, openEventLog } from '../events/event-log.ts'
 import { eventOfStatus } from '../events/instance-events.ts'
-import { createFailoverFence, type FailoverFence } from '../failover/failover-fence.ts'
-import { capacityFor } from '../failover/singleton-capacity.ts'
 import { createForwardingController, type ForwardingController } from '../forwarding/forwarding-controller.ts'
 import type { Journal } from '../journal/journal.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
@@ -50,7 +48,6 @@ import type { ClusterNodes } from '../mesh/cluster-nodes.ts'
 import { type CoordinatorMesh, createCoordinatorMesh } from '../mesh/coordinator-addresses.ts'
 import type { HostHooks } from '../mesh/open-host.ts'
 import { createPeerClient, type SendToPeer } from '../mesh/peer-agents.ts'
-import { createOrderHandler, type OrderHandler } from '../orders/order-handler.ts'
 import { type AllowanceController, createAllowanceController } from '../provisioning/allowance-controller.ts'
 import { type LaunchPolicy, openLaunchPolicy } from '../provisioning/launch-policy.ts'
 import { whySuspended } from '../provisioning/suspension.ts'
@@ -58,9 +55,11 @@ import { createReconciler, type Reconciler } from '../reconciler/reconciler.ts'
 import { moveResponseFor } from '../scaling/move-response.ts'
 import { deploymentInPhase } from '../scaling/overflow-cloud.ts'
 import { openScalingTargets, type ScalingTargets } from '../scaling/scaling-targets.ts'
+import { createSingletonFence, type SingletonFence } from '../singletons/singleton-fence.ts'
 import { awaitedVolume } from '../volumes/machine-volumes.ts'
 import { createVolumeController, type VolumeController } from '../volumes/volume-controller.ts'
 import { openClusterNodes } from './mesh-handlers.ts'
+import { createPeerHandler, type PeerHandler } from './peer-requests.ts'
 import { createReconcilerHooks } from './reconciler-hooks.ts'
 
 /** Dependencies of a running agent. */
@@ -116,8 +115,8 @@ export interface AgentComponents {
   readonly firstSeen: FirstSeen
   readonly sendToPeer: SendToPeer
   readonly budgets: BudgetController
-  readonly failoverFence: FailoverFence
-  readonly orderHandler: OrderHandler
+  readonly singletonFence: SingletonFence
+  readonly handlePeerRequest: PeerHandler
   readonly users: CloudUsers
   /** The agent tag on every resource that this agent creates. */
   readonly agentTag: string
@@ -246,9 +245,9 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   }
   const sendToPeer = createPeerClient(clock, clusterNodes)
   const budgets = createBudgetController({ ...deps, ...core, sendToPeer, deployments: deployments.all })
-  const failoverFence = createFailoverFence({ ...deps, ...core, sendToPeer })
-  const allButOrders = { ...core, sendToPeer, budgets, failoverFence }
-  const components: AgentComponents = { ...allButOrders, orderHandler: openOrderHandler(deps, allButOrders) }
+  const singletonFence = createSingletonFence({ ...deps, ...core, sendToPeer })
+  const others = { ...core, sendToPeer, budgets, singletonFence }
+  const components: AgentComponents = { ...others, handlePeerRequest: openPeerHandler(deps, others) }
   return components
 }
 
@@ -430,28 +429,18 @@ function openAssignments(
   })
 }
 
-function openOrderHandler(deps: AgentDeps, components: Omit<AgentComponents, 'orderHandler'>): OrderHandler {
-  const { clock, keys } = deps
+function openPeerHandler({ clock }: AgentDeps, components: Omit<AgentComponents, 'handlePeerRequest'>): PeerHandler {
   const now = () => clock.now()
   const sources = {
     ...components,
     now,
   }
-  return createOrderHandler({
-    ...deps,
-    ...components,
-    now,
-    peerReports: new Map(),
+  return createPeerHandler({
+    deployments: components.deployments,
     state: components.reconciler.state,
-    self: keys.identity.peer,
     costsOf(cluster) {
       const state = components.reconciler.state()
       return clusterCosts(state, cluster, recordsOf(state, cluster), now())
-    },
-    capacityFor(deployment, service) {
-      const inputs = { state: components.reconciler.state(), limits: components.launchPolicy.limits(), now: now() }
-      const quota = components.catalogPoller.current()?.quota
-      return capacityFor(deployment, service, inputs, quota && { quota, flavors: components.catalogPoller.flavors() })
     },
     buildClusterReport(deployment) {
       const state = components.reconciler.state()

@@ -2,16 +2,13 @@ import { instanceName } from '@muster/clouds/cloud/instance-name.ts'
 import { MeshError } from '@muster/mesh/mesh-error.ts'
 import {
   AGENT_PROTOCOL,
-  BACKUP_PROTOCOL,
   CONTEXT_PROTOCOL,
   DEFINITION_PROTOCOL,
   SCALING_PROTOCOL,
 } from '@muster/mesh/rpc/program-requests.ts'
 import { createGuestRateLimit, GUEST_SCALE_REQUESTS } from '../access/guest-rate-limit.ts'
-import { createBackupHandler } from '../backups/backup-handler.ts'
 import { guestAccountOf } from '../lifecycle/limits.ts'
 import { mayJoin } from '../lifecycle/next-record.ts'
-import { clusterFolder } from '../mesh/cluster-node.ts'
 import { type ClusterNodes, createClusterNodes } from '../mesh/cluster-nodes.ts'
 import { createCoordinatorRelay } from '../mesh/coordinator-addresses.ts'
 import { createScaleRequestHandler, scalingProtocolHandler } from '../scaling/scale-request-handler.ts'
@@ -32,12 +29,6 @@ export function openClusterNodes(
 ): ClusterNodes {
   const { keys } = deps
   const { changeNotifier, deployments, reconciler, assignments, coordinator } = components
-  const backups = createBackupHandler({
-    ...deps,
-    events: components.events,
-    deploymentOf: (cluster) => deployments.all().get(cluster),
-    folderOf: (cluster) => clusterFolder(deps, cluster),
-  })
   const guestOf = (cluster: string) => guestAccountOf(getComponents().launchPolicy.limits().userOf(cluster))
   const mayScale = createGuestRateLimit(deps.clock, GUEST_SCALE_REQUESTS, guestOf)
   const { announce } = deps.settings
@@ -71,10 +62,7 @@ export function openClusterNodes(
       programs.serve(CONTEXT_PROTOCOL, (request, peer, signal) =>
         assignments.handle(mesh.cluster, request, peer, signal),
       )
-      programs.serve(BACKUP_PROTOCOL, (request, peer, signal) => backups.handle(node, request, peer, signal))
-      programs.serve(AGENT_PROTOCOL, (request, peer, signal) =>
-        getComponents().orderHandler.handlePeerRequest(mesh.cluster, request, peer, signal),
-      )
+      programs.serve(AGENT_PROTOCOL, (request, peer) => getComponents().handlePeerRequest(mesh.cluster, request, peer))
       const handleScaling = scalingProtocolHandler(createScaleRequestHandler(node, { ...getComponents(), ...deps }))
       programs.serve(SCALING_PROTOCOL, async (request, peer, signal) => {
         if (!mayScale(mesh.cluster)) throw new MeshError('unreachable', 'Too many scale requests; try again later')

@@ -14,9 +14,7 @@ import { applyResponse } from '../coordinator-sync/apply-response.ts'
 import { createDuplicateAgentDetector } from '../coordinator-sync/duplicate-agent.ts'
 import { createSyncService } from '../coordinator-sync/sync-service.ts'
 import { agentReplacedError, type Enrollment, readEnrollment, writeEnrollment } from '../enrollment/enrollment.ts'
-import { createFailoverController } from '../failover/failover-controller.ts'
 import { mayExist } from '../lifecycle/instance-record.ts'
-import { createOrderService } from '../orders/order-service.ts'
 import { createClusterController } from '../provisioning/cluster-controller.ts'
 import { createRemoteDependents } from '../provisioning/remote-dependents.ts'
 import { createRemoteReadinessPoller } from '../provisioning/remote-readiness-poller.ts'
@@ -51,6 +49,7 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
       stateFolder: deps.settings.stateFolder,
       machines: (requestSignal) => fetchMachineList(components, requestSignal),
       handleMachines: components.handleMachines,
+      deployments: components.deployments,
       keyrings: components.keyrings,
       onPinned: () => changeNotifier.notify(),
       retryNow() {
@@ -67,17 +66,10 @@ export async function runAgent(deps: AgentDeps, { notify, signal }: RunOptions):
     catalogPoller.service,
     remoteReadinessPoller.service,
     remoteDependents.service,
-    components.failoverFence.service,
-    createFailoverController({
-      ...components,
-      clock,
-      identity: deps.keys.identity,
-      limits: components.launchPolicy.limits,
-    }),
+    components.singletonFence.service,
     components.budgets.service,
     components.allowances.service,
     createClusterController({ ...components, journal: deps.journal, clock, remoteReadinessPoller, remoteDependents }),
-    createOrderService({ ...components, clock }),
     ...createSyncServices(deps, components, connection),
     createNotifyService({
       clock,

@@ -25,11 +25,8 @@ export function serviceAssignment({ definition, bundle }: Deployment, name: stri
   const dependencies = service?.dependsOn === undefined ? {} : { dependsOn: service.dependsOn }
   if (bundle === undefined) return withVariants({ secrets: {}, ...dependencies })
   const seed = new Secret(bundle.seed)
-  // Secret names in a context cannot contain a slash, so no context can obtain the backup key.
-  const backupKey = clusterSecret(seed, `keep/${name}`).reveal()
-  const keep = service?.keep === undefined ? {} : { keep: { folders: service.keep, key: backupKey } }
   if (bundledContext === undefined)
-    return { ...withVariants({ secrets: {}, ...keep, ...dependencies }), isBare: service !== undefined }
+    return { ...withVariants({ secrets: {}, ...dependencies }), isBare: service !== undefined }
   const { reference: _, ...template } = bundledContext
   // The owner's client has already validated the placeholders.
   const context = { ...template, text: renderServiceContext(template.text, service ?? {}).text ?? template.text }
@@ -40,7 +37,6 @@ export function serviceAssignment({ definition, bundle }: Deployment, name: stri
   return withVariants({
     context,
     secrets: Object.fromEntries(secrets),
-    ...keep,
     ...dependencies,
   })
 }

@@ -17,6 +17,7 @@ const EXIT_BY_CODE: Readonly<Record<AgentErrorCode, ExitCode>> = {
   'not-enrolled': EXIT.badConfig,
   'no-key': EXIT.badConfig,
   replaced: EXIT.notPermitted,
+  'unknown-cluster': EXIT.usage,
   'not-ready': EXIT.tryAgain,
   'install-failed': EXIT.failed,
   'cannot-forward': EXIT.failed,

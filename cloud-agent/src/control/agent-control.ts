@@ -11,7 +11,9 @@ import { Type } from 'typebox'
 import { Value } from 'typebox/value'
 import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
 import { PROGRAM } from '../config/agent-version.ts'
+import type { Deployments } from '../deployments/deployments.ts'
 import { readKeyringPins } from '../enrollment/keyring-pins.ts'
+import { ClustersCommand, handleClustersCommand } from './end-cluster.ts'
 import type { ListedMachine } from './machine-list.ts'
 
 /** File name of the control socket in the state folder. */
@@ -34,12 +36,13 @@ export interface AgentControlDeps {
   handleMachines(request: CloudMachinesRequest): CloudMachinesResponse
   /** Clears the backoffs for errors that an operator has to fix, so that launches are retried now. */
   retryNow(): void
+  readonly deployments: Pick<Deployments, 'all' | 'end'>
   readonly keyrings: Pick<OwnerKeyrings, 'pin' | 'of'>
   /** Called after the pinned keyrings were read again. */
   onPinned(): void
 }
 
-/** Serves the local control socket: `instances` (the running agent holds the journal lock), `machines`, `try-again`, `trust`. */
+/** Serves the local control socket: `instances` (the running agent holds the journal lock), `machines`, `clusters`, `try-again`, `trust`. */
 export function createAgentControl(deps: AgentControlDeps): Service {
   return createControlService({
     ...deps,
@@ -51,6 +54,10 @@ export function createAgentControl(deps: AgentControlDeps): Service {
       const { command } = message
       if (Value.Check(MachinesCommand, message)) {
         await client.send(deps.handleMachines(message.request))
+        return true
+      }
+      if (Value.Check(ClustersCommand, message)) {
+        await client.send(handleClustersCommand(message, deps.deployments))
         return true
       }
       if (command === 'try-again') {

@@ -3,7 +3,6 @@ import { toWireCatalog } from '@muster/clouds/cloud/wire-catalog.ts'
 import {
   type CloudReport,
   type ClusterReport,
-  failoverKeyOf,
   MAX_AGENT_CLUSTERS,
 } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
@@ -18,7 +17,6 @@ import type { SignedUsers } from '../access/signed-users.ts'
 import type { Assignments } from '../assignments/assignments.ts'
 import type { CatalogPoller } from '../catalog/catalog-poller.ts'
 import { PROGRAM } from '../config/agent-version.ts'
-import { amendmentNumberOf } from '../deployments/effective-deployment.ts'
 import { type Deployment, isAutoscaled } from '../deployments/open-deployment.ts'
 import type { EventLog } from '../events/event-log.ts'
 import type { ForwardingController } from '../forwarding/forwarding-controller.ts'
@@ -126,12 +124,8 @@ export function collectStatus(sources: StatusSources): AgentStatus {
       cluster: deployment.cluster,
       revision: deployment.revision,
       digest: deployment.digest,
-      amendment: amendmentNumberOf(deployment),
-      failovers: deployment.failovers.map(failoverKeyOf),
     })),
     upload: sources.upload(),
-    amendments: deployments.flatMap(({ amendment }) => amendment?.signed ?? []),
-    failovers: deployments.flatMap(({ cluster, failovers }) => failovers.map((failover) => ({ cluster, failover }))),
     keyrings: sources.keyrings.latestVersions(),
     ...(sources.signedUsers === undefined
       ? {}

@@ -1,6 +1,4 @@
-import { openAmendment } from '@muster/clusters/revisions/verify-revision.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
-import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type { AgentExchangeResponse } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
@@ -8,7 +6,6 @@ import type { CloudOwner } from '../access/cloud-owner.ts'
 import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
 import type { SignedUsers } from '../access/signed-users.ts'
 import type { Deployments } from '../deployments/deployments.ts'
-import { amendmentNumberOf } from '../deployments/effective-deployment.ts'
 import type { EventLog } from '../events/event-log.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
 import type { Reconciler } from '../reconciler/reconciler.ts'
@@ -30,7 +27,7 @@ const REJECTION_RETENTION_MS = 3_600_000
 
 /** The components that a coordinator response updates. */
 export interface ResponseTargets {
-  readonly deployments: Pick<Deployments, 'accept' | 'all' | 'amend' | 'failover' | 'forget'>
+  readonly deployments: Pick<Deployments, 'accept' | 'all' | 'forget'>
   readonly reconciler: Pick<Reconciler, 'state'>
   readonly events: Pick<EventLog, 'add'>
   readonly keyrings: Pick<OwnerKeyrings, 'apply' | 'prune' | 'adopt'>
@@ -44,7 +41,7 @@ export interface ResponseTargets {
 }
 
 /**
- * Applies a coordinator response: ownership, access lists, deployments, changes to them, and terminated clusters.
+ * Applies a coordinator response: ownership, access lists, deployments, and terminated clusters.
  *
  * @returns false if the next request should be delayed, because it would fail in the same way
  */
@@ -55,10 +52,8 @@ export async function applyResponse(response: AgentExchangeResponse, targets: Re
   let isApplied = isOwnerVerified && isAccessListValid
   // A guest can provoke these rejections, so they must not delay the next request, which carries the owner's changes.
   await acceptDeployments(response, targets)
-  for (const signed of response.amendments ?? []) applyAmendment(signed, targets)
-  for (const { cluster, failover } of response.failovers ?? []) deployments.failover(cluster, failover)
   for (const cluster of response.ended) {
-    // Forgetting a cluster deletes its backups and leaks any machines, so the coordinator's message alone is not enough.
+    // Forgetting a cluster leaks any machines, so the coordinator's message alone is not enough.
     const isOver =
       deployments.all().get(cluster)?.isTerminating !== false && recordsOf(reconciler.state(), cluster).length === 0
     isApplied &&= isOver
@@ -88,21 +83,6 @@ async function acceptDeployments(response: AgentExchangeResponse, targets: Respo
   }
   for (const [cluster, { at }] of deploymentRejections) {
     if (!deployments.all().has(cluster) && now() - at > REJECTION_RETENTION_MS) deploymentRejections.delete(cluster)
-  }
-}
-
-/** Applies a `--via` change that another agent received. */
-function applyAmendment(signed: string, { deployments, log }: ResponseTargets): void {
-  try {
-    const verified = openAmendment(signed)
-    const { cluster, revision, number } = verified.content
-    deployments.amend(verified)
-    const current = deployments.all().get(cluster)
-    if (current !== undefined && (current.revision > revision || amendmentNumberOf(current) >= number)) return
-    log.error({ cluster, revision }, 'rejected a --via change that the coordinator relayed')
-  } catch (error) {
-    if (!(error instanceof CodedError)) throw error
-    log.error({ error }, 'rejected a --via change that the coordinator relayed')
   }
 }
 

@@ -1,11 +1,9 @@
 import {
   type AgentExchange,
   type ClusterReport,
-  MAX_AMENDMENTS,
   MAX_REPORTED_DAYS,
 } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ClusterDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
-import { MAX_FAILOVERS } from '@muster/protocol/wire/clusters/deployments.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 
 /** The agent's full status, whether or not it has changed. */
@@ -23,8 +21,6 @@ export interface AcknowledgedStatus {
   readonly clusters: ReadonlyMap<string, string>
   /** Daily costs, keyed by cluster ID and day, separated by a space. */
   readonly costs: ReadonlyMap<string, string>
-  /** The signatures of amendments and failovers. */
-  readonly changes: ReadonlySet<string>
   /** The last signed deployment that was uploaded. */
   readonly upload: string
 }
@@ -35,7 +31,6 @@ export const NOTHING_ACKNOWLEDGED: AcknowledgedStatus = {
   catalog: '',
   clusters: new Map(),
   costs: new Map(),
-  changes: new Set(),
   upload: '',
 }
 
@@ -70,8 +65,6 @@ export function nextExchange(status: AgentStatus, acknowledged: AcknowledgedStat
   const catalogJson = catalog === undefined ? acknowledged.catalog : JSON.stringify(catalog)
   const { clusters, baseline } = changedReports(status.clusters, acknowledged.clusters)
   const costs = changedDays(status.costs ?? [], acknowledged.costs)
-  const { amendments, failovers, changes } = newChanges(status, acknowledged.changes)
-  const hasNewAmendmentsOrFailovers = amendments.length + failovers.length > 0
   const hasNewCatalog = catalog !== undefined && catalogJson !== acknowledged.catalog
   return {
     body: {
@@ -82,13 +75,11 @@ export function nextExchange(status: AgentStatus, acknowledged: AcknowledgedStat
       received,
       isEnabled,
       ...(costs.days.length === 0 ? {} : { costs: costs.days }),
-      ...(hasNewAmendmentsOrFailovers ? { amendments, failovers } : {}),
       ...(keyrings.length === 0 ? {} : { keyrings }),
       ...withoutUndefined({ access: status.access, owner: status.owner }),
     },
     hasChanged:
       hasNewCatalog ||
-      hasNewAmendmentsOrFailovers ||
       [clusters, costs.days, events].some(({ length }) => length > 0) ||
       reportJson !== acknowledged.report,
     acknowledged: {
@@ -97,18 +88,8 @@ export function nextExchange(status: AgentStatus, acknowledged: AcknowledgedStat
       catalog: catalogJson,
       clusters: baseline,
       costs: costs.baseline,
-      changes,
     },
   }
-}
-
-/** Returns the unacknowledged amendments and failovers that fit, and the baseline after they are acknowledged. */
-function newChanges({ amendments: all = [], failovers: moves = [] }: AgentStatus, acknowledged: ReadonlySet<string>) {
-  const amendments = all.filter((signed) => !acknowledged.has(signed)).slice(0, MAX_AMENDMENTS)
-  const failovers = moves.filter(({ failover }) => !acknowledged.has(failover.signature)).slice(0, MAX_FAILOVERS)
-  const signaturesOf = (some: typeof moves) => some.map(({ failover }) => failover.signature)
-  const known = [...all, ...signaturesOf(moves)].filter((signature) => acknowledged.has(signature))
-  return { amendments, failovers, changes: new Set([...known, ...amendments, ...signaturesOf(failovers)]) }
 }
 
 /** Returns the changed reports that fit (at least one), and the baseline after they are acknowledged. */

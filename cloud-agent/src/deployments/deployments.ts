@@ -1,12 +1,6 @@
 import { isPastEndTime } from '@muster/clusters/deploy/end-time.ts'
-import { isFailoverSettled } from '@muster/clusters/failover/failovers.ts'
 import { requireNumbersInRange } from '@muster/clusters/revisions/number-limits.ts'
-import {
-  isNewerAmendment,
-  openAmendment,
-  type VerifiedAmendment,
-  verifyDeployment,
-} from '@muster/clusters/revisions/verify-revision.ts'
+import { verifyDeployment } from '@muster/clusters/revisions/verify-revision.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { verifyDefinition as verifyMeshDefinition } from '@muster/mesh/trust/definition.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
@@ -16,34 +10,29 @@ import {
   type Authority,
   authorityUnder,
   chainHeadOf,
-  mayDeploy,
   openTrustedDefinition,
   type SignedDefinition,
   verifyDefinition,
 } from '@muster/protocol/orders/signed-definition.ts'
-import { isFailoverSigned } from '@muster/protocol/orders/signed-failover.ts'
-import { Failover, MAX_FAILOVERS } from '@muster/protocol/wire/clusters/deployments.ts'
 import { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import { Type } from 'typebox'
 import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
 import type { Journal } from '../journal/journal.ts'
 import { DeploymentError } from './deployment-error.ts'
-import { type DeploymentChanges, effectiveDeployment } from './effective-deployment.ts'
 import { findEnded, predatesDeletion, recordEnded } from './ended-clusters.ts'
 import { type Deployment, openDeployment, type Recipient } from './open-deployment.ts'
 import { RemovedServices, removedServices } from './removed-services.ts'
 
 /** Persistent store of each cluster's latest deployment. Nothing gets in unless the cluster's owner has signed it. */
 export interface Deployments {
-  /** The deployments in effect, including amendments and failovers, by cluster ID. */
+  /** The deployments in effect, by cluster ID. */
   all(): ReadonlyMap<string, Deployment>
   /** Who may sign for a cluster, under the newest known keyring of its owner. Undefined if the cluster is unknown. */
   authorityOf(cluster: string): Authority | undefined
   /**
-   * Verifies and persists a newer deployment, and discards the previous amendment.
+   * Verifies and persists a newer deployment.
    *
    * @param from - only the coordinator is believed about the owner's login and groups
    * @returns the reason for rejection, or undefined if it was accepted or is already in effect
@@ -53,21 +42,6 @@ export interface Deployments {
   /** The latest deployment as it was signed, for peer agents and for a coordinator that has lost it. */
   rawRequestOf(cluster: string): DeploymentRequest | undefined
   /**
-   * Persists and applies an amendment.
-   *
-   * @returns false if its signer is not authorized, it is for a different revision, or it is not newer than the current
-   * amendment
-   * @throws {DeployError} count-refused; also if the journal cannot be written
-   */
-  amend(verified: VerifiedAmendment): boolean
-  /**
-   * Persists a failover. It takes effect only if the singleton was assigned to the signer's cloud.
-   *
-   * @returns false if no agent of the cluster signed it, or too many failovers are stored
-   * @throws if the journal cannot be written
-   */
-  failover(cluster: string, failover: Failover): boolean
-  /**
    * Marks clusters that are past their `endsAt` as terminating, until they are deployed again. This works without the
    * coordinator, because leftover machines cost money.
    *
@@ -75,6 +49,8 @@ export interface Deployments {
    * @returns the deployments that expired in this call
    */
   terminateExpired(now: number): readonly Deployment[]
+  /** Terminates a cluster in this cloud until its next revision. @throws if the journal cannot be written */
+  end(cluster: string): void
   /** Deletes everything stored for a cluster that has fully terminated, except the fact that it has. */
   forget(cluster: string): void
   /** Number of deployments rejected since the agent started. */
@@ -94,18 +70,17 @@ export interface DeploymentsDeps {
   onChange(cluster: string): void
 }
 
-/** A revision as it was signed, without amendments and failovers. */
+/** A revision as it was signed. */
 interface SignedRevision {
   readonly deployment: Deployment
   readonly definition: SignedDefinition
 }
 
-const Failovers = Type.Array(Failover)
 const DEPLOYMENT_PREFIX = 'deployment '
 /** The revision that removed this cloud from the cluster. The one before it is kept too: see `dismiss`. */
 const FAREWELL_PREFIX = 'farewell '
-const AMENDMENT_PREFIX = 'amendment '
-const FAILOVERS_PREFIX = 'failovers '
+/** The digest of the revision that was ended on this host. */
+const ENDED_HERE_PREFIX = 'ended-here '
 const REMOVED_SERVICES_PREFIX = 'removed-services '
 
 /** Loads the deployments from the journal and checks their signatures again. */
@@ -114,13 +89,12 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
   const signed = new Map<string, SignedRevision>()
   const effective = new Map<string, Deployment>()
   let rejectionCount = 0
-  const store = (revision: SignedRevision, changes: DeploymentChanges) => {
+  const store = (revision: SignedRevision) => {
     const { deployment } = revision
-    const updatedDeployment = effectiveDeployment(deployment, changes)
+    const isEndedHere = journal.getEntry(ENDED_HERE_PREFIX + deployment.cluster) === deployment.digest
     signed.set(deployment.cluster, revision)
-    effective.set(deployment.cluster, updatedDeployment)
+    effective.set(deployment.cluster, isEndedHere ? { ...asEnded(deployment), isDismissed: true } : deployment)
   }
-  const failoversOf = (cluster: string) => effective.get(cluster)?.failovers ?? []
   const stored = (name: string) => decodeJson(DeploymentRequest, JSON.stringify(journal.getEntry(name) ?? null))
   const authorityOf = (cluster: string) => {
     const { definition, deployment } = signed.get(cluster) ?? {}
@@ -149,7 +123,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
       continue
     }
     const deployment = withRemovedServices(withoutReplay(loaded.deployment, journal), deps)
-    store({ ...loaded, deployment }, storedChanges(deployment, deps))
+    store({ ...loaded, deployment })
   }
 
   /** Verifies a request against its owner's keyring. An account's first keyring is trusted on first use. */
@@ -198,20 +172,16 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
     keyrings.advance(next.definition.authority.keyring)
     if (current?.deployment.signedDefinition !== undefined && next.deployment.signedDefinition === undefined) {
       journal.setEntry(FAREWELL_PREFIX + cluster, request)
-      store(dismiss(current, next), { amendment: undefined, failovers: [] })
+      store(dismiss(current, next))
     } else {
       const removed = removedServices(current?.deployment, next.deployment.definition.services)
       // Save the removed services first: they cannot be recovered once the previous definition is overwritten.
       journal.setEntry(REMOVED_SERVICES_PREFIX + cluster, removed)
       journal.setEntry(DEPLOYMENT_PREFIX + cluster, request)
-      const failovers = failoversOf(cluster).filter((item) => !isFailoverSettled(next.deployment.machines, item))
-      store(
-        { ...next, deployment: { ...next.deployment, removedServices: removed } },
-        { amendment: undefined, failovers },
-      )
+      store({ ...next, deployment: { ...next.deployment, removedServices: removed } })
       journal.deleteEntry(FAREWELL_PREFIX + cluster)
     }
-    journal.deleteEntry(AMENDMENT_PREFIX + cluster)
+    journal.deleteEntry(ENDED_HERE_PREFIX + cluster)
   }
 
   const reject = ({ cluster, revision }: DeploymentRequest, error: CodedError<string>) => {
@@ -250,37 +220,6 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
       log.info({ cluster, revision: request.revision }, 'applied a deployment')
       return undefined
     },
-    amend(verified) {
-      const { cluster, revision, number } = verified.content
-      const current = signed.get(cluster)
-      const authority = authorityOf(cluster)
-      if (current?.deployment.revision !== revision || authority === undefined || !mayDeploy(authority, verified.by)) {
-        return false
-      }
-      if (!isNewerAmendment(verified, effective.get(cluster)?.amendment)) return false
-      const changes = { amendment: verified, failovers: failoversOf(cluster) }
-      // Dry run, so that an invalid amendment throws before it is persisted.
-      effectiveDeployment(current.deployment, changes)
-      journal.setEntry(AMENDMENT_PREFIX + cluster, verified.signed)
-      store(current, changes)
-      log.info({ cluster, revision, amendment: number }, 'applied a change made with --via')
-      deps.onChange(cluster)
-      return true
-    },
-    failover(cluster, failover) {
-      const current = signed.get(cluster)
-      const storedFailovers = failoversOf(cluster)
-      const isKnown = storedFailovers.some(({ signature }) => signature === failover.signature)
-      if (current === undefined || !isSignedByClusterAgent(current.deployment, failover)) return false
-      if (isKnown || isFailoverSettled(current.deployment.machines, failover)) return true
-      if (storedFailovers.length >= MAX_FAILOVERS) return false
-      const failovers = [...storedFailovers, failover]
-      journal.setEntry(FAILOVERS_PREFIX + cluster, failovers)
-      store(current, { amendment: effective.get(cluster)?.amendment, failovers })
-      log.info({ cluster, service: failover.service, cloud: failover.cloud }, 'applied a failover')
-      deps.onChange(cluster)
-      return true
-    },
     terminateExpired(now) {
       const overdue = [...effective.values()].filter(
         ({ isTerminating, definition }) => !isTerminating && isPastEndTime(definition, now),
@@ -291,16 +230,18 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
       }
       return overdue
     },
+    end(cluster) {
+      const current = signed.get(cluster)
+      if (current === undefined) return
+      journal.setEntry(ENDED_HERE_PREFIX + cluster, current.deployment.digest)
+      store(current)
+      log.info({ cluster }, 'the cluster was ended on this host')
+      deps.onChange(cluster)
+    },
     forget(cluster) {
       const current = signed.get(cluster)
       if (current !== undefined) recordEnded(journal, current.deployment, current.definition.authority.access?.version)
-      for (const prefix of [
-        DEPLOYMENT_PREFIX,
-        FAREWELL_PREFIX,
-        AMENDMENT_PREFIX,
-        FAILOVERS_PREFIX,
-        REMOVED_SERVICES_PREFIX,
-      ]) {
+      for (const prefix of [DEPLOYMENT_PREFIX, FAREWELL_PREFIX, ENDED_HERE_PREFIX, REMOVED_SERVICES_PREFIX]) {
         journal.deleteEntry(prefix + cluster)
       }
       signed.delete(cluster)
@@ -334,34 +275,9 @@ function asEnded(deployment: Deployment): Deployment {
   return { ...deployment, isTerminating: true, bundle: undefined }
 }
 
-function isSignedByClusterAgent({ cluster, definition }: Deployment, failover: Failover): boolean {
-  const isAgent = definition.clouds.some(({ agents = [] }) => agents.some(({ peer }) => peer === failover.by))
-  return isAgent && isFailoverSigned(cluster, failover)
-}
-
 function withRemovedServices(deployment: Deployment, { journal }: DeploymentsDeps): Deployment {
   const stored = JSON.stringify(journal.getEntry(REMOVED_SERVICES_PREFIX + deployment.cluster) ?? [])
   return { ...deployment, removedServices: decodeJson(RemovedServices, stored) ?? [] }
-}
-
-/** Loads the stored amendment for this revision, and the failovers that the deployment does not include yet. */
-function storedChanges(deployment: Deployment, { journal, log }: DeploymentsDeps): DeploymentChanges {
-  const { cluster, revision, machines } = deployment
-  const storedFailovers =
-    decodeJson(Failovers, JSON.stringify(journal.getEntry(FAILOVERS_PREFIX + cluster) ?? [])) ?? []
-  const failovers = storedFailovers.filter((item) => !isFailoverSettled(machines, item))
-  const amended = journal.getEntry(AMENDMENT_PREFIX + cluster)
-  if (typeof amended !== 'string') return { amendment: undefined, failovers }
-  try {
-    const amendment = openAmendment(amended)
-    if (amendment.content.revision !== revision) return { amendment: undefined, failovers }
-    effectiveDeployment(deployment, { amendment, failovers })
-    return { amendment, failovers }
-  } catch (error) {
-    if (!(error instanceof CodedError)) throw error
-    log.error({ cluster, error }, 'ignoring an invalid stored --via change')
-    return { amendment: undefined, failovers }
-  }
 }
 
 /** Returns an operational error instead of throwing it. */

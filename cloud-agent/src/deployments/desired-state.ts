@@ -2,14 +2,13 @@ import { hash } from 'node:crypto'
 import { instanceName } from '@muster/clouds/cloud/instance-name.ts'
 import { isOverflowCloud } from '@muster/clusters/definition/cloud-phase.ts'
 import { isStateful } from '@muster/clusters/definition/stateful.ts'
-import { lastMoveGeneration } from '@muster/clusters/failover/failovers.ts'
+import { lastMoveGeneration } from '@muster/clusters/planning/singletons.ts'
 import type { ClusterService, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { DesiredState, ServiceSpec } from '../lifecycle/diff-desired-state.ts'
 import type { MachineSize } from '../lifecycle/instance-record.ts'
 import type { MachineControls } from '../lifecycle/retention.ts'
 import { dependentsOf } from './dependents.ts'
-import { lastFailoverGeneration } from './effective-deployment.ts'
 import type { Deployment } from './open-deployment.ts'
 import { plannedLimit, unplannedCount, workerBounds } from './worker-bounds.ts'
 
@@ -55,10 +54,10 @@ export function desiredStateOf(
             )
           : 0,
       ...(service.kind === 'scalable' && plannedLimit(deployment, service)),
-      ...(hasMoved(deployment, service.name) ? { isFailingOver: !deployment.isTerminating } : {}),
+      ...(here?.leftIn !== undefined ? { isMovingAway: !deployment.isTerminating } : {}),
       ...(isEvacuating && service.kind === 'scalable' ? { isEvacuating: true } : {}),
       lastUsedGeneration: Math.max(
-        lastUsedGeneration(deployment, service.name),
+        lastMoveGeneration(deployment.machines, service.name),
         lastConfirmedGeneration(deployment, service.name),
       ),
       dependsOn: service.dependsOn ?? [],
@@ -103,20 +102,6 @@ function controlsOf({
 function lastConfirmedGeneration({ deleteData, cloud }: Deployment, service: string): number {
   const confirmed = deleteData.filter((slot) => slot.service === service && slot.cloud === cloud)
   return Math.max(0, ...confirmed.map(({ generation }) => generation))
-}
-
-/** Whether a singleton that used to be here has moved to another cloud. */
-function hasMoved(deployment: Deployment, service: string): boolean {
-  const here = machinesHere(deployment, service)
-  return here?.leftIn !== undefined || (here?.count === 0 && lastFailoverGeneration(deployment, service) > 0)
-}
-
-/**
- * The generation that a singleton's next machine must exceed. Generations increase across all clouds, even if the
- * previous cloud is unreachable.
- */
-export function lastUsedGeneration(deployment: Deployment, service: string): number {
-  return Math.max(lastMoveGeneration(deployment.machines, service), lastFailoverGeneration(deployment, service))
 }
 
 /** How many machines of a service are desired in other clouds but not ready yet. */

@@ -1,10 +1,5 @@
 import { isSelfScaling } from '@muster/clusters/definition/scalable-services.ts'
-import {
-  type VerifiedAmendment,
-  verifyBundle,
-  verifyDeployment,
-  verifyDocument,
-} from '@muster/clusters/revisions/verify-revision.ts'
+import { verifyBundle, verifyDeployment, verifyDocument } from '@muster/clusters/revisions/verify-revision.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { openSealed } from '@muster/protocol/orders/sealed.ts'
@@ -16,7 +11,6 @@ import {
   type DeployedMachines,
   type DesiredState,
   type DrainedMachines,
-  type Failover,
   type MachineRestarts,
   type MachineSlots,
 } from '@muster/protocol/wire/clusters/deployments.ts'
@@ -73,7 +67,7 @@ export interface Deployment {
   readonly drained: Readonly<DrainedMachines>
   /** Whether the cluster is terminating because it is past its `endsAt`. Tracked by this agent and not signed. */
   readonly isExpired?: boolean
-  /** Whether it is terminating only here, because this cloud was removed from it. Tracked by this agent and not signed. */
+  /** Whether it is terminating only here, because this cloud was removed from it or it was ended on this host. Not signed. */
   readonly isDismissed?: boolean
   /** Whether launches are paused. Running machines stay, and still scale down when idle. */
   readonly isPaused: boolean
@@ -95,10 +89,6 @@ export interface Deployment {
   readonly roster?: Roster | undefined
   /** The decrypted contexts. Undefined if the cluster is terminating. */
   readonly bundle: ContextBundle | undefined
-  /** The owner's latest change made with `--via`. The fields above already reflect it. */
-  readonly amendment: VerifiedAmendment | undefined
-  /** Failovers since this revision was signed. They are already reflected in `machines`. */
-  readonly failovers: readonly Failover[]
 }
 
 /** Whether the cluster autoscales its workers, from a queue or in vacuum mode. */
@@ -149,13 +139,11 @@ export async function openDeployment(
     cloud: cloud?.name ?? NO_CLOUD,
     ...fieldsOf({ ...claims.state, isEnding }),
     bundle,
-    amendment: undefined,
-    failovers: [],
   }
 }
 
 /** Converts a desired state to the fields of a `Deployment`. */
-export function fieldsOf(state: DesiredState) {
+function fieldsOf(state: DesiredState) {
   const {
     machines,
     drained,
@@ -177,25 +165,6 @@ export function fieldsOf(state: DesiredState) {
     ...requests,
     ...withoutUndefined({ roster: state.roster }),
   } satisfies Partial<Deployment>
-}
-
-/** The inverse of `fieldsOf`. */
-export function stateOf(deployment: Deployment): DesiredState {
-  const { isTerminating, isPaused, preferredCloud, deleteDataAtEnd } = deployment
-  return {
-    isEnding: isTerminating,
-    machines: [...deployment.machines],
-    drained: [...deployment.drained],
-    isPaused,
-    leaving: [...deployment.evacuatingClouds],
-    ...(preferredCloud === undefined ? {} : { destination: preferredCloud }),
-    stopped: [...deployment.stopped],
-    restarts: [...deployment.restarts],
-    toReplace: [...deployment.toReplace],
-    deleteData: [...deployment.deleteData],
-    deleteDataAtEnd,
-    ...withoutUndefined({ roster: deployment.roster }),
-  }
 }
 
 async function openBundle(

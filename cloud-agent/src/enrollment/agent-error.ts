@@ -9,6 +9,7 @@ import { CodedError } from '@muster/protocol/errors/coded-error.ts'
  * - `no-key`: the key that the agent enrolled with is missing
  * - `replaced`: the cloud was removed or has a different agent now
  * - `not-ready`: the running agent is not responding
+ * - `unknown-cluster`: a name does not identify one cluster in this cloud
  * - `install-failed`: this machine could not be set up as a gateway
  * - `cannot-forward`: the kernel's NAT rules cannot be changed
  */
@@ -20,6 +21,7 @@ export type AgentErrorCode =
   | 'no-key'
   | 'replaced'
   | 'not-ready'
+  | 'unknown-cluster'
   | 'install-failed'
   | 'cannot-forward'
 

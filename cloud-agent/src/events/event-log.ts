@@ -10,8 +10,6 @@ export interface EventLog {
   pending(): readonly AgentEvent[]
   /** Marks all events up to this number as acknowledged. */
   confirm(number: number): void
-  /** A cluster's events after the given number, for `--via`. Includes those acknowledged since the agent started. */
-  ofCluster(cluster: string, after: number): readonly AgentEvent[]
 }
 
 /** Maximum number of events retained across all clusters. */
@@ -44,6 +42,7 @@ export function openEventLog(store: EventStore, onFault: (error: unknown) => voi
   const removeTo = (number: number) => {
     if (number <= removedUpTo) return
     removedUpTo = number
+    events = events.filter((event) => event.number > number)
     write(() => store.removeTo(number))
   }
   const drop = (number: number) => {
@@ -61,9 +60,8 @@ export function openEventLog(store: EventStore, onFault: (error: unknown) => voi
       write(() => store.add(number, event))
       if (events.length > MAX_RETAINED) drop(eventToDrop(events))
     },
-    pending: () => events.filter((event) => event.number > removedUpTo).slice(0, MAX_EVENTS_PER_REQUEST),
+    pending: () => events.slice(0, MAX_EVENTS_PER_REQUEST),
     confirm: removeTo,
-    ofCluster: (cluster, after) => events.filter((event) => event.cluster === cluster && event.number > after),
   }
 }
 

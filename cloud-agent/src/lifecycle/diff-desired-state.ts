@@ -48,10 +48,10 @@ export interface ServiceSpec {
    */
   readonly notReadyElsewhere: number
   /**
-   * Whether this singleton is failing over to another cloud. It starts there only after it is gone here, so dependents
+   * Whether this singleton is moving to another cloud. It starts there only after it is gone here, so dependents
    * must not delay its termination.
    */
-  readonly isFailingOver?: boolean
+  readonly isMovingAway?: boolean
   /** The highest generation used in any cloud. New machines get a higher one. @default 0 */
   readonly lastUsedGeneration?: number
   /** Services that must be ready first. */
@@ -197,7 +197,7 @@ function diffService(
   )
   const added = newRecords(desired, service, slots, { ...inputs, serviceRecords, staying: [...current, ...resumed] })
   const isRetainedForDependents =
-    service.count === 0 && service.isFailingOver !== true && hasDependents(desired, service, records)
+    service.count === 0 && service.isMovingAway !== true && hasDependents(desired, service, records)
   const surplus = isRetainedForDependents
     ? []
     : surplusToDrain(service, current, outdated, isCordoned).filter(
@@ -241,7 +241,7 @@ function removalUpdates(desired: DesiredState, record: InstanceRecord, inputs: D
     : retainUpdates(desired, record)
 }
 
-/** Terminates a machine on its owner's order, with any data. It drains first, which takes the last backup, unless it cannot respond. */
+/** Terminates a machine on its owner's order, with any data. It drains first, unless it cannot respond. */
 function confirmedUpdateFor(
   reason: 'scale-down' | 'replaced',
   record: InstanceRecord,

@@ -9,7 +9,7 @@ import { usageOf } from './usage.ts'
 import { whyPending } from './why-pending.ts'
 
 /** The inputs that determine whether this cloud can launch a machine. */
-export interface CapacityView {
+interface CapacityView {
   readonly state: Pick<AgentState, 'records' | 'spending' | 'backoffs' | 'alarm'>
   readonly limits: CloudLimits
   /** The remaining quota reported by the cloud. Omit it to ignore the quota and let the launch attempt decide. */
@@ -19,8 +19,7 @@ export interface CapacityView {
 }
 
 /**
- * How long a fixed service's machine must be pending before it preempts workers. The delay leaves time for a failover
- * instead.
+ * How long a fixed service's machine must be pending before it preempts workers. Capacity often frees up by itself.
  */
 const PREEMPTION_DELAY_MS = 90_000
 /** Drain timeout for preempted workers. Jobs that run longer are requeued elsewhere. */
@@ -86,7 +85,7 @@ export function workersToPreempt(
 }
 
 /** Whether a machine could launch if the given records were gone. */
-export function canStartWithout(
+function canStartWithout(
   gone: readonly InstanceRecord[],
   record: InstanceRecord,
   { state, limits, quota, now }: CapacityView,

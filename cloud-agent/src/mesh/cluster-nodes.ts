@@ -14,8 +14,6 @@ export interface ClusterNodes {
   readonly service: Service
   /** Multiaddrs at which this agent is reachable, best first. Empty until the service is ready. */
   addresses(): readonly string[]
-  /** The shared network host, or undefined if the service is not running. */
-  network(): NetworkHost | undefined
   /** The cluster's mesh node, or undefined if none is running. */
   nodeOf(cluster: string): MeshNode | undefined
   /** The error message if the cluster's node could not be started. */
@@ -99,7 +97,6 @@ export function createClusterNodes(deps: ClusterNodesDeps): ClusterNodes {
     // Include relay addresses even before the relay confirms them: user-data cannot be changed after launch.
     addresses: () =>
       host === undefined ? [] : [...new Set([...host.addresses(), ...deps.relays().map(throughRelay)])],
-    network: () => host,
     nodeOf: (cluster) => nodes.get(cluster)?.node,
     problemOf: (cluster) => problems.get(cluster),
     service: {

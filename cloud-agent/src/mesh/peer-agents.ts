@@ -3,7 +3,6 @@ import { AGENT_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
 import { type PeerRequest, PeerResponse } from '@muster/protocol/wire/clusters/peer-agents.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
-import type { Deployments } from '../deployments/deployments.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import type { ClusterNodes } from './cluster-nodes.ts'
 
@@ -26,12 +25,7 @@ export type SendToPeer = <Request extends PeerRequest>(
   signal: AbortSignal,
 ) => Promise<Extract<PeerResponse, { readonly type: Request['type'] }> | undefined>
 
-/**
- * Request timeout. It is short because a user may be waiting. Console requests have a longer one because they call the
- * cloud.
- */
 const REQUEST_TIMEOUT_MS = 5_000
-const CONSOLE_TIMEOUT_MS = 12_000
 
 /** Lists the agents of a cluster's other clouds. */
 export function peerAgentsOf({ definition, cloud: localCloud }: Deployment): readonly PeerAgent[] {
@@ -48,7 +42,7 @@ export function createPeerClient(clock: Clock, clusterNodes: Pick<ClusterNodes, 
     request: Request,
     signal: AbortSignal,
   ) => {
-    const deadline = timeoutSignal(clock, request.type === 'console' ? CONSOLE_TIMEOUT_MS : REQUEST_TIMEOUT_MS, signal)
+    const deadline = timeoutSignal(clock, REQUEST_TIMEOUT_MS, signal)
     try {
       const body = encodeJson(request)
       const bytes = await clusterNodes.nodeOf(cluster)?.programs.send(peer, AGENT_PROTOCOL, body, deadline.signal)
@@ -64,34 +58,4 @@ export function createPeerClient(clock: Clock, clusterNodes: Pick<ClusterNodes, 
       deadline.cancel()
     }
   }
-}
-
-/** Dependencies of `requestAfterSync`. */
-interface RequestAfterSyncDeps {
-  readonly deployments: Pick<Deployments, 'rawRequestOf'>
-  readonly sendToPeer: SendToPeer
-}
-
-/**
- * Sends a request that a peer agent can only serve once it has the current deployment. If the peer is behind, this
- * sends it the deployment and amendment, then retries.
- *
- * @param request - sends the request; may be called twice
- * @returns the response, or undefined if the peer is unreachable
- */
-export async function requestAfterSync<Response extends { readonly isFollowed: boolean }>(
-  { cluster, amendment }: Deployment,
-  peerAgent: PeerAgent,
-  request: () => Promise<Response | undefined>,
-  { deployments, sendToPeer }: RequestAfterSyncDeps,
-  signal: AbortSignal,
-): Promise<Response | undefined> {
-  const response = await request()
-  if (response === undefined || response.isFollowed) return response
-  const deploymentRequest = deployments.rawRequestOf(cluster)
-  if (deploymentRequest !== undefined)
-    await sendToPeer(cluster, peerAgent, { type: 'deployment', order: deploymentRequest }, signal)
-  if (amendment !== undefined)
-    await sendToPeer(cluster, peerAgent, { type: 'amendment', signed: amendment.signed }, signal)
-  return await request()
 }

@@ -1,14 +1,14 @@
-import { isSingletonService } from '@muster/clusters/failover/singletons.ts'
+import { isSingletonService } from '@muster/clusters/planning/singletons.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { BudgetController } from '../budget/budget-controller.ts'
 import { machinesHere } from '../deployments/desired-state.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
-import type { FailoverFence } from '../failover/failover-fence.ts'
+import type { SingletonFence } from '../singletons/singleton-fence.ts'
 
 /** The controllers that can suspend launches. */
 export interface SuspensionSources {
   readonly budgets: Pick<BudgetController, 'whyOverBudget'>
-  readonly failoverFence: Pick<FailoverFence, 'whySuspended'>
+  readonly singletonFence: Pick<SingletonFence, 'whySuspended'>
 }
 
 /**
@@ -20,10 +20,10 @@ export function whySuspended(
   deployment: Deployment,
   name: string,
   price: Price | undefined,
-  { budgets, failoverFence }: SuspensionSources,
+  { budgets, singletonFence }: SuspensionSources,
 ): string | undefined {
   if (deployment.isPaused) return 'the cluster is paused'
-  const fenceReason = failoverFence.whySuspended(deployment, name)
+  const fenceReason = singletonFence.whySuspended(deployment, name)
   if (fenceReason !== undefined) return fenceReason
   const service = deployment.definition.services.find((item) => item.name === name)
   // A pending record may linger briefly after the service has failed over.

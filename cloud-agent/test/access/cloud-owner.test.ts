@@ -114,8 +114,6 @@ test('an agent that was offline accepts its new owner even if the client that si
         deployments: {
           accept: async () => undefined,
           all: () => new Map(),
-          amend: () => false,
-          failover: () => false,
           forget: () => undefined,
         },
         reconciler: { state: () => EMPTY_STATE },

@@ -1,9 +1,12 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { createPeerHandler } from '@muster/cloud-agent/agent/peer-requests.ts'
 import { openDeployments } from '@muster/cloud-agent/deployments/deployments.ts'
 import { drainSettingOf } from '@muster/cloud-agent/deployments/removed-services.ts'
 import { openJournal } from '@muster/cloud-agent/journal/journal.ts'
+import { EMPTY_STATE } from '@muster/cloud-agent/lifecycle/agent-state.ts'
+import { encodeJson } from '@muster/protocol/encoding/json.ts'
 import { signKeyring } from '@muster/protocol/orders/keyring.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import {
@@ -184,4 +187,39 @@ test('refuses numbers that would leave the owner no higher one to sign', async (
   expect(await accept({ revision: highest + 1 })).toContain('revision is too high')
   now += 20 * 60_000
   expect(await accept({ revision: highest + 1 })).toBe('accepted')
+})
+
+test('a cluster that is ended on this host stays so across restarts and redeliveries, until its next revision', async () => {
+  const parties = await drawParties()
+  const deps = deploymentsDeps(parties)
+  const order = await signOrder(parties)
+  const first = await openDeployments(deps)
+  await first.accept(order)
+  first.end(CLUSTER)
+  const second = await openDeployments(deps)
+  await second.accept(order)
+  expect(second.all().get(CLUSTER)?.isTerminating).toBe(true)
+  await second.accept(await signOrder(parties, { revision: 2 }))
+  expect(second.all().get(CLUSTER)?.isTerminating).toBe(false)
+})
+
+test('only a peer agent can forward a revision, and only one that the owner has signed', async () => {
+  const parties = await drawParties()
+  const peerAgent = (await drawParties()).recipient.self
+  const deployments = await openDeployments(deploymentsDeps(parties))
+  await deployments.accept(await signOrder(parties, { peerAgent }))
+  const handle = createPeerHandler({
+    deployments,
+    state: () => EMPTY_STATE,
+    costsOf: () => [],
+    buildClusterReport: ({ cluster, revision }) => ({ cluster, revision, machines: [] }),
+  })
+  const order = await signOrder(parties, { peerAgent, revision: 2 })
+  const forward = (sent: typeof order, peer: string) =>
+    handle(CLUSTER, encodeJson({ type: 'deployment', order: sent }), peer)
+  await expect(forward(order, 'a-worker')).rejects.toMatchObject({ code: 'refused' })
+  await forward(await signOrder(parties, { peerAgent, revision: 2, by: await drawClient() }), peerAgent)
+  expect(deployments.all().get(CLUSTER)?.revision).toBe(1)
+  await forward(order, peerAgent)
+  expect(deployments.all().get(CLUSTER)?.revision).toBe(2)
 })

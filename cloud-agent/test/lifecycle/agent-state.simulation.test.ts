@@ -64,7 +64,7 @@ test('an agent that is cut off from all members changes nothing, and resumes whe
 })
 
 test('two agents with the same key stop creating and deleting machines instead of fighting over them', () => {
-  const machinesAfterAmendment = (isNoticed: boolean) => {
+  const machinesAfter = (isNoticed: boolean) => {
     const one = new World(1, RELIABLE)
     one.desired(4)
     one.run(HOUR / 3)
@@ -76,8 +76,8 @@ test('two agents with the same key stop creating and deleting machines instead o
     for (let step = 0; step < HOUR / 6; step += 1) for (const agent of agents) agent.run(1)
     return one.cloud.machines.size
   }
-  expect(machinesAfterAmendment(true)).toBe(5)
-  expect(machinesAfterAmendment(false)).toBeGreaterThan(9)
+  expect(machinesAfter(true)).toBe(5)
+  expect(machinesAfter(false)).toBeGreaterThan(9)
 })
 
 test('skipping simulation steps without new input does not change the outcome', () => {

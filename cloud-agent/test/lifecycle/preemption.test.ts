@@ -49,7 +49,7 @@ test('an idle worker is preempted for a head without capacity, and pending worke
   expect(check([waiting, worker(0), worker(1), worker(2), head(LATE)])).toEqual(['0 joined', '1 draining', '2 joined'])
 })
 
-test('preemption waits so that the head can fail over to another cloud first', () => {
+test('preemption waits for capacity to free up by itself', () => {
   const workers = [worker(0), worker(1), worker(2)]
   expect(check([...workers, head(LATE + 1)])).toEqual(['0 joined', '1 joined', '2 joined', '3 pending', '4 pending'])
 })

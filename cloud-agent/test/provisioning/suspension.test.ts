@@ -16,7 +16,7 @@ test('a pause blocks all launches, and a spent budget blocks only workers', () =
         sampleDeployment({ isPaused, definition: { ...definition, services: [...definition.services], clouds: [] } }),
         service,
         undefined,
-        { budgets: { whyOverBudget: () => budget }, failoverFence: { whySuspended: () => undefined } },
+        { budgets: { whyOverBudget: () => budget }, singletonFence: { whySuspended: () => undefined } },
       ),
     )
   expect(verified(false)).toEqual([undefined, undefined])

@@ -26,7 +26,7 @@ const KINDS: Readonly<Record<ClusterService['kind'], string>> = {
 /** Formats all settings of a service except its name. */
 export function formatServiceSettings(service: ClusterService): readonly DisplaySetting[] {
   const { kind, count, min, max, context, parameters = {}, flavor, image, access, spot, provides = [] } = service
-  const { slotsPerVm, idleSeconds, vacuum, fizzleSeconds, dependsOn = [], demand, keep = [] } = service
+  const { slotsPerVm, idleSeconds, vacuum, fizzleSeconds, dependsOn = [], demand } = service
   return toDisplaySettings({
     Kind: KINDS[kind],
     Machines: kind === 'scalable' ? `${min ?? 0} to ${max ?? 'any'}` : (count ?? 1).toString(),
@@ -46,7 +46,6 @@ export function formatServiceSettings(service: ClusterService): readonly Display
       spot && `${Number((spot.share * 100).toFixed(6))} %${spot.fallback === true ? ', with on-demand fallback' : ''}`,
     'Moves for price': service.moveForPrice === true ? 'yes' : undefined,
     Public: access && 'yes',
-    Keeps: listOf(keep),
     ...formatVolumes(service),
     Stateful: service.stateful === undefined ? undefined : service.stateful ? 'yes' : 'no',
   })

@@ -135,7 +135,7 @@ function serviceProblems(
       })
     }
   }
-  problems.push(...imageProblems(service, [...path, 'image']), ...keepProblems(service, path))
+  problems.push(...imageProblems(service, [...path, 'image']))
   const portNames = provides.map((port) => port.name)
   const pathOfPort = (index: number) => [...path, 'provides', index, 'name']
   return [...problems, ...duplicateProblems(portNames, pathOfPort, 'Two ports of this service have this name')]
@@ -157,7 +157,6 @@ type Hints = readonly (readonly [field: keyof ClusterService, hint: string])[]
 const FIXED_ONLY: Hints = [
   ['count', 'Use "min" and "max" instead.'],
   ['demand', 'Set it on the fixed service that runs the queue.'],
-  ['keep', 'Its machines can be deleted at any time. Keep the data on a fixed service.'],
   ['stateful', 'Its machines can be deleted at any time. Keep the data on a fixed service.'],
   ['volumes', 'Its machines can be deleted at any time. Keep the data on a fixed service.'],
   ['access', 'Set it on the fixed service that users connect to.'],
@@ -272,30 +271,6 @@ function duplicateProblems(
   message: string,
 ): readonly ClusterProblem[] {
   return names.flatMap((name, index) => (names.indexOf(name) < index ? [{ path: pathOf(index), message }] : []))
-}
-
-const SYSTEM_FOLDER =
-  /^\/((bin|boot|dev|etc|home|lib|lib64|opt|proc|root|run|sbin|srv|sys|tmp|usr|var)|var\/(lib|spool|lib\/muster))$/
-
-/** Validates `keep`. Nested folders would be restored twice, and system folders belong to the image. */
-function keepProblems({ keep = [], context }: ClusterService, path: Path): readonly ClusterProblem[] {
-  if (keep.length > 0 && context === undefined) {
-    const hint = 'The folders are restored before the context is applied.'
-    return [{ path: [...path, 'keep'], isKey: true, message: 'Only a service with a context can keep folders', hint }]
-  }
-  return keep.flatMap((folder, index): ClusterProblem[] => {
-    const folderPath = [...path, 'keep', index]
-    if (SYSTEM_FOLDER.test(folder)) {
-      const hint = 'Specify the folder where the service stores its data.'
-      return [{ path: folderPath, message: `${folder} is a system folder`, hint }]
-    }
-    const parentFolder = keep.find(
-      (candidate, at) => at !== index && (candidate === folder ? at < index : folder.startsWith(`${candidate}/`)),
-    )
-    return parentFolder === undefined
-      ? []
-      : [{ path: folderPath, message: `${folder} is already included in ${parentFolder}` }]
-  })
 }
 
 /** Finds clouds whose `min` can never be satisfied. */

@@ -21,7 +21,7 @@ export function homeProblems(definition: ClusterDefinition): readonly ClusterPro
         hint: KINDS_HINT,
       },
     ]
-  return [...volumeProblems(definition), ...keepProblems(definition)]
+  return volumeProblems(definition)
 }
 
 function volumeProblems(definition: ClusterDefinition): readonly ClusterProblem[] {
@@ -50,15 +50,4 @@ function volumeProblems(definition: ClusterDefinition): readonly ClusterProblem[
     return [{ path, message, hint: 'Move the volume to the service with "demand", or remove "network: native".' }]
   }
   return []
-}
-
-function keepProblems({ services }: ClusterDefinition): readonly ClusterProblem[] {
-  const hint = 'Remove it. The shared home outlives the machine anyway.'
-  return services.flatMap(({ keep = [] }, index) =>
-    keep.flatMap((folder, at) =>
-      `${folder}/`.startsWith('/home/')
-        ? { path: ['services', index, 'keep', at], message: `${folder} is in the shared home`, hint }
-        : [],
-    ),
-  )
 }

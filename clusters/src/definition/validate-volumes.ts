@@ -14,7 +14,7 @@ const SYSTEM_FOLDERS = ['/var/cache', '/var/log', '/var/spool', '/var/tmp']
 export function volumeProblems({ services }: ClusterDefinition): readonly ClusterProblem[] {
   const all = services.flatMap(({ volumes = [] }) => volumes)
   return services.flatMap((service, index): readonly ClusterProblem[] => {
-    const { volumes, kind, count = 1, keep = [] } = service
+    const { volumes, kind, count = 1 } = service
     if (volumes === undefined || kind === 'scalable') return []
     const path = ['services', index]
     const problems = volumes.flatMap((volume, position) =>
@@ -30,18 +30,6 @@ export function volumeProblems({ services }: ClusterDefinition): readonly Cluste
     if (count > 1) {
       const hint = 'A volume is attached to one machine. Define a service for each machine that needs one.'
       problems.push({ path: [...path, 'count'], message: 'A service with volumes must have exactly one machine', hint })
-    }
-    const folders = volumes.map(mountOf)
-    for (const [position, folder] of keep.entries()) {
-      const mount = folders.find((one) => overlaps(one, folder))
-      if (mount === undefined) continue
-      const hint =
-        'Remove it from "keep": an old backup would overwrite newer files, and the volume outlives the machine anyway.'
-      problems.push({
-        path: [...path, 'keep', position],
-        message: `${folder} overlaps with the volume at ${mount}`,
-        hint,
-      })
     }
     return problems
   })

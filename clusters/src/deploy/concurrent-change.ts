@@ -13,8 +13,7 @@ export class ConcurrentChangeError extends DeployError {
 
   /** @param planned - what the plan started from; undefined for a new cluster */
   constructor(planned: VerifiedCluster | undefined, current: VerifiedCluster) {
-    const isSigned = signatureOf(planned) !== signatureOf(current)
-    const who = isSigned ? (lastSignerOf(current)?.label ?? 'Someone else') : 'A cloud agent or a --via command'
+    const who = lastSignerOf(current)?.label ?? 'Someone else'
     super('deployment-changed', `${who} changed ${current.name} after you planned this. Your change was not applied`, {
       hint: 'Review that change, include what you want to keep, and deploy again.',
     })
@@ -44,10 +43,6 @@ export function lastSignerOf({
   const { accountId, name } = signer
   if (accountId !== authority.keyring.accountId) return { accountId, label: name }
   return { accountId, label: owner === undefined ? `Your client "${name}"` : `${owner} (${name})` }
-}
-
-function signatureOf(cluster: VerifiedCluster | undefined): string | undefined {
-  return cluster?.deployment?.signed.token ?? cluster?.active?.signed.token
 }
 
 const REQUESTS = {

@@ -16,7 +16,6 @@ import type { DeployedAgent } from '@muster/protocol/wire/clusters/signed-cluste
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { Value } from 'typebox/value'
 import { replaceClouds, withAgents, withRemovedClouds } from '../definition/definition-clouds.ts'
-import { recordVacatedClouds } from '../failover/singletons.ts'
 import {
   type DataLoss,
   dataLossOfChange,
@@ -38,6 +37,7 @@ import { createVolumePlanner, type VolumeInputs, type VolumePlanner } from '../p
 import { findProcessCloudProblems } from '../planning/process-clouds.ts'
 import { runningCosts, withRunningWorkers } from '../planning/running-workers.ts'
 import { findServiceSoftware } from '../planning/service-software.ts'
+import { recordVacatedClouds } from '../planning/singletons.ts'
 import { recipientsOf } from '../revisions/sign-revision.ts'
 import { findCluster } from '../sharing/find-cluster.ts'
 import {

@@ -6,28 +6,18 @@ import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import type { SeenList } from '@muster/protocol/orders/seen-lists.ts'
 import {
   chainHeadOf,
-  mayDeploy,
   openTrustedDefinition,
   type SignedDefinition,
   verifyDefinition,
 } from '@muster/protocol/orders/signed-definition.ts'
-import { isFailoverSigned } from '@muster/protocol/orders/signed-failover.ts'
-import type { AgentStatements } from '@muster/protocol/wire/clusters/cluster-orders.ts'
 import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DesiredState } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { SignedCluster } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { DeployError } from '../planning/deploy-error.ts'
-import { foldChanges } from '../revisions/effective-state.ts'
 import { highestRevisionAt, requireNumbersInRange } from '../revisions/number-limits.ts'
 import { isListedAs } from '../revisions/restored-name.ts'
-import {
-  openAmendment,
-  type SignedDeployment,
-  verifyBundle,
-  verifyDeployment,
-  verifyDocument,
-} from '../revisions/verify-revision.ts'
+import { type SignedDeployment, verifyBundle, verifyDeployment, verifyDocument } from '../revisions/verify-revision.ts'
 
 /**
  * Identifies a cluster. `owner` and `isAdministered` are set for one that this account co-administers. Its owner's keys are
@@ -53,10 +43,7 @@ export interface VerifiedCluster extends ClusterReference, Pick<SignedCluster, '
 /** The latest deployment of a cluster. */
 export interface VerifiedDeployment {
   readonly signed: SignedDeployment
-  /** The signed state, with the failovers and `--via` changes since. */
   readonly state: DesiredState
-  /** Signing key of the client that made the `--via` change, if there is one. */
-  readonly amendedBy?: string
   /** The encrypted context bundle. */
   readonly bundle: string
 }
@@ -91,14 +78,14 @@ export async function readCluster(
   // Read first: another tab or command may store a newer position while the request is under way.
   const seen = await client.seenList(id)
   const stored = await client.api.clusters.signed(id, { signal })
-  const { problem: invalid, revision = 0, ...verified } = await tryVerify(client, cluster, stored, seen, signal)
+  const { problem: invalid, ...verified } = await tryVerify(client, cluster, stored, seen, signal)
   const position = verified.active && positionOf(verified.active.signed, verified.deployment?.signed)
   const problem = invalid ?? findRollback(name, position, seen, repairCommand(stored, seen))
   if (problem !== undefined && !force) throw problem
   if (problem === undefined && verified.active !== undefined && isAdmitted(client)) {
     await rememberCluster(client, cluster, verified.active.signed, verified.deployment?.signed)
   }
-  const known = Math.max(revision, revisionOf(seen))
+  const known = Math.max(verified.deployment?.signed.revision ?? 0, revisionOf(seen))
   // Without a verified deployment, any valid number may be in use: a removed client may have signed it.
   const skipLimit = verified.deployment === undefined ? Infinity : known + MAX_REVISION_SKIP
   return {
@@ -110,35 +97,6 @@ export async function readCluster(
     lastSerial: seen?.version ?? 0,
     unverifiedSerial: invalid === undefined ? 0 : claimedSerial(stored.definition),
     problem,
-  }
-}
-
-/**
- * Verifies the statements that a cloud agent has sent, without the coordinator. Another cloud's owner may run that agent,
- * so it is trusted no more than the coordinator.
- *
- * @throws {DeployError} unverified
- */
-export async function verifyStatements(
-  client: OwnerClient,
-  cluster: ClusterReference,
-  statements: AgentStatements,
-): Promise<Pick<VerifiedCluster, 'name' | 'active' | 'deployment'>> {
-  const seen = await client.seenList(cluster.id)
-  const refuse = (reason: string, cause?: unknown) =>
-    new DeployError('unverified', `The agent's copy of ${cluster.name} ${reason}`, {
-      cause,
-      hint: "Pass another cloud's agent to --via, or wait for the coordinator.",
-    })
-  try {
-    client.requireAdmitted()
-    const signed = await openDefinition(client, cluster, statements, seen)
-    const { active, deployment } = verifyCluster(signed, cluster, statements, client.now())
-    const position = active && positionOf(active.signed, deployment?.signed)
-    if (findRollback(cluster.name, position, seen, '') !== undefined) throw refuse('is outdated')
-    return { name: cluster.name, active, deployment }
-  } catch (error) {
-    throw error instanceof OrderError ? refuse(`does not verify. ${error.message}`, error) : error
   }
 }
 
@@ -196,9 +154,7 @@ function claimedSerial(token: string | undefined): number {
   }
 }
 
-type Statements = Omit<SignedCluster, 'base' | 'latestRevision' | 'coordinator'>
-
-type Verified = Pick<VerifiedCluster, 'active' | 'deployment'> & { revision?: number; problem?: DeployError }
+type Verified = Pick<VerifiedCluster, 'active' | 'deployment'> & { problem?: DeployError }
 
 async function tryVerify(
   client: OwnerClient,
@@ -240,7 +196,7 @@ async function isStillListed(client: OwnerClient, signal: AbortSignal | undefine
 async function openDefinition(
   client: OwnerClient,
   { id, owner }: ClusterReference,
-  { definition: token, deployment }: Statements,
+  { definition: token, deployment }: SignedCluster,
   seen: SeenList | undefined,
 ): Promise<SignedDefinition | undefined> {
   if (token === undefined) return undefined
@@ -268,7 +224,7 @@ async function openDefinition(
 function verifyCluster(
   signed: SignedDefinition | undefined,
   cluster: ClusterReference,
-  stored: Statements,
+  stored: SignedCluster,
   now: number,
 ): Verified {
   if (signed === undefined) return { active: undefined, deployment: undefined }
@@ -282,22 +238,7 @@ function verifyCluster(
   if (deployment === undefined) return { active, deployment }
   // Agents have no bundle of an ending deployment, so a coordinator that has recovered it from them has none either.
   const bundle = deployment.state.isEnding && stored.bundle === undefined ? '' : verifyBundle(deployment, stored.bundle)
-  const failovers = stored.failovers ?? []
-  if (!failovers.every((failover) => isFailoverSigned(cluster.id, failover))) {
-    throw new OrderError('forged', 'A failover has an invalid signature')
-  }
-  const opened = stored.amendment === undefined ? undefined : openAmendment(stored.amendment)
-  const isValid =
-    opened?.content.cluster === cluster.id &&
-    opened.content.revision === deployment.revision &&
-    mayDeploy(signed.authority, opened.by)
-  const amendment = isValid ? opened.content : undefined
-  const { revision, state } = foldChanges({ ...deployment, definition }, { amendment, failovers })
-  return {
-    active,
-    deployment: { signed: deployment, state, bundle, ...(isValid ? { amendedBy: opened.by } : {}) },
-    revision,
-  }
+  return { active, deployment: { signed: deployment, state: deployment.state, bundle } }
 }
 
 function isAdmitted(client: OwnerClient): boolean {

@@ -11,8 +11,8 @@ import type {
 } from '@muster/protocol/wire/clusters/deployments.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { isSameMachine } from '../definition/slots.ts'
-import { replaceLostMachine } from '../failover/singletons.ts'
 import { DeployError } from '../planning/deploy-error.ts'
+import { replaceLostMachine } from '../planning/singletons.ts'
 import { type ClusterReference, isLatestRevision, readCluster, type VerifiedCluster } from './read-cluster.ts'
 import { type ClusterChange, type SignOptions, signCluster } from './sign-cluster.ts'
 

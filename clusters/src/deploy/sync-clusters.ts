@@ -216,12 +216,9 @@ async function readLive(
 
 function signersOf({ active, deployment }: VerifiedCluster): readonly string[] {
   const access = active?.signed.proofs.access
-  return [
-    active?.signed.by,
-    deployment?.signed.by,
-    deployment?.amendedBy,
-    access && claimedSigner(decodeToken(access)),
-  ].flatMap((key) => key ?? [])
+  return [active?.signed.by, deployment?.signed.by, access && claimedSigner(decodeToken(access))].flatMap(
+    (key) => key ?? [],
+  )
 }
 
 function keysOf({ clients }: Keyring): readonly string[] {

@@ -9,8 +9,8 @@ import type {
 import { isOverflowCloud } from '../definition/cloud-phase.ts'
 import { formatMachineNames, isSameMachine } from '../definition/slots.ts'
 import { isStateful } from '../definition/stateful.ts'
-import { replaceLostMachine } from '../failover/singletons.ts'
 import { DeployError } from '../planning/deploy-error.ts'
+import { replaceLostMachine } from '../planning/singletons.ts'
 
 /*
  * Predicts which disks a change destroys, so that the owner can confirm that. The cloud agents enforce the rule
@@ -29,8 +29,6 @@ export interface DataLoss {
    * - `unprotected`: its service becomes stateless, so it may be deleted at any time from now on
    */
   readonly cause: 'deleted' | 'replaced' | 'moved' | 'unprotected'
-  /** The folders that are restored on its replacement. */
-  readonly kept: readonly string[]
 }
 
 /** The machines that a cluster's agents report. */
@@ -70,7 +68,7 @@ export function hasOnlyKeptMachines({ clouds }: ReportedMachines): boolean {
 
 /** The data that deleting a cluster destroys. */
 export function dataLossOfDeletion(reported: ReportedMachines): readonly DataLoss[] {
-  return findMachines(reported, hasDataOnDisk).map((found) => ({ ...found, cause: 'deleted', kept: [] }))
+  return findMachines(reported, hasDataOnDisk).map((found) => ({ ...found, cause: 'deleted' }))
 }
 
 /** The data that deleting a cluster destroys, except what is confirmed already or in a cloud that was written off. */
@@ -93,9 +91,7 @@ export function dataLossOfReplacement(
   return findMachines(reported, hasDataOnDisk)
     .filter(({ machine }) => isReplaced(machine))
     .map(({ name, machine }) =>
-      hasSlot(deployed, machine)
-        ? { name, machine, cause: 'replaced', kept: serviceOf(deployed, machine)?.keep ?? [] }
-        : { name, machine, cause: 'deleted', kept: [] },
+      hasSlot(deployed, machine) ? { name, machine, cause: 'replaced' } : { name, machine, cause: 'deleted' },
     )
 }
 
@@ -112,7 +108,7 @@ export function dataLossOfLostMachine(
   const after = { definition, machines: replaceLostMachine({ ...deployment, definition }, replaced) }
   return findMachines(deployment, (machine) => machine.service === replaced.service && hasDataOnDisk(machine))
     .filter(({ machine }) => !hasSlot(after, machine))
-    .map(({ name, machine }) => ({ name, machine, cause: 'moved', kept: serviceOf(after, machine)?.keep ?? [] }))
+    .map(({ name, machine }) => ({ name, machine, cause: 'moved' }))
 }
 
 /**
@@ -133,22 +129,18 @@ export function dataLossOfChange(
       (cause === 'replaced' && outdated.some((other) => isSameMachine(machine, other.machine)))
     )
       return []
-    // Only folders that were backed up so far can be restored.
-    const [saved = [], restored = []] = [before, after].map((cluster) => serviceOf(cluster, machine)?.keep)
-    const isRestored = cause === 'replaced' || (cause === 'moved' && (serviceOf(after, machine)?.count ?? 1) === 1)
-    return [{ name, machine, cause, kept: isRestored ? restored.filter((folder) => saved.includes(folder)) : [] }]
+    return [{ name, machine, cause }]
   })
 }
 
 /** Says in one sentence or two what happens to a machine's data. */
-export function formatDataLoss({ cause, kept, ...loss }: DataLoss): string {
+export function formatDataLoss({ cause, ...loss }: DataLoss): string {
   const name = `${loss.name} in ${loss.machine.cloud}`
   if (cause === 'unprotected') {
     return `${name} becomes stateless: from now on it may be deleted with all files on its disk, without a confirmation.`
   }
   const action = { deleted: 'is deleted', replaced: 'is replaced', moved: 'moves to another cloud' }[cause]
-  const restored = kept.length === 0 ? '' : ` Only the last backup of ${kept.join(', ')} is restored.`
-  return `${name} ${action}: its disk is destroyed, with all files on it.${restored}`
+  return `${name} ${action}: its disk is destroyed, with all files on it.`
 }
 
 /** Says what `endsAt` does to a cluster's machines and volumes. */

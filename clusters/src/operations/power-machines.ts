@@ -76,14 +76,10 @@ export function replacementPatch(current: RunningCluster, machine: string): Pick
 }
 
 /** Says in one sentence what the replacement of a stateless machine keeps. */
-export function formatReplacement({ volumes, keep }: Pick<ClusterService, 'volumes' | 'keep'> = {}): string {
-  const kept = [
-    ...(volumes === undefined ? [] : ['its volumes']),
-    ...(keep === undefined ? [] : [`the last backup of ${keep.join(', ')}`]),
-  ]
-  return kept.length === 0
+export function formatReplacement({ volumes }: Pick<ClusterService, 'volumes'> = {}): string {
+  return volumes === undefined
     ? 'The files on its own disk are lost.'
-    : `The new machine gets ${kept.join(' and ')}; all other files on its own disk are lost.`
+    : 'The new machine gets its volumes; all other files on its own disk are lost.'
 }
 
 function slotFor(current: RunningCluster, name: string, command: PowerCommand | 'replace'): ClusterSlot {

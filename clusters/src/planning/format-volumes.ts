@@ -44,7 +44,7 @@ export function volumeNotes(
     const location = `${first.cloud}${zone === undefined ? ', in one zone' : `, zone ${zone}`}`
     return [
       ...(service.kind === 'singleton'
-        ? [`${service.name} is pinned to ${location}, by its volumes: it cannot move or fail over.`]
+        ? [`${service.name} is pinned to ${location}, by its volumes: it cannot move.`]
         : []),
       ...(isStateful(service)
         ? []

@@ -346,7 +346,7 @@ function allocationIn(
   }
 }
 
-/** The images that machines boot from now or when they scale up. A head's failover clouds do not count. */
+/** The images that machines boot from now or when they scale up. Clouds that a head could move to do not count. */
 function usedImages(serviceAllocations: readonly ServiceAllocations[]): readonly UsedImage[] {
   return serviceAllocations.flatMap(({ target, allocations }) =>
     allocations.flatMap(({ service, cloud, count, image }) => {

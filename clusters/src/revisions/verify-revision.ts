@@ -4,7 +4,6 @@ import { knowsClient } from '@muster/protocol/orders/keyring.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import { decodeToken, mayDeploy, type SignedDefinition } from '@muster/protocol/orders/signed-definition.ts'
 import { readStatement } from '@muster/protocol/orders/statement.ts'
-import { Amendment } from '@muster/protocol/wire/clusters/cluster-orders.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { DeploymentClaims } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { parseSignedDocument } from '../definition/signed-document.ts'
@@ -22,15 +21,6 @@ export interface SignedDeployment extends DeploymentClaims {
   readonly by: string
   /** The statement as base64url. */
   readonly token: string
-}
-
-/** An amendment with a valid signature. The caller must check that `by` is authorized. */
-export interface VerifiedAmendment {
-  readonly content: Amendment
-  /** Signing key of the client. */
-  readonly by: string
-  /** The statement as base64url, for storage and forwarding. */
-  readonly signed: string
 }
 
 /** Checks the full definition against its signed hash, and parses it. @throws {OrderError} forged, protocol, unknown-client */
@@ -74,20 +64,6 @@ export function verifyDeployment(definition: SignedDefinition, token: string): S
 export function verifyBundle(deployment: Pick<DeploymentClaims, 'bundle'>, sealed: string | undefined): string {
   if (sealed === undefined || digestText(sealed) !== deployment.bundle) throw altered('The context bundle')
   return sealed
-}
-
-/** Decodes an amendment and verifies its signature. @throws {OrderError} forged, protocol */
-export function openAmendment(signed: string): VerifiedAmendment {
-  const { by, value } = readStatement('amendment', Amendment, decodeToken(signed))
-  return { content: value, by, signed }
-}
-
-/** Orders two amendments of the same revision. Ties are broken deterministically, so everyone picks the same one. */
-export function isNewerAmendment(candidate: VerifiedAmendment, current: VerifiedAmendment | undefined): boolean {
-  if (current === undefined || candidate.content.number !== current.content.number) {
-    return candidate.content.number > (current?.content.number ?? 0)
-  }
-  return candidate.signed > current.signed
 }
 
 function altered(part: string): OrderError {

@@ -14,8 +14,8 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { machinesInPhase } from '../definition/cloud-phase.ts'
 import { isStateful } from '../definition/stateful.ts'
 import { volumeNameOf } from '../definition/volumes.ts'
-import { isSingletonService } from '../failover/singletons.ts'
 import { formatEnd, hasOnlyKeptMachines } from '../operations/data-loss.ts'
+import { isSingletonService } from '../planning/singletons.ts'
 import {
   type Assessment,
   assess,
@@ -38,8 +38,6 @@ export interface StatusInput {
   /** Undefined if the cluster was never deployed. */
   readonly deployment: DeploymentFacts | undefined
   readonly manualMachines?: readonly ManualMachine[]
-  /** True if a cloud agent computes the status for `--via`. */
-  readonly isVia?: boolean
   /** Epoch milliseconds. */
   readonly now: number
 }
@@ -84,9 +82,9 @@ const MAX_NAMED_MACHINES = 3
  * show this result and derive none of their own. The rules are documented in docs/reference/status.md.
  */
 export function clusterStatus(input: StatusInput): ClusterStatus {
-  const { name, isVia = false } = input
+  const { name } = input
   const reported = input.deployment?.clouds.flatMap((cloud) => cloud.machines) ?? []
-  const steps = nextStepsFor({ name, isVia, machines: reported })
+  const steps = nextStepsFor({ name, machines: reported })
   const machines = assessMachines(input, steps)
   const services = countServices(input, machines)
   const facts = { ...input, steps, machines, services }

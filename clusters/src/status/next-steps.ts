@@ -9,8 +9,6 @@ export interface CommandTarget {
   readonly name: string
   /** All machines that the cloud agents report. */
   readonly machines: readonly Machine[]
-  /** If true, the status was requested from a cloud agent, so the commands bypass the coordinator too. */
-  readonly isVia: boolean
 }
 
 type Machine = Pick<MachineReport, 'name' | 'generation'>
@@ -19,17 +17,13 @@ type Machine = Pick<MachineReport, 'name' | 'generation'>
 export type NextSteps = ReturnType<typeof nextStepsFor>
 
 /** Builds the next steps for a cluster. All names are DNS labels, so the commands need no quoting. */
-export function nextStepsFor({ name, machines, isVia }: CommandTarget) {
+export function nextStepsFor({ name, machines }: CommandTarget) {
   const namesakes = Map.groupBy(machines, (machine) => machine.name)
   const nameOf = (machine: Machine) =>
     namesakes.get(machine.name)?.some(({ generation }) => generation > machine.generation) === true
       ? generationReference(machine)
       : machine.name
   const step = (text: string, verb: string, ...rest: readonly string[]): NextStep => ({
-    text,
-    command: ['muster cluster', verb, name, ...rest, ...(isVia ? ['--via'] : [])].join(' '),
-  })
-  const coordinatorStep = (text: string, verb: string, ...rest: readonly string[]): NextStep => ({
     text,
     command: ['muster cluster', verb, name, ...rest].join(' '),
   })
@@ -57,21 +51,17 @@ export function nextStepsFor({ name, machines, isVia }: CommandTarget) {
       command: `muster cluster deploy FILE --accept-agent ${cloud}`,
     }),
     forget: (cloud: string) =>
-      coordinatorStep(
+      step(
         'If the agent is gone for good, delete its machines at the provider and stop waiting for it.',
         'delete',
         '--forget',
         cloud,
       ),
     authorize: (service: string, cloud: string, text: string) =>
-      coordinatorStep(text, 'authorize', '--service', service, '--cloud', cloud),
+      step(text, 'authorize', '--service', service, '--cloud', cloud),
     readmit: ({ service, cloud, slot }: ClusterSlot) =>
-      coordinatorStep(
-        'Give it a new [muster] section.',
-        'authorize',
-        `--service ${service} --cloud ${cloud} --slot ${slot}`,
-      ),
-    revoke: (peer: string) => coordinatorStep('If it is gone for good, remove it from the cluster.', 'revoke', peer),
+      step('Give it a new [muster] section.', 'authorize', `--service ${service} --cloud ${cloud} --slot ${slot}`),
+    revoke: (peer: string) => step('If it is gone for good, remove it from the cluster.', 'revoke', peer),
     doctor: (cloud: string): NextStep => ({
       text: `Check the agent of ${cloud} on its host, or ask the cloud's owner to.`,
       command: 'muster-cloud-agent doctor',

@@ -69,7 +69,6 @@ const SERVICE_VALUES: Readonly<Record<string, readonly [unknown, unknown]>> = {
   access: [undefined, 'public'],
   dependsOn: [['head'], ['proxy']],
   demand: [{ source: 'slurm' }, { source: 'command', command: ['jobs', '--json'] }],
-  keep: [['/srv/a'], ['/srv/b']],
   stateful: [undefined, false],
   volumes: [
     [{ name: 'data', sizeGiB: 1, backup: { repository: 'https://s3.test/bucket' } }],

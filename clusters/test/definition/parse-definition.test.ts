@@ -125,14 +125,14 @@ kind: Cluster
 metadata: { name: farm }
 services:
   - { name: head, type: fixed, demand: { source: slurm }, moveForPrice: true }
-  - { name: worker, type: scalable, context: worker, keep: [/srv/data] }
+  - { name: worker, type: scalable, context: worker, stateful: true }
 clouds: [{ agent: north }]
 `
     expect(lines(text)).toEqual([
       expect.stringContaining(
         'A fixed service cannot have "moveForPrice" (Only workers migrate to cheaper clouds. Set it on a scalable',
       ),
-      expect.stringContaining('A scalable service cannot have "keep" (Its machines can be deleted at any time.'),
+      expect.stringContaining('A scalable service cannot have "stateful" (Its machines can be deleted at any time.'),
     ])
   })
 
@@ -141,12 +141,12 @@ clouds: [{ agent: north }]
 kind: Cluster
 metadata: { name: farm }
 services:
-  - { name: head, type: fixed, keep: [/] }
+  - { name: head, type: fixed, dependsOn: [/] }
   - { name: worker, type: scaleable, min: 1, max: 2 }
 clouds: [{ agent: north }]
 `
     expect(lines(text)).toEqual([
-      expect.stringMatching(/^5:39 error An entry of keep must be: an absolute path/),
+      expect.stringMatching(/^5:44 error An entry of dependsOn must be/),
       '6:27 error "type" must be fixed or scalable (Did you mean "scalable"?)',
     ])
   })

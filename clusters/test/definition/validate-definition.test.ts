@@ -61,26 +61,6 @@ test('moveForPrice requires a queue', () => {
   ])
 })
 
-test('kept folders cannot overlap or be system folders, and require a fixed service with a context', () => {
-  const problemsOf = (...keep: string[]) => {
-    const head = { name: 'head', kind: 'singleton', context: 'head', keep } as const
-    return findClusterProblems({ services: [head], clouds: [] }).map(({ path, message }) => [path.at(-1), message])
-  }
-  expect(problemsOf('/var/spool/queue', '/var/spool/queue-log')).toEqual([])
-  expect(problemsOf('/a/b', '/a', '/a')).toEqual([
-    [0, '/a/b is already included in /a'],
-    [2, '/a is already included in /a'],
-  ])
-  expect(problemsOf('/etc')).toEqual([[0, '/etc is a system folder']])
-  const keep = ['/a']
-  const worker = { name: 'worker', kind: 'scalable', context: 'worker', keep } as const
-  const bare = { name: 'head', kind: 'singleton', keep } as const
-  expect(findClusterProblems({ services: [worker, bare], clouds: [] }).map(({ message }) => message)).toEqual([
-    'A scalable service cannot have "keep"',
-    'Only a service with a context can keep folders',
-  ])
-})
-
 test.each([
   ['2028-02-29T00:00:00Z', true],
   ['2027-02-29T00:00:00Z', false],

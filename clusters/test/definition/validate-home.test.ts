@@ -27,7 +27,6 @@ test.each<[Partial<ClusterDefinition>, Partial<ClusterService>, RegExp]>([
   [{}, { kind: 'per-cloud' }, /^home.volume: .* exactly one machine/],
   [{}, { count: 2 }, /^home.volume: .* exactly one machine/],
   [{ network: 'native' }, {}, /^home.volume: .* service that runs the queue/],
-  [{ home: { mounted: true } }, { keep: ['/homework', '/home/alice'] }, /^services.0.keep.1: /],
 ])('%j with a head of %j is refused', (settings, head, problem) => {
   expect(problemsOf(settings, head)).toEqual([expect.stringMatching(problem)])
 })

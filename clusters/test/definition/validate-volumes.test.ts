@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { decodeClusterFile } from '../../src/definition/parse-definition.ts'
-import { replaceLostMachine } from '../../src/failover/singletons.ts'
+import { replaceLostMachine } from '../../src/planning/singletons.ts'
 
 const decode = (service: string) =>
   decodeClusterFile(
@@ -27,7 +27,6 @@ test.each([
     'type: fixed, volumes: [{ name: a, sizeGiB: 1 }, { name: b, sizeGiB: 1, mount: /srv/a/b }]',
     'overlaps with the volume a',
   ],
-  [`${at('/data')}, context: desk, keep: [/data/queue]`, 'overlaps with the volume at /data'],
   [at('/var'), 'system folder'],
   [at('/etc/app'), 'system folder /etc'],
   [at('/home/alice'), 'below /home'],

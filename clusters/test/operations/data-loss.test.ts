@@ -54,7 +54,7 @@ test.each([
   ['it to stateless', cluster({ stateful: false }), 'unprotected'],
   ['it to stateless with another image', cluster({ stateful: false }, { image: 'alma' }), 'replaced'],
 ])('changing %s of a head', (_, after, cause) => {
-  const expected = cause === undefined ? [] : [{ name: 'head-0', machine: SLOT, cause, kept: [] }]
+  const expected = cause === undefined ? [] : [{ name: 'head-0', machine: SLOT, cause }]
   expect(dataLossOfChange(reported({}), cluster(), after)).toEqual(expected)
 })
 
@@ -69,10 +69,10 @@ test('machines without data, and those that an earlier change has left behind, n
   expect(dataLossOfDeletion(others).map(({ machine }) => machine.service)).toEqual(['old', 'head'])
 })
 
-test('the message promises only folders that have been backed up', () => {
-  const after = cluster({ keep: ['/spool', '/home'] }, { image: 'alma' })
-  expect(dataLossOfChange(reported({}), cluster({ keep: ['/spool'] }), after).map(formatDataLoss)).toEqual([
-    'head-0 in a is replaced: its disk is destroyed, with all files on it. Only the last backup of /spool is restored.',
+test('the message says what is destroyed', () => {
+  const after = cluster({}, { image: 'alma' })
+  expect(dataLossOfChange(reported({}), cluster({}), after).map(formatDataLoss)).toEqual([
+    'head-0 in a is replaced: its disk is destroyed, with all files on it.',
   ])
 })
 

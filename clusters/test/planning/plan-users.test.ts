@@ -1,6 +1,5 @@
 import type { ClusterUser, Roster } from '@muster/protocol/wire/clusters/users.ts'
 import { describe, expect, test } from 'vitest'
-import { userChangesOf, withUserChanges } from '../../src/definition/user-changes.ts'
 import { defaultUid } from '../../src/definition/validate-users.ts'
 import {
   formatUsersAtDeletion,
@@ -148,12 +147,5 @@ describe('changes made by command', () => {
       /^The changes to emmy, bob are not in the definition, and are lost/,
     )
     expect(signed && formatUsersAtDeletion({ roster: signed, listed: [BOB] }, options)).toBeUndefined()
-  })
-
-  test('are all that an amendment carries', () => {
-    const changes = userChangesOf(signed, users.roster)
-    expect(changes).toMatchObject({ users: [{ name: 'emmy' }], former: [{ name: 'bob' }] })
-    expect(changes && withUserChanges(signed, changes)).toEqual(users.roster)
-    expect(userChangesOf(signed, signed)).toBeUndefined()
   })
 })

@@ -271,12 +271,6 @@ test('a paused cluster says so, and is degraded if that keeps machines from laun
   }
 })
 
-test('commands bypass the coordinator if the status did', () => {
-  expect(commandsOf(statusOf([head(context('failed'))], { isVia: true }))).toEqual([
-    'muster cluster console lab head-0 --via',
-  ])
-})
-
 describe('a cluster that is being deleted', () => {
   const ending = { deployment: { state: 'ending' }, south: { ending: 'gone' } } as const
   const north = { ending: 'waiting' } as const

@@ -1,11 +1,8 @@
-import {
-  type AgentExchange,
-  type AgentExchangeResponse,
-  failoverKeyOf,
-  MAX_AMENDMENTS,
-  type ReceivedDeployment,
+import type {
+  AgentExchange,
+  AgentExchangeResponse,
+  ReceivedDeployment,
 } from '@muster/protocol/wire/clusters/cloud-agents.ts'
-import { MAX_FAILOVERS } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { decideAccess } from '../access.ts'
@@ -33,9 +30,6 @@ export interface AgentClusters {
 export interface ClusterWork {
   /** Clusters with a newer revision than the agent has. */
   readonly fresh: readonly CloudCluster[]
-  /** Clusters with a newer amendment. */
-  readonly amended: readonly Pick<CloudCluster, 'clusterId' | 'amendmentNumber'>[]
-  readonly failovers: NonNullable<AgentExchangeResponse['failovers']>
   /** Ids of the clusters that the agent can forget. */
   readonly ended: readonly string[]
   /** Ids of the clusters that the agent should upload. */
@@ -75,23 +69,8 @@ export function findClusterWork(
   const fresh = live.filter(
     (one) => (one.farewellRevision ?? one.revision) > (received.get(one.clusterId)?.revision ?? 0),
   )
-  const current = live
-    .filter(({ farewellRevision }) => farewellRevision === null)
-    .flatMap((one) => {
-      const has = received.get(one.clusterId)
-      if (fresh.includes(one)) return [{ one, amendment: 0, failovers: has?.failovers ?? [] }]
-      return has?.digest === one.digest ? [{ one, amendment: has.amendment, failovers: has.failovers }] : []
-    })
   return {
     fresh,
-    amended: current
-      .filter(({ one, amendment }) => one.amendmentNumber > amendment)
-      .map(({ one: { clusterId, amendmentNumber } }) => ({ clusterId, amendmentNumber })),
-    failovers: current.flatMap(({ one, failovers }) =>
-      one.failovers
-        .filter((failover) => !failovers.includes(failoverKeyOf(failover)))
-        .map((failover) => ({ cluster: one.clusterId, failover })),
-    ),
     ended: agentCopy.filter((one) => isEnded(one) && !isAwaited(one)).map(({ cluster }) => cluster),
     missing: agentCopy
       .filter((one) => isOutOfSync(one, byId.get(one.cluster)) && !isEnded(one) && !isRefused(one))
@@ -109,7 +88,7 @@ export async function deliverClusterWork(
   cloud: EnrolledCloud,
   work: ClusterWork,
   { reserve, attempt }: Pick<OpenRequest, 'reserve'> & { readonly attempt: number },
-): Promise<Pick<AgentExchangeResponse, 'deployments' | 'amendments' | 'failovers' | 'ended' | 'missing'>> {
+): Promise<Pick<AgentExchangeResponse, 'deployments' | 'ended' | 'missing'>> {
   // Each attempt starts with another item, so that one that the agent refuses cannot block those behind it.
   const rotate = <T>(all: readonly T[]) => [...all.slice(attempt % all.length), ...all.slice(0, attempt % all.length)]
   const { items, bytes } = fitResponse(rotate(work.fresh))
@@ -121,21 +100,9 @@ export async function deliverClusterWork(
     const user = await describeUser(read, ownerId, cloud.id, clock.now())
     if (request !== undefined) deployments.push({ ...request, ...withoutUndefined({ user }) })
   }
-  const postponed = new Set(work.fresh.filter((one) => !items.includes(one)).map(({ clusterId }) => clusterId))
-  const amendments: string[] = []
-  for (const { clusterId } of rotate(work.amended.filter((one) => !postponed.has(one.clusterId))).slice(
-    0,
-    MAX_AMENDMENTS,
-  )) {
-    const amendment = (await read.deployments.find(clusterId))?.amendment
-    if (amendment) amendments.push(amendment.signed)
-  }
-  const failovers = rotate(work.failovers.filter(({ cluster }) => !postponed.has(cluster))).slice(0, MAX_FAILOVERS)
   return {
     deployments,
     ended: [...work.ended],
-    ...(amendments.length === 0 ? {} : { amendments }),
-    ...(failovers.length === 0 ? {} : { failovers }),
     ...withoutUndefined({ missing: rotate(work.missing)[0] }),
   }
 }
@@ -148,8 +115,12 @@ async function readRequest(read: Repositories, cluster: string): Promise<Deploym
   if (deployment === undefined || stored === undefined) return undefined
   if ((await read.deployments.find(cluster))?.revision !== deployment.revision) return undefined
   const { bundle, ...texts } = stored
-  const isSignedEnding = deployment.desired.isEnding && deployment.amendment === null
-  return { cluster, revision: deployment.revision, ...texts, ...(bundle === null || isSignedEnding ? {} : { bundle }) }
+  return {
+    cluster,
+    revision: deployment.revision,
+    ...texts,
+    ...(bundle === null || deployment.desired.isEnding ? {} : { bundle }),
+  }
 }
 
 /** An account's login, and the id and name of its group that the cloud is shared with. Agents do not know the members. */

@@ -119,9 +119,8 @@ function aboutFormer({ agent }: EnrolledCloud, isKept: boolean): Pick<AgentExcha
 
 /** Whether the exchange is only a heartbeat. */
 function isSilent({ agent }: EnrolledCloud, exchange: AgentExchange): boolean {
-  const { report, catalog, clusters, events, costs = [], amendments = [], failovers = [] } = exchange
-  const hasUpdate =
-    catalog !== undefined || [clusters, events, costs, amendments, failovers].some(({ length }) => length > 0)
+  const { report, catalog, clusters, events, costs = [] } = exchange
+  const hasUpdate = catalog !== undefined || [clusters, events, costs].some(({ length }) => length > 0)
   return !hasUpdate && isDeepStrictEqual(agent.report, report)
 }
 
@@ -150,8 +149,6 @@ function releaseReport(exchange: AgentExchange): void {
   exchange.clusters.length = 0
   exchange.events.length = 0
   Reflect.deleteProperty(exchange, 'costs')
-  Reflect.deleteProperty(exchange, 'amendments')
-  Reflect.deleteProperty(exchange, 'failovers')
 }
 
 /** The state that an agent already has. */

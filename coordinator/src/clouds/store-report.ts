@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from 'node:util'
 import type { AgentEvent, AgentExchange, ClusterReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ClusterDayCosts } from '@muster/protocol/wire/clusters/costs.ts'
 import { clusterActivity } from '../activity.ts'
-import { storeAgentChanges } from '../clusters/deployment/agent-changes.ts'
 import { countContexts } from '../clusters/deployment/count-contexts.ts'
 import { recordUsage, silentSince } from '../clusters/deployment/history.ts'
 import { settleDeployment } from '../clusters/deployment/settle.ts'
@@ -54,7 +53,6 @@ export async function storeAgentReport(
   for (const [clusterId, days] of Map.groupBy(exchange.costs ?? [], ({ cluster }) => cluster)) {
     await storeCosts(tx, cloud, clusterId, days)
   }
-  for (const clusterId of await storeAgentChanges(parts, tx, cloud, exchange)) changed.add(clusterId)
   for (const clusterId of changed) await settleDeployment(parts, tx, clusterId, id)
   return exchange === update
 }

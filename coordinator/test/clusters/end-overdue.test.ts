@@ -13,7 +13,7 @@ test('an expired cluster is ended, however many others have expired', async () =
   await deploy(alice, cluster, { machines: [workers(1)] })
   const same = [
     ...['owner_id', 'revision', 'state', 'definition_version', 'changed_at', 'ends_at', 'desired'],
-    ...['digest', 'failovers', 'signed', 'definition', 'document', 'bundle', 'size_bytes'],
+    ...['digest', 'signed', 'definition', 'document', 'bundle', 'size_bytes'],
   ].join(', ')
   await runSql(
     testApp.location,

@@ -48,16 +48,6 @@ export const SCALING_PROTOCOL: FrameProtocol = {
   maxPerPeer: 2,
 }
 
-/** Protocol for uploading and downloading backups in chunks; see `protocol/src/wire/clusters/backups.ts`. */
-export const BACKUP_PROTOCOL: FrameProtocol = {
-  name: '/muster/keep/1',
-  // Fits a 3 MiB chunk as base64url.
-  maxFrameBytes: 5 * 1024 * 1024,
-  // An agent may first have to fetch the backup from a peer agent.
-  deadlineMs: 300_000,
-  maxPerPeer: 2,
-}
-
 /** Protocol with which the coordinator fetches the `NetworkHealth` of a machine that was joined by hand. */
 export const NETWORK_PROTOCOL: FrameProtocol = {
   name: '/muster/network/1',

@@ -17,8 +17,6 @@ export type Purpose =
   | 'welcome'
   | 'console'
   | 'cloud-order'
-  | 'cluster-order'
-  | 'amendment'
   | 'definition'
   | 'deployment'
   | 'cluster-access'

@@ -103,7 +103,7 @@ export async function startFakeAgent(
     const { state: deployment } = verifyDeployment(signed, request.deployment)
     const isEnding = deployment.isEnding || !signed.clouds.some(({ agents }) => agents.some((one) => one.peer === peer))
     if (bundle !== undefined) bundles.push(await openBundle(party.identity, bundle))
-    holding.set(cluster, { cluster, revision, digest: digestText(request.deployment), amendment: 0, failovers: [] })
+    holding.set(cluster, { cluster, revision, digest: digestText(request.deployment) })
     const machines = deployment.machines.flatMap(({ service, cloud, count }) => {
       if (cloud !== enrolled.name || isEnding) return []
       const defined = definition.services.find(({ name }) => name === service)

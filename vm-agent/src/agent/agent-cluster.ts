@@ -12,7 +12,6 @@ import { type Assignments, createAssignments } from '../assignment/assignment-se
 import { createHealthService } from '../assignment/health-service.ts'
 import type { PollTimeouts } from '../assignment/poll-assignment.ts'
 import { workOfApplies } from '../assignment/remaining-work.ts'
-import { createBackupService } from '../backup/backup-service.ts'
 import { createDrainRunner } from '../batch/drain-service.ts'
 import { createGpuCheck } from '../batch/gpu-check.ts'
 import { BATCH_SYSTEMS } from '../batch/registry.ts'
@@ -106,16 +105,10 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   const batchDeps = { clock, log, root, processes, run: createDrainRunner(clock) }
   const drainDeps = { ...batchDeps, isAssigned, isDraining, changed: drainChanged }
   const jobs = Object.values(BATCH_SYSTEMS).map((system) => system.createDrain(drainDeps))
-  const backup = createBackupService({
-    ...{ clock, random, log, root, membership, isDraining },
-    backupSpec: () => assignments.backupSpec(),
-    onAssignment: (listener) => assignments.onChange(listener),
-  })
-  const work = [workOfApplies(gate), ...jobs, backup]
+  const work = [workOfApplies(gate), ...jobs]
   const setup = () => (root === '/' ? assignments.current()?.setup : undefined)
   const mountPoints = () => setup()?.volumes?.map(({ mount }) => mount) ?? []
   const flush = createVolumeFlush({ ...drainDeps, mountPoints, after: work })
-  const { restore } = backup
   const mesh = () => membership.session()?.mesh
   const connect = createTcpConnector(clock)
   const isReportedByHead = () =>
@@ -145,7 +138,6 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     ],
     record: () => assignments.record(),
     checkStorage: root === '/' ? storage.check : undefined,
-    backupProblem: backup.problem,
   })
   const network = openNetwork(deps, { membership, gate, applyDeps }, () => assignments)
   const assignments: Assignments = createAssignments({
@@ -154,7 +146,6 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
     applyDeps,
     membership,
     replanning,
-    restore,
     work: [...work, flush],
     evictions,
     health: withNetworkHealth(health, network, () => assignments.record()?.assignment.isDraining === false),
@@ -165,19 +156,9 @@ export async function createAgentCluster(deps: AgentClusterDeps): Promise<AgentC
   // Start order matters: replanning may need the secrets of the assignment.
   const demand = createDemandService({ clock, log, root, membership, isApplying: gate.isApplying })
   const lease = openLease(deps, gate, membership)
-  const services = [
-    membership,
-    network,
-    assignments,
-    ...jobs,
-    replanning,
-    backup,
-    flush,
-    evictions,
-    health,
-    home,
-    release,
-  ].map(({ service }) => service)
+  const services = [membership, network, assignments, ...jobs, replanning, flush, evictions, health, home, release].map(
+    ({ service }) => service,
+  )
   return { membership, replanning, assignments, network, gate, applyDeps, services: [...services, demand, lease] }
 }
 

@@ -46,8 +46,6 @@ export interface AssignmentsDeps {
   readonly applyDeps: ApplyDeps
   readonly membership: Pick<Membership, 'session' | 'onChange'>
   readonly replanning: Pick<Replanning, 'onApplied'>
-  /** Restores the backup of this machine's predecessor. */
-  restore(store: NonNullable<Assignment['keep']>, signal: AbortSignal): Promise<void>
   /** Work that must finish before a draining machine counts as drained. */
   readonly work: readonly RemainingWork[]
   readonly evictions: Pick<EvictionWatch, 'notice' | 'onChange'>
@@ -68,8 +66,6 @@ export interface Assignments {
   readonly service: Service
   /** The latest assignment, with the cluster's secrets and this machine's setup. */
   current(): Assignment | undefined
-  /** Folders to back up; undefined until the predecessor's backup has been restored. */
-  backupSpec(): Assignment['keep']
   /** Undefined without an assignment. */
   view(): AssignmentView | undefined
   /** Undefined without an assignment. */
@@ -123,12 +119,6 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
     signal: AbortSignal,
   ): Promise<void> {
     const context = { ...name, digest: digestText(text) }
-    const record = store.state().record
-    if (record?.isRestored === false) {
-      // Restore before the context's services start writing to these folders.
-      if (record.assignment.keep !== undefined) await deps.restore(record.assignment.keep, signal)
-      await take({ type: 'restored' }, tasks)
-    }
     log.info({ context: name.name, version: name.version }, 'applying the context from the cloud agent')
     const { applyProposal } = await import('../orders/change-machine.ts')
     const proposal = { text, context, isStrict: false }
@@ -238,7 +228,6 @@ export function createAssignments(deps: AssignmentsDeps): Assignments {
 
   return {
     current: assignment,
-    backupSpec: () => (store.state().record?.isRestored === true ? assignment()?.keep : undefined),
     view: () => assignmentViewOf(store.state().record),
     record: () => (running === undefined ? undefined : store.state().record),
     publicEndpoint: () => publicEndpoint,

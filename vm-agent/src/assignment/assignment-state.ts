@@ -42,11 +42,6 @@ export interface AssignmentRecord {
   readonly assignment: Assignment
   /** Null until the first apply of its context starts. */
   readonly outcome: ContextOutcome | null
-  /**
-   * Whether the predecessor's backup has been restored, or there was none to restore. From then on this machine owns
-   * the folders. Set once, before the first context is applied.
-   */
-  readonly isRestored: boolean
   /** Set while a move is requested. */
   readonly move?: PendingMove
 }

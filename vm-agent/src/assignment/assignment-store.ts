@@ -31,8 +31,6 @@ const Stored = Type.Object({
   cluster: Type.String(),
   assignment: Assignment,
   outcome: Type.Union([Outcome, Type.Null()]),
-  /** Missing in records written by older versions. */
-  isRestored: Type.Optional(Type.Boolean()),
   move: Type.Optional(PendingMove),
 })
 
@@ -99,8 +97,8 @@ export function createAssignmentStore({
 export async function readAssignment(stateDirectory: string): Promise<AssignmentRecord | undefined> {
   const stored = decodeJson(Stored, await readStateText(join(stateDirectory, ASSIGNMENT_FILE)))
   if (stored === undefined) return undefined
-  const { version: _, isRestored = stored.outcome !== null, ...record } = stored
-  return { ...record, isRestored }
+  const { version: _, ...record } = stored
+  return record
 }
 
 /** Saves the assignment; undefined deletes it. @throws {ApplyError} */

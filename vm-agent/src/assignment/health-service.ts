@@ -25,8 +25,6 @@ export interface HealthDeps {
   record(): AssignmentRecord | undefined
   /** Checks the home and the volumes. @default none are checked */
   checkStorage?: ((record: AssignmentRecord, signal: AbortSignal) => Promise<readonly StorageProblem[]>) | undefined
-  /** Why this machine's backups keep failing, if they do. */
-  backupProblem(): string | undefined
   /** Notifies when `record` may have changed. */
   readonly changed: Notifier
 }
@@ -123,11 +121,6 @@ export function createHealthService(deps: HealthDeps): HealthService {
     }))
   }
 
-  const checkBackups = (): readonly Finding[] => {
-    const message = deps.backupProblem()
-    return message === undefined ? [] : [{ type: 'backup-failing', message }]
-  }
-
   const publish = (findings: readonly Finding[], queue: WorkerCheck | undefined) => {
     const distinct = new Map(
       findings.map(({ type, message }) => [shorten(printable(message), MAX_REASON_LENGTH), type]),
@@ -161,7 +154,7 @@ export function createHealthService(deps: HealthDeps): HealthService {
       queue === undefined || queue.state === 'usable'
         ? []
         : [{ type: CONDITION_TYPES[queue.state], message: queue.message }]
-    const findings = [...storage, ...ofQueue, ...dependencies, ...checkBackups()]
+    const findings = [...storage, ...ofQueue, ...dependencies]
     const isFailure = findings.some(({ type }) => isFailing(type))
     const isConfirmed = !isFailure || hasFailed
     hasFailed = isFailure

@@ -16,8 +16,6 @@ export type AssignmentEvent =
   | { readonly type: 'ended'; readonly summary: AssignmentSummary; readonly retryMs: number }
   /** The assignment's context was reapplied with new cluster values. */
   | { readonly type: 'followed'; readonly summary: AssignmentSummary; readonly retryMs: number }
-  /** The backup has been restored. */
-  | { readonly type: 'restored' }
   /** Root requested a move; undefined withdraws the request. */
   | { readonly type: 'move'; readonly move: PendingMove | undefined }
   /** The machine has changed, so that applying the same context again may help. */
@@ -53,12 +51,8 @@ export function nextAssignment(state: AssignmentState, event: AssignmentEvent, n
   const failures = outcome?.failures ?? 0
   if (cuts >= MAX_INTERRUPTIONS)
     return { state: withOutcome(noted, { phase: 'given-up', failures, cuts, summary: null }), effects: [] }
-  const isRestored = record.isRestored || record.assignment.keep === undefined
   const summary = outcome?.summary?.outcome === 'partial' ? outcome.summary : null
-  const begun = withOutcome(
-    { ...noted, record: { ...record, isRestored } },
-    { phase: 'begun', failures, cuts, summary },
-  )
+  const begun = withOutcome(noted, { phase: 'begun', failures, cuts, summary })
   return { state: { ...begun, isApplying: true, retryAt: undefined }, effects: [{ type: 'apply', context }] }
 }
 
@@ -79,8 +73,6 @@ function note(state: AssignmentState, event: AssignmentEvent, now: number): Assi
         : { ...state, record: undefined }
     case 'received':
       return noteResponse(state, event)
-    case 'restored':
-      return state.record === undefined ? state : { ...state, record: { ...state.record, isRestored: true } }
     case 'reapply':
       return noteReapply(state, now)
     case 'move':
@@ -113,7 +105,7 @@ function noteResponse(state: AssignmentState, event: Extract<AssignmentEvent, { 
   const record = withMoveStatus(state.record, moveStatus)
   if (record?.assignment.digest === assignment.digest) return record === state.record ? state : { ...state, record }
   const outcome = record !== undefined && isSameContext(record.assignment, assignment) ? record.outcome : null
-  return { ...state, record: { ...record, cluster, assignment, outcome, isRestored: record?.isRestored ?? false } }
+  return { ...state, record: { ...record, cluster, assignment, outcome } }
 }
 
 function withMoveStatus(

@@ -1,6 +1,6 @@
 import type { ApplyGate } from '../apply/apply-gate.ts'
 
-/** Work that must finish before a machine may be deleted, such as an apply, batch jobs or a final backup. */
+/** Work that must finish before a machine may be deleted, such as an apply or batch jobs. */
 export interface RemainingWork {
   isPending(): boolean
   /** Calls the listener when `isPending` may have changed. @returns a function that unsubscribes */

@@ -1,8 +1,5 @@
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { BACKUP_PROTOCOL } from '@muster/mesh/rpc/program-requests.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
-import { BackupRequest } from '@muster/protocol/wire/clusters/backups.ts'
 import { SYSTEM_PATH } from '@muster/runtime/process/system-environment.ts'
 import { afterEach, describe, expect, test } from 'vitest'
 import { readApplyHistory } from '../../src/apply/state/apply-history.ts'
@@ -116,35 +113,22 @@ describe('a machine launched by a cloud agent', () => {
   )
 
   test(
-    'that is stopped mid-apply retries at its next start, and requests its backup only until it is restored',
+    'that is stopped mid-apply retries at its next start',
     async () => {
       cloud = await createCloud(1)
-      const requested: (string | undefined)[] = []
-      let isWaiting = true
-      cloud.agents[0]?.node.programs.serve(BACKUP_PROTOCOL, async (request) => {
-        requested.push(decodeJson(BackupRequest, request)?.type)
-        return new TextEncoder().encode(JSON.stringify({ type: 'newest', isWaiting }))
-      })
-      cloud.assign({ ...squid(1), keep: { folders: ['/etc/muster'], key: 'ab'.repeat(32) } })
       const first = await cloud.machine('worker')
-      await expect.poll(() => requested, patient).toContain('newest')
       await first.stop()
-      // Its own backup would hide that of the previous machine.
-      expect(requested.splice(0)).not.toContain('store')
-
       const lock = await blockApplies(first)
-      isWaiting = false
+      cloud.assign(squid(1))
       const second = await cloud.machine('worker')
-      await expect.poll(() => requested, patient).toContain('store')
+      await expect.poll(() => reportsOf()?.context, patient).toBe('applying')
       await second.stop()
       await lock.release()
-      expect(requested.splice(0)[0]).toBe('newest')
       expect(await appliesOf(second)).toBe(0)
 
       const third = await cloud.machine('worker')
       await expect.poll(() => reportsOf()?.context, patient).toBe('configured')
       expect(await cacheOf(third)).toBe('/srv/1/Zk3-pool_Password')
-      expect(requested).not.toContain('newest')
     },
     TIMEOUT_MS,
   )

@@ -17,7 +17,6 @@ function start(role: 'worker' | 'fixed', queue?: WorkerCheck, own = 'none') {
   const clock = createVirtualClock()
   const world: {
     failure?: string | undefined
-    backup?: string | undefined
     queue: WorkerCheck | undefined
     probe: string
   } = {
@@ -25,7 +24,7 @@ function start(role: 'worker' | 'fixed', queue?: WorkerCheck, own = 'none') {
     probe: 'unknown',
   }
   const record: AssignmentRecord = {
-    ...{ cluster: 'clu_1', outcome: null, isRestored: true },
+    ...{ cluster: 'clu_1', outcome: null },
     assignment: { digest: '', secrets: {}, isDraining: false, dependsOn: ['cache'] },
   }
   const mesh = {
@@ -37,7 +36,6 @@ function start(role: 'worker' | 'fixed', queue?: WorkerCheck, own = 'none') {
   const { service, health } = createHealthService({
     ...{ clock, log: silentLog, changed: createNotifier(), mesh: () => mesh, record: () => record },
     connect: async () => world.failure,
-    backupProblem: () => world.backup,
     checks: [async () => world.queue],
   })
   const stop = new AbortController()
@@ -60,16 +58,6 @@ test('a machine reports an unreachable dependency within half a minute, with a s
   await clock.advance(300_000)
   expect(health()).toEqual(first)
   world.failure = undefined
-  await clock.advance(10_000)
-  expect(health()).toBeUndefined()
-})
-
-test('a machine reports failing backups until they work again', async () => {
-  const { clock, world, health } = start('fixed')
-  world.backup = 'its backups are failing'
-  await clock.advance(30_000)
-  expect(health()).toMatchObject({ conditions: [{ type: 'backup-failing', message: world.backup }] })
-  world.backup = undefined
   await clock.advance(10_000)
   expect(health()).toBeUndefined()
 })

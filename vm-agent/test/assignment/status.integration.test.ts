@@ -13,7 +13,7 @@ test('status describes the assignment, and shows neither context text nor secret
   const assignment = { digest: 'a'.repeat(64), context, secrets: { pool: 'Zk3-pool' }, isDraining: true }
   const outcome = { phase: 'configured', failures: 0, cuts: 0, summary: null } as const
   const move = { since: '2026-01-02T03:04:05.000Z', reason: 'disk errors' }
-  await writeAssignment(state, { cluster: 'clu_a', assignment, outcome, isRestored: true, move })
+  await writeAssignment(state, { cluster: 'clu_a', assignment, outcome, move })
   const { stdout } = await runAgent(['status', '--root', root])
   expect(stdout).toMatch(/^assigned: +condor-worker, version 2: applied$/m)
   expect(stdout).toMatch(/^draining: +not accepting new work/m)
@@ -30,7 +30,7 @@ test('status describes the assignment, and shows neither context text nor secret
     assignment: { ...assignment, isDraining: false },
     move: { ...move, status: { state: 'no-capacity' } },
   } as const
-  await writeAssignment(state, { cluster: 'clu_a', outcome, isRestored: true, ...waiting })
+  await writeAssignment(state, { cluster: 'clu_a', outcome, ...waiting })
   expect((await runAgent(['status', '--root', root])).stdout).toMatch(
     /disk errors\n +Accepted, but no active cloud has capacity/,
   )

@@ -183,9 +183,7 @@ async function relist(
   await requireSpaceFor(parts, tx, cluster, upload, ownerId)
   // The agents may have machines, even if the stored deployment has ended.
   await tx.deployments.setState(cluster.id, 'running')
-  // Nothing is known about the amendments of earlier revisions, so none is reported as discarded.
-  const settled = { revision: revision - 1, number: Number.MAX_SAFE_INTEGER }
-  await storeRevision(parts, tx, cluster, upload, { clouds, settled, actor: uploader.cloudId })
+  await storeRevision(parts, tx, cluster, upload, { clouds, actor: uploader.cloudId })
   await tx.refusedUploads.remove(uploader.cloudId, cluster.id)
   const { version } = (await tx.clusters.signedDefinition(cluster.id)) ?? signed
   const unknown = deployment.agents

@@ -1,7 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isPastEndTime } from '@muster/clusters/deploy/end-time.ts'
-import { isFailoverSettled } from '@muster/clusters/failover/failovers.ts'
-import { effectiveState } from '@muster/clusters/revisions/effective-state.ts'
 import type { SignedDeployment } from '@muster/clusters/revisions/verify-revision.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { MAX_AGENT_CLUSTERS, MAX_GUEST_CLUSTERS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
@@ -11,11 +9,10 @@ import { emitResourceEvent } from '../../sharing/events.ts'
 import { requireStorage } from '../../storage-quota.ts'
 import type { StoredCluster } from '../../store/clusters/clusters.ts'
 import type { StoredDeployedCloud } from '../../store/clusters/deployed-clouds.ts'
-import type { AmendmentPosition, StoredDeployment } from '../../store/clusters/deployments.ts'
+import type { StoredDeployment } from '../../store/clusters/deployments.ts'
 import type { Transaction } from '../../store/store.ts'
 import { cloudTopic } from '../../topics.ts'
 import { syncAdministrators } from '../administrators.ts'
-import { isSignedByAgent } from './agent-changes.ts'
 import type { Statements } from './open-statements.ts'
 import { isGone, settleDeployment, stateWhen } from './settle.ts'
 
@@ -32,8 +29,6 @@ export interface Part extends Pick<StoredDeployedCloud, 'clusterId' | 'cloudId' 
 export interface RevisionSource {
   /** The clouds that receive it. */
   readonly clouds: readonly Part[]
-  /** The latest amendment that it may include. */
-  readonly settled: AmendmentPosition | null
   /** The account or cloud that it came from. */
   readonly actor: string
 }
@@ -126,17 +121,13 @@ export async function storeRevision(
   tx: Transaction,
   cluster: StoredCluster,
   statements: Statements & { readonly deployment: SignedDeployment },
-  { clouds, settled, actor }: RevisionSource,
+  { clouds, actor }: RevisionSource,
 ): Promise<void> {
   const { id: clusterId, ownerId } = cluster
   const { signed, document, definition, deployment, bundle } = statements
   const { revision, state } = deployment
   const now = parts.clock.now()
   const before = await tx.deployments.find(clusterId)
-  const isContinued = before !== undefined && before.state !== 'ended' && !state.isEnding
-  const failovers = (isContinued ? before.failovers : []).filter(
-    (failover) => !isFailoverSettled(state.machines, failover) && isSignedByAgent(definition, failover),
-  )
   const next: StoredDeployment = {
     clusterId,
     ownerId,
@@ -146,10 +137,7 @@ export async function storeRevision(
     definitionVersion: await activateDefinition(parts, tx, cluster, statements, actor),
     changedAt: now,
     endsAt: definition.endsAt === undefined ? null : Date.parse(definition.endsAt),
-    desired: effectiveState({ revision, definition, state }, { amendment: undefined, failovers }),
-    amendment: null,
-    failovers,
-    settled,
+    desired: state,
   }
   await tx.deployments.save(next, { deployment: deployment.token, definition: signed.token, document, bundle })
   for (const part of await tx.deployedClouds.ofCluster(clusterId)) {

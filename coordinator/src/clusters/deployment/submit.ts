@@ -4,7 +4,6 @@ import { findForeignClouds } from '@muster/clusters/revisions/validate-machines.
 import type { SignedDeployment } from '@muster/clusters/revisions/verify-revision.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { knowsClient } from '@muster/protocol/orders/keyring.ts'
-import { failoverKeyOf } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { SignedCluster, SignedClusterChange } from '@muster/protocol/wire/clusters/signed-clusters.ts'
@@ -36,9 +35,6 @@ const MAX_REPORTED_SKIP = 1000
  */
 const MAX_SKIPPED_TO = 50_000
 
-/** The largest step above that. Folding in failovers and a `--via` change takes up a few numbers. */
-const MAX_STEP = 5
-
 /** Everything that is stored of a cluster's signed statements. */
 interface Current {
   readonly active: StoredSignedDefinition | undefined
@@ -62,8 +58,7 @@ export async function readSignedCluster({ store, meshes }: Parts, cluster: Store
   return {
     ...signed,
     deployment: texts.deployment,
-    ...withoutUndefined({ bundle: texts.bundle ?? undefined, amendment: deployment.amendment?.signed }),
-    ...(deployment.failovers.length === 0 ? {} : { failovers: [...deployment.failovers] }),
+    ...withoutUndefined({ bundle: texts.bundle ?? undefined }),
   }
 }
 
@@ -106,16 +101,13 @@ export async function submitSignedChange(
   if (deployment.revision <= latest) {
     throw new ApiError('deployment-changed', `The revision must be higher than ${latest}.`)
   }
-  if (deployment.revision > Math.max(latest + MAX_STEP, MAX_SKIPPED_TO)) {
+  if (deployment.revision > Math.max(latest + 1, MAX_SKIPPED_TO)) {
     throw new ApiError('wrong-statement', 'The revision is too high.')
   }
   const isFinal = deployment.state.isEnding || isPastEndTime(statements.definition, parts.clock.now())
   const clouds = await findParts(parts, tx, cluster, { ...deployment, ...statements.definition }, isFinal)
   if (!isFinal) requireUsableClouds(deployment, clouds, before)
-  // `base` proves that the client knew the stored amendment.
-  const included = before?.amendment ? { revision: before.revision, number: before.amendment.number } : undefined
-  const settled = included ?? before?.settled ?? null
-  await storeRevision(parts, tx, cluster, { ...statements, deployment }, { clouds, settled, actor })
+  await storeRevision(parts, tx, cluster, { ...statements, deployment }, { clouds, actor })
 }
 
 /**
@@ -142,8 +134,7 @@ function isConsistent({ active, deployment, texts }: Current): boolean {
 }
 
 function baseOf({ active, deployment }: Current): string {
-  const changes = [deployment?.amendment?.signed, deployment?.failovers.map(failoverKeyOf)]
-  return digestText(JSON.stringify([active?.token, deployment?.digest, ...changes]))
+  return digestText(JSON.stringify([active?.token, deployment?.digest]))
 }
 
 /** The highest revision that is in use. After a restore from backup, an agent can be ahead of the store. */

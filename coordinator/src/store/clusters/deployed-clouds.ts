@@ -1,4 +1,4 @@
-import type { Failover, MachineReport, NeededMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { MachineReport, NeededMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { CloudNetwork } from '@muster/protocol/wire/clusters/network-report.ts'
 import type { CloudPhase, ReportedQueue } from '@muster/protocol/wire/clusters/scaling.ts'
 import type { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-clusters.ts'
@@ -62,8 +62,6 @@ export interface CloudCluster
   readonly revision: number
   readonly digest: string
   readonly isFinal: boolean
-  readonly amendmentNumber: number
-  readonly failovers: readonly Failover[]
   /** Size of the signed documents and the bundle. */
   readonly bytes: number
 }
@@ -115,8 +113,8 @@ export function createDeployedCloudStore(db: Db): DeployedCloudStore {
         'deployments.revision as revision',
       ])
       .select(['final_revision as finalRevision', 'empty_revision as emptyRevision'])
-      .select(['farewell_revision as farewellRevision', 'amendment_number as amendmentNumber'])
-      .select(['digest', 'is_final as isFinal', 'failovers', 'deployments.state as deploymentState'])
+      .select(['farewell_revision as farewellRevision'])
+      .select(['digest', 'is_final as isFinal', 'deployments.state as deploymentState'])
       .where('cloud_id', '=', cloudId)
       .where('peer', '=', peer)
       .orderBy('deployed_clouds.cluster_id'),
@@ -139,7 +137,6 @@ export function createDeployedCloudStore(db: Db): DeployedCloudStore {
         ...row,
         isEnding: deploymentState === 'ending',
         isFinal: row.isFinal === 1,
-        failovers: JSON.parse(row.failovers),
       }))
     },
     async usersOf(cloudId, ownerId) {

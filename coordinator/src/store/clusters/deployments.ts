@@ -1,11 +1,5 @@
-import type { Deployment, DesiredState, Failover } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { Deployment, DesiredState } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Db } from '../query.ts'
-
-/** Identifies an amendment; see `protocol/src/wire/clusters/cluster-orders.ts`. */
-export interface AmendmentPosition {
-  readonly revision: number
-  readonly number: number
-}
 
 /** A cluster's latest revision, and what has happened to it since it was signed. The large texts are read separately. */
 export interface StoredDeployment {
@@ -21,14 +15,8 @@ export interface StoredDeployment {
   readonly changedAt: number
   /** When the machines are deleted automatically, in epoch ms; null for never. */
   readonly endsAt: number | null
-  /** The signed state, with the amendment and failovers applied. It is for display only. */
+  /** The signed state. It is for display only. */
   readonly desired: DesiredState
-  /** The latest change that was made to this revision with `--via`. */
-  readonly amendment: { readonly number: number; readonly signed: string } | null
-  /** The agents' failovers that the revision does not include. */
-  readonly failovers: readonly Failover[]
-  /** The latest amendment that a revision has included, or that was logged as discarded. */
-  readonly settled: AmendmentPosition | null
 }
 
 /** The texts that a client has submitted, and that are sent to agents. */
@@ -91,7 +79,7 @@ export function createDeploymentStore(db: Db): DeploymentStore {
       const row = await db
         .selectFrom('deployments')
         .select(['owner_id', 'revision', 'digest', 'state', 'is_final', 'definition_version', 'changed_at', 'ends_at'])
-        .select(['desired', 'amendment', 'amendment_number', 'failovers', 'settled'])
+        .select(['desired'])
         .where('cluster_id', '=', clusterId)
         .executeTakeFirst()
       if (row === undefined) return undefined
@@ -106,9 +94,6 @@ export function createDeploymentStore(db: Db): DeploymentStore {
         changedAt: row.changed_at,
         endsAt: row.ends_at,
         desired: JSON.parse(row.desired),
-        amendment: row.amendment === null ? null : { number: row.amendment_number, signed: row.amendment },
-        failovers: JSON.parse(row.failovers),
-        settled: row.settled === null ? null : JSON.parse(row.settled),
       }
     },
     texts: (clusterId) =>
@@ -185,9 +170,5 @@ function toRow(deployment: StoredDeployment) {
     changed_at: deployment.changedAt,
     ends_at: deployment.endsAt,
     desired: JSON.stringify(deployment.desired),
-    amendment: deployment.amendment?.signed ?? null,
-    amendment_number: deployment.amendment?.number ?? 0,
-    failovers: JSON.stringify(deployment.failovers),
-    settled: deployment.settled === null ? null : JSON.stringify(deployment.settled),
   }
 }

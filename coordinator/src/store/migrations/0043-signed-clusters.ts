@@ -18,20 +18,17 @@ export const signedClusters: Migration = {
     await sql`delete from deployments`.execute(db)
     for (const [table, column] of OBSOLETE) await db.schema.alterTable(table).dropColumn(column).execute()
     await sql`update cluster_definitions set size_bytes = length(content)`.execute(db)
-    for (const column of ['desired', 'digest', 'failovers']) {
+    for (const column of ['desired', 'digest']) {
       await db.schema
         .alterTable('deployments')
         .addColumn(column, 'text', (c) => c.notNull().defaultTo(''))
         .execute()
     }
-    for (const column of ['is_final', 'amendment_number']) {
+    for (const column of ['is_final']) {
       await db.schema
         .alterTable('deployments')
         .addColumn(column, 'bigint', (c) => c.notNull().defaultTo(0))
         .execute()
-    }
-    for (const column of ['amendment', 'settled']) {
-      await db.schema.alterTable('deployments').addColumn(column, 'text').execute()
     }
     for (const column of ['final_revision', 'empty_revision']) {
       await db.schema.alterTable('deployed_clouds').addColumn(column, 'bigint').execute()

@@ -167,19 +167,12 @@ export interface DeploymentsTable {
   definition_version: number
   changed_at: number
   ends_at: number | null
-  /** 1 if agents that have this revision and its amendment delete the machines; otherwise 0. */
+  /** 1 if agents that have this revision delete the machines; otherwise 0. */
   is_final: number
-  /** JSON of the `DesiredState`, with the amendment and failovers applied. */
+  /** JSON of the `DesiredState`. */
   desired: string
   /** Hash of `signed`. */
   digest: string
-  /** The signed `Amendment` in effect. */
-  amendment: string | null
-  amendment_number: number
-  /** JSON list of `Failover`s. */
-  failovers: string
-  /** JSON of `AmendmentPosition`. */
-  settled: string | null
   /** This and the next three columns are sent to agents, exactly as a client submitted them. */
   signed: string
   definition: string

@@ -55,8 +55,6 @@ const older = (cluster: string, revision: number) => ({
   cluster,
   revision,
   digest: '0'.repeat(64),
-  amendment: 0,
-  failovers: [],
 })
 
 /** Has the agent accept the revision that is waiting for it, if any, and report this many workers. */

@@ -137,14 +137,6 @@ export const Assignment = Type.Object({
   secrets: Type.Record(Type.String({ pattern: '^[a-z0-9-]{1,63}$' }), Type.String({ maxLength: 4096 })),
   /** The services whose ports the machine must be able to reach; absent if there are none. */
   dependsOn: Type.Optional(Type.Array(ClusterLabel, { maxItems: 64 })),
-  /** The folders to back up; absent for a service without `keep`. */
-  keep: Type.Optional(
-    Type.Object({
-      folders: Type.Array(Type.String({ maxLength: 255 }), { maxItems: 8 }),
-      /** The encryption key for the backups, in hexadecimal. */
-      key: Type.String({ pattern: '^[0-9a-f]{64}$' }),
-    }),
-  ),
   /**
    * If true, accept no new work, finish running jobs, then report `isDrained`. Setting it back to false cancels the
    * drain.

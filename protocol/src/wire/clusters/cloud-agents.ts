@@ -6,11 +6,10 @@ import { idSchema, MAX_MESSAGE_LENGTH, Timestamp } from '../common.ts'
 import { AccessText, OwnershipTransfer } from '../machines/machine-access.ts'
 import { MAX_EXCHANGE_WAIT_MS } from '../machines/orders.ts'
 import { CloudCatalog, CloudUser } from './clouds.ts'
-import { SignedAmendment } from './cluster-orders.ts'
 import { ClusterId, ClusterLabel, PeerId } from './clusters.ts'
 import { PendingConsoleRequest } from './consoles.ts'
 import { ClusterDayCosts } from './costs.ts'
-import { Failover, MAX_FAILOVERS, MAX_REPORTED_MACHINES, MachineReport, NeededMachines } from './deployments.ts'
+import { MAX_REPORTED_MACHINES, MachineReport, NeededMachines } from './deployments.ts'
 import { MachineName } from './labels.ts'
 import { CloudNetwork } from './network-report.ts'
 import { CloudPhase, ReportedQueue } from './scaling.ts'
@@ -45,9 +44,6 @@ export const MAX_GUEST_CLUSTERS = { each: 50, total: 150 } as const
 
 /** Maximum number of users in a report: those with access, and former guests who still have machines. */
 export const MAX_REPORTED_USERS = MAX_CLOUD_USERS + MAX_AGENT_CLUSTERS
-
-/** Maximum number of amendments per exchange. The rest follow in the next one. */
-export const MAX_AMENDMENTS = 20
 
 /** Maximum number of daily cost records per exchange. The rest follow in the next one. */
 export const MAX_REPORTED_DAYS = 500
@@ -212,20 +208,8 @@ export const ReceivedDeployment = Type.Object({
   revision: Type.Integer({ minimum: 1 }),
   /** Hash of the signed deployment. A revision number can be used twice after a restore from backup. */
   digest: Digest,
-  /** Number of the amendment in effect; 0 if there is none. */
-  amendment: Type.Integer({ minimum: 0 }),
-  /** The first 12 characters of the signature of each failover that the revision does not include. */
-  failovers: Type.Array(Type.String({ maxLength: 12 }), { maxItems: MAX_FAILOVERS }),
 })
 export type ReceivedDeployment = Static<typeof ReceivedDeployment>
-
-/** Identifies a failover in `ReceivedDeployment`. */
-export function failoverKeyOf({ signature }: Failover): string {
-  return signature.slice(0, 12)
-}
-
-const Amendments = Type.Array(SignedAmendment, { maxItems: MAX_AMENDMENTS })
-const Failovers = Type.Array(Type.Object({ cluster: ClusterId, failover: Failover }), { maxItems: MAX_FAILOVERS })
 
 /**
  * `POST /clouds/self/exchange` with the agent's token. A long poll like `MachineExchange`: it carries the agent's
@@ -244,9 +228,6 @@ export const AgentExchange = Type.Object({
   upload: Type.Optional(DeploymentRequest),
   /** Daily costs that have increased since they were last reported. */
   costs: Type.Optional(Type.Array(ClusterDayCosts, { maxItems: MAX_REPORTED_DAYS })),
-  /** Amendments and failovers in effect. Resent until an exchange that contains them gets a response. */
-  amendments: Type.Optional(Amendments),
-  failovers: Type.Optional(Failovers),
   /**
    * Highest `CloudAccess` version seen, whether or not it was trusted. Absent on agents that accept no signed lists.
    */
@@ -269,9 +250,6 @@ export const AgentExchangeResponse = Type.Object({
   isEnabled: Type.Boolean(),
   /** Deployments newer than those the agent has. */
   deployments: Type.Array(DeploymentRequest, { maxItems: MAX_AGENT_CLUSTERS }),
-  /** Amendments and failovers that the agent lacks, for the revisions that it has. The agent verifies them. */
-  amendments: Type.Optional(Amendments),
-  failovers: Type.Optional(Failovers),
   /** A cluster whose deployment the coordinator lacks, usually after a restore from backup. The agent uploads it. */
   missing: Type.Optional(ClusterId),
   /** Clusters that the agent has reported as fully deleted and can now forget. */

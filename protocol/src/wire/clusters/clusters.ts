@@ -4,7 +4,7 @@ import { idSchema, Timestamp } from '../common.ts'
 import { DistributionName } from './clouds.ts'
 import { GpuCount, GpuModel } from './gpus.ts'
 import { HomeSpec } from './home.ts'
-import { AbsolutePath, ClusterLabel } from './labels.ts'
+import { ClusterLabel } from './labels.ts'
 import { NetworkSpec } from './network.ts'
 import { StatusSummary } from './status.ts'
 import { ClusterUser, MAX_USERS } from './users.ts'
@@ -170,8 +170,6 @@ export const ClusterService = Type.Object({
   dependsOn: Type.Optional(Type.Array(ClusterLabel, { maxItems: 16 })),
   /** The queue on this service that drives autoscaling. Fixed services only. */
   demand: Type.Optional(Demand),
-  /** Folders that are backed up and restored on the machine's replacement. Fixed services only. */
-  keep: Type.Optional(Type.Array(AbsolutePath, { minItems: 1, maxItems: 8 })),
   /**
    * Whether the machines' disks hold data. If so, they are never deleted without a confirmation. Fixed services only.
    * Default: true for a `singleton` without volumes, false otherwise.

@@ -118,28 +118,6 @@ export const DesiredState = Type.Object({
 })
 export type DesiredState = Static<typeof DesiredState>
 
-/**
- * An agent's signed statement that a singleton has moved to another cloud and that its own machine is
- * gone.
- */
-export const Failover = Type.Object({
-  /** The agent that signed it. */
-  by: PeerId,
-  service: ClusterLabel,
-  /** The cloud that hosts the service from now on. */
-  cloud: ClusterLabel,
-  /** Higher than the last machine's generation, and lower than that of all later ones. */
-  generation: ClusterSlot.properties.generation,
-  /** See `protocol/src/orders/signed-failover.ts`. */
-  signature: Type.String({ pattern: '^[A-Za-z0-9_-]{86}$', description: '64 bytes as base64url' }),
-})
-export type Failover = Static<typeof Failover>
-
-/**
- * Maximum number of failovers per cluster since its last deployment. After that, agents wait for the next deployment.
- */
-export const MAX_FAILOVERS = 64
-
 /** A cluster secret. It is substituted into files and scripts as it is, so it cannot contain anything that needs quoting. */
 export const SecretValue = Type.String({ pattern: '^[A-Za-z0-9_][A-Za-z0-9_.+/=@-]*$', maxLength: 4096 })
 
@@ -315,8 +293,8 @@ export const DeployedCloud = Type.Object({
 export type DeployedCloud = Static<typeof DeployedCloud>
 
 /**
- * `GET /clusters/{id}/deployment`; 404 `not-deployed` before the first. It includes failovers and changes made with
- * `--via`, and is for display: changes start from `SignedCluster`. Once the owner ends the deployment, the state is
+ * `GET /clusters/{id}/deployment`; 404 `not-deployed` before the first. It is for display:
+ * changes start from `SignedCluster`. Once the owner ends the deployment, the state is
  * `ending` until every agent confirms that nothing is left. Then the cluster itself can be deleted.
  */
 export const Deployment = Type.Object({

@@ -4,9 +4,8 @@ import { SealingKey, SigningKey, StatementText } from '../accounts/keyring.ts'
 import { idSchema, Timestamp } from '../common.ts'
 import { Guest } from '../machines/machine-access.ts'
 import { SealedText } from '../machines/orders.ts'
-import { SignedAmendment } from './cluster-orders.ts'
 import { ClusterAgent, ClusterId, ClusterLabel, ClusterSlot, PeerId, ProvidedPort, ServiceKind } from './clusters.ts'
-import { DesiredState, Failover, MAX_FAILOVERS } from './deployments.ts'
+import { DesiredState } from './deployments.ts'
 import { OverlayNetwork } from './network.ts'
 import { VolumeName } from './volumes.ts'
 
@@ -181,10 +180,6 @@ export const SignedCluster = Type.Object({
   /** The latest deployment, if it refers to this definition. */
   deployment: Type.Optional(DeploymentText),
   bundle: Type.Optional(SealedText),
-  /** The latest change that was made to this revision with `--via`. */
-  amendment: Type.Optional(SignedAmendment),
-  /** The agents' failovers that this revision does not include. */
-  failovers: Type.Optional(Type.Array(Failover, { maxItems: MAX_FAILOVERS })),
 })
 export type SignedCluster = Static<typeof SignedCluster>
 

@@ -33,7 +33,7 @@ function conditionOf<const Types extends string[]>(types: readonly [...Types]) {
  * - `queue-pending`: it is a worker that has not registered with its queue yet, which is normal after a boot
  * - `queue-unusable`: it is a worker on which its queue cannot run jobs
  * - `limits-unenforced`: it is a worker whose kernel does not limit its jobs; it is ready nevertheless
- * - `backup-failing`: the folders that its service lists under `keep`, or a volume, are not being backed up
+ * - `backup-failing`: one of its volumes is not being backed up
  * - `backup-scheduled`: says when a volume was last backed up; the machine is ready nevertheless
  * - `network-unavailable`: it has no WireGuard interface, or cannot reach any hub of the overlay network
  * - `network-slow`: its packets to other clouds travel through the mesh

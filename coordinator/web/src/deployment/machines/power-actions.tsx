@@ -88,14 +88,13 @@ function commandsFor(machine: MachineReport, service: ClusterService | undefined
   return service.kind === 'scalable' ? ['restart', ...replace] : ['restart', 'stop', ...replace]
 }
 
-function ReplaceMachine({ clusterId, cloud, machine, service }: PowerActionsProps) {
+function ReplaceMachine({ clusterId, cloud, machine }: PowerActionsProps) {
   const [isOpen, dialog] = useDisclosure(false)
   const replace = useDeleteData(clusterId)
   const { name } = machine
   const isRemoved = machine.condition?.stopReason === 'removed'
   const slot = { service: machine.service, cloud, slot: machine.slot, generation: machine.generation }
-  const kept = isRemoved ? [] : (service?.keep ?? [])
-  const data = useDataConfirmation([{ name, machine: slot, cause: isRemoved ? 'deleted' : 'replaced', kept }])
+  const data = useDataConfirmation([{ name, machine: slot, cause: isRemoved ? 'deleted' : 'replaced' }])
   const action = isRemoved ? 'Delete' : 'Replace'
   return (
     <>

@@ -26,7 +26,7 @@ export function SilentMachines({ cluster, deployment, machines }: SilentMachines
           <Group key={`${machine.service} ${machine.cloud}`} justify="space-between" gap="sm">
             <Text size="sm" flex="1 1 220px" className="breakable">
               The agent for {machine.cloud} is offline, and <b>{machine.service}</b> may still be running there. It will
-              not fail over automatically, because running two instances at once is unsafe.
+              not be replaced automatically, because running two instances at once is unsafe.
             </Text>
             <ReplaceMachine cluster={cluster} deployment={deployment} machine={machine} />
           </Group>

@@ -1,4 +1,4 @@
-import { isSingletonService } from '@muster/clusters/failover/singletons.ts'
+import { isSingletonService } from '@muster/clusters/planning/singletons.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 
@@ -8,7 +8,7 @@ export interface SilentMachine {
   readonly cloud: string
 }
 
-/** Returns the singleton machines that may still be running in an offline cloud and could fail over to another. */
+/** Returns the singleton machines that may still be running in an offline cloud and could be replaced in another. */
 export function silentMachines(
   { services }: Pick<ClusterDefinition, 'services'>,
   { machines, clouds }: Pick<Deployment, 'machines' | 'clouds'>,

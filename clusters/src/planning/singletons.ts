@@ -2,7 +2,7 @@ import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines, ReplacedMachine } from '@muster/protocol/wire/clusters/deployments.ts'
 import { machinesInPhase } from '../definition/cloud-phase.ts'
-import { DeployError } from '../planning/deploy-error.ts'
+import { DeployError } from './deploy-error.ts'
 
 /*
  * A singleton must never run twice, because each machine would have its own queue. A deployment therefore records which
@@ -98,7 +98,7 @@ export function replaceLostMachine(
 }
 
 /** Enables the per-cloud services in the cloud that a singleton moves to, even if that cloud has no workers. */
-export function enablePerCloudServices(
+function enablePerCloudServices(
   { services }: DeployedRevision['definition'],
   machines: readonly DeployedMachines[],
   cloud: string,
@@ -128,4 +128,24 @@ function requireSingleton({ services }: DeployedRevision['definition'], serviceN
 
 function isSameServiceAndCloud(left: DeployedMachines, right: DeployedMachines): boolean {
   return left.service === right.service && left.cloud === right.cloud
+}
+
+/**
+ * Size of the range of generation numbers that each revision reserves. A machine is never replaced this many times
+ * between two deployments that move it.
+ */
+const GENERATIONS_PER_REVISION = 1000
+
+/**
+ * The start of the generation range that a revision reserves. If that revision moves a singleton to another cloud, the
+ * singleton's new machines get generations above this number.
+ */
+function baseGenerationOfRevision(revision: number): number {
+  return revision * GENERATIONS_PER_REVISION
+}
+
+/** The base generation of the last revision that moved this service to another cloud; 0 if the service never moved. */
+export function lastMoveGeneration(machines: readonly DeployedMachines[], service: string): number {
+  const serviceEntries = machines.filter((entry) => entry.service === service)
+  return baseGenerationOfRevision(Math.max(0, ...serviceEntries.map(({ leftIn = 0 }) => leftIn)))
 }

@@ -1,4 +1,4 @@
-import { isSingletonService } from '@muster/clusters/failover/singletons.ts'
+import { isSingletonService } from '@muster/clusters/planning/singletons.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 

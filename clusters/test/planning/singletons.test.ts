@@ -1,7 +1,7 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { expect, test } from 'vitest'
-import { recordVacatedClouds, replaceLostMachine } from '../../src/failover/singletons.ts'
+import { recordVacatedClouds, replaceLostMachine } from '../../src/planning/singletons.ts'
 
 const services: ClusterDefinition['services'] = [
   { name: 'head', kind: 'singleton' },

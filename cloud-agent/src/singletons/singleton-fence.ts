@@ -5,25 +5,24 @@ import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Deployments } from '../deployments/deployments.ts'
-import { amendmentNumberOf, lastFailoverGeneration } from '../deployments/effective-deployment.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import type { EventLog } from '../events/event-log.ts'
 import type { Journal } from '../journal/journal.ts'
-import { type PeerAgent, peerAgentsOf, requestAfterSync, type SendToPeer } from '../mesh/peer-agents.ts'
+import { type PeerAgent, peerAgentsOf, type SendToPeer } from '../mesh/peer-agents.ts'
 import { previousLocations } from './previous-locations.ts'
 
 /**
  * Prevents a singleton from running twice after it moves to this cloud. The singleton launches only once the previous
  * cloud's agent, or the owner, has confirmed that the old machine is gone.
  */
-export interface FailoverFence {
+export interface SingletonFence {
   readonly service: Service
   /** Why the service may not launch here yet, or undefined if it may. */
   whySuspended(deployment: Deployment, service: string): string | undefined
 }
 
-/** Dependencies of `createFailoverFence`. */
-export interface FailoverFenceDeps {
+/** Dependencies of `createSingletonFence`. */
+export interface SingletonFenceDeps {
   readonly clock: Clock
   /** Fires when deployments or instance records change. */
   readonly changeNotifier: Notifier
@@ -41,14 +40,14 @@ const UNREACHABLE_REPORT_DELAY_MS = 60_000
 const KEY_PREFIX = 'left '
 
 /** Creates the fence. Confirmations are stored in the journal, with the revision that they apply to. */
-export function createFailoverFence({
+export function createSingletonFence({
   clock,
   changeNotifier,
   journal,
   deployments,
   events,
   sendToPeer,
-}: FailoverFenceDeps): FailoverFence {
+}: SingletonFenceDeps): SingletonFence {
   /** When each previous cloud's agent became unreachable, and whether that has been reported. */
   const unreachableAgents = new Map<string, { readonly since: number; isReported: boolean }>()
 
@@ -87,15 +86,19 @@ export function createFailoverFence({
     changeNotifier.notify()
   }
 
-  const requestDeparture = (deployment: Deployment, peerAgent: PeerAgent, service: string, signal: AbortSignal) => {
-    const { cluster, revision } = deployment
-    const version = {
-      amendment: amendmentNumberOf(deployment),
-      generation: lastFailoverGeneration(deployment, service),
-    }
-    const request = { type: 'left', service, revision, ...version } as const
-    const sendOnce = () => sendToPeer(cluster, peerAgent, request, signal)
-    return requestAfterSync(deployment, peerAgent, sendOnce, { deployments, sendToPeer }, signal)
+  /** A peer agent that has missed this revision gets it first. */
+  const requestDeparture = async (
+    { cluster, revision }: Deployment,
+    peerAgent: PeerAgent,
+    service: string,
+    signal: AbortSignal,
+  ) => {
+    const request = () => sendToPeer(cluster, peerAgent, { type: 'left', service, revision }, signal)
+    const response = await request()
+    const order = response?.isFollowed === false ? deployments.rawRequestOf(cluster) : undefined
+    if (order === undefined) return response
+    await sendToPeer(cluster, peerAgent, { type: 'deployment', order }, signal)
+    return await request()
   }
 
   return {
@@ -106,7 +109,7 @@ export function createFailoverFence({
       return previous && `it may still be running in ${previous.cloud}, whose agent has not confirmed that it is gone`
     },
     service: {
-      name: 'failover fence',
+      name: 'singleton fence',
       async run({ signal, ready }) {
         ready()
         const runOnce = async () => {

@@ -1,6 +1,6 @@
 import { sampleDeployment } from '@muster/cloud-agent/simulator/sample-deployment.ts'
 import { clusterTag } from '@muster/clouds/cloud/instance-name.ts'
-import { recordVacatedClouds, replaceLostMachine } from '@muster/clusters/failover/singletons.ts'
+import { recordVacatedClouds, replaceLostMachine } from '@muster/clusters/planning/singletons.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
 import { createNotifier } from '@muster/runtime/async/notifier.ts'
@@ -8,11 +8,11 @@ import { createVirtualClock } from '@muster/runtime/testing/virtual-clock.ts'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Deployment } from '../../src/deployments/open-deployment.ts'
-import { departureStatus } from '../../src/failover/departure-status.ts'
-import { createFailoverFence } from '../../src/failover/failover-fence.ts'
 import type { Orphan } from '../../src/lifecycle/garbage-collection.ts'
 import type { InstanceRecord } from '../../src/lifecycle/instance-record.ts'
 import type { SendToPeer } from '../../src/mesh/peer-agents.ts'
+import { departureStatus } from '../../src/singletons/departure-status.ts'
+import { createSingletonFence } from '../../src/singletons/singleton-fence.ts'
 import { sampleRecord } from '../lifecycle/sample-record.ts'
 
 const CLOUDS = ['a', 'b', 'c']
@@ -46,7 +46,7 @@ function createWorld() {
     }
     const run = () => {
       const stop = new AbortController()
-      const failoverFence = createFailoverFence({
+      const singletonFence = createSingletonFence({
         ...{ clock, changeNotifier, sendToPeer },
         journal: {
           getEntry: (name) => entries.get(name),
@@ -57,8 +57,8 @@ function createWorld() {
         deployments: { all, rawRequestOf: () => deployment && ({ revision: deployment.revision } as never) },
         events: { add: ({ text }) => void events.push(`${cloud}: ${text}`) },
       })
-      void failoverFence.service.run({ signal: stop.signal, ready: () => undefined })
-      return { failoverFence, stop: () => stop.abort() }
+      void singletonFence.service.run({ signal: stop.signal, ready: () => undefined })
+      return { singletonFence, stop: () => stop.abort() }
     }
     let running = run()
     return {
@@ -71,7 +71,7 @@ function createWorld() {
         const own = deployment?.machines.find((one) => one.cloud === cloud)
         const isDesired = (own?.count ?? 0) > 0
         if (!isDesired) record = undefined
-        else if (deployment && running.failoverFence.whySuspended(deployment, 'head') === undefined) {
+        else if (deployment && running.singletonFence.whySuspended(deployment, 'head') === undefined) {
           record ??= sampleRecord({ cluster: deployment.cluster, slot: { service: 'head', cloud } })
         }
       },
@@ -185,7 +185,7 @@ test('while the previous agent is unreachable, the owner is notified once and ca
 
 test('after a lost journal, a service counts as departed only when no orphaned machines remain', () => {
   const deployment = sampleDeployment({ definition, revision: 2, cloud: 'a', machines: [] })
-  const request = { type: 'left', cluster: deployment.cluster, service: 'head', revision: 2, amendment: 0 } as const
+  const request = { type: 'left', cluster: deployment.cluster, service: 'head', revision: 2 } as const
   const isLeft = (machines: readonly Orphan[]) => {
     const former = new Map([[clusterTag(deployment.cluster), { machines, generation: 1, since: 0 }]])
     return departureStatus(deployment, request, { records: new Map(), orphans: former }).isLeft
