@@ -10,7 +10,6 @@ export const KNOWN_CYCLES: Readonly<Record<string, Cycles>> = {
     folders: [
       'agent',
       'assignment',
-      'backup',
       'batch',
       'cluster',
       'console',

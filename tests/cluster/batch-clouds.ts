@@ -3,7 +3,7 @@ import { cachedBuild } from '@muster/packaging/cached-build.ts'
 import { type LxdClouds, lxdMissing, startLxdClouds } from '../clouds/lxd/lxd-clouds.ts'
 import { addPrivateNetworks } from '../clouds/lxd/private-networks.ts'
 import { startMirror } from '../image/mirror.ts'
-import { BATCH_PACKAGES, type Variant } from '../image/recipe.ts'
+import { BATCH_PACKAGES, type Release, type Variant } from '../image/recipe.ts'
 import { imageMissing, testImage } from '../image/test-image.ts'
 import { type RunningProgram, startProgram } from '../program.ts'
 import { bedVariables, gatewayOf } from './bed.ts'
@@ -19,6 +19,8 @@ export interface BatchClouds extends LxdClouds {
 export interface BatchCloudOptions {
   /** Puts the clouds behind NAT, and mounts a shared /home in their machines. */
   readonly isLikeSite?: boolean
+  /** @default 'bookworm' */
+  readonly release?: Release
   /** Further packages for the mirror. */
   readonly packages?: readonly string[]
 }
@@ -38,16 +40,16 @@ export function batchCloudsMissing(): string | undefined {
  */
 export async function startBatchClouds(
   variant: Variant,
-  { isLikeSite = false, packages = [] }: BatchCloudOptions = {},
+  { isLikeSite = false, packages = [], release = 'bookworm' }: BatchCloudOptions = {},
 ): Promise<BatchClouds> {
-  const { archive = '' } = await testImage(variant, { hasBatch: variant === 'baked', hasArchive: true })
+  const { archive = '' } = await testImage(variant, { release, hasBatch: variant === 'baked', hasArchive: true })
   // Otherwise both cloud agents would wait for this build during the first deployment.
   await cachedBuild()
   await using stack = new AsyncDisposableStack()
   const started = stack.adopt(await startLxdClouds(), (clouds) => clouds.remove())
   await started.addImage(archive, IMAGE)
   if (variant === 'stock')
-    stack.adopt(await startMirror(gatewayOf(started), { bookworm: [...BATCH_PACKAGES, ...packages] }), (mirror) =>
+    stack.adopt(await startMirror(gatewayOf(started), { [release]: [...BATCH_PACKAGES, ...packages] }), (mirror) =>
       mirror.remove(),
     )
   if (isLikeSite) {

@@ -79,6 +79,7 @@ async function main(): Promise<number> {
   report('starting two clouds …')
   const clouds = await startBatchClouds(values.baked ? 'baked' : 'stock', {
     isLikeSite: ['working-day', 'pages', 'autonomy'].some((name) => positionals.includes(name)),
+    release: positionals.includes('autonomy') ? 'trixie' : 'bookworm',
     packages: positionals.includes('restore') ? ['restic'] : [],
   })
   try {
