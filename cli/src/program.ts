@@ -8,7 +8,6 @@ import { addCloudDisable, addCloudEnable } from './commands/cloud/enable.ts'
 import { addCloudList } from './commands/cloud/list.ts'
 import { addCloudMachines } from './commands/cloud/machines.ts'
 import { addCloudRemove } from './commands/cloud/remove.ts'
-import { addCloudDecline, addCloudShare, addCloudTake } from './commands/cloud/share.ts'
 import { addCloudShow } from './commands/cloud/show.ts'
 import { addCloudToken } from './commands/cloud/token.ts'
 import { addClusterAuthorize } from './commands/cluster/authorize.ts'
@@ -34,7 +33,7 @@ import { addClusterReplace } from './commands/cluster/replace.ts'
 import { addClusterPowerCommands } from './commands/cluster/restart.ts'
 import { addClusterRevoke } from './commands/cluster/revoke.ts'
 import { addClusterScale } from './commands/cluster/scale.ts'
-import { addClusterClone, addClusterShare, addClusterTake } from './commands/cluster/share.ts'
+import { addClusterClone } from './commands/cluster/share.ts'
 import { addClusterShow } from './commands/cluster/show.ts'
 import { addClusterSshConfig } from './commands/cluster/ssh-config.ts'
 import { addClusterUser } from './commands/cluster/user.ts'
@@ -50,7 +49,6 @@ import { addContextPlan } from './commands/context/plan.ts'
 import { addContextRename } from './commands/context/rename.ts'
 import { addContextRender } from './commands/context/render.ts'
 import { addContextSave } from './commands/context/save.ts'
-import { addContextShare, addContextTake } from './commands/context/share.ts'
 import { addContextShow } from './commands/context/show.ts'
 import { addContextUserData } from './commands/context/user-data.ts'
 import { addContextValidate } from './commands/context/validate.ts'
@@ -61,7 +59,6 @@ import { addNotebook } from './commands/jobs/notebook.ts'
 import { addLogs, addRun } from './commands/jobs/run.ts'
 import { addLogin } from './commands/login.ts'
 import { addLogout } from './commands/logout.ts'
-import { addMachineAdmit, addMachineDecline, addMachineRequestAccess } from './commands/machine/access-requests.ts'
 import { addMachineApply } from './commands/machine/apply.ts'
 import { addMachineFollow } from './commands/machine/follow.ts'
 import { addMachineForget } from './commands/machine/forget.ts'
@@ -70,7 +67,6 @@ import { addMachineHistory } from './commands/machine/history.ts'
 import { addMachineList } from './commands/machine/list.ts'
 import { addMachinePin } from './commands/machine/pin.ts'
 import { addMachineRename } from './commands/machine/rename.ts'
-import { addMachineShare, addMachineTake } from './commands/machine/share.ts'
 import { addMachineShow } from './commands/machine/show.ts'
 import { addMachineUndo } from './commands/machine/undo.ts'
 import { addMarketLink } from './commands/market/link.ts'
@@ -84,6 +80,7 @@ import { addNotifyCommands } from './commands/notify.ts'
 import { addOpen } from './commands/open.ts'
 import { addPair } from './commands/pair.ts'
 import { addSessionCommands } from './commands/session.ts'
+import { addShare } from './commands/share.ts'
 import { addTokenCommands } from './commands/token.ts'
 import { addDown, addUp } from './commands/up.ts'
 import { addVmDelete } from './commands/vm/delete.ts'
@@ -124,6 +121,7 @@ export function createProgram(host: CommandHost): Command {
     .configureHelp({ showGlobalOptions: true })
   for (const add of [addUp, addRun, addDown, addPair, addJobs, addLogs, addCancel, addNotebook, addOpen])
     add(program, host)
+  addShare(program, host)
   addLogin(program, host)
   addLogout(program, host)
   addWhoami(program, host)
@@ -168,8 +166,6 @@ const CONTEXT_COMMANDS = [
   addContextRename,
   addContextDelete,
   addContextClone,
-  addContextShare,
-  addContextTake,
   addContextImport,
   addContextRender,
   addContextUserData,
@@ -185,11 +181,6 @@ const MACHINE_COMMANDS = [
   addMachineHardware,
   addMachinePin,
   addMachineRename,
-  addMachineShare,
-  addMachineAdmit,
-  addMachineDecline,
-  addMachineRequestAccess,
-  addMachineTake,
   addMachineForget,
 ] as const
 
@@ -207,9 +198,6 @@ const CLOUD_COMMANDS = [
   addCloudList,
   addCloudShow,
   addCloudMachines,
-  addCloudShare,
-  addCloudTake,
-  addCloudDecline,
   addCloudToken,
   addCloudEnable,
   addCloudDisable,
@@ -243,8 +231,6 @@ const CLUSTER_COMMANDS = [
   addClusterExplain,
   addClusterNetwork,
   addClusterCreate,
-  addClusterShare,
-  addClusterTake,
   addClusterClone,
   addClusterDiff,
   addClusterMembers,

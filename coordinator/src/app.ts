@@ -56,7 +56,7 @@ import { registerDeploymentRoutes } from './routes/clusters/deployments.ts'
 import { registerUsageRoutes } from './routes/clusters/usage.ts'
 import { registerContextRoutes } from './routes/contexts.ts'
 import { registerEventRoutes } from './routes/events.ts'
-import { registerMachineAccessRoutes } from './routes/machines/machine-access.ts'
+import { registerMachineKeyRoutes } from './routes/machines/machine-keys.ts'
 import { registerMachineRoutes } from './routes/machines/machines.ts'
 import { registerOrderRoutes } from './routes/machines/orders.ts'
 import { registerPairingRoutes } from './routes/machines/pairings.ts'
@@ -194,7 +194,7 @@ function registerApi(api: App, parts: Parts): void {
   registerAdministrationRoutes(api, parts)
   registerPairingRoutes(api, parts)
   registerMachineRoutes(api, parts)
-  registerMachineAccessRoutes(api, parts)
+  registerMachineKeyRoutes(api, parts)
   registerOrderRoutes(api, parts)
   registerClusterRoutes(api, parts)
   registerClusterVersionRoutes(api, parts)

@@ -55,8 +55,6 @@ export interface Limits {
   readonly mailboxBytesPerAccount: number
   /** PIN requests per machine. The machine also enforces its own limit. */
   readonly pinRequestsPerMachine: Limit
-  /** Access requests by one account for one machine, whose owner may have declined. */
-  readonly accessRequestsPerGuest: Limit
   /** Console requests per account. */
   readonly consolesPerAccount: Limit
   /** Requests of a cloud's owner to list, stop or delete machines. An open page sends one every few seconds. */
@@ -146,7 +144,6 @@ export const DEFAULT_LIMITS: Limits = {
   keyedChangesPerDay: 20_000,
   mailboxBytesPerAccount: 32_000_000,
   pinRequestsPerMachine: { count: 10, windowMs: 60 * MINUTE_MS },
-  accessRequestsPerGuest: { count: 2, windowMs: 24 * 60 * MINUTE_MS },
   cloudOrdersPerAccount: { count: 1200, windowMs: 10 * MINUTE_MS },
   consolesPerAccount: { count: 60, windowMs: 10 * MINUTE_MS },
   tokensPerAccount: 100,

@@ -1,7 +1,6 @@
 import { stripVTControlCharacters } from 'node:util'
 import { createProgram } from '@muster/cli/program.ts'
-import { type OwnerClient, openClient } from '@muster/protocol/orders/client.ts'
-import { proposeCloudTransfer } from '@muster/protocol/orders/cloud-users.ts'
+import { openClient } from '@muster/protocol/orders/client.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { invitationLink } from '@muster/protocol/wire/accounts/groups.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
@@ -10,14 +9,12 @@ import type { Command } from 'commander'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createMemoryStore } from '../orders/memory-store.ts'
 import { type Person, signUp } from '../running/account.ts'
-import { openClientOf } from '../running/own.ts'
 import { type CommandLine, createCommandLine } from './harness/command-line.ts'
 import { type ObeyingMachine, obeyOrders } from './harness/execute-orders.ts'
 import { type PlayedAgent, startFakeAgent } from './harness/fake-cloud-agent.ts'
 import type { HereOptions } from './harness/in-process-cli.ts'
 import { type CoordinatorHere, startCoordinatorHere } from './harness/in-process-coordinator.ts'
 import { issueMachine, OBEDIENT } from './harness/scripted-machine.ts'
-import { addUnpairedMachine } from './harness/unpaired-machine.ts'
 import { CALLS, CLUSTER_DEFINITION } from './harness/working-calls.ts'
 
 const CONTEXT = '# A desk\n#\n# For those who sit.\n\n[cernvm]\norganisations=ALICE\n'
@@ -73,8 +70,6 @@ let copies = 0
 let obeying: ObeyingMachine | undefined
 /** Agents of the clouds that were added. */
 const agents: PlayedAgent[] = []
-/** Agents of the clouds that `bob` transfers. */
-const givenAgents: PlayedAgent[] = []
 beforeAll(async () => {
   coordinator = await startCoordinatorHere()
   cli = createCommandLine(coordinator.url)
@@ -85,7 +80,7 @@ beforeAll(async () => {
   token = (await person.api.accounts.createToken(request)).token
 })
 afterAll(async () => {
-  for (const agent of [...agents, ...givenAgents]) await agent[Symbol.asyncDispose]()
+  for (const agent of agents) await agent[Symbol.asyncDispose]()
   cli[Symbol.dispose]()
   await coordinator.stop()
 })
@@ -156,7 +151,6 @@ async function tokenOfSomebody(): Promise<string> {
 }
 
 let groups = 0
-let bobsLaptop: OwnerClient | undefined
 let team = ''
 
 /** Performs `bob`'s setup for a command that involves him, and returns the placeholder values. */
@@ -170,40 +164,6 @@ async function sharePlaceholders(commandName: string): Promise<Readonly<Record<s
   }
   if (commandName === 'group create') groups += 1
   const GROUP = `pool-${groups}`
-  if (commandName === 'context take') {
-    const name = `offered-${copies}`
-    const made = await bob.api.contexts.create({ name, description: '', note: '', format: 'plain', body: CONTEXT })
-    await bob.api.contexts.shares.set(made.value.id, { with: 'alice', right: 'own' })
-    return { TRANSFERRED: `bob/${name}` }
-  }
-  if (commandName === 'cloud take' || commandName === 'cloud decline') {
-    bobsLaptop ??= await openClientOf(bob.api)
-    await bobsLaptop.synchronize()
-    const name = `given-${copies}`
-    const { cloud, token: enrollment } = await bob.api.clouds.create({ name })
-    givenAgents.push(await startFakeAgent(coordinator.url, enrollment))
-    await proposeCloudTransfer(bobsLaptop, cloud.id, 'alice')
-    return { GIVEN_CLOUD: `bob/${name}` }
-  }
-  if (commandName === 'cluster take') {
-    const name = `farm-${copies}`
-    const services = [{ name: 'worker', kind: 'scalable' as const }]
-    const { value } = await bob.api.clusters.create({ name, services, clouds: [{ name: 'north' }] })
-    await bob.api.clusters.shares.set(value.id, { with: 'alice', right: 'own' })
-    return { SHARED_CLUSTER: `bob/${name}` }
-  }
-  if (commandName === 'machine decline' || commandName === 'machine admit') {
-    bobsLaptop ??= await openClientOf(bob.api)
-    await bobsLaptop.synchronize()
-    const testbed = (await person.api.machines.list()).items.find(({ name }) => name === 'testbed')
-    await person.api.machines.shares.set(testbed?.id ?? '', { with: 'bob', right: 'use' })
-  }
-  if (commandName === 'machine take' || commandName === 'machine request-access') {
-    bobsLaptop ??= await openClientOf(bob.api)
-    const name = `given-${copies}`
-    await addUnpairedMachine({ url: coordinator.url, person: bob, client: bobsLaptop, to: 'alice' }, name)
-    return { GIVEN: `bob/${name}`, LENT: `bob/${name}` }
-  }
   if (commandName === 'group expel') {
     const own = (await person.api.groups.list()).items.find(({ name }) => name === GROUP)
     const { token: invitation } = await person.api.groups.invite(own?.id ?? '', { uses: 1, expiresInDays: 1 })

@@ -25,19 +25,24 @@ afterAll(() => people.stop())
 const as: PeopleHere['as'] = (...call) => people.as(...call)
 const publish = (login: string, name: string, text: string) => as(login, ['context', 'save', '-', '--name', name], text)
 
-test('a context is shared, edited and transferred', async () => {
+test('a context is shared, edited and unshared', async () => {
   await publish('alice', 'web', TEXT)
   expect(await as('bob', ['context', 'show', 'alice/web'])).toMatchObject({ code: 1 })
-  expect(await as('alice', ['context', 'share', 'web', 'bob', '--to', 'read'])).toMatchObject({ code: 0 })
+  expect(await as('alice', ['share', 'context', 'web', 'bob', '--to', 'read'])).toMatchObject({ code: 0 })
   expect((await as('bob', ['context', 'list'])).stdout).toContain('alice/web')
   expect((await as('bob', ['context', 'show', 'alice/web', '--text'])).stdout).toBe(TEXT)
   expect(await publish('bob', 'alice/web', `${TEXT}x11=on\n`)).toMatchObject({ code: 77 })
-  await as('alice', ['context', 'share', 'web', 'bob', '--to', 'own'])
+  await as('alice', ['share', 'context', 'web', 'bob', '--to', 'edit'])
   expect((await publish('bob', 'alice/web', `${TEXT}# by bob\n`)).stdout).toContain('Saved alice/web@2')
-  expect((await as('alice', ['context', 'share', 'web'])).stdout).toMatch(/bob +accept ownership of it/)
-  expect(await as('bob', ['context', 'take', 'alice/web'])).toMatchObject({ code: 0 })
-  expect((await as('alice', ['context', 'list'])).stdout).toContain('No contexts.')
-  expect((await as('bob', ['context', 'show', 'web'])).stdout).toContain('2')
+  expect((await as('alice', ['share', 'context', 'web'])).stdout).toMatch(/bob +edit it/)
+  for (const flags of [
+    ['--cpus', '1'],
+    ['--to', 'administer'],
+  ]) {
+    expect(await as('alice', ['share', 'context', 'web', 'bob', ...flags])).toMatchObject({ code: 64 })
+  }
+  expect(await as('bob', ['unshare', 'context', 'alice/web'])).toMatchObject({ code: 0 })
+  expect((await as('bob', ['context', 'list'])).stdout).toContain('No contexts.')
 })
 
 test('users join a group through its link and get access to what is shared with it', async () => {
@@ -45,7 +50,7 @@ test('users join a group through its link and get access to what is shared with 
   const link = (await as('alice', ['group', 'invite', 'pool', '--quiet'])).stdout.trim()
   expect(link).toMatch(new RegExp(`^${people.url}/groups/join#msi_`))
   await publish('alice', 'desk', TEXT)
-  await as('alice', ['context', 'share', 'desk', 'alice/pool'])
+  await as('alice', ['share', 'context', 'desk', 'alice/pool'])
   expect((await as('bob', ['group', 'join', '-', '--yes'], `${link}\n`)).stdout).toContain('Joined alice/pool')
   expect((await as('alice', ['group', 'show', 'pool'])).stdout).toMatch(/bob +member/)
   expect((await as('bob', ['context', 'show', 'alice/desk'])).stdout).toContain('use it')
@@ -55,7 +60,7 @@ test('users join a group through its link and get access to what is shared with 
 
 test("a cluster definition is copied along with its owner's contexts", async () => {
   expect(await as('alice', ['cluster', 'create', '-'], CLUSTER_DEFINITION)).toMatchObject({ code: 0 })
-  await as('alice', ['cluster', 'share', 'farm', 'bob'])
+  await as('alice', ['share', 'cluster', 'farm', 'bob'])
   const file = `${people.cli.folder}/mine.yaml`
   expect(await as('bob', ['cluster', 'clone', 'alice/farm', 'mine', '--out', file])).toMatchObject({ code: 0 })
   expect(existsSync(file) && readFileSync(file, 'utf8')).toContain('context: alice/web@1')
@@ -63,7 +68,7 @@ test("a cluster definition is copied along with its owner's contexts", async () 
 })
 
 test('a cloud is shared with a user, the limits are changed one at a time, and access is revoked', async () => {
-  const share = async (...args: readonly string[]) => as('alice', ['cloud', 'share', 'north', ...args])
+  const share = async (...args: readonly string[]) => as('alice', ['share', 'cloud', 'north', ...args])
   const { stdout: token } = await as('alice', ['cloud', 'add', 'north'])
   expect((await share('bob', '--machines', '3', '--money', '20 EUR')).stdout).toContain('once an agent is enrolled')
   await using _agent = await startFakeAgent(people.url, token.trim())
@@ -71,7 +76,7 @@ test('a cloud is shared with a user, the limits are changed one at a time, and a
     const { stdout } = await as('bob', ['cloud', 'list'])
     return stdout.includes('alice/north') || undefined
   })
-  expect((await as('bob', ['cloud', 'unshare', 'alice/north'])).stdout).toContain('no longer shared with bob')
+  expect((await as('bob', ['unshare', 'cloud', 'alice/north'])).stdout).toContain('no longer shared with bob')
   expect((await share()).stdout).toMatch(/bob .* declined/)
   expect((await as('bob', ['cloud', 'list'])).stdout).not.toContain('north')
   expect((await share('bob', '--machines', 'none', '--memory', '8')).stdout).toContain(
@@ -82,73 +87,26 @@ test('a cloud is shared with a user, the limits are changed one at a time, and a
   for (const unfit of [
     ['--machines', '1'],
     ['bob', '--renew'],
-    ['bob', '--to', 'own', '--cpus', '1'],
+    ['bob', '--to', 'edit'],
   ]) {
     expect(await share(...unfit), unfit.join(' ')).toMatchObject({ code: 64 })
   }
   expect((await as('bob', ['cloud', 'list'])).stdout).toContain('alice/north')
-  expect((await as('bob', ['cloud', 'decline', 'alice/north'])).stderr).toContain('has no pending transfer to you')
-  await as('carol', ['client', 'list'])
-  await share('carol', '--to', 'own')
-  expect((await as('carol', ['cloud', 'list'])).stderr).toContain('muster cloud decline alice/north')
-  expect((await as('carol', ['cloud', 'decline', 'alice/north'])).stdout).toContain(
-    'alice/north still belongs to alice',
-  )
-  expect((await as('carol', ['cloud', 'list'])).stdout).toContain('No clouds')
-  expect((await share()).stderr).toContain('carol declined the transfer')
-  expect(await as('alice', ['cloud', 'unshare', 'north', 'bob', '--transfer'])).toMatchObject({ code: 1 })
-  expect(await as('alice', ['cloud', 'unshare', 'north', '--transfer'])).toMatchObject({ code: 0 })
-  expect((await share()).stderr).not.toContain('carol')
-  expect(await as('alice', ['cloud', 'unshare', 'north'])).toMatchObject({ code: 64 })
+  expect(await as('alice', ['unshare', 'cloud', 'north'])).toMatchObject({ code: 64 })
   expect((await share('nobody')).stderr).toContain('unknown-person')
-  expect(await as('bob', ['cloud', 'share', 'alice/north', 'bob'])).toMatchObject({ code: 77 })
-  const takeBack = () => as('alice', ['cloud', 'unshare', 'north', 'bob'])
+  expect(await as('bob', ['share', 'cloud', 'alice/north', 'bob'])).toMatchObject({ code: 77 })
+  const takeBack = () => as('alice', ['unshare', 'cloud', 'north', 'bob'])
   expect(await takeBack()).toMatchObject({ code: 0 })
   expect((await as('bob', ['cloud', 'list'])).stdout).not.toContain('north')
   expect((await takeBack()).stderr).toContain('north is not shared with bob')
 })
 
-test("a machine's owner sees pending requests and approves other users' CLI clients", async () => {
-  await publish('alice', 'lab', TEXT)
-  const machine = await issueMachine(people.url)
-  const pairing = as('alice', ['pair', '-', '--context', 'lab', '--yes'], `${machine.pin}\n`)
-  await Promise.all([pairing, machine.serve(OBEDIENT)])
-  const share = () => as('alice', ['machine', 'share', 'testbed', 'bob', '--to', 'use'])
-  expect((await share()).stderr).toContain('bob has no browser or CLI key yet')
-  await as('bob', ['client', 'list'])
-  expect((await as('alice', ['machine', 'list'])).stderr).toContain('testbed has pending access requests from bob')
-  expect((await as('alice', ['machine', 'share', 'testbed'])).stderr).toContain('bob requests access')
-  expect(await as('bob', ['machine', 'undo', 'alice/testbed'])).toMatchObject({
-    code: 77,
-    stderr: expect.stringContaining('alice has not admitted this browser or CLI yet'),
-  })
-  expect((await as('alice', ['machine', 'decline', 'testbed', 'bob'])).stdout).toContain(
-    'Declined the request from bob',
-  )
-  expect((await as('alice', ['machine', 'list'])).stderr).not.toContain('bob')
-  expect((await as('alice', ['machine', 'share', 'testbed'])).stderr).toContain('muster machine admit testbed bob')
-  expect((await as('bob', ['machine', 'show', 'alice/testbed'])).stdout).toContain('declined by alice')
-  expect((await as('bob', ['machine', 'request-access', 'alice/testbed'])).stdout).toContain(
-    'Sent alice an access request',
-  )
-  expect((await as('alice', ['machine', 'decline', 'testbed', 'alice'])).stderr).toContain(
-    'alice has no pending request',
-  )
-  expect((await share()).stdout).toContain('The machine now trusts bob')
-  expect((await as('bob', ['machine', 'list'])).stdout).toContain('alice/testbed')
-  expect((await as('bob', ['machine', 'forget', 'alice/testbed', '--yes'])).stderr).toContain(
-    'Ask the owner for more access',
-  )
-  await as('alice', ['machine', 'unshare', 'testbed', 'bob'])
-  expect(await as('bob', ['machine', 'show', 'alice/testbed'])).toMatchObject({ code: 1 })
-})
-
 test('after a coordinator restore, removed users stay removed until the owner signs the list again', async () => {
   const { store } = people
-  const idIn = async (noun: 'cloud' | 'machine', name: string) =>
+  const idIn = async (noun: 'cloud', name: string) =>
     JSON.parse((await as('alice', [noun, 'show', name, '--json'])).stdout)[noun].id
-  const share = (...args: readonly string[]) => as('alice', ['cloud', 'share', 'south', ...args])
-  const unshare = (...args: readonly string[]) => as('alice', ['cloud', 'unshare', 'south', 'bob', ...args])
+  const share = (...args: readonly string[]) => as('alice', ['share', 'cloud', 'south', ...args])
+  const unshare = (...args: readonly string[]) => as('alice', ['unshare', 'cloud', 'south', 'bob', ...args])
   await as('alice', ['cloud', 'add', 'south'])
   await share('bob')
   const users = await store.read.cloudAccess.of(await idIn('cloud', 'south'))
@@ -162,27 +120,11 @@ test('after a coordinator restore, removed users stay removed until the owner si
   }
   expect(await unshare('--renew')).toMatchObject({ code: 0 })
   expect((await share()).stdout).toContain('Only you can use south.')
-
-  const lend = () => as('alice', ['machine', 'share', 'testbed', 'bob', '--to', 'use'])
-  const admit = (...args: readonly string[]) => as('alice', ['machine', 'admit', 'testbed', ...args])
-  await lend()
-  const guests = await store.read.machineAccess.of(await idIn('machine', 'testbed'))
-  await as('alice', ['machine', 'unshare', 'testbed', 'bob'])
-  if (guests !== undefined) await store.write((tx) => tx.machineAccess.set(guests))
-  expect(await lend()).toMatchObject({ code: 1, stderr: expect.stringContaining('signed again first') })
-  expect((await as('alice', ['machine', 'share', 'testbed'])).stderr).toContain('Currently listed: bob.')
-  expect(await as('alice', ['machine', 'unshare', 'testbed', 'bob'])).toMatchObject({
-    code: 0,
-    stderr: expect.stringContaining('Currently listed: nobody.'),
-  })
-  await lend()
-  expect([(await admit()).code, (await admit('bob', '--renew')).code]).toEqual([64, 64])
-  expect((await admit('--renew')).stdout).toContain('testbed trusts you and bob.')
 })
 
 test("a machine with another user's context reports new versions but cannot follow it", async () => {
   await publish('alice', 'grid node', TEXT)
-  await as('alice', ['context', 'share', 'grid node', 'bob'])
+  await as('alice', ['share', 'context', 'grid node', 'bob'])
   const machine = await issueMachine(people.url)
   const pairing = as('bob', ['pair', '-', '--context', 'alice/grid node', '--yes'], `${machine.pin}\n`)
   const [ended, { obeying, received }] = await Promise.all([pairing, machine.serve(OBEDIENT)])
@@ -208,7 +150,7 @@ test("a machine with another user's context reports new versions but cannot foll
 
 test('the owner of a context sees that others run it, also before deleting it', async () => {
   await publish('carol', 'course', TEXT)
-  await as('carol', ['context', 'share', 'course', 'bob'])
+  await as('carol', ['share', 'context', 'course', 'bob'])
   const { id } = JSON.parse((await as('carol', ['context', 'show', 'course', '--json'])).stdout).context
   const machine = await issueMachine(people.url)
   const pairing = as('bob', ['pair', machine.pin, '--context', 'carol/course', '--yes'])

@@ -26,7 +26,7 @@ test("a cloud's owner sees a guest's machines, stops their spending by revoking 
   await until('the catalog', () => bob.api.clouds.catalog(cloudId).catch(() => undefined))
   const file = alice.cli.file('lab.yaml', DEFINITION)
   const share = async (money: string) => {
-    const shared = await bob.attempt('cloud', 'share', 'here', 'alice', '--machines', '2', '--money', money)
+    const shared = await bob.attempt('share', 'cloud', 'here', 'alice', '--machines', '2', '--money', money)
     await until('the new limits', async () => {
       const [user] = (await alice.api.clouds.list()).items[0]?.report?.users ?? []
       return (user !== undefined && (user.allowance.moneyPerMonth === undefined) === (money === 'none')) || undefined
@@ -54,7 +54,7 @@ test("a cloud's owner sees a guest's machines, stops their spending by revoking 
   await bob.muster('cloud', 'start', 'here', '--user', 'alice')
   expect(await cloud.processes()).toHaveLength(2)
 
-  await bob.muster('cloud', 'unshare', 'here', 'alice')
+  await bob.muster('unshare', 'cloud', 'here', 'alice')
   await until(
     'only a stopped head',
     async () => (cloud.roots().length === 1 && (await cloud.processes()).length === 0) || undefined,

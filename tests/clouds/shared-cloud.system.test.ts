@@ -20,18 +20,13 @@ test("another user uses a cloud within the owner's limits, and neither can chang
   stack.defer(() => coordinator.stop())
   const bob = await createPersonAtTerminal(stack, coordinator.url, 'bob')
   const alice = await createPersonAtTerminal(stack, coordinator.url, 'alice')
-  const carol = await createPersonAtTerminal(stack, coordinator.url, 'carol')
   const cloud = stack.use(await createCloudHere(SETTINGS))
-  await cloud.enroll(coordinator.url, (await carol.muster('cloud', 'add', 'here')).trim())
+  await cloud.enroll(coordinator.url, (await bob.muster('cloud', 'add', 'here')).trim())
   cloud.start()
-  await until('the agent to answer', async () => (await carol.api.clouds.list()).items[0]?.report)
-  await bob.muster('client', 'list')
-  await carol.muster('cloud', 'share', 'here', 'bob', '--to', 'own')
+  await until('the agent to answer', async () => (await bob.api.clouds.list()).items[0]?.report)
   await cloud.agent().stop()
-  await bob.muster('cloud', 'take', 'carol/here')
-  expect((await carol.api.clouds.list()).items).toEqual([])
-  // It receives both changes later.
-  await bob.muster('cloud', 'share', 'here', 'alice', ...LIMITS)
+  // It receives the change later.
+  await bob.muster('share', 'cloud', 'here', 'alice', ...LIMITS)
   cloud.start()
   await until('the cloud to be open', async () => {
     const [found] = (await alice.api.clouds.list()).items
@@ -62,9 +57,9 @@ test("another user uses a cloud within the owner's limits, and neither can chang
   expect(cloud.roots()).toHaveLength(4)
 
   await cloud.agent().stop()
-  await bob.muster('cloud', 'unshare', 'here', 'alice')
+  await bob.muster('unshare', 'cloud', 'here', 'alice')
   cloud.start()
-  const isRevoked = async () => (await bob.muster('cloud', 'share', 'here')).includes('Only you can use here.')
+  const isRevoked = async () => (await bob.muster('share', 'cloud', 'here')).includes('Only you can use here.')
   await until(
     "alice's workers to be deleted",
     async () => (cloud.roots().length === 2 && (await isRevoked())) || undefined,

@@ -29,7 +29,7 @@ test("a guest's volume follows its service, grows within the limit, outlives the
     'the catalog',
     async () => (await bob.api.clouds.catalog(cloudId).catch(() => undefined))?.catalog.volumes,
   )
-  for (const name of ['alice', 'carol']) await bob.muster('cloud', 'share', 'here', name, '--storage', '10')
+  for (const name of ['alice', 'carol']) await bob.muster('share', 'cloud', 'here', name, '--storage', '10')
   await until('the access', async () => (await carol.api.clouds.list()).items[0]?.report?.users?.[0])
   const fileOf = (name: string, volume: string) => alice.cli.file(`${name}.yaml`, definitionOf(name, volume))
   const refusalOf = async (...args: readonly string[]) => {

@@ -1,12 +1,10 @@
 import { removeClient, reviewRemoval } from '@muster/clusters/deploy/sync-clusters.ts'
-import { proposeCloudTransfer, readCloudUsers, shareCloud, unshareCloud } from '@muster/protocol/orders/cloud-users.ts'
-import { readGuests } from '@muster/protocol/orders/guests.ts'
+import { readCloudUsers, shareCloud, unshareCloud } from '@muster/protocol/orders/cloud-users.ts'
 import { decodeLink } from '@muster/protocol/orders/link.ts'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { createCommandLine } from '../cli/harness/command-line.ts'
 import { type CoordinatorHere, startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
-import { addUnpairedMachine } from '../cli/harness/unpaired-machine.ts'
 import { createCloudHere } from '../clouds/cloud-agent.ts'
 import { type Person, signUp } from '../running/account.ts'
 import { openClientOf } from '../running/own.ts'
@@ -62,7 +60,7 @@ test('after a recovery, removing the lost device shows what it signed, and the a
   cloud.start()
   const [{ id } = { id: '' }] = (await alice.api.clouds.list()).items
   await until('the catalog', () => alice.api.clouds.catalog(id).catch(() => undefined))
-  await lost.json(['cloud', 'share', 'here', 'bob', '--machines', '2'])
+  await lost.json(['share', 'cloud', 'here', 'bob', '--machines', '2'])
   const { clients } = await lost.json(['client', 'list'])
   const lostKey = clients.find(({ isThis }: { isThis: boolean }) => isThis).signing
   await replacement.json(['client', 'recover', '--key-file', '-'], key)
@@ -93,7 +91,7 @@ clouds: [{ agent: here }]
     return report?.access === 2 ? report : undefined
   })
   expect(report.users).toMatchObject([{ account: 'bob', allowance: { machines: 2 } }])
-  expect(await replacement.json(['cloud', 'share', 'here'])).not.toHaveProperty('staleReason')
+  expect(await replacement.json(['share', 'cloud', 'here'])).not.toHaveProperty('staleReason')
 }, 300_000)
 
 test('a script that suspects a theft must choose whether the guests stay', async () => {
@@ -111,23 +109,7 @@ test('a script that suspects a theft must choose whether the guests stay', async
     updated: [],
     failed: [{ name: 'the access list of cloud north' }],
   })
-  expect(await desktop.json(['cloud', 'share', 'north'])).toMatchObject({ staleReason: 'unknown-signer' })
-})
-
-test("a machine's guests stay too, and pending transfers are canceled", async () => {
-  const { person, laptop, phone, id, review, remove } = await createOwner('dave')
-  await proposeCloudTransfer(phone, id, 'bob')
-  await addUnpairedMachine({ url: coordinator.url, person, client: phone, to: 'bob' }, 'lab')
-  const [{ id: machineId } = { id: '' }] = (await person.api.machines.list()).items
-  expect((await reviewRemoval(laptop, phone.party.keys.signing, {})).pairedMachines).toEqual(['lab'])
-  const lists = await review()
-  expect(lists).toMatchObject([
-    { subject: 'cloud north', heir: 'bob' },
-    { subject: 'machine lab', grants: ['bob'], heir: 'bob' },
-  ])
-  await remove(lists)
-  expect(await readCloudUsers(laptop, id)).toMatchObject({ users: [{ account: 'bob' }], heir: undefined })
-  expect(await readGuests(laptop, machineId)).toMatchObject({ guests: [{ login: 'bob' }], heir: undefined })
+  expect(await desktop.json(['share', 'cloud', 'north'])).toMatchObject({ staleReason: 'unknown-signer' })
 })
 
 test('a list that changes after the review is not signed, and does not block the removal', async () => {

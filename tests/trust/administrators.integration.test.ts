@@ -29,7 +29,7 @@ async function start(stack: AsyncDisposableStack) {
     stack.use(await startFakeAgent(coordinator.url, (await alice.muster('cloud', 'add', name)).trim()))
   const [north] = [await addCloud('north'), await addCloud('south')]
   await alice.muster('cluster', 'deploy', alice.cli.file('farm.yaml', fileOf()), '--yes')
-  const share = ['cluster', 'share', 'farm', 'bob', '--to', 'administer']
+  const share = ['share', 'cluster', 'farm', 'bob', '--to', 'administer']
   expect((await alice.attempt(...share, '--yes')).stderr).toContain('bob has no keys yet')
   const { fingerprint } = JSON.parse(await bob.muster('client', 'list', '--json'))
   const unconfirmed = await alice.attempt(...share)
@@ -52,7 +52,7 @@ describe('a co-administrator', () => {
   test('runs the cluster with his own keys, and a context means the same for both', async () => {
     await using stack = new AsyncDisposableStack()
     const { alice, bob, north, fingerprint, deployAsBob } = await start(stack)
-    expect(await alice.muster('cluster', 'share', 'farm')).toMatch(
+    expect(await alice.muster('share', 'cluster', 'farm')).toMatch(
       new RegExp(`bob +administer it \\(keys ${fingerprint}`),
     )
     expect(await bob.muster('cluster', 'list')).toContain('alice/farm')
@@ -99,8 +99,8 @@ describe('a co-administrator', () => {
     expect(await bob.muster('machine', 'list')).toMatch(/alice\/farm +worker-north-0 .*failed/)
 
     const carol = await createPersonAtTerminal(stack, coordinator.url, 'carol')
-    await alice.muster('cluster', 'share', 'farm', 'carol', '--to', 'edit')
-    await alice.muster('cluster', 'unshare', 'farm', 'bob')
+    await alice.muster('share', 'cluster', 'farm', 'carol', '--to', 'edit')
+    await alice.muster('unshare', 'cluster', 'farm', 'bob')
     expect((await carol.api.clusters.list({ isShared: true })).items.map((one) => one.status)).toEqual([undefined])
     for (const { api } of [bob, carol]) {
       await expect(api.clusters.status(id)).rejects.toMatchObject({ code: 'not-found' })
@@ -115,12 +115,12 @@ describe('a co-administrator', () => {
     const before = await revision()
     expect((await deployAsBob(fileOf({ clouds: 'north,south' }))).stderr).toContain('Only alice can add a cloud')
     for (const command of [
-      ['share', 'alice/farm', 'bob', '--to', 'administer', '--yes'],
-      ['unshare', 'alice/farm'],
-      ['delete', 'alice/farm', '--yes'],
-      ['pause', id],
+      ['share', 'cluster', 'alice/farm', 'bob', '--to', 'administer', '--yes'],
+      ['unshare', 'cluster', 'alice/farm'],
+      ['cluster', 'delete', 'alice/farm', '--yes'],
+      ['cluster', 'pause', id],
     ]) {
-      expect((await bob.attempt('cluster', ...command)).code, command.join(' ')).toBe(77)
+      expect((await bob.attempt(...command)).code, command.join(' ')).toBe(77)
     }
     expect(await revision()).toBe(before)
     expect((await bob.api.clouds.list()).items).toEqual([])
@@ -134,13 +134,13 @@ describe('a co-administrator', () => {
     await using stack = new AsyncDisposableStack()
     const { alice, bob, id } = await start(stack)
     await bob.muster('cluster', 'scale', 'alice/farm', 'worker=2')
-    expect(await alice.attempt('cluster', 'unshare', 'farm', 'bob')).toMatchObject({
+    expect(await alice.attempt('unshare', 'cluster', 'farm', 'bob')).toMatchObject({
       code: 0,
       stderr: expect.stringContaining('--new-secrets'),
     })
     await expect(bob.api.clusters.signed(id)).rejects.toMatchObject({ code: 'not-found' })
     expect((await bob.api.clusters.list({ isShared: true })).items).toEqual([])
-    expect(await alice.muster('cluster', 'share', 'farm')).toContain('not shared with anyone')
+    expect(await alice.muster('share', 'cluster', 'farm')).toContain('not shared with anyone')
   })
 
   test('who was removed cannot get back in with the old list, even with the help of the coordinator', async () => {
@@ -155,7 +155,7 @@ describe('a co-administrator', () => {
     }
     const clock = { ...systemClock, now: () => Date.now() + 365 * 86_400_000 }
     await runWith(bob, ['cluster', 'pause', 'alice/farm'], { fetch: keep, clock })
-    await alice.muster('cluster', 'unshare', 'farm', 'bob')
+    await alice.muster('unshare', 'cluster', 'farm', 'bob')
 
     const { base } = await alice.api.clusters.signed(id)
     await expect(

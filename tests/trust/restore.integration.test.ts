@@ -38,7 +38,7 @@ test('running clusters are listed again after a restore from an old backup, and 
 
   await muster('cluster', 'scale', 'old', 'worker=1')
   await muster('cluster', 'deploy', cli.file('new.yaml', definitionOf('new')), '--yes')
-  await muster('cluster', 'share', 'new', 'bob', '--to', 'administer', '--yes')
+  await muster('share', 'cluster', 'new', 'bob', '--to', 'administer', '--yes')
   await bob.muster('cluster', 'scale', 'alice/new', 'worker=1')
   expect(await bob.muster('cluster', 'console', 'alice/new', 'worker-here-0')).toMatch(/\S/)
   const processes = await cloud.processes()
@@ -69,7 +69,7 @@ test('running clusters are listed again after a restore from an old backup, and 
 
   // The list of co-administrators came back too.
   await bob.muster('cluster', 'unpause', 'alice/new')
-  await muster('cluster', 'unshare', 'new', 'bob')
+  await muster('unshare', 'cluster', 'new', 'bob')
   expect((await bob.attempt('cluster', 'pause', 'alice/new')).code).not.toBe(0)
   for (const name of ['old', 'new']) await muster('cluster', 'delete', name, '--yes')
   expect(await cloud.processes()).toEqual([])

@@ -4,7 +4,7 @@ import type { CloudAllowance } from '@muster/protocol/wire/clusters/clouds.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { CliError } from '../cli-error.ts'
 
-/** Raw values of the limit flags of `cloud share`. */
+/** Raw values of the limit flags of `share cloud`. */
 export interface LimitOptions {
   readonly machines?: string
   readonly cpus?: string

@@ -11,12 +11,10 @@ import { openOwnerClient, openReadingClient } from '../auth/owner-client.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import type { Shareable } from '../sharing/permissions.ts'
-import type { SignedRight } from '../sharing/share-commands.ts'
+import type { SignedRight } from '../sharing/share-resource.ts'
 
 /** `--to administer`: the owner signs the user's keys into the cluster's list of co-administrators. */
 export const ADMINISTER: SignedRight = {
-  name: 'administer',
-
   async grant(deps, api, cluster, person, isConfirmed) {
     const { terminal, signal } = deps
     const client = await openOwnerClient(deps, api)
@@ -59,7 +57,7 @@ export const ADMINISTER: SignedRight = {
     })
     for (const { login } of administrators.filter(({ isOutdated }) => isOutdated)) {
       deps.terminal.note(
-        `${login}'s clients have changed. To sign the current ones, run: muster cluster share ${cluster.name} ${login} --to administer`,
+        `${login}'s clients have changed. To sign the current ones, run: muster share cluster ${cluster.name} ${login} --to administer`,
       )
     }
     return administrators.map(({ login, fingerprint }) => ({ with: login, right: 'administer', fingerprint }))

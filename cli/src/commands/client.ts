@@ -218,7 +218,7 @@ async function removeByName(deps: CliDeps, reference: string, options: RemoveOpt
   const isUnreviewed = options.rotateSecrets === true && options.yes === true && options.keepOthers !== true
   if (remaining !== undefined && isUnreviewed) {
     throw new CliError('usage', printable(remaining), {
-      hint: 'Nothing was changed. Use "muster client remove NAME" and "muster cluster unshare CLUSTER USER", or add --keep-others if you trust them all.',
+      hint: 'Nothing was changed. Use "muster client remove NAME" and "muster unshare cluster CLUSTER USER", or add --keep-others if you trust them all.',
     })
   }
   if (remaining !== undefined) terminal.warn(printable(remaining))
@@ -333,7 +333,7 @@ async function resetKeyring(deps: CliDeps, options: ConfirmOptions & Confirmatio
 
 On the host of each cloud agent:  muster-cloud-agent trust ${pin}
 Then, for each cluster:           muster cluster deploy FILE --force
-For each cloud that you share:    muster cloud share CLOUD   (review it, then add --renew within an hour)
+For each cloud that you share:    muster share cloud CLOUD   (review it, then add --renew within an hour)
 On each paired machine:           muster-agent pair --add`)
   await trustOnGateways(gatewayDeps(deps), client)
   terminal.printJson({ isKnown: true, pin })

@@ -27,11 +27,7 @@ async function names(deps: CliDeps, kind: Named): Promise<ExitCode> {
       const shared = await allItems((page) => api.contexts.list({ ...page, isShared: true }), call)
       return [...own, ...shared].map((context) => ({ name: referenceOf(context) }))
     },
-    machine: async () => {
-      const own = await allItems((page) => api.machines.list(page), call)
-      const shared = await allItems((page) => api.machines.list({ ...page, isShared: true }), call)
-      return [...own, ...shared].map((machine) => ({ name: referenceOf(machine) }))
-    },
+    machine: () => allItems((page) => api.machines.list(page), call),
     cluster: () => allItems((page) => api.clusters.list(page), call),
     group: async () => (await api.groups.list(call)).items.map((group) => ({ name: referenceOf(group) })),
     cloud: async () => {

@@ -1,29 +1,21 @@
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
-import type { OwnerFilter } from '@muster/protocol/api/shares-api.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 
-/** Lists the account's machines, or those shared with it, newest first. */
-export async function listMachines(
-  deps: CliDeps,
-  api: ApiClient,
-  whose: OwnerFilter = {},
-): Promise<readonly Machine[]> {
-  return await allItems((page) => api.machines.list({ ...page, ...whose }), { signal: deps.signal })
+/** Lists the account's machines, newest first. */
+export async function listMachines(deps: CliDeps, api: ApiClient): Promise<readonly Machine[]> {
+  return await allItems((page) => api.machines.list(page), { signal: deps.signal })
 }
 
 /**
- * Finds a machine by ID or unique name. An `OWNER/` prefix selects a shared machine.
+ * Finds a machine by ID or unique name.
  *
  * @throws {CliError} not-found; usage - the name is ambiguous
  */
 export async function findMachine(deps: CliDeps, api: ApiClient, reference: string): Promise<Machine> {
-  const slash = reference.indexOf('/')
-  const whose = slash === -1 ? {} : { owner: reference.slice(0, slash) }
-  const key = reference.slice(slash + 1)
-  const found = (await listMachines(deps, api, whose)).filter(({ id, name }) => id === key || name === key)
+  const found = (await listMachines(deps, api)).filter(({ id, name }) => id === reference || name === reference)
   const [first, second] = found
   if (first === undefined) {
     throw new CliError('not-found', `You have no machine named "${reference}"`, {
@@ -31,7 +23,7 @@ export async function findMachine(deps: CliDeps, api: ApiClient, reference: stri
     })
   }
   if (second !== undefined) {
-    const ids = found.map(({ id }) => `${reference.slice(0, slash + 1)}${id}`).join(', ')
+    const ids = found.map(({ id }) => id).join(', ')
     throw new CliError('usage', `Multiple machines are named "${reference}"`, { hint: `Specify one by ID: ${ids}` })
   }
   return first

@@ -12,7 +12,6 @@ export const RIGHT_LABELS: Readonly<Record<Right, string>> = {
   read: 'view it',
   use: 'use it',
   edit: 'edit it',
-  own: 'accept ownership of it',
 }
 
 /** A resource that can be shared. */

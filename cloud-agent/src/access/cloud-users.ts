@@ -58,7 +58,7 @@ const UNKNOWN_USER: ClusterUser = { account: '', allowance: undefined, isGuest: 
  */
 export function openCloudUsers(
   getAllowedAccounts: () => readonly AllowedAccount[],
-  getOwnerId: () => string,
+  ownerId: string,
   journal: Pick<Journal, 'getEntry' | 'setEntry'>,
   guestNotice?: GuestNotice,
 ): CloudUsers {
@@ -82,7 +82,7 @@ export function openCloudUsers(
   }
   const userOf: CloudUsers['userOf'] = (cluster) => {
     if (cluster === undefined) return UNKNOWN_USER
-    if (cluster.owner === getOwnerId()) return { account: cluster.owner, allowance: NO_LIMIT }
+    if (cluster.owner === ownerId) return { account: cluster.owner, allowance: NO_LIMIT }
     const entry = entryOf(cluster)
     const allowance = guestNotice === undefined ? entry?.allowance : undefined
     return {
@@ -105,7 +105,7 @@ export function openCloudUsers(
     },
     report(state, now, clusters, storage) {
       const allowedAccounts = getAllowedAccounts()
-      const former = [...clusters.values()].filter((item) => item.owner !== getOwnerId() && entryOf(item) === undefined)
+      const former = [...clusters.values()].filter((item) => item.owner !== ownerId && entryOf(item) === undefined)
       if (allowedAccounts.length + former.length === 0) return []
       const { accounts } = usageOf(state, reportedUntil(now), (cluster) => userOf(clusters.get(cluster)))
       const usageBy = (id: unknown) => {

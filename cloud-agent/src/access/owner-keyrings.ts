@@ -29,11 +29,6 @@ export interface OwnerKeyrings {
    */
   apply(statements: readonly string[]): void
   /**
-   * Replaces an account's keyring with the one that accepted an ownership transfer, because the coordinator could have
-   * forged the stored keyring on first use. Later versions are then fetched again.
-   */
-  adopt(keyring: Keyring): void
-  /**
    * Replaces an account's keyring with the version that was pinned on this host. Until the coordinator has sent that
    * version, the account has a keyring without clients. A pin takes effect once, so repeating it changes nothing.
    */
@@ -68,7 +63,7 @@ const MAX_UNUSED_KEYRINGS = 200
 export function openOwnerKeyrings(
   journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>,
   clock: Pick<Clock, 'now'>,
-  cloudOwner: () => string,
+  cloudOwner: string,
 ): OwnerKeyrings {
   const stored = readStoredKeyrings(journal)
   const receivedVersions = new Map<string, number>()
@@ -103,7 +98,7 @@ export function openOwnerKeyrings(
     of,
     latestVersions() {
       const used = [...stored.values()].toSorted((left, right) => (left.unusedSince ?? 0) - (right.unusedSince ?? 0))
-      const accounts = new Set([cloudOwner(), ...awaited.keys(), ...used.map(({ keyring }) => keyring.accountId)])
+      const accounts = new Set([cloudOwner, ...awaited.keys(), ...used.map(({ keyring }) => keyring.accountId)])
       return [...accounts].slice(0, MAX_AGENT_CLUSTERS).map((account) => ({
         account,
         version: Math.max(knownVersion(account), receivedVersions.get(account) ?? 0),
@@ -125,8 +120,7 @@ export function openOwnerKeyrings(
           account,
           versions.map(({ keyring }) => keyring),
         )
-        if (of(account) === undefined && account === cloudOwner() && first !== undefined)
-          save({ keyring: first.keyring })
+        if (of(account) === undefined && account === cloudOwner && first !== undefined) save({ keyring: first.keyring })
         if (of(account) === undefined) continue
         const existing = awaited.has(account) ? undefined : stored.get(account)
         if (existing !== undefined)
@@ -149,14 +143,10 @@ export function openOwnerKeyrings(
       receivedVersions.delete(accountId)
       resolvePin(accountId, [stored.get(accountId)?.keyring])
     },
-    adopt(keyring) {
-      receivedVersions.delete(keyring.accountId)
-      save({ keyring })
-    },
     prune(owners) {
       const now = clock.now()
       for (const { keyring, unusedSince } of [...stored.values()]) {
-        const isUsed = owners.has(keyring.accountId) || keyring.accountId === cloudOwner()
+        const isUsed = owners.has(keyring.accountId) || keyring.accountId === cloudOwner
         if (isUsed && unusedSince !== undefined) save({ keyring })
         if (!isUsed && unusedSince === undefined) save({ keyring, unusedSince: now })
       }

@@ -4,18 +4,11 @@ import { knowsClient } from '@muster/protocol/orders/keyring.ts'
 import { readStatement, type Statement } from '@muster/protocol/orders/statement.ts'
 import { CloudAccess } from '@muster/protocol/wire/clusters/cloud-access.ts'
 import { MAX_CLOUD_USERS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
-import type { Guest } from '@muster/protocol/wire/machines/machine-access.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { AllowedAccount } from '../config/user-settings.ts'
 import type { Journal } from '../journal/journal.ts'
 import { NO_LIMIT } from '../lifecycle/limits.ts'
 import type { OwnerKeyrings } from './owner-keyrings.ts'
-
-/** A pending ownership transfer: the designated new owner, and the version of the access list that names them. */
-export interface PendingTransfer {
-  readonly heir: Guest
-  readonly version: number
-}
 
 /**
  * The users that the cloud's owner has granted access from the web UI or the CLI. The list must be signed by one of the
@@ -28,8 +21,6 @@ export interface SignedUsers {
   isVoid(): boolean
   /** Version of the list in effect, or 0 if there is none. */
   version(): number
-  /** The pending ownership transfer in the access list that is in effect, if any. */
-  pendingTransfer(): PendingTransfer | undefined
   /** The highest version received from the coordinator, trusted or not. */
   latestVersion(): number
   /**
@@ -47,7 +38,7 @@ export interface SignedUsersDeps {
   readonly keyrings: Pick<OwnerKeyrings, 'of'>
   readonly cloudId: string
   /** Account ID of the cloud's owner. */
-  owner(): string
+  readonly owner: string
   readonly log: Log
 }
 
@@ -65,17 +56,13 @@ export function openSignedUsers({ journal, keyrings, cloudId, owner, log }: Sign
   /** The newest list that is not trusted yet. */
   let untrustedList: { readonly list: SignedList; readonly statement: string } | undefined
   const isTrusted = ({ by, value }: SignedList) =>
-    value.accountId === owner() && value.cloudId === cloudId && knowsClient(keyrings.of(owner()), by)
+    value.accountId === owner && value.cloudId === cloudId && knowsClient(keyrings.of(owner), by)
   const version = () => activeList?.value.version ?? 0
 
   return {
     all: () => (activeList !== undefined && isTrusted(activeList) ? activeList.users : NO_USERS),
     isVoid: () => activeList !== undefined && !isTrusted(activeList),
     version,
-    pendingTransfer() {
-      const { heir, version: received } = activeList !== undefined && isTrusted(activeList) ? activeList.value : {}
-      return heir && received !== undefined ? { heir, version: received } : undefined
-    },
     latestVersion: () => Math.max(version(), untrustedList?.list.value.version ?? 0),
     apply(statement) {
       const list = statement === undefined ? undefined : readList(statement)

@@ -8,7 +8,6 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
-import { type CloudOwner, openCloudOwner } from '../access/cloud-owner.ts'
 import { type CloudUsers, openCloudUsers, whyTooManyClusters } from '../access/cloud-users.ts'
 import { createGuestRateLimit, GUEST_EVENTS } from '../access/guest-rate-limit.ts'
 import { type OwnerKeyrings, openOwnerKeyrings } from '../access/owner-keyrings.ts'
@@ -102,7 +101,8 @@ export interface AgentComponents {
   readonly keyrings: OwnerKeyrings
   /** Undefined if `remote_users` is turned off. */
   readonly signedUsers: SignedUsers | undefined
-  readonly owner: CloudOwner
+  /** Account ID of the cloud's owner. */
+  readonly owner: string
   /** Carries out a request of the cloud's owner, who must already be authenticated. */
   handleMachines(request: CloudMachinesRequest): CloudMachinesResponse
   /** Returns a lookup of the machines' current statuses, for one listing. */
@@ -176,7 +176,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
     keyrings,
     users: {
       whyAccessDenied: (next) =>
-        users.whyAccessDenied(next) ?? whyTooManyClusters(next, deployments.all().values(), owner.id()),
+        users.whyAccessDenied(next) ?? whyTooManyClusters(next, deployments.all().values(), owner),
     },
     clock: deps.clock,
     log,
@@ -219,7 +219,7 @@ export async function createAgentComponents(deps: AgentDeps): Promise<AgentCompo
   const handleCloudOrder = createCloudOrderHandler({
     ...deps,
     cloudId: enrollment.agent.cloudId,
-    keyring: () => keyrings.of(owner.id()),
+    keyring: () => keyrings.of(owner),
     keyringOf: keyrings.of,
     handle: handleMachines,
     volumes,
@@ -258,14 +258,13 @@ function openUsers({
   clock,
   log,
 }: AgentDeps): Pick<AgentComponents, 'owner' | 'keyrings' | 'signedUsers' | 'users'> {
-  const { cloudId } = enrollment.agent
-  const owner = openCloudOwner(enrollment.agent, journal, log)
-  const keyrings = openOwnerKeyrings(journal, clock, owner.id)
-  const signedUsersDeps = { journal, keyrings, cloudId, log, owner: owner.id }
+  const { cloudId, owner } = enrollment.agent
+  const keyrings = openOwnerKeyrings(journal, clock, owner)
+  const signedUsersDeps = { journal, keyrings, cloudId, log, owner }
   const signedUsers = settings.hasRemoteUsers ? openSignedUsers(signedUsersDeps) : undefined
   const users = openCloudUsers(
     mergeSignedUsers(settings.users, signedUsers),
-    owner.id,
+    owner,
     journal,
     settings.driver.guestNotice(settings.driver.settings),
   )

@@ -10,7 +10,6 @@ import { type CloudCondition, type Condition, MAX_CONDITIONS } from '@muster/pro
 import { MAX_MESSAGE_LENGTH } from '@muster/protocol/wire/common.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
-import type { CloudOwner } from '../access/cloud-owner.ts'
 import type { CloudUsers } from '../access/cloud-users.ts'
 import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
 import type { SignedUsers } from '../access/signed-users.ts'
@@ -58,7 +57,6 @@ export interface StatusSources {
   readonly events: Pick<EventLog, 'pending'>
   readonly keyrings: Pick<OwnerKeyrings, 'latestVersions'>
   readonly signedUsers: Pick<SignedUsers, 'latestVersion' | 'version'> | undefined
-  readonly owner: Pick<CloudOwner, 'id'>
   readonly scaling: Pick<ScalingTargets, 'of' | 'workers'>
   deployments(): ReadonlyMap<string, Deployment>
   /** The deployment that the coordinator has requested, if any. */
@@ -127,9 +125,7 @@ export function collectStatus(sources: StatusSources): AgentStatus {
     })),
     upload: sources.upload(),
     keyrings: sources.keyrings.latestVersions(),
-    ...(sources.signedUsers === undefined
-      ? {}
-      : { access: sources.signedUsers.latestVersion(), owner: sources.owner.id() }),
+    ...(sources.signedUsers === undefined ? {} : { access: sources.signedUsers.latestVersion() }),
   }
 }
 

@@ -2,7 +2,6 @@ import { digestText } from '@muster/contexts/context/digest.ts'
 import type { AgentExchangeResponse } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
-import type { CloudOwner } from '../access/cloud-owner.ts'
 import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
 import type { SignedUsers } from '../access/signed-users.ts'
 import type { Deployments } from '../deployments/deployments.ts'
@@ -30,9 +29,8 @@ export interface ResponseTargets {
   readonly deployments: Pick<Deployments, 'accept' | 'all' | 'forget'>
   readonly reconciler: Pick<Reconciler, 'state'>
   readonly events: Pick<EventLog, 'add'>
-  readonly keyrings: Pick<OwnerKeyrings, 'apply' | 'prune' | 'adopt'>
-  readonly signedUsers: Pick<SignedUsers, 'apply' | 'pendingTransfer'> | undefined
-  readonly owner: Pick<CloudOwner, 'applyTransfer'>
+  readonly keyrings: Pick<OwnerKeyrings, 'apply' | 'prune'>
+  readonly signedUsers: Pick<SignedUsers, 'apply'> | undefined
   readonly volumes: Pick<VolumeController, 'reports'>
   /** By cluster ID. */
   readonly deploymentRejections: Map<string, DeploymentRejection>
@@ -41,15 +39,14 @@ export interface ResponseTargets {
 }
 
 /**
- * Applies a coordinator response: ownership, access lists, deployments, and terminated clusters.
+ * Applies a coordinator response: keyrings, access lists, deployments, and terminated clusters.
  *
  * @returns false if the next request should be delayed, because it would fail in the same way
  */
 export async function applyResponse(response: AgentExchangeResponse, targets: ResponseTargets): Promise<boolean> {
   const { deployments, reconciler, keyrings, signedUsers } = targets
-  const isOwnerVerified = applyOwnership(response, targets)
-  const isAccessListValid = signedUsers?.apply(response.access) ?? true
-  let isApplied = isOwnerVerified && isAccessListValid
+  keyrings.apply(response.keyrings ?? [])
+  let isApplied = signedUsers?.apply(response.access) ?? true
   // A guest can provoke these rejections, so they must not delay the next request, which carries the owner's changes.
   await acceptDeployments(response, targets)
   for (const cluster of response.ended) {
@@ -68,7 +65,7 @@ export async function applyResponse(response: AgentExchangeResponse, targets: Re
 /** The coordinator includes a rejected deployment in every response, so it is verified again only now and then. */
 async function acceptDeployments(response: AgentExchangeResponse, targets: ResponseTargets): Promise<void> {
   const { deployments, events, deploymentRejections, now } = targets
-  const hasNewTrust = (response.access ?? response.keyrings ?? response.newOwner) !== undefined
+  const hasNewTrust = (response.access ?? response.keyrings) !== undefined
   for (const request of response.deployments) {
     const { cluster } = request
     const digest = digestText(JSON.stringify(request))
@@ -84,23 +81,4 @@ async function acceptDeployments(response: AgentExchangeResponse, targets: Respo
   for (const [cluster, { at }] of deploymentRejections) {
     if (!deployments.all().has(cluster) && now() - at > REJECTION_RETENTION_MS) deploymentRejections.delete(cluster)
   }
-}
-
-/** Applies newer keyrings and any ownership transfer. @returns false if the transfer could not be verified */
-function applyOwnership(
-  { newOwner, keyrings: newerKeyrings = [] }: AgentExchangeResponse,
-  { keyrings, signedUsers, owner, log }: ResponseTargets,
-): boolean {
-  const applyTransfer = () =>
-    newOwner === undefined || signedUsers === undefined || owner.applyTransfer(newOwner, { keyrings, signedUsers })
-  // Try the transfer both before and after the keyring update, because the update may remove or add the client that
-  // signed the transfer.
-  const isTransferApplied = applyTransfer()
-  keyrings.apply(newerKeyrings)
-  if (isTransferApplied || applyTransfer()) return true
-  log.error(
-    {},
-    'the coordinator reports an ownership transfer that cannot be verified; if the transfer is genuine, enroll this agent again',
-  )
-  return false
 }

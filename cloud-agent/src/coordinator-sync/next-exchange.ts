@@ -54,7 +54,7 @@ export function nextExchange(status: AgentStatus, acknowledged: AcknowledgedStat
   const { report, catalog, events, received, isEnabled, keyrings = [], upload } = status
   if (upload !== undefined && upload.deployment !== acknowledged.upload) {
     // The coordinator has dropped all it received about this cluster, so everything is sent again afterwards.
-    const access = withoutUndefined({ access: status.access, owner: status.owner })
+    const access = withoutUndefined({ access: status.access })
     return {
       body: { report, clusters: [], events: [], received, isEnabled, keyrings, upload, ...access },
       hasChanged: true,
@@ -76,7 +76,7 @@ export function nextExchange(status: AgentStatus, acknowledged: AcknowledgedStat
       isEnabled,
       ...(costs.days.length === 0 ? {} : { costs: costs.days }),
       ...(keyrings.length === 0 ? {} : { keyrings }),
-      ...withoutUndefined({ access: status.access, owner: status.owner }),
+      ...withoutUndefined({ access: status.access }),
     },
     hasChanged:
       hasNewCatalog ||

@@ -22,7 +22,7 @@ function open(text: string, entries = new Map<string, unknown>(), signed: readon
   const { users, driver } = decodeAgentSettings(text, 'agent.conf')
   return openCloudUsers(
     mergeSignedUsers(users, { all: () => signed }),
-    () => OWNER.owner,
+    OWNER.owner,
     journal,
     driver?.guestNotice(driver.settings),
   )

@@ -19,7 +19,7 @@ async function start(entries = new Map<string, unknown>()) {
     setEntry: (name: string, value: unknown) => void entries.set(name, structuredClone(value)),
     deleteEntry: (name: string) => void entries.delete(name),
   }
-  const open = () => openOwnerKeyrings(journal, clock, () => CLOUD_OWNER)
+  const open = () => openOwnerKeyrings(journal, clock, CLOUD_OWNER)
   const signed = (version: number, clients: readonly Party[], by: Party, account = OWNER) =>
     signKeyring(keyringOf(version, clients, account), by.signer)
   return { laptop, phone, clock, entries, open, signed }

@@ -21,11 +21,11 @@ async function start() {
     setEntry: (name: string, value: unknown) => void entries.set(name, structuredClone(value)),
     deleteEntry: (name: string) => void entries.delete(name),
   }
-  const keyrings = openOwnerKeyrings(journal, createVirtualClock(), () => OWNER)
+  const keyrings = openOwnerKeyrings(journal, createVirtualClock(), OWNER)
   const know = (version: number, clients: readonly Party[], by: Party) =>
     keyrings.apply([signKeyring(keyringOf(version, clients), by.signer)])
   know(1, [laptop], laptop)
-  const open = () => openSignedUsers({ journal, keyrings, cloudId: CLOUD, log: silentLog, owner: () => OWNER })
+  const open = () => openSignedUsers({ journal, keyrings, cloudId: CLOUD, log: silentLog, owner: OWNER })
   const list = (version: number, names: readonly string[], by: Party, change: object = {}) => {
     const users = names.map((account) => ({ account, allowance: { machines: 3 } }))
     const value = { accountId: OWNER, cloudId: CLOUD, version, users, ...change }

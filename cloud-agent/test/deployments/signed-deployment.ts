@@ -50,7 +50,7 @@ type Parties = Awaited<ReturnType<typeof drawParties>>
 /** Dependencies of `openDeployments` for an agent that lets everyone use its cloud. */
 export function deploymentsDeps({ recipient }: Parties, journal: DeploymentsDeps['journal'] = createMemoryEntries()) {
   const clock = { now: () => 0 }
-  const keyrings = openOwnerKeyrings(journal, clock, () => OWNER)
+  const keyrings = openOwnerKeyrings(journal, clock, OWNER)
   const users = { whyAccessDenied: () => undefined }
   return {
     journal,

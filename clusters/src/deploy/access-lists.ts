@@ -5,16 +5,15 @@ import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { readCloudUsers } from '@muster/protocol/orders/cloud-users.ts'
-import { readGuests } from '@muster/protocol/orders/guests.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import { type ListDraft, type ListPosition, signList } from '@muster/protocol/orders/signed-lists.ts'
 import type { SignedUser } from '@muster/protocol/wire/clusters/cloud-access.ts'
 import { formatAllowance } from '../planning/format-catalog.ts'
 
 /*
- * The access list of a cloud or a machine counts only while its signer is one of the owner's clients. So before a client
+ * The access list of a cloud counts only while its signer is one of the owner's clients. So before a client
  * is removed, another one signs its lists. A thief could have added anyone, so the owner reviews them first, and only what
- * she has reviewed is signed. A pending ownership transfer is never carried over, because it could not be undone.
+ * she has reviewed is signed.
  */
 
 /** A verified access list, as shown to the owner. */
@@ -25,8 +24,6 @@ export interface ReviewedList {
   readonly draft: ListDraft
   /** Describes each user on the list. */
   readonly grants: readonly string[]
-  /** The recipient of the pending transfer that will be canceled. */
-  readonly heir: string | undefined
 }
 
 /** What happened to one cluster or access list. */
@@ -38,12 +35,11 @@ export interface SyncResult {
 }
 
 interface Subject {
-  readonly kind: 'cloud' | 'machine'
   readonly id: string
   readonly name: string
 }
 
-interface CurrentList extends Pick<ReviewedList, 'draft' | 'heir'> {
+interface CurrentList extends Pick<ReviewedList, 'draft'> {
   readonly position: ListPosition
 }
 
@@ -54,19 +50,17 @@ export async function reviewLists(
   options: CallOptions,
 ): Promise<readonly ReviewedList[]> {
   const reviewed: ReviewedList[] = []
-  await forEachList(client, signingKey, options, async ({ kind, name }, { draft, heir }) => {
+  await forEachList(client, signingKey, options, async ({ name }, { draft }) => {
     const grants: string[] = []
-    if ('guests' in draft) grants.push(...draft.guests.map(({ login }) => login))
-    else for (const user of draft.users) grants.push(await formatUser(client, draft.cloudId, user, options))
-    if (grants.length > 0 || heir !== undefined) reviewed.push({ subject: `${kind} ${name}`, draft, grants, heir })
+    for (const user of draft.users) grants.push(await formatUser(client, draft.cloudId, user, options))
+    if (grants.length > 0) reviewed.push({ subject: `cloud ${name}`, draft, grants })
   })
   return reviewed
 }
 
 /** Describes a list in one line. */
-export function formatReviewedList({ subject, grants, heir }: ReviewedList): string {
-  const transfer = heir === undefined ? '' : ` The pending transfer to ${heir} will be canceled.`
-  return `${subject}: ${grants.join('; ') || 'nobody'}.${transfer}`
+export function formatReviewedList({ subject, grants }: ReviewedList): string {
+  return `${subject}: ${grants.join('; ')}.`
 }
 
 /**
@@ -80,13 +74,14 @@ export function takeOverLists(
   approved: readonly ReviewedList[],
   options: CallOptions,
 ): Promise<readonly SyncResult[]> {
-  return forEachList(client, signingKey, options, async ({ kind, id }, { draft, position }) => {
-    const isEmpty = ('guests' in draft ? draft.guests : draft.users).length === 0
+  return forEachList(client, signingKey, options, async ({ id }, { draft, position }) => {
+    const isEmpty = draft.users.length === 0
     if (!isEmpty && !approved.some((list) => isSameJson(list.draft, draft))) {
       throw new OrderError('refused', 'You have not approved its current users')
     }
-    const resources = kind === 'cloud' ? client.api.clouds : client.api.machines
-    await signList(client, position, draft, (change) => resources.setAccess(id, change, { signal: options.signal }))
+    await signList(client, position, draft, (change) =>
+      client.api.clouds.setAccess(id, change, { signal: options.signal }),
+    )
   })
 }
 
@@ -100,16 +95,11 @@ async function forEachList(
   // An unlinked client cannot verify a signer.
   client.requireAdmitted()
   const clouds = await allItems((page) => client.api.clouds.list(page), { signal })
-  const machines = await allItems((page) => client.api.machines.list(page), { signal })
-  const subjects = [
-    ...clouds.map((cloud) => ({ ...cloud, kind: 'cloud' as const })),
-    ...machines.map((machine) => ({ ...machine, kind: 'machine' as const })),
-  ].filter(({ owner }) => owner === undefined)
   const results: SyncResult[] = []
-  for (const subject of subjects) {
-    const name = `the access list of ${subject.kind} ${subject.name}`
+  for (const subject of clouds.filter(({ owner }) => owner === undefined)) {
+    const name = `the access list of cloud ${subject.name}`
     try {
-      const list = await (subject.kind === 'cloud' ? readCloudList : readMachineList)(client, subject.id, signal)
+      const list = await readCloudList(client, subject.id, signal)
       if (list.position.signer !== signingKey) continue
       if (list.position.staleReason !== undefined)
         throw new OrderError('refused', 'The coordinator has an outdated copy')
@@ -126,22 +116,8 @@ async function forEachList(
 }
 
 async function readCloudList(client: OwnerClient, cloudId: string, signal?: AbortSignal): Promise<CurrentList> {
-  const { users, heir, position } = await readCloudUsers(client, cloudId, signal)
-  return { draft: { cloudId, users: [...users] }, heir: heir?.login, position }
-}
-
-/** Keeps only keys that are both signed and still the user's, so that no other key can hide behind a familiar name. */
-async function readMachineList(client: OwnerClient, machineId: string, signal?: AbortSignal): Promise<CurrentList> {
-  const list = await readGuests(client, machineId, signal)
-  const guests = list.users.flatMap(({ accountId, login, clients: current }) => {
-    const signed = list.guests.find((guest) => guest.accountId === accountId)?.clients ?? []
-    const clients = signed.filter((keys) =>
-      current.some(({ signing, sealing }) => signing === keys.signing && sealing === keys.sealing),
-    )
-    return clients.length === 0 ? [] : [{ accountId, login, clients }]
-  })
-  const heir = list.guests.find(({ accountId }) => accountId === list.heir)?.login
-  return { draft: { machineId, guests }, heir, position: list.position }
+  const { users, position } = await readCloudUsers(client, cloudId, signal)
+  return { draft: { cloudId, users: [...users] }, position }
 }
 
 /** A grant applies to its ID, so a name that does not resolve to that ID must not be shown as the user. */
@@ -159,8 +135,6 @@ async function formatUser(
   return `${name} (${formatAllowance(allowance)})`
 }
 
-function formatRenewalHint({ kind, name }: Subject): string {
-  return kind === 'cloud'
-    ? `Its guests can launch nothing, and lose their machines in an hour. Review the list on the cloud's page or with "muster cloud share ${name}", and sign it again.`
-    : `Its guests have no access. Admit them again on the machine's page or with "muster machine admit".`
+function formatRenewalHint({ name }: Subject): string {
+  return `Its guests can launch nothing, and lose their machines in an hour. Review the list on the cloud's page or with "muster share cloud ${name}", and sign it again.`
 }

@@ -2,8 +2,7 @@ import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import { keysFingerprint } from '@muster/protocol/orders/keys-fingerprint.ts'
-import { MAX_ADMINISTRATORS } from '@muster/protocol/wire/clusters/signed-clusters.ts'
-import type { Guest } from '@muster/protocol/wire/machines/machine-access.ts'
+import { type Administrator, MAX_ADMINISTRATORS } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { openBundle } from './context-bundle.ts'
 import { type ClusterReference, readCluster, type VerifiedCluster } from './read-cluster.ts'
@@ -16,7 +15,7 @@ import type { SignOptions } from './sign-cluster.ts'
  */
 
 /** A co-administrator on a cluster's signed list. */
-export interface Administrator {
+export interface AdministratorSummary {
   readonly login: string
   /** See `keysFingerprint`. */
   readonly fingerprint: string
@@ -29,9 +28,9 @@ export async function listAdministrators(
   client: OwnerClient,
   cluster: ClusterReference,
   options: CallOptions,
-): Promise<readonly Administrator[]> {
+): Promise<readonly AdministratorSummary[]> {
   const listed = administratorsOf(await readCluster(client, cluster, options))
-  const describe = async ({ login, clients }: Guest) => {
+  const describe = async ({ login, clients }: Administrator) => {
     const found = await client.api.clusters.userKeys(cluster.id, login, options).catch((error: unknown) => {
       if (error instanceof ApiError && error.code === 'unknown-person') return undefined
       throw error
@@ -53,7 +52,7 @@ export async function findAdministrator(
   cluster: ClusterReference,
   login: string,
   options: CallOptions,
-): Promise<Guest> {
+): Promise<Administrator> {
   requireOwner(cluster)
   if (/[/:]/.test(login)) {
     throw new DeployError('no-keys', 'A group cannot be a co-administrator', { hint: 'Name each of its members.' })
@@ -73,7 +72,7 @@ export async function findAdministrator(
 export async function addAdministrator(
   client: OwnerClient,
   cluster: ClusterReference,
-  added: Guest,
+  added: Administrator,
   options: SignOptions,
 ): Promise<void> {
   requireOwner(cluster)
@@ -115,7 +114,7 @@ export async function removeAdministrator(
   return true
 }
 
-function administratorsOf({ active }: VerifiedCluster): readonly Guest[] {
+function administratorsOf({ active }: VerifiedCluster): readonly Administrator[] {
   return active?.signed.authority.access?.administrators ?? []
 }
 

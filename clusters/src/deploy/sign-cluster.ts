@@ -15,11 +15,11 @@ import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.
 import type { DesiredState } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { OverlayNetwork } from '@muster/protocol/wire/clusters/network.ts'
 import {
+  type Administrator,
   type Admission,
   type DeployedAgent,
   MAX_KEYRING_CHAIN,
 } from '@muster/protocol/wire/clusters/signed-clusters.ts'
-import type { Guest } from '@muster/protocol/wire/machines/machine-access.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { highestSerialAt } from '../revisions/number-limits.ts'
 import { digestRecipients, recipientsOf, signDeployment, signNextDefinition } from '../revisions/sign-revision.ts'
@@ -36,7 +36,7 @@ export interface ClusterChange {
   /** The overlay for that definition; null for none. */
   readonly network?: OverlayNetwork | null
   readonly admissions?: readonly Admission[]
-  readonly administrators?: readonly Guest[]
+  readonly administrators?: readonly Administrator[]
   /** Starts a deployment, or changes the current one. */
   readonly state?: DesiredState
   readonly agents?: readonly DeployedAgent[]
@@ -149,7 +149,7 @@ async function keyringsFor(
       return { keyring: active.signed.authority.keyring, keyrings: active.signed.proofs.keyrings }
     }
     throw new OrderError('unknown-client', `This browser or CLI is not a co-administrator of ${owner}/${name}`, {
-      hint: `Ask ${owner} to run: muster cluster share ${name} YOU --to administer`,
+      hint: `Ask ${owner} to run: muster share cluster ${name} YOU --to administer`,
     })
   }
   const chain = active?.signed.proofs.keyrings ?? []

@@ -91,7 +91,7 @@ export async function reviewRemoval(
     .keyring()
     .clients.filter(({ signing }) => signing !== signingKey && suspects.has(signing))
   const pairedMachines = (await allItems((page) => client.api.machines.list(page), options))
-    .filter(({ owner, keys }) => owner === undefined && keys && claimedSigner(decodeToken(keys)) === signingKey)
+    .filter(({ keys }) => keys && claimedSigner(decodeToken(keys)) === signingKey)
     .map(({ name }) => name)
   const accessLists = await reviewLists(client, signingKey, options)
   return { lastChanged, linkedClients, administrators, accessLists, pairedMachines }

@@ -14,13 +14,13 @@ import type { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { OverlayNetwork } from '@muster/protocol/wire/clusters/network.ts'
 import type {
+  Administrator,
   Admission,
   DefinedCloud,
   DefinedService,
   DeployedAgent,
   DeploymentClaims,
 } from '@muster/protocol/wire/clusters/signed-clusters.ts'
-import type { Guest } from '@muster/protocol/wire/machines/machine-access.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { signedDocumentOf } from '../definition/signed-document.ts'
 import { volumeNamesOf } from '../definition/volumes.ts'
@@ -46,7 +46,7 @@ export interface DefinitionInput {
   /** The overlay; null for none. @default that of `previous` */
   readonly network?: OverlayNetwork | null | undefined
   /** Only the owner can change them. @default those of `previous` */
-  readonly administrators?: readonly Guest[] | undefined
+  readonly administrators?: readonly Administrator[] | undefined
   /** Epoch milliseconds. */
   readonly now: number
 }

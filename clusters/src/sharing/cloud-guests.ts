@@ -62,7 +62,7 @@ export function guestsOf(
     ...ending.map((use) => guestOf(use, 'ending')),
     ...former.filter(({ account }) => !listed.has(account)),
   ]
-  const declined = (list.declined ?? []).filter(({ right }) => right === 'use')
+  const { declined = [] } = list
   // The agent's configuration file may identify a user by account id.
   const hasDeclined = (name: string) => declined.some(({ login, accountId }) => [login, accountId].includes(name))
   return guests.map((guest) => (hasDeclined(guest.account) ? { ...guest, hasDeclined: true } : guest))

@@ -53,9 +53,7 @@ export async function* exportAuditLog(
 }
 
 function formatEvent({ data, ...event }: AuditEvent, format: AuditLogQuery['format']): string {
-  // `from` is a login only in a transfer, which also has `to`. In a rename, it is a private name.
-  const isVisible = (key: string) => VISIBLE_DETAILS.has(key) || (key === 'from' && 'to' in data)
-  const details = Object.fromEntries(Object.entries(data).filter(([key]) => isVisible(key)))
+  const details = Object.fromEntries(Object.entries(data).filter(([key]) => VISIBLE_DETAILS.has(key)))
   const entry = { ...event, at: wireTime(event.at), details }
   if (format === 'jsonl') return `${JSON.stringify(entry)}\n`
   // Spreadsheets in some locales split at semicolons, which would start a new cell in the middle of the JSON.

@@ -1,6 +1,10 @@
 import { knowsClient } from '@muster/protocol/orders/keyring.ts'
-import { CloudAccess, type FoundUser, type StoredCloudAccess } from '@muster/protocol/wire/clusters/cloud-access.ts'
-import type { AccessChange } from '@muster/protocol/wire/machines/machine-access.ts'
+import {
+  type AccessChange,
+  CloudAccess,
+  type FoundUser,
+  type StoredCloudAccess,
+} from '@muster/protocol/wire/clusters/cloud-access.ts'
 import type { AccountPrincipal } from '../http/auth/principal.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import { latestKeyring, readSigned } from '../orders/keyring.ts'
@@ -19,8 +23,8 @@ import { shareWithUsers } from './share-with-users.ts'
 export async function readCloudAccess(read: Repositories, cloud: StoredCloud): Promise<StoredCloudAccess> {
   const stored = await read.cloudAccess.of(cloud.id)
   const all = await read.cloudAccess.declined(cloud.id)
-  const logins = await read.accounts.loginsOf(all.map(({ accountId }) => accountId))
-  const declined = all.map((one) => ({ ...one, login: logins.get(one.accountId) ?? '' }))
+  const logins = await read.accounts.loginsOf(all)
+  const declined = all.map((accountId) => ({ accountId, login: logins.get(accountId) ?? '' }))
   return {
     version: lastVersion(cloud, stored?.list),
     ...(stored === undefined ? {} : { statement: stored.statement }),
@@ -67,7 +71,7 @@ export async function changeCloudAccess(
   // A shorter list revokes access, so it is exempt from the quota.
   const added = statement.length - (stored?.statement.length ?? 0)
   if (added > 0) await requireStorage(parts, tx, ownerId, 2 * added)
-  await tx.cloudAccess.set({ statement, list: value, transfer: stored?.transfer ?? null })
+  await tx.cloudAccess.set({ statement, list: value })
   const at = parts.clock.now()
   // Revocations take effect now; new grants take effect once the agent reports them.
   await shareWithUsers(tx, cloud, agent?.report ?? {}, { at })

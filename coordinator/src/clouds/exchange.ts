@@ -6,7 +6,6 @@ import {
   type AgentExchangeResponse,
   type SeenKeyring,
 } from '@muster/protocol/wire/clusters/cloud-agents.ts'
-import type { OwnershipTransfer } from '@muster/protocol/wire/machines/machine-access.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { Value } from 'typebox/value'
 import { decideAccess } from '../access.ts'
@@ -77,10 +76,8 @@ export function createAgentExchange(parts: Parts): ExchangeWithAgent {
         clusters: agentClustersOf(exchange),
         keyrings: exchange.keyrings ?? [],
         access: exchange.access,
-        owner: exchange.owner,
       }
       await forgetObsolete(parts, cloud, known.clusters)
-      if (exchange.owner === ownerId) await confirmTransfer(parts, cloud)
       const { waitMs, isEnabled = cloud.disabledAt === null } = exchange
       const former = aboutFormer(cloud, isKept)
       releaseReport(exchange)
@@ -157,8 +154,6 @@ interface KnownToAgent {
   readonly keyrings: readonly SeenKeyring[]
   /** Version of the cloud's access list; undefined if the agent does not use one. */
   readonly access: number | undefined
-  /** The cloud's owner according to the agent. */
-  readonly owner: string | undefined
 }
 
 /** The updates that are waiting for an agent. */
@@ -168,29 +163,23 @@ interface PendingWork {
   readonly keyrings: readonly string[]
   /** A newer access list. */
   readonly access: string | undefined
-  /** Proof of an ownership transfer that the agent has not seen. */
-  readonly newOwner: OwnershipTransfer | undefined
 }
 
 /** @throws {ApiError} not-signed-in - the agent was revoked or the cloud was deleted */
 async function readPendingWork(
   { store: { read }, clock }: Parts,
   { id, agent }: EnrolledCloud,
-  { clusters: agentCopy, keyrings, access, owner }: KnownToAgent,
+  { clusters: agentCopy, keyrings, access }: KnownToAgent,
 ): Promise<PendingWork> {
   const cloud = await read.clouds.byToken(agent.tokenHash)
   if (cloud === undefined) throw new ApiError('not-signed-in')
   const clusters = await read.deployedClouds.clustersOf(id, agent.peer)
-  const isUnaware = owner !== undefined && owner !== cloud.ownerId
-  const transfer = isUnaware ? (await read.cloudAccess.of(id))?.transfer : null
-  // The agent may not know the client that signed the transfer either.
-  const owners = [cloud.ownerId, ...clusters.map(({ ownerId }) => ownerId), ...(transfer ? [transfer.from] : [])]
+  const owners = [cloud.ownerId, ...clusters.map(({ ownerId }) => ownerId)]
   owners.push(...(await findVolumeOwners(read, cloud, new Set(owners), clock.now())))
   return {
     isEnabled: cloud.disabledAt === null,
     clusters: findClusterWork(agentCopy, clusters, await read.refusedUploads.ofCloud(id), clock.now()),
     keyrings: await readKeyrings(read, keyrings, new Set(owners)),
-    newOwner: transfer ? { accessList: transfer.accessList, takeOver: transfer.takeOver } : undefined,
     access: access === undefined ? undefined : await read.cloudAccess.after(id, access),
   }
 }
@@ -214,22 +203,10 @@ async function findVolumeOwners(
 }
 
 /** Identifies pending work; undefined if there is none. */
-function keyOf({ clusters: { fresh, ...clusters }, keyrings, access, newOwner }: PendingWork): string | undefined {
+function keyOf({ clusters: { fresh, ...clusters }, keyrings, access }: PendingWork): string | undefined {
   const revisions = fresh.map(({ clusterId, revision }) => [clusterId, revision])
-  const items = [revisions, ...Object.values(clusters), keyrings, access ?? '', newOwner?.accessList ?? '']
+  const items = [revisions, ...Object.values(clusters), keyrings, access ?? '']
   return items.some(({ length }) => length > 0) ? digestText(JSON.stringify(items)) : undefined
-}
-
-/** Records that the agent has accepted the cloud's new owner. */
-async function confirmTransfer({ store }: Parts, { id, ownerId, agent }: EnrolledCloud): Promise<void> {
-  if ((await store.read.cloudAccess.of(id))?.transfer?.isFollowed !== false) return
-  await store.write(async (tx) => {
-    // The cloud may have been transferred again in the meantime.
-    const isPresent = (await tx.clouds.byToken(agent.tokenHash))?.ownerId === ownerId
-    const access = await tx.cloudAccess.of(id)
-    if (!isPresent || !access?.transfer) return
-    await tx.cloudAccess.set({ ...access, transfer: { ...access.transfer, isFollowed: true } })
-  })
 }
 
 /**
@@ -239,13 +216,13 @@ async function confirmTransfer({ store }: Parts, { id, ownerId, agent }: Enrolle
 async function deliverWork(
   parts: Parts,
   cloud: EnrolledCloud,
-  { isEnabled, clusters, keyrings, access, newOwner }: PendingWork,
+  { isEnabled, clusters, keyrings, access }: PendingWork,
   request: OpenRequest & { readonly attempt: number },
 ): Promise<AgentExchangeResponse> {
   return {
     isEnabled,
     ...(await deliverClusterWork(parts, cloud, clusters, request)),
     ...(keyrings.length === 0 ? {} : { keyrings: [...keyrings] }),
-    ...withoutUndefined({ newOwner, access }),
+    ...withoutUndefined({ access }),
   }
 }

@@ -42,11 +42,6 @@ export async function presentClouds(
 ): Promise<readonly Cloud[]> {
   const sharing = await presentSharing(read, caller, clouds)
   const viewer = await read.accounts.byId(caller.accountId)
-  const transfers = new Map<string, number>()
-  for (const { id } of clouds) {
-    const access = sharing.get(id)?.right === 'own' ? await read.cloudAccess.of(id) : undefined
-    if (access !== undefined) transfers.set(id, access.list.version)
-  }
   const unlisted = new Map<string, CloudProblem | undefined>()
   for (const { id, ownerId } of clouds) {
     if (ownerId === caller.accountId) unlisted.set(id, await findUnlistedClusters(read, id))
@@ -55,19 +50,16 @@ export async function presentClouds(
     const presented = presentCloud(cloud, caller.requestedAt)
     const shared = sharing.get(cloud.id)
     if (viewer === undefined || shared === undefined) return []
-    const { owner, through, right } = shared
+    const { owner, through } = shared
     if (owner === undefined) return [withProblem(presented, unlisted.get(cloud.id))]
     const { report, ...rest } = presented
     const names = through === undefined ? [viewer.id, viewer.login] : [through]
-    const transferVersion = right === 'own' ? transfers.get(cloud.id) : undefined
-    const transfer = transferVersion === undefined ? {} : { transferVersion }
     const group = through === undefined ? {} : { through }
     return [
       {
         ...rest,
         owner,
         ...group,
-        ...transfer,
         ...(report === undefined
           ? {}
           : { report: redactReport(names, report, ({ account }) => account === viewer.id) }),

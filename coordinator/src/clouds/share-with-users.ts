@@ -3,7 +3,6 @@ import type { CloudReport } from '@muster/protocol/wire/clusters/cloud-agents.ts
 import type { CloudUser } from '@muster/protocol/wire/clusters/clouds.ts'
 import { nameAudiences } from '../sharing/audience.ts'
 import { emitShareEvent } from '../sharing/events.ts'
-import type { DeclinedCloud, DeclinedRight } from '../store/clouds/cloud-access.ts'
 import type { StoredCloud } from '../store/clouds/clouds.ts'
 import type { Transaction } from '../store/store.ts'
 
@@ -42,33 +41,26 @@ async function readDesiredShares(
   cloudId: string,
   users: readonly CloudUser[],
 ): Promise<ReadonlyMap<string, Right>> {
-  const { users: listed = [], heir } = (await tx.cloudAccess.of(cloudId))?.list ?? {}
+  const { users: listed = [] } = (await tx.cloudAccess.of(cloudId))?.list ?? {}
   const names = users.flatMap(({ account, isSigned, isFormer }) => {
     if (isFormer === true) return []
     if (isSigned !== true) return [account]
     return listed.flatMap((user) => (user.account === account ? [user.id ?? account] : []))
   })
   const found = await findUsers(tx, cloudId, names)
-  const declined = await readDeclined(tx, cloudId, {
-    // The agent's report can lag behind the list.
-    use: [...found, ...listed.map(({ id }) => id)],
-    own: [heir?.accountId],
-  })
-  const accepts = (accountId: string, right: DeclinedRight) =>
-    !declined.some((one) => one.accountId === accountId && one.right === right)
-  const desired = new Map<string, Right>(found.filter((id) => accepts(id, 'use')).map((id) => [id, 'use']))
-  if (heir !== undefined && accepts(heir.accountId, 'own')) desired.set(heir.accountId, 'own')
-  return desired
+  // The agent's report can lag behind the list.
+  const declined = await readDeclined(tx, cloudId, [...found, ...listed.map(({ id }) => id)])
+  return new Map(found.filter((id) => !declined.includes(id)).map((id) => [id, 'use']))
 }
 
-/** Returns the declined rights that are still granted, and deletes the rest so that they can be granted again. */
+/** Returns the accounts that declined a grant that still exists, and forgets the rest so that they can be granted again. */
 async function readDeclined(
   tx: Transaction,
   cloudId: string,
-  granted: Readonly<Record<DeclinedRight, readonly (string | undefined)[]>>,
-): Promise<readonly DeclinedCloud[]> {
+  granted: readonly (string | undefined)[],
+): Promise<readonly string[]> {
   const declined = await tx.cloudAccess.declined(cloudId)
-  const isProposed = ({ accountId, right }: DeclinedCloud) => granted[right].includes(accountId)
+  const isProposed = (accountId: string) => granted.includes(accountId)
   for (const one of declined) if (!isProposed(one)) await tx.cloudAccess.forgetDeclined(cloudId, one)
   return declined.filter(isProposed)
 }

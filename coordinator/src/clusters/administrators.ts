@@ -58,11 +58,9 @@ export async function readClusterClouds(
   const peers = defined.flatMap(({ agents = [] }) => agents.map(({ peer }) => peer))
   const stored = await read.clouds.byPeers(decideAccess(await readPerson(read, owner), 'use'), peers)
   const presented = await presentClouds(read, stored, owner)
-  return [...new Set(defined.flatMap((cloud) => resolveCloud(cloud, presented) ?? []))].map(
-    ({ transferVersion: _transferVersion, ...cloud }) => {
-      if (cloud.report === undefined) return cloud
-      const users = cloud.owner === undefined ? [] : (cloud.report.users ?? []).map(({ account }) => account)
-      return { ...cloud, report: redactReport(users, cloud.report, ({ cluster }) => cluster?.id === id) }
-    },
-  )
+  return [...new Set(defined.flatMap((cloud) => resolveCloud(cloud, presented) ?? []))].map((cloud) => {
+    if (cloud.report === undefined) return cloud
+    const users = cloud.owner === undefined ? [] : (cloud.report.users ?? []).map(({ account }) => account)
+    return { ...cloud, report: redactReport(users, cloud.report, ({ cluster }) => cluster?.id === id) }
+  })
 }

@@ -5,7 +5,6 @@ import type {
   ClusterMesh,
   MeshConnection,
   MeshEndpoint,
-  MeshLink,
   MeshMember,
   MeshNumbers,
 } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
@@ -35,7 +34,6 @@ export function presentMesh({ clusterId, definition, node, now }: MeshViewInput)
     definitionVersion: mesh.definition()?.version ?? 1,
     members,
     services: servicesOf(definition, node),
-    links: linksOf(mesh.self, mesh.members()),
     awaited: pendingSlots(node.issuer()?.entries() ?? [], now).map(({ expiresAt, ...slot }) => ({
       name: machineNameIn(definition, slot),
       ...slot,
@@ -62,7 +60,6 @@ export function presentEmptyMesh(
     definitionVersion: version,
     members: [],
     services: services.map(({ name, kind }) => ({ name, kind, endpoints: [] })),
-    links: [],
     awaited: [],
     numbers: { members, ...records, ...connections, suspicions: 0, refutations: 0 },
   }
@@ -125,14 +122,6 @@ function servicesOf(definition: ClusterDefinition, { mesh }: MeshNode): ClusterM
 
 function presentEndpoint({ owner, cloud, address, ports, health, status, ageMs }: Endpoint): MeshEndpoint {
   return { owner, cloud, address, ports: ports.map(({ name, port }) => ({ name, port })), health, status, ageMs }
-}
-
-function linksOf(self: string, members: readonly MemberView[]): MeshLink[] {
-  return members.flatMap(({ peer, isSelf, connection }) => {
-    if (isSelf || connection === undefined) return []
-    const { isRelayed, rttMs } = connection
-    return [{ from: self, to: peer, reportedBy: self, isRelayed, ...(rttMs === undefined ? {} : { rttMs }) }]
-  })
 }
 
 function presentNumbers(counts: MeshCounts): MeshNumbers {

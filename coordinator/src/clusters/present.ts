@@ -37,8 +37,7 @@ export async function presentClusters(
     const [definition, shared] = [definitions.get(cluster.id), sharing.get(cluster.id)]
     const owner = owners.get(cluster.id)
     if (definition !== undefined && owner !== undefined) {
-      const right = shared?.right === 'own' ? 'own' : 'edit'
-      return [{ ...presentCluster(cluster, definition), owner, right, isAdministered: true }]
+      return [{ ...presentCluster(cluster, definition), owner, right: 'edit', isAdministered: true }]
     }
     // Another request may have deleted or unshared it in the meantime.
     if (definition === undefined || shared === undefined) return []

@@ -1,25 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import { MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
-import type { MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
 import { Value } from 'typebox/value'
 import { pairedActivity } from '../activity.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
 import type { StoredMachine } from '../store/machines/machines.ts'
 import type { Transaction } from '../store/store.ts'
-
-/** The state that a machine reports in each exchange. */
-type Report = Pick<MachineExchange, 'status' | 'access' | 'owner'>
-
-/** Whether a report matches the stored state. */
-export function isUnchanged(machine: StoredMachine, report: Report): boolean {
-  return accessIn(machine, report) === machine.accessSeen && isDeepStrictEqual(machine.status, report.status)
-}
-
-/** A machine that has not seen its transfer yet reports the version of the previous owner's list, which is ignored. */
-function accessIn({ ownerId, accessSeen }: StoredMachine, { owner, access = accessSeen }: Report): number {
-  return owner === ownerId ? access : accessSeen
-}
 
 /**
  * Stores a machine's report, and records an event if its status changed.
@@ -30,18 +16,16 @@ export async function recordStatus(
   parts: Parts,
   tx: Transaction,
   { tokenHash }: StoredMachine,
-  report: Report,
+  reported: MachineStatus,
 ): Promise<void> {
   const now = parts.clock.now()
   const machine = await tx.machines.byToken(tokenHash)
   if (machine === undefined) throw new ApiError('not-signed-in')
-  const status = knownFields(report.status)
-  if (isUnchanged(machine, { ...report, status })) return tx.machines.seen([machine.id], now)
-  await tx.machines.update({ ...machine, status, accessSeen: accessIn(machine, report), lastSeenAt: now })
-  if (isDeepStrictEqual(machine.status, status)) return
+  const status = knownFields(reported)
+  if (isDeepStrictEqual(machine.status, status)) return tx.machines.seen([machine.id], now)
+  await tx.machines.update({ ...machine, status, lastSeenAt: now })
   const { state, context, progress, lastApply } = status
   await tx.metricCounters.increment(pairedActivity(machine.status.lastApply, lastApply))
-  // Owner only: these events are frequent, and each would need a row for every user who can see the machine.
   await tx.events.append({
     accountId: machine.ownerId,
     at: now,

@@ -52,7 +52,6 @@ export async function sweep(parts: Parts): Promise<void> {
     await tx.knownLocations.deleteBefore(now - KNOWN_LOCATION_TTL_MS)
     await endLapsedOperators(tx, now)
     await tx.providerGroups.deleteBefore(now - GROUP_PROOF_MS)
-    await tx.machineAccess.deleteRequestsBefore(now - GROUP_PROOF_MS)
     await tx.replies.deleteBefore(now - IDEMPOTENCY_TTL_MS)
     await tx.events.prune(now - limits.eventRetentionMs)
   })

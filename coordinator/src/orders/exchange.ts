@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { ExchangeResponse, MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import { fitResponse } from '../http/fit-response.ts'
@@ -6,7 +7,7 @@ import { createSingleLongPoll } from '../http/single-long-poll.ts'
 import { createLastSeenBatcher } from '../machines/last-seen.ts'
 import { openPinRequest } from '../machines/pin-requests.ts'
 import { isOnline } from '../machines/present.ts'
-import { isUnchanged, recordStatus } from '../machines/report.ts'
+import { recordStatus } from '../machines/report.ts'
 import type { Parts } from '../parts.ts'
 import type { StoredMachine } from '../store/machines/machines.ts'
 import type { OpenOrder } from '../store/machines/orders.ts'
@@ -14,7 +15,6 @@ import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
 import { keyringTopic, machineTopic, orderTopic } from '../topics.ts'
 import { TAKEN_MS } from './delivery.ts'
-import { permittedOrders } from './order-rights.ts'
 import { storeResponses } from './store-responses.ts'
 
 const NOTHING: ExchangeResponse = { orders: [], keyrings: [] }
@@ -52,26 +52,21 @@ export function createExchange(parts: Parts): Exchange {
     const { read } = store
     const machine = await read.machines.byToken(tokenHash)
     if (machine === undefined) throw new ApiError('not-signed-in')
-    const { id, ownerId } = machine
+    const { ownerId } = machine
     if (openPinRequest(machine, exchange.status, clock.now()) !== undefined)
       return { hasUpdate: true, nextEnd: undefined }
-    if (isUnaware(machine, exchange)) return { hasUpdate: true, nextEnd: undefined }
     const fresh = await freshOf(read, machine, exchange, clock.now())
     if (fresh.length > 0) return { hasUpdate: true, nextEnd: undefined }
     const keyrings = await read.keyrings.after(ownerId, exchange.keyring)
-    if (keyrings.length > 0) return { hasUpdate: true, nextEnd: undefined }
-    return { hasUpdate: (await newAccess(read, id, exchange)) !== undefined, nextEnd: undefined }
+    return { hasUpdate: keyrings.length > 0, nextEnd: undefined }
   }
 
   return (machine, exchange, request) => {
     const { id, ownerId } = machine
     return openRequest({ id, ownerId, closed: request.closed }, async (wait) => {
-      if (machine.formerOwnerId !== null && exchange.owner === ownerId) {
-        await store.write((tx) => endTransfer(tx, machine))
-      }
-      const isAsBefore = isOnline(machine, clock.now()) && isUnchanged(machine, exchange)
+      const isAsBefore = isOnline(machine, clock.now()) && isDeepStrictEqual(machine.status, exchange.status)
       if (isAsBefore) lastSeen.note(id)
-      else await store.write((tx) => recordStatus(parts, tx, machine, exchange))
+      else await store.write((tx) => recordStatus(parts, tx, machine, exchange.status))
       if (exchange.responses.length > 0) {
         await store.write((tx) => storeResponses(parts, tx, machine, exchange.responses))
         // Free the responses, which can be megabytes, before the minute-long poll.
@@ -98,48 +93,18 @@ async function deliverUpdates(
   const { store, clock } = parts
   return store.write(async (tx) => {
     const current = (await tx.machines.byToken(machine.tokenHash)) ?? machine
-    if (isUnaware(current, exchange)) return await deliverTransfer(tx, current, exchange)
     const keyrings = [...(await tx.keyrings.after(current.ownerId, exchange.keyring))]
     const { items: fresh, bytes } = fitResponse(await freshOf(tx, current, exchange, clock.now()))
     reserve(bytes)
     const bodies = await tx.orders.bodies(fresh.map(({ orderId }) => orderId))
     for (const order of fresh) if (order.state === 'waiting') await take(tx, current, order, clock.now())
     const pinRequest = openPinRequest(current, exchange.status, clock.now())
-    const access = await newAccess(tx, machine.id, exchange)
     return {
       orders: fresh.map(({ orderId }) => ({ orderId, body: bodies.get(orderId) ?? '' })),
       keyrings,
-      ...(access === undefined ? {} : { access }),
       ...(pinRequest === undefined ? {} : { pinRequest: pinRequest.id }),
     }
   })
-}
-
-/** Whether the machine was transferred and has not seen that yet. Older agents do not support transfers. */
-function isUnaware({ formerOwnerId, ownerId }: StoredMachine, { owner }: MachineExchange): boolean {
-  return formerOwnerId !== null && owner !== undefined && owner !== ownerId
-}
-
-/**
- * Delivers only the transfer, because the machine would reject the new owner's orders until then. It includes the
- * previous owner's keyrings, in case the signer is new to the machine.
- */
-async function deliverTransfer(
-  tx: Transaction,
-  { id, formerOwnerId }: StoredMachine,
-  exchange: MachineExchange,
-): Promise<ExchangeResponse> {
-  const keyrings = [...(await tx.keyrings.after(formerOwnerId ?? '', exchange.keyring))]
-  const transfer = await tx.machineAccess.transfer(id)
-  return { orders: [], keyrings, ...(transfer === undefined ? {} : { transfer }) }
-}
-
-async function endTransfer(tx: Transaction, { tokenHash, ownerId }: StoredMachine): Promise<void> {
-  const machine = await tx.machines.byToken(tokenHash)
-  // The machine may have been transferred again in the meantime.
-  if (machine?.ownerId !== ownerId) return
-  await tx.machineAccess.endTransfer(machine.id)
-  await tx.machines.update({ ...machine, formerOwnerId: null })
 }
 
 async function take(tx: Transaction, machine: StoredMachine, order: OpenOrder, now: number): Promise<void> {
@@ -165,11 +130,5 @@ async function freshOf(
   now: number,
 ) {
   const open = await read.orders.openOf(machine.id, now)
-  const fresh = open.filter(({ orderId }) => !holding.includes(orderId))
-  return await permittedOrders(read, machine, fresh, now)
-}
-
-/** Returns the guest list if the machine has not seen it. Older agents do not support guests. */
-async function newAccess(read: Repositories, machineId: string, { access }: MachineExchange) {
-  return access === undefined ? undefined : await read.machineAccess.after(machineId, access)
+  return open.filter(({ orderId }) => !holding.includes(orderId))
 }

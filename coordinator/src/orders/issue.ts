@@ -10,13 +10,9 @@ import type { Transaction } from '../store/store.ts'
 import { machineTopic, orderTopic } from '../topics.ts'
 import { wireTime } from '../wire-time.ts'
 import { RESPONSE_RETENTION_MS, WAITING_MS } from './delivery.ts'
-import { usableMachines } from './order-rights.ts'
-
-/** Maximum open orders at a machine for a guest to add another. The remainder is reserved for the owner. */
-const MAX_OF_GUESTS = MAX_EXCHANGED / 2
 
 /**
- * Queues an order for machines that the account can use.
+ * Queues an order for machines of the account.
  *
  * @throws {ApiError} not-found, listing the machines that it cannot use; invalid-request, too-many-orders, storage-full
  */
@@ -28,14 +24,14 @@ export async function issueOrder(
 ): Promise<IdempotentResponse<IssuedOrder>> {
   const { machines, delivery, body } = input
   const { accountId } = by
-  const isOwner = await requireUsable(tx, by, input)
+  await requireOwned(tx, accountId, input)
   const now = parts.clock.now()
   const topic = delivery === 'later' ? (input.topic ?? null) : null
   if (topic !== null) {
     const replaced = await tx.orders.supersede({ accountId, topic }, machines, now + RESPONSE_RETENTION_MS)
     await closeOrders(tx, replaced)
   }
-  await requireOrderCapacity(parts, tx, { accountId, isOwner }, input)
+  await requireOrderCapacity(parts, tx, accountId, input)
   const order = { id: parts.ids('ord'), accountId, delivery, topic, createdAt: now, body }
   const expiresAt = now + WAITING_MS[delivery]
   await tx.orders.insert({ ...order, expiresAt }, machines)
@@ -56,36 +52,23 @@ export async function closeOrders(tx: Transaction, orderIds: readonly string[]):
   for (const orderId of orderIds) tx.notify(orderTopic(orderId))
 }
 
-/** @returns whether the account owns all of the machines */
-async function requireUsable(tx: Repositories, by: Caller, { machines, delivery }: NewOrder): Promise<boolean> {
-  const usable = await usableMachines(tx, by, machines)
+async function requireOwned(tx: Repositories, accountId: string, { machines }: NewOrder): Promise<void> {
+  const usable = await tx.machines.reachable(accessOf(accountId), machines)
   const errors = machines.flatMap((id, index) =>
     usable.has(id) ? [] : [{ pointer: `/machines/${index}`, detail: 'is not a machine that this account can use' }],
   )
   if (errors.length > 0) throw new ApiError('not-found', 'You do not have access to all of these machines.', { errors })
-  const isOwner = (await tx.machines.reachable(accessOf(by.accountId), machines)).size === machines.length
-  if (isOwner || delivery === 'now') return isOwner
-  throw new ApiError('invalid-request', 'Only a machine’s owner can queue orders for later delivery.')
 }
 
-interface Sender {
-  readonly accountId: string
-  readonly isOwner: boolean
-}
-
-async function requireOrderCapacity(
-  parts: Parts,
-  tx: Repositories,
-  { accountId, isOwner }: Sender,
-  { machines, body }: NewOrder,
-) {
-  const max = isOwner ? MAX_EXCHANGED : MAX_OF_GUESTS
-  const crowded = await tx.orders.crowded(machines, parts.clock.now(), max)
+async function requireOrderCapacity(parts: Parts, tx: Repositories, accountId: string, { machines, body }: NewOrder) {
+  const crowded = await tx.orders.crowded(machines, parts.clock.now(), MAX_EXCHANGED)
   if (crowded.length > 0) {
     const errors = machines.flatMap((id, index) =>
-      crowded.includes(id) ? [{ pointer: `/machines/${index}`, detail: `has ${max} pending orders` }] : [],
+      crowded.includes(id) ? [{ pointer: `/machines/${index}`, detail: `has ${MAX_EXCHANGED} pending orders` }] : [],
     )
-    throw new ApiError('too-many-orders', `A machine has not responded to its last ${max} orders.`, { errors })
+    throw new ApiError('too-many-orders', `A machine has not responded to its last ${MAX_EXCHANGED} orders.`, {
+      errors,
+    })
   }
   const needed = body.length + (1 + machines.length) * ORDER_ROW_BYTES
   if ((await tx.orders.storedBytes(accountId)) + needed > parts.limits.orderBytesPerAccount) {

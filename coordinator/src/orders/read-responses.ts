@@ -7,7 +7,6 @@ import type { Parts } from '../parts.ts'
 import type { DeliveryKey } from '../store/machines/orders.ts'
 import { orderTopic } from '../topics.ts'
 import { expiryOf, isOpen, stateOf } from './delivery.ts'
-import { usableMachines } from './order-rights.ts'
 
 /** Maximum order responses per request. The next request returns the rest. */
 const MAX_RESPONSES = 200
@@ -34,19 +33,12 @@ export function createResponseReader(parts: Parts): ReadResponses {
   const { store, clock, wakeups, limits, metrics } = parts
   const slots = createFairSlots({ capacity: limits.waitingRequests })
 
-  /** Requires that the account can still use another user's machine. */
-  async function requireUsable({ accountId, machineId }: ResponseQuery): Promise<void> {
-    const usable = await usableMachines(store.read, { accountId, requestedAt: clock.now() }, [machineId])
-    if (!usable.has(machineId)) throw notFound()
-  }
-
   async function check(query: ResponseQuery): Promise<PollResult & { readonly view: OrderView }> {
     // Read before the state. A response that arrives in between is returned next time, and the last one is always
     // flagged as last.
     const sizes = await store.read.orders.responseSizes(query, query.after, MAX_RESPONSES)
     const delivery = await store.read.orders.find(query)
     if (delivery?.accountId !== query.accountId) throw notFound()
-    if (delivery.machineOwnerId !== query.accountId) await requireUsable(query)
     const state = stateOf(delivery, clock.now())
     const { items, bytes } = fitResponse(sizes)
     await query.reserve(bytes)

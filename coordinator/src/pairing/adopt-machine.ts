@@ -36,9 +36,9 @@ export async function adoptMachine(
   if (known !== undefined) {
     const isRepeated = pairing.machineId !== null
     const status = firstStatus(pairing.facts)
-    const renewed = { pairedAt: now, lastSeenAt: now, status, pinRequest: null, accessSeen: 0 }
+    const renewed = { pairedAt: now, lastSeenAt: now, status, pinRequest: null }
     const fresh = isRepeated ? {} : renewed
-    await tx.machines.update({ ...known, ...fresh, tokenHash, formerOwnerId: null })
+    await tx.machines.update({ ...known, ...fresh, tokenHash })
     return { machineId: known.id, machineToken }
   }
   if ((await tx.machines.count(ownerId)) >= parts.limits.machinesPerAccount) throw new ApiError('too-many')
@@ -55,8 +55,6 @@ export async function adoptMachine(
     status: firstStatus(pairing.facts),
     keys: null,
     pinRequest: null,
-    formerOwnerId: null,
-    accessSeen: 0,
   })
   return { machineId, machineToken }
 }

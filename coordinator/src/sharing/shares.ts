@@ -7,13 +7,13 @@ import type { Repositories } from '../store/repositories.ts'
 import type { Transaction } from '../store/store.ts'
 import { wireTime } from '../wire-time.ts'
 import { type FoundAudience, nameAudiences } from './audience.ts'
-import { emitResourceEvent, emitShareEvent } from './events.ts'
+import { emitShareEvent } from './events.ts'
 import { explainGroupShare } from './group-share.ts'
 import type { Resource, SharedKind } from './kind.ts'
 import { requireRight } from './require-right.ts'
 import { resolveAudience } from './resolve-audience.ts'
 
-/** Shares and ownership transfers for one kind of resource. */
+/** Shares for one kind of resource. */
 export interface Shares {
   /** @throws {ApiError} not-found, right-missing */
   list(by: AccountPrincipal, id: string): Promise<readonly Share[]>
@@ -21,8 +21,6 @@ export interface Shares {
   set(by: AccountPrincipal, id: string, input: NewShare): Promise<void>
   /** Ends a share, on behalf of the owner or the recipient. @throws {ApiError} not-found, right-missing */
   end(by: AccountPrincipal, id: string, name: string): Promise<void>
-  /** Accepts an ownership transfer to the caller. @throws {ApiError} including the errors of `transferTo` */
-  takeOver(by: AccountPrincipal, id: string): Promise<void>
 }
 
 /** Creates the sharing service for one kind of resource. */
@@ -38,16 +36,10 @@ export function createShares<T extends Resource>(parts: Parts, kind: SharedKind<
     { with: name, right, audience }: NewShare & { readonly audience: FoundAudience },
   ) {
     if (audience.id === resource.ownerId) throw new ApiError('invalid-request', 'You already own it.')
-    if (audience.isGroup && right === 'own') {
-      throw new ApiError('invalid-request', 'A group cannot be an owner. Transfer it to one of the group’s members.')
-    }
-    const reason = await kind.refuse?.(right, resource, tx)
-    if (reason !== undefined) throw new ApiError('invalid-request', reason)
     const shares = await tx.shares.of(resource.id)
     const isNew = !shares.some((share) => share.audience === audience.id)
     if (isNew && shares.length >= limits.sharesPerResource) throw new ApiError('too-many')
     await tx.shares.set(resource.id, { audience: audience.id, right, sharedAt: clock.now() })
-    await kind.afterShare?.(tx, resource, audience.id)
     const change = { at: clock.now(), actor: by.accountId, audience: audience.id, with: name, right }
     await emitShareEvent(tx, resource, change)
   }
@@ -89,24 +81,6 @@ export function createShares<T extends Resource>(parts: Parts, kind: SharedKind<
         await tx.shares.end(id, audience)
         await emitShareEvent(tx, resource, { at: clock.now(), actor: by.accountId, audience, with: name, right: null })
       })
-    },
-
-    async takeOver(by, id) {
-      await store.write(async (tx) => {
-        const resource = await findAs(tx, by, id, 'own')
-        if (resource.ownerId === by.accountId) return
-        const logins = await tx.accounts.loginsOf([resource.ownerId])
-        const data = { name: resource.name, from: logins.get(resource.ownerId), to: by.login }
-        // Emit first, while the previous owner still has access.
-        await emitResourceEvent(tx, resource, { at: clock.now(), type: 'owner-changed', actor: by.accountId, data })
-        // Cancel the previous owner's other transfers, or someone else could take it from the new owner.
-        const transfers = (await tx.shares.of(id)).filter(({ right }) => right === 'own')
-        for (const proposal of transfers) await tx.shares.set(id, { ...proposal, right: 'edit' })
-        await kind.transferTo?.(parts, tx, resource, by.accountId)
-        await tx.shares.end(id, by.accountId)
-      })
-      // If it is a cluster, its mesh changes too.
-      await parts.meshes?.refresh()
     },
   }
 }

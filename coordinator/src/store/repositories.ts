@@ -24,7 +24,6 @@ import { type ContextVersionStore, createContextVersionStore } from './contexts/
 import { type ContextStore, createContextStore } from './contexts/contexts.ts'
 import { type ClaimStore, createClaimStore } from './machines/claims.ts'
 import { createKeyringStore, type KeyringStore } from './machines/keyrings.ts'
-import { createMachineAccessStore, type MachineAccessStore } from './machines/machine-access.ts'
 import { createMachineStore, type MachineStore } from './machines/machines.ts'
 import { createMailboxStore, type MailboxStore } from './machines/mailbox.ts'
 import { createOrderStore, type OrderStore } from './machines/orders.ts'
@@ -69,7 +68,6 @@ export interface Repositories {
   readonly claims: ClaimStore
   readonly mailbox: MailboxStore
   readonly machines: MachineStore
-  readonly machineAccess: MachineAccessStore
   readonly orders: OrderStore
   readonly keyrings: KeyringStore
   readonly clusters: ClusterStore
@@ -123,7 +121,6 @@ export function createRepositories(db: Db, touched: Touched): Repositories {
     claims: createClaimStore(db),
     mailbox: createMailboxStore(db),
     machines: createMachineStore(db),
-    machineAccess: createMachineAccessStore(db),
     orders: createOrderStore(db),
     keyrings: createKeyringStore(db),
     clusters: createClusterStore(db),

@@ -22,7 +22,6 @@ const BODIES: Readonly<Record<string, object>> = {
   'PUT /contexts/{id}/publication': PUBLICATION,
   'PUT /clusters/{id}/publication': PUBLICATION,
   'PUT /clusters/{id}/shares': { with: 'spare', right: 'read' },
-  'PUT /machines/{id}/shares': { with: 'spare', right: 'read' },
   'POST /groups/{id}/invitations': {},
   'POST /notification-channels/{id}/confirmation': { code: '12345678' },
   'PUT /clusters/{id}/definition': CLUSTER,
@@ -33,33 +32,29 @@ const BODIES: Readonly<Record<string, object>> = {
   'POST /clouds/{id}/orders': { request: 'bWluZQ' },
   'POST /clouds/{id}/volume-orders': { request: 'bWluZQ' },
   'PUT /clouds/{id}/access': { version: 1, statement: 'bWluZQ' },
-  'POST /clouds/{id}/owner': { statement: 'bWluZQ' },
   'PATCH /machines/{id}': { name: 'mine now' },
   'PUT /machines/{id}/keys': { statement: 'bWluZQ' },
-  'PUT /machines/{id}/access': { version: 1, statement: 'bWluZQ' },
-  'POST /machines/{id}/owner': { statement: 'bWluZQ', keys: 'bWluZQ' },
 }
 /**
- * What each role may do with the context, the cluster definition, the machine, the cloud and the group `alice/pool`. An
+ * What each role may do with the context, the cluster definition, the cloud and the group `alice/pool`. An
  * operator sees no more of them than a stranger.
  */
 const ROLES = {
-  owner: { contexts: 'manage', clusters: 'manage', machines: 'manage', clouds: 'manage', groups: 'manage' },
-  heir: { contexts: 'own', clusters: 'own', machines: 'own', clouds: 'own' },
+  owner: { contexts: 'manage', clusters: 'manage', clouds: 'manage', groups: 'manage' },
   editor: { contexts: 'edit', clusters: 'edit' },
-  user: { contexts: 'use', clusters: 'use', machines: 'use', clouds: 'use' },
-  reader: { contexts: 'read', clusters: 'read', machines: 'read' },
-  member: { contexts: 'read', clusters: 'read', machines: 'read', groups: 'read' },
+  user: { contexts: 'use', clusters: 'use', clouds: 'use' },
+  reader: { contexts: 'read', clusters: 'read' },
+  member: { contexts: 'read', clusters: 'read', groups: 'read' },
   'former-member': {},
   'former-editor': {},
   operator: {},
   stranger: {},
 } as const satisfies Readonly<Record<string, Readonly<Partial<Record<SharedKind | 'clouds' | 'groups', string>>>>>
-const SHARED = ['contexts', 'clusters', 'machines'] as const
+const SHARED = ['contexts', 'clusters'] as const
 type SharedKind = (typeof SHARED)[number]
 /** The random part of an ID that does not exist. */
 const NO_ID = `_${'0'.repeat(26)}`
-const ORDER = ['read', 'use', 'edit', 'own', 'manage']
+const ORDER = ['read', 'use', 'edit', 'manage']
 
 /** Users with whom the owner stops sharing, once by session and once by token. */
 const EXTRA = { session: 'spare', token: 'another-spare' } as const
@@ -116,13 +111,12 @@ async function start() {
     expect(shared.status, name).toBe(204)
   }
   for (const kind of SHARED) {
-    await share(kind, 'heir', 'own')
     for (const role of ['editor', 'user', 'reader'] as const) {
       const right = rightOf(role, kind)
       if (right !== undefined) await share(kind, role, right)
     }
     for (const name of Object.values(EXTRA)) await share(kind, name, 'read')
-    await share(kind, 'former-editor', kind === 'machines' ? 'read' : 'edit')
+    await share(kind, 'former-editor', 'edit')
     await alice.call('DELETE', `${API}/${kind}/${things[kind]}/shares?with=former-editor`)
   }
   const invitation = await alice.call('POST', `${API}/groups/${group}/invitations`, { body: { uses: 2 } })
@@ -142,7 +136,6 @@ async function start() {
     await tx.operators.set({ accountId: operator, basis: 'appointed', provenAt: null })
     // As the cloud agent reports it.
     await tx.shares.set(cloud, { audience: user, right: 'use', sharedAt: 1 })
-    await tx.shares.set(cloud, { audience: people.get('heir')?.id ?? '', right: 'own', sharedAt: 1 })
     await tx.clouds.saveCatalog(cloud, { catalog: CATALOG, reportedAt: 1 })
   })
   /** Another resource of Alice's, published in the market. */
@@ -257,7 +250,7 @@ function expectationFor(role: Role, route: string): 'allowed' | 'too little' | '
   if (right === undefined) return 'absent'
   if (ORDER.indexOf(right) < ORDER.indexOf(rule)) return 'too little'
   const isLeaving = route === 'DELETE /clouds/{id}/share'
-  return rule === 'own' || isLeaving || (kind === 'groups' && rule === 'manage') ? 'not tried' : 'allowed'
+  return isLeaving || (kind === 'groups' && rule === 'manage') ? 'not tried' : 'allowed'
 }
 
 interface Probe {

@@ -3,7 +3,7 @@
  * `account`: any user, for their own account. `operator`: only operators. `anybody`: no account needed. `program`:
  * agents and machines, but no users.
  */
-export type Rule = 'read' | 'use' | 'edit' | 'own' | 'manage' | 'owner' | 'account' | 'operator' | 'anybody' | 'program'
+export type Rule = 'read' | 'use' | 'edit' | 'manage' | 'owner' | 'account' | 'operator' | 'anybody' | 'program'
 
 /** Every API route has an entry here; a new route without one fails the test. */
 export const RULES: Readonly<Record<string, Rule>> = {
@@ -45,7 +45,6 @@ export const RULES: Readonly<Record<string, Rule>> = {
   'GET /contexts/{id}/shares': 'manage',
   'PUT /contexts/{id}/shares': 'manage',
   'DELETE /contexts/{id}/shares': 'manage',
-  'POST /contexts/{id}/owner': 'own',
   'PUT /contexts/{id}/publication': 'manage',
   'DELETE /contexts/{id}/publication': 'manage',
   'PUT /clusters/{id}/publication': 'manage',
@@ -75,19 +74,11 @@ export const RULES: Readonly<Record<string, Rule>> = {
   'POST /pairings/{id}/reject-claim': 'program',
   'POST /pairings/{id}/complete': 'program',
   'GET /machines': 'account',
-  'GET /machines/{id}': 'read',
-  'PATCH /machines/{id}': 'manage',
-  'DELETE /machines/{id}': 'manage',
-  'PUT /machines/{id}/keys': 'manage',
-  'GET /machines/{id}/access': 'manage',
-  'PUT /machines/{id}/access': 'manage',
-  'PUT /machines/{id}/access-request': 'use',
-  'DELETE /machines/{id}/access-requests/{accountId}': 'manage',
-  'POST /machines/{id}/owner': 'own',
-  'PUT /machines/{id}/pin-request': 'manage',
-  'GET /machines/{id}/shares': 'manage',
-  'PUT /machines/{id}/shares': 'manage',
-  'DELETE /machines/{id}/shares': 'manage',
+  'GET /machines/{id}': 'owner',
+  'PATCH /machines/{id}': 'owner',
+  'DELETE /machines/{id}': 'owner',
+  'PUT /machines/{id}/keys': 'owner',
+  'PUT /machines/{id}/pin-request': 'owner',
   'DELETE /machines/self': 'program',
   'POST /machines/self/exchange': 'program',
   'POST /orders': 'account',
@@ -104,7 +95,6 @@ export const RULES: Readonly<Record<string, Rule>> = {
   'GET /clusters/{id}/shares': 'manage',
   'PUT /clusters/{id}/shares': 'manage',
   'DELETE /clusters/{id}/shares': 'manage',
-  'POST /clusters/{id}/owner': 'own',
   'DELETE /clusters/{id}': 'owner',
   'GET /cluster-overviews': 'account',
   'GET /clusters/{id}/overview': 'owner',
@@ -135,8 +125,6 @@ export const RULES: Readonly<Record<string, Rule>> = {
   'POST /clouds/{id}/orders': 'owner',
   'POST /clouds/{id}/volume-orders': 'use',
   'PUT /clouds/{id}/access': 'owner',
-  'POST /clouds/{id}/owner': 'own',
-  'DELETE /clouds/{id}/owner': 'own',
   'DELETE /clouds/{id}/share': 'use',
   'POST /clouds/enroll': 'program',
   'POST /clouds/self/exchange': 'program',

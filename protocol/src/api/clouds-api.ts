@@ -1,4 +1,4 @@
-import { type NewCloudOwner, StoredCloudAccess } from '../wire/clusters/cloud-access.ts'
+import { type AccessChange, StoredCloudAccess } from '../wire/clusters/cloud-access.ts'
 import {
   type AgentExchange,
   AgentExchangeResponse,
@@ -13,7 +13,6 @@ import {
 import type { SignedCloudOrder } from '../wire/clusters/cloud-machines.ts'
 import { SealedConsole } from '../wire/clusters/consoles.ts'
 import { API_BASE, type Page, pageOf } from '../wire/common.ts'
-import type { AccessChange } from '../wire/machines/machine-access.ts'
 import type { PageOptions } from './paging.ts'
 import type { CallOptions, Requester } from './requester.ts'
 
@@ -43,14 +42,6 @@ export interface CloudsApi {
   order(cloudId: string, order: SignedCloudOrder, options?: CallOptions): Promise<SealedConsole>
   /** Like `order`, for the deletion of a volume, which guests may order too. @throws {ApiError} agent-silent */
   volumeOrder(cloudId: string, order: SignedCloudOrder, options?: CallOptions): Promise<SealedConsole>
-  /** Accepts an ownership transfer. @throws {ApiError} wrong-statement, cloud-in-use, cloud-name-taken */
-  takeOver(cloudId: string, acceptance: NewCloudOwner, options?: CallOptions): Promise<void>
-  /**
-   * Declines an ownership transfer and keeps any existing access.
-   *
-   * @throws {ApiError} right-missing - no transfer is pending
-   */
-  declineTransfer(cloudId: string, options?: CallOptions): Promise<void>
   /** Gives up access to a shared cloud. @throws {ApiError} cloud-in-use - the account's clusters have machines there */
   giveBack(cloudId: string, options?: CallOptions): Promise<void>
   /**
@@ -122,12 +113,6 @@ export function createCloudsApi({ send, run }: Requester): CloudsApi {
     async volumeOrder(cloudId, body, options) {
       const path = pathOf(cloudId, '/volume-orders')
       return (await send({ ...options, method: 'POST', path, body, response: SealedConsole, extraMs: 10_000 })).value
-    },
-    async takeOver(cloudId, body, options) {
-      await run({ ...options, method: 'POST', path: pathOf(cloudId, '/owner'), body })
-    },
-    async declineTransfer(cloudId, options) {
-      await run({ ...options, method: 'DELETE', path: pathOf(cloudId, '/owner') })
     },
     async giveBack(cloudId, options) {
       await run({ ...options, method: 'DELETE', path: pathOf(cloudId, '/share') })

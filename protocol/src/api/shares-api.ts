@@ -22,8 +22,6 @@ export interface SharesApi {
   set(resourceId: string, share: NewShare, options?: CallOptions): Promise<void>
   /** Ends a share. @param name - the user or group; a recipient passes their own name to give up access */
   end(resourceId: string, name: string, options?: CallOptions): Promise<void>
-  /** Accepts an ownership transfer. */
-  takeOver(resourceId: string, options?: CallOptions): Promise<void>
 }
 
 /** `SharesApi` over a requester. @param path - the resource kind's collection path */
@@ -37,6 +35,5 @@ export function createSharesApi({ send, run }: Requester, path: string): SharesA
     set: (resourceId, body, options) => run({ ...options, method: 'PUT', path: pathOf(resourceId, 'shares'), body }),
     end: (resourceId, name, options) =>
       run({ ...options, method: 'DELETE', path: pathOf(resourceId, 'shares'), query: { with: name } }),
-    takeOver: (resourceId, options) => run({ ...options, method: 'POST', path: pathOf(resourceId, 'owner') }),
   }
 }

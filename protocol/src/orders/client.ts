@@ -4,10 +4,8 @@ import type { ApiClient } from '../api/client.ts'
 import { decodeBase64url, encodeBase64url } from '../encoding/bytes.ts'
 import type { RandomBytes } from '../ports.ts'
 import { type Client, Keyring, MachineKeys, Welcome } from '../wire/accounts/keyring.ts'
-import type { CloudAccess, CloudTakeOver } from '../wire/clusters/cloud-access.ts'
-import type { MachineAccess, TakeOver } from '../wire/machines/machine-access.ts'
+import type { CloudAccess } from '../wire/clusters/cloud-access.ts'
 import type { Machine } from '../wire/machines/machines.ts'
-import { type KeyedMachine, keysForGuest, transferNotProposed } from './guest-keys.ts'
 import { applyKeyrings, fetchKeyrings, knowsClient, signKeyring, withClient, withoutClient } from './keyring.ts'
 import { encodeLink, type NewcomerLink } from './link.ts'
 import { OrderError } from './order-error.ts'
@@ -24,7 +22,7 @@ export const ClientRecord = Type.Object({
   keyring: Keyring,
   /** The secret in this client's admission link. It is stored so that it survives a page reload. */
   linkSecret: Type.String(),
-  /** The newest access lists and deployments seen for the account's machines, clouds and clusters. */
+  /** The newest access lists and deployments seen for the account's clouds and clusters. */
   lists: Type.Optional(SeenLists),
   /** Fingerprints of what must never change unnoticed, such as a cloud's agent or the text of a context version. */
   pins: Type.Optional(Type.Record(Type.String(), Type.String())),
@@ -113,11 +111,10 @@ export interface OwnerClient {
   /**
    * Returns the verified keys of a machine that accepts this client's orders.
    *
-   * @throws {OrderError} unknown-machine - it was not paired by a trusted client; unknown-client - its owner has not
-   * admitted this client, or has removed it
+   * @throws {OrderError} unknown-machine - it was not paired by a trusted client; unknown-client - this client was removed
    */
-  keysOf(machine: KeyedMachine): MachineKeys
-  /** The newest access list that this client has seen for a machine or cloud. */
+  keysOf(machine: Pick<Machine, 'id' | 'keys'>): MachineKeys
+  /** The newest access list that this client has seen for a cloud. */
   seenList(id: string): Promise<SeenList | undefined>
   /** Stores a list signed by one of the account's clients, unless a newer one is already stored. */
   rememberList(id: string, list: SeenList): Promise<void>
@@ -127,16 +124,8 @@ export interface OwnerClient {
   pin(pins: Readonly<Record<string, string>>): Promise<void>
   /** The current keyring. @throws {OrderError} unknown-client - this client is not in it, so nobody accepts its signature */
   requireAdmitted(): Keyring
-  /** Signs the access list of one of the account's machines or clouds. @throws {OrderError} unknown-client */
-  signAccess(access: MachineAccess | CloudAccess): string
-  /** Signs the acceptance of a cloud's ownership transfer. @throws {OrderError} unknown-client */
-  signTakeOver(cloudId: string, transferVersion: number): string
-  /**
-   * Accepts a machine's ownership transfer. From then on, it accepts orders only from this account's clients.
-   *
-   * @throws {OrderError} unknown-machine - the transfer is not signed yet; unknown-client
-   */
-  takeOver(machineId: string, signal?: AbortSignal): Promise<void>
+  /** Signs the access list of one of the account's clouds. @throws {OrderError} unknown-client */
+  signAccess(access: CloudAccess): string
 }
 
 const MAX_SYNC_ATTEMPTS = 3
@@ -244,8 +233,7 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
     return encodeBase64url(signStatement('machine-keys', keys, party.signer))
   }
 
-  function keysOf(machine: KeyedMachine): MachineKeys {
-    if (machine.owner !== undefined) return keysForGuest(machine, machine.owner, party.keys.signing)
+  function keysOf(machine: Pick<Machine, 'id' | 'keys'>): MachineKeys {
     if (!isListed(record, party)) throw removedClient()
     const { id, keys } = machine
     const statement = keys === undefined ? undefined : readStatement('machine-keys', MachineKeys, decodeBase64url(keys))
@@ -308,24 +296,7 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
     requireAdmitted: requireKnown,
     signAccess(access) {
       requireKnown()
-      const purpose = 'cloudId' in access ? 'cloud-access' : 'machine-access'
-      return encodeBase64url(signStatement(purpose, access, party.signer))
-    },
-    signTakeOver(cloudId, transferVersion) {
-      const accepted = { cloudId, transferVersion, keyring: requireKnown() } satisfies CloudTakeOver
-      return encodeBase64url(signStatement('take-over', accepted, party.signer))
-    },
-    async takeOver(machineId, signal) {
-      const { value: machine } = await api.machines.get(machineId, { signal })
-      // Already transferred: this is a retry after a lost response.
-      if (machine.owner === undefined) return
-      const { signing, sealing } = keysOf(machine)
-      if (machine.transferVersion === undefined) throw transferNotProposed(machine.owner)
-      const keyring = requireKnown()
-      const accepted = { machineId, transferVersion: machine.transferVersion, keyring } satisfies TakeOver
-      const statement = encodeBase64url(signStatement('take-over', accepted, party.signer))
-      const keys = signKeys({ accountId, machineId, signing, sealing })
-      await api.machines.takeOver(machineId, { statement, keys }, { signal })
+      return encodeBase64url(signStatement('cloud-access', access, party.signer))
     },
   }
 }

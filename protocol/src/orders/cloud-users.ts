@@ -1,6 +1,5 @@
 import { decodeBase64url } from '../encoding/bytes.ts'
 import { CloudAccess, type DeclinedCloud, type FoundUser, type SignedUser } from '../wire/clusters/cloud-access.ts'
-import type { Guest } from '../wire/machines/machine-access.ts'
 import type { OwnerClient } from './client.ts'
 import { OrderError } from './order-error.ts'
 import type { StaleReason } from './seen-lists.ts'
@@ -11,9 +10,7 @@ import { readStatement, type Statement } from './statement.ts'
 export interface CloudUsers {
   readonly version: number
   readonly users: readonly SignedUser[]
-  /** The recipient of a pending ownership transfer. */
-  readonly heir: Guest | undefined
-  /** Users who have declined access or ownership. */
+  /** Users who have declined access. */
   readonly declined: readonly DeclinedCloud[]
   /** Set if the list is stale. The owner must then review it and sign it again. */
   readonly staleReason: StaleReason | undefined
@@ -47,7 +44,7 @@ export async function shareCloud(
   const user = { account, ...(found?.id === undefined ? {} : { id: found.id }), allowance: limitsFor(known?.allowance) }
   const others = before.users.filter((one) => one !== known)
   const users = known === undefined ? [...others, user] : before.users.map((one) => (one === known ? user : one))
-  const isDeclined = before.declined.some(({ accountId, right }) => accountId === found?.id && right === 'use')
+  const isDeclined = before.declined.some(({ accountId }) => accountId === found?.id)
   // A declined grant must be removed once before it can be granted again.
   const position = isDeclined ? await signUsers(client, { ...before, users: others }, signal) : before.position
   await signUsers(client, { ...before, position, users }, signal)
@@ -55,7 +52,7 @@ export async function shareCloud(
 }
 
 /**
- * Revokes a user's access to a cloud, including a pending transfer.
+ * Revokes a user's access to a cloud.
  *
  * @returns false if the user was not on the list
  * @throws as `shareCloud`
@@ -69,17 +66,9 @@ export async function unshareCloud(
   const before = await readCloudUsers(client, cloudId, signal)
   requireFresh(before)
   const users = before.users.filter((user) => user.account !== account)
-  const heir = before.heir?.login === account ? undefined : before.heir
-  const isThere = heir !== before.heir || users.length < before.users.length
-  if (isThere) await signUsers(client, { ...before, users, heir }, signal)
+  const isThere = users.length < before.users.length
+  if (isThere) await signUsers(client, { ...before, users }, signal)
   return isThere
-}
-
-/** Cancels a pending ownership transfer. Existing access is unchanged. @throws as `shareCloud` */
-export async function cancelCloudTransfer(client: OwnerClient, cloudId: string, signal?: AbortSignal): Promise<void> {
-  const before = await readCloudUsers(client, cloudId, signal)
-  requireFresh(before)
-  if (before.heir !== undefined) await signUsers(client, { ...before, heir: undefined }, signal)
 }
 
 /** Signs a stale list again. @param shouldKeep - selects the users who keep access @throws as `shareCloud` */
@@ -93,58 +82,13 @@ export async function renewCloudUsers(
   await signUsers(client, { ...before, users: [...before.users, ...before.void].filter(shouldKeep) }, signal)
 }
 
-/** Proposes transferring a cloud to a user, who becomes its owner upon accepting. @throws as `shareCloud` */
-export async function proposeCloudTransfer(
-  client: OwnerClient,
-  cloudId: string,
-  login: string,
-  signal?: AbortSignal,
-): Promise<void> {
-  const { found, ...before } = await readList(client, cloudId, login, signal)
-  const { id: accountId, clients = [] } = found ?? {}
-  if (accountId === undefined || clients.length === 0) {
-    throw new OrderError('unknown-client', `${login} has no browser or CLI with a key yet`, {
-      hint: `Ask ${login} to open Settings in a browser or run "muster client list". Groups cannot be owners.`,
-    })
-  }
-  requireFresh(before)
-  const isDeclined = before.declined.some((one) => one.accountId === accountId && one.right === 'own')
-  const position = isDeclined ? await signUsers(client, { ...before, heir: undefined }, signal) : before.position
-  await signUsers(client, { ...before, position, heir: { accountId, login, clients } }, signal)
-}
-
-/**
- * Accepts a cloud's ownership transfer. From then on, its agent trusts only this account's clients.
- *
- * @throws {OrderError} unknown-client; refused - no transfer is pending
- * @throws {ApiError} cloud-in-use - the former owner has clusters there; cloud-name-taken, agent-outdated
- */
-export async function takeOverCloud(client: OwnerClient, cloudId: string, signal?: AbortSignal): Promise<void> {
-  const cloud = await client.api.clouds.get(cloudId, { signal })
-  // Already transferred: this is a retry after a lost response.
-  if (cloud.owner === undefined) return
-  if (cloud.transferVersion === undefined) {
-    throw new OrderError('refused', `${cloud.owner} has not offered to transfer this cloud to you`, {
-      hint: `Ask ${cloud.owner} to run: muster cloud share ${cloud.name} YOU --to own`,
-    })
-  }
-  await client.api.clouds.takeOver(
-    cloudId,
-    { statement: client.signTakeOver(cloudId, cloud.transferVersion) },
-    { signal },
-  )
-  // If this account owned the cloud before, sign an empty list. Otherwise its other clients would take the missing list
-  // for a rollback.
-  if ((await client.seenList(cloudId)) !== undefined) await renewCloudUsers(client, cloudId, () => false, signal)
-}
-
 /** Signs and uploads a list. @returns the position of the new list */
 async function signUsers(
   client: OwnerClient,
-  { position, users, heir }: Pick<CloudUsers, 'position' | 'users' | 'heir'>,
+  { position, users }: Pick<CloudUsers, 'position' | 'users'>,
   signal: AbortSignal | undefined,
 ): Promise<ListPosition> {
-  const list = { cloudId: position.id, users: [...users], ...(heir === undefined ? {} : { heir }) }
+  const list = { cloudId: position.id, users: [...users] }
   await signList(client, position, list, (change) => client.api.clouds.setAccess(position.id, change, { signal }))
   return { ...position, signer: client.party.keys.signing, after: position.next, next: position.next + 1 }
 }
@@ -157,7 +101,7 @@ async function signUsers(
 function requireFresh({ staleReason }: CloudUsers): void {
   if (staleReason === undefined) return
   throw new OrderError('refused', "This cloud's access list must be signed again first", {
-    hint: 'Review and sign it on the cloud\'s page, or with "muster cloud share CLOUD --renew". To leave someone out, use "muster cloud unshare CLOUD PERSON --renew".',
+    hint: 'Review and sign it on the cloud\'s page, or with "muster share cloud CLOUD --renew". To leave someone out, use "muster unshare cloud CLOUD PERSON --renew".',
   })
 }
 
@@ -172,12 +116,10 @@ async function readList(
   const stored = await client.api.clouds.access(cloudId, account, { signal })
   const own = stored.statement === undefined ? undefined : ownList(client, cloudId, stored.statement)
   const position = await locateList(client, cloudId, seen, stored, own)
-  const { users = [], heir } = own?.value ?? {}
+  const { users = [] } = own?.value ?? {}
   const { staleReason } = position
   const read = { version: stored.version, declined: stored.declined ?? [], staleReason, position, found: stored.found }
-  return staleReason === undefined
-    ? { ...read, users, heir, void: [] }
-    : { ...read, users: [], heir: undefined, void: users }
+  return staleReason === undefined ? { ...read, users, void: [] } : { ...read, users: [], void: users }
 }
 
 /** Verifies that the list belongs to this cloud and account; the coordinator could return anyone's. */

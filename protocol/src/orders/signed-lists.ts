@@ -1,13 +1,11 @@
-import type { CloudAccess } from '../wire/clusters/cloud-access.ts'
-import type { AccessChange, MachineAccess } from '../wire/machines/machine-access.ts'
+import type { AccessChange, CloudAccess } from '../wire/clusters/cloud-access.ts'
 import type { OwnerClient } from './client.ts'
 import { knowsClient } from './keyring.ts'
 import { findStaleReason, type SeenList, type StaleReason, seenListOf, versionAfter } from './seen-lists.ts'
 import type { Statement } from './statement.ts'
 
-type AccessList = MachineAccess | CloudAccess
 /** The fields that the owner chooses. The account and version are filled in when signing. */
-export type ListDraft = Omit<MachineAccess, 'accountId' | 'version'> | Omit<CloudAccess, 'accountId' | 'version'>
+export type ListDraft = Omit<CloudAccess, 'accountId' | 'version'>
 
 /** A signed list as returned by the coordinator. */
 interface StoredList {
@@ -17,7 +15,7 @@ interface StoredList {
 
 /** The version information needed to replace a list. */
 export interface ListPosition {
-  /** Id of the machine or cloud. */
+  /** Id of the cloud. */
   readonly id: string
   readonly staleReason: StaleReason | undefined
   /** Signing key of the client that signed the coordinator's list; undefined if there is no list. */
@@ -40,7 +38,7 @@ export async function locateList(
   id: string,
   seen: SeenList | undefined,
   { version, statement = '' }: StoredList,
-  own: Statement<AccessList> | undefined,
+  own: Statement<CloudAccess> | undefined,
 ): Promise<ListPosition> {
   const list = own && seenListOf(own.value.version, statement)
   const staleReason = findStaleReason(version, list && { ...list, isSignerKnown: isTrustedSigner(client, own) }, seen)
@@ -58,7 +56,7 @@ export async function locateList(
  * Whether one of the account's clients may have signed a list. A client that has not been admitted yet cannot verify
  * this, so it displays the coordinator's list and signs nothing.
  */
-export function isTrustedSigner(client: OwnerClient, { by }: Pick<Statement<AccessList>, 'by'>): boolean {
+export function isTrustedSigner(client: OwnerClient, { by }: Pick<Statement<CloudAccess>, 'by'>): boolean {
   const keyring = client.keyring()
   return keyring.version === 0 || knowsClient(keyring, by)
 }

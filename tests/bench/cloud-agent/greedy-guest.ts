@@ -91,14 +91,14 @@ function deploy(person: PersonAtTerminal, definition: string): Promise<string> {
 
 /** The CLI refuses a plan above the allowance, so the guest deploys without a limit while the agent is down. */
 async function requestTooMany(owner: PersonAtTerminal, guest: PersonAtTerminal, cloud: CloudHere): Promise<void> {
-  await owner.muster('cloud', 'share', 'crowded', 'guest')
+  await owner.muster('share', 'cloud', 'crowded', 'guest')
   await until('the share', async () => (await guest.api.clouds.list()).items[0])
   await cloud.agent().stop('SIGKILL')
   const services = ['first', 'second'].map(
     (name) => `name: ${name}, min: ${MACHINES_PER_SERVICE}, max: ${MACHINES_PER_SERVICE}`,
   )
   await deploy(guest, definitionOf('greedy', 'agent: crowded, cloud: owner/crowded', services))
-  await owner.muster('cloud', 'share', 'crowded', 'guest', '--machines', '1')
+  await owner.muster('share', 'cloud', 'crowded', 'guest', '--machines', '1')
   cloud.start()
   await until("the guest's machine", () => cloud.roots()[0], { timeoutMs: 200_000 })
 }

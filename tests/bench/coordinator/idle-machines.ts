@@ -109,8 +109,6 @@ async function addMachines(folder: string, owner: Person): Promise<readonly Mach
         revision: 1,
         keys: null,
         pinRequest: null,
-        formerOwnerId: null,
-        accessSeen: 0,
         status: STATUS,
       }
       await tx.machines.insert({ id, tokenHash: hashToken(token), publicKey, ...times, ...fixed })

@@ -1,13 +1,10 @@
 import { endDeployment } from '@muster/clusters/deploy/revise-deployment.ts'
 import { openStore, type Store } from '@muster/coordinator/store/store.ts'
 import { readCloudUsers, shareCloud } from '@muster/protocol/orders/cloud-users.ts'
-import { renewGuests } from '@muster/protocol/orders/guests.ts'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { hasChromium } from '../../capabilities.ts'
 import { startFakeAgent } from '../../cli/harness/fake-cloud-agent.ts'
-import { addUnpairedMachine } from '../../cli/harness/unpaired-machine.ts'
-import { createMemoryStore } from '../../orders/memory-store.ts'
 import { deployAs, openTestClient } from '../../owner.ts'
 import { type Person, signUp } from '../../running/account.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
@@ -46,19 +43,17 @@ describe.runIf(hasChromium())('sharing', () => {
     return page
   }
 
-  test('using only the keyboard, a context is shared with another user, who takes ownership', async () => {
+  test('using only the keyboard, a context is shared with another user, who can then edit it', async () => {
     const [there, here] = [await open(bob, '/contexts'), await open(alice, `/contexts/${contextId}?tab=sharing`)]
     await there.getByText('No contexts yet').waitFor()
     await typeInto(here, here.getByRole('combobox', { name: 'Username or group' }), 'bob')
     await tabTo(here, here.getByLabel('Permission', { exact: true }))
-    // From "use" past "edit" to "own".
-    for (const _ of [1, 2]) await here.keyboard.press('ArrowDown')
+    // From "use" to "edit".
+    await here.keyboard.press('ArrowDown')
     await pressOn(here, here.getByRole('button', { name: 'Share', exact: true }))
     await here.getByRole('list', { name: 'Shared with' }).getByText('bob').waitFor()
     await pressOn(there, there.getByRole('link', { name: 'atlas' }))
-    await pressOn(there, there.getByRole('button', { name: 'Accept transfer' }))
-    await there.getByRole('tab', { name: 'Sharing' }).waitFor()
-    expect((await bob.api.contexts.list({ name: 'atlas' })).items).toHaveLength(1)
+    await there.getByText('You can edit it.').waitFor()
   })
 
   test('an open page stops showing a context once it is no longer shared', async () => {
@@ -70,23 +65,6 @@ describe.runIf(hasChromium())('sharing', () => {
     await alice.api.contexts.shares.end(id, 'bob')
     await there.getByText('This context is no longer available').waitFor()
     expect(await there.getByRole('main').textContent()).not.toContain('cms')
-  })
-
-  test('a user whose machine access request is declined sees that immediately and can request again', async () => {
-    const client = await openClientOf(alice.api)
-    await addUnpairedMachine({ url: coordinator.url, person: alice, client, to: 'bob' }, 'lab-7')
-    const [machine] = (await alice.api.machines.list()).items
-    await alice.api.machines.shares.set(machine?.id ?? '', { with: 'bob', right: 'use' })
-    const there = await open(bob, `/machines/${machine?.id}`)
-    await there.getByText('alice must approve this browser').waitFor()
-    const here = await open(alice, `/machines/${machine?.id}`)
-    await pressOn(here, here.getByRole('button', { name: 'Decline bob' }))
-    await here.getByText('You declined bob').waitFor()
-    await there.getByText('alice declined your request').waitFor()
-    expect([await findViolations(here), await findViolations(there)]).toEqual([[], []])
-    await pressOn(there, there.getByRole('button', { name: 'Request again' }))
-    await there.getByText('Your request was sent to alice').waitFor()
-    await here.getByText('bob is waiting for approval').waitFor()
   })
 
   test('an outdated cloud access list is signed again without the users that its owner excludes', async () => {
@@ -135,28 +113,6 @@ describe.runIf(hasChromium())('sharing', () => {
     await here.getByText('Your machines no longer trust this client.').waitFor()
     await phone.synchronize()
     expect(await readCloudUsers(phone, cloud.id)).toMatchObject({ staleReason: undefined, users: [{ account: 'bob' }] })
-  })
-
-  test('an outdated machine access list is signed again in the same way', async () => {
-    const dave = await signUp(coordinator.url, 'dave')
-    const memory = createMemoryStore()
-    const client = await openClientOf(dave.api, 'laptop', memory)
-    await (await openClientOf(bob.api)).synchronize()
-    await addUnpairedMachine({ url: coordinator.url, person: dave, client, to: 'bob' }, 'lab')
-    const { id = '' } = (await dave.api.machines.list()).items[0] ?? {}
-    const backup = await store.read.machineAccess.of(id)
-    await renewGuests(client, id, () => false)
-    if (backup !== undefined) await store.write((tx) => tx.machineAccess.set(backup))
-
-    const here = await open(dave, '/')
-    // The browser in which all of this was done.
-    const entry = [`muster-client ${client.accountId}`, JSON.stringify(memory.record())]
-    await here.evaluate(`localStorage.setItem(...${JSON.stringify(entry)})`)
-    await here.goto(`/machines/${id}`)
-    await here.getByRole('checkbox', { name: 'bob' }).waitFor()
-    expect(await findViolations(here)).toEqual([])
-    await here.getByRole('button', { name: 'Sign list' }).click()
-    await here.getByText('The machine trusts bob').waitFor()
   })
 
   test('a shared cloud can be left once no cluster has machines there, and its owner sees that', async () => {

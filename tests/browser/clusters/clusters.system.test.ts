@@ -6,7 +6,6 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { hasChromium } from '../../capabilities.ts'
 import { type RunningProgram, startMuster } from '../../program.ts'
 import { type Coordinator, startCoordinator } from '../../running/coordinator.ts'
-import { until } from '../../until.ts'
 import { findViolations, findViolationsInEachLayout, unlabeledControls } from '../accessibility.ts'
 import { launchChromium, type MonitoredPage, openPage } from '../chromium.ts'
 import { showEditorView, signUpInPage } from '../page-actions.ts'
@@ -54,9 +53,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     rmSync(root, { recursive: true, force: true })
   })
 
-  /** A member's box on the map. */
-  const box = (text: RegExp) =>
-    page.getByRole('region', { name: 'Cluster map' }).getByRole('button').filter({ hasText: text })
+  const row = () => page.getByRole('table', { name: 'Machines' }).getByRole('row').filter({ hasText: 'squid-torino-0' })
 
   test('the empty page explains how to create a cluster', async () => {
     await page.getByRole('link', { name: 'Clusters' }).click()
@@ -87,7 +84,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await text.fill(DEFINITION)
   })
 
-  test('a new cluster leads to its first machines, not to an empty map', async () => {
+  test('a new cluster leads to its first machines', async () => {
     await page.getByRole('button', { name: 'Save without launching' }).click()
     await page.getByRole('heading', { level: 1, name: 'lab' }).waitFor()
     path = new URL(page.url()).pathname
@@ -108,7 +105,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     expect(await findViolations(page)).toEqual([])
   })
 
-  test('the dialog and the map show the machine as soon as it joins', async () => {
+  test('the dialog and the Machines tab show the machine as soon as it joins', async () => {
     mkdirSync(join(root, 'etc/muster'), { recursive: true })
     writeFileSync(join(root, 'etc/muster/join.conf'), section, { mode: 0o600 })
     agent = startMuster('muster-agent', ['run', '--root', root, '--console', 'none'])
@@ -117,22 +114,8 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await dialog.getByRole('button', { name: 'Done' }).click()
     await dialog.waitFor({ state: 'detached' })
     expect(await page.content()).not.toContain(section.split('token = ')[1]?.trim())
-    await page.getByRole('tab', { name: 'Diagnostics' }).click()
-    await page.getByRole('link', { name: 'Mesh' }).click()
-    await box(/^squid-torino-0ready/).waitFor()
-    expect(await page.getByText('Connections between other members are not shown').count()).toBe(1)
-  })
-
-  test('the map refits its frame when the window is resized', async () => {
-    const frame = page.getByRole('region', { name: 'Cluster map' })
-    const isInside = async () => {
-      const [outer, inner] = [await frame.boundingBox(), await box(/^squid-torino-0/).boundingBox()]
-      return outer !== null && inner !== null && inner.x >= outer.x && inner.x + inner.width <= outer.x + outer.width
-    }
-    for (const width of [700, 400, 1000, 1280]) {
-      await page.setViewportSize({ width, height: 900 })
-      await until(`the map to fit ${width} pixels`, async () => ((await isInside()) ? true : undefined))
-    }
+    await page.getByRole('tab', { name: 'Machines' }).click()
+    await row().getByText('ready', { exact: true }).waitFor()
   })
 
   test('the machine appears in the machine list with a link to its cluster', async () => {
@@ -146,40 +129,23 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
     await page.getByRole('region', { name: 'Clusters' }).getByText('1 ready', { exact: true }).waitFor()
     await page.getByRole('region', { name: 'Clusters' }).getByRole('link', { name: 'lab' }).click()
     await page.getByRole('button', { name: 'squid-torino-0: ready' }).waitFor()
-    await page.goto(`${path}?tab=mesh`)
-    await box(/^squid-torino-0ready/).waitFor()
+    await page.goto(`${path}?tab=machines`)
+    await row().getByText('ready', { exact: true }).waitFor()
   })
 
-  test('its box can be reached by keyboard and opens its details', async () => {
-    await page.locator('[data-box][tabindex="0"]').focus()
-    await page.keyboard.press('ArrowDown')
-    expect(await page.evaluate('document.activeElement.textContent')).toMatch(/^squid-torino-0/)
+  test('its details can be opened by keyboard', async () => {
+    await row().getByRole('link').focus()
     await page.keyboard.press('Enter')
     const panel = page.getByRole('dialog')
-    await panel.getByText('slot 0, generation 0').waitFor()
-    expect(await panel.textContent()).toMatch(/direct[\s\S]*12D3Koo/)
+    await panel.getByText(/^12D3Koo/).waitFor()
     expect(await findViolations(page)).toEqual([])
     await page.keyboard.press('Escape')
     await panel.waitFor({ state: 'detached' })
   })
 
-  test('the table lists the same members and can be searched and sorted', async () => {
-    await page.getByRole('link', { name: 'Members' }).click()
-    const row = page.getByRole('table', { name: 'Members' }).getByRole('row')
-    await row.filter({ hasText: 'squid-torino-0' }).waitFor()
-    // The coordinator is a member, but not a machine.
-    await page.getByText('2 members').waitFor()
-    await page.getByRole('region', { name: 'Cluster status' }).getByText('1 ready', { exact: true }).waitFor()
-    await page.getByRole('button', { name: 'Liveness' }).click()
-    await page.getByRole('searchbox', { name: 'Search members' }).fill('torino')
-    await row.filter({ hasText: 'coordinator' }).waitFor({ state: 'detached' })
-    expect(await row.count()).toBe(2)
-  })
-
   test('the page is accessible in both color schemes, wide and narrow', async () => {
     const views = [
-      [`${path}?tab=mesh`, 'Lines show the coordinator'],
-      [`${path}?tab=members`, 'squid'],
+      [`${path}?tab=machines`, 'joined manually'],
       [`${path}?tab=services`, 'squid'],
       [`${path}?tab=definition`, 'squid'],
       ['/clusters', '1 ready'],
@@ -194,27 +160,30 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
   })
 
   test('a machine that is stopped is soon no longer ready', async () => {
-    await page.goto(`${path}?tab=mesh`)
-    await box(/^squid-torino-0ready/).waitFor()
+    await page.goto(`${path}?tab=machines`)
+    await row().getByText('ready', { exact: true }).waitFor()
     await agent?.stop()
-    await box(/^squid-torino-0(stopped|unreachable|degraded)/).waitFor({ timeout: 120_000 })
+    await row()
+      .getByText(/^(stopped|unreachable|degraded)$/)
+      .waitFor({ timeout: 120_000 })
   })
 
   test('the view is grayed out when the coordinator is unreachable', async () => {
-    await page.goto(`${path}?tab=mesh`)
-    await box(/^coordinator/).waitFor()
+    await page.goto(`${path}?tab=services`)
+    await page.getByRole('tabpanel').getByText('squid').first().waitFor()
     await page.clock.install()
     await page.route('**/api/**', (route) => route.abort())
     await page.clock.fastForward(60_000)
     await page.getByText('No response from the coordinator').waitFor()
     await page.getByText('Status unknown').waitFor()
-    await page.locator('.mesh-frame[data-stale]').waitFor()
+    await page.getByRole('tabpanel').locator('[data-stale]').waitFor()
     await page.unroute('**/api/**')
     await page.clock.resume()
   })
 
   test('a member is revoked after its name is typed', async () => {
-    await box(/^squid-torino-0/).click()
+    await page.goto(`${path}?tab=machines`)
+    await row().getByRole('link').click()
     await page.getByRole('button', { name: 'Remove from cluster' }).click()
     const dialog = page.getByRole('dialog').filter({ hasText: 'permanently' })
     expect(await dialog.getByRole('button', { name: 'Revoke', exact: true }).isDisabled()).toBe(true)

@@ -1,10 +1,9 @@
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { formatContext } from '../console/format.ts'
 import type { AgentKey } from '../machine/agent-key.ts'
-import { loadPairingRecord, type PairingRecord, savePairingRecord } from '../machine/pairing-record.ts'
 import type { Report } from '../orders/exchange-service.ts'
 import { createMachineOrders, type MachineOrders } from '../orders/machine-orders.ts'
-import { newOwnerOf, ordersFor } from '../orders/orders-record.ts'
+import { ordersFor } from '../orders/orders-record.ts'
 import type { MachinePairing, MachineViewSource } from '../pairing/machine-pairing.ts'
 import type { PairedMachine } from '../pairing/pairing-state.ts'
 import type { ClientPin } from './client-pin.ts'
@@ -18,8 +17,6 @@ export interface OwnerOrdersOptions {
   readonly machine: PairedMachine | undefined
   /** Returns the pairing to notify of changes. Not called before the agent has started. */
   readonly pairing: () => MachinePairing
-  /** Withdraws a client PIN shown for the previous owner. */
-  readonly hidePin: () => void
 }
 
 /**
@@ -27,7 +24,7 @@ export interface OwnerOrdersOptions {
  * @throws {AgentError} state-damaged, state-unusable
  */
 export async function createOwnerOrders(deps: AgentDeps, options: OwnerOrdersOptions): Promise<MachineOrders> {
-  const { stateDir, key, machine, pairing, hidePin } = options
+  const { stateDir, key, machine, pairing } = options
   return createMachineOrders(
     {
       log: deps.log,
@@ -42,35 +39,13 @@ export async function createOwnerOrders(deps: AgentDeps, options: OwnerOrdersOpt
       onChange: () => pairing().redraw(),
       onEnded: ({ summary, context }) => pairing().stands(summary, context),
       onNotice: (text) => pairing().notice(text),
-      async onNewOwner(owner) {
-        hidePin()
-        pairing().belongsTo(owner)
-        await withNewOwner(stateDir, await loadPairingRecord(stateDir))
-      },
     },
     machine === undefined ? undefined : await ordersFor(stateDir, machine),
   )
 }
 
-/**
- * Updates the pairing record if the orders record names a new owner. Also runs at startup, because the agent may have
- * been killed between the two writes.
- * @throws {AgentError} state-damaged, state-unusable
- */
-export async function withNewOwner(
-  stateDir: string,
-  record: PairingRecord | undefined,
-): Promise<PairingRecord | undefined> {
-  const owner = record === undefined ? undefined : await newOwnerOf(stateDir, record)
-  if (record === undefined || owner === undefined) return record
-  const updated = { ...record, owner }
-  await savePairingRecord(stateDir, updated)
-  return updated
-}
-
 /** Adds the order in progress to the status report for the coordinator. */
-export function reportWith(orders: MachineOrders, { token, status: about }: Report): Report {
-  const status = { ...about, canChangeOwner: true }
+export function reportWith(orders: MachineOrders, { token, status }: Report): Report {
   const isFollowing = orders.isFollowing(status.context)
   const work = orders.work()
   if (work === undefined) return { token, status: { ...status, isFollowing } }

@@ -20,7 +20,7 @@ import type { AgentSettings } from './agent-settings.ts'
 import { createClientPin } from './client-pin.ts'
 import { openJoining } from './joining.ts'
 import { type NewPin, showNewPin } from './new-pin.ts'
-import { createOwnerOrders, reportWith, sourceWith, withNewOwner } from './owner-orders.ts'
+import { createOwnerOrders, reportWith, sourceWith } from './owner-orders.ts'
 import { createPinRequests, type PinRequests } from './pin-requests.ts'
 import type { AgentDeps, AgentOptions } from './run-agent.ts'
 
@@ -42,10 +42,10 @@ export async function createPairingServices(deps: AgentDeps, options: AgentOptio
   const { settings, signal } = options
   const { stateDir, coordinatorUrl, root } = settings
   const key = await loadAgentKey(stateDir)
-  const machine = machineOf(await withNewOwner(stateDir, await recordFor(settings)))
+  const machine = machineOf(await recordFor(settings))
   const joining = await openJoining(deps, root)
   const facts = await readMachineFacts(deps, { root, signal })
-  const ordersOptions = { stateDir, key, machine, hidePin: () => clientPin.hide() }
+  const ordersOptions = { stateDir, key, machine }
   const orders = await createOwnerOrders(deps, { ...ordersOptions, pairing: () => pairing })
   const shared = {
     ...deps,

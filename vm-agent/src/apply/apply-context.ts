@@ -116,7 +116,7 @@ async function hasNoSystem({ setting, tree }: RecordingMachine): Promise<boolean
 }
 
 function resumableOf(request: ApplyRequest, plan: Plan): UnfinishedApply | undefined {
-  const { text, context, parameters, by, isStrict, resumptions } = request
+  const { text, context, parameters, isStrict, resumptions } = request
   if (resumptions === undefined || !plan.resources.some(({ kind }) => kind === 'package')) return undefined
   return {
     text,
@@ -124,7 +124,6 @@ function resumableOf(request: ApplyRequest, plan: Plan): UnfinishedApply | undef
     isStrict,
     resumptions,
     ...(parameters && { parameters }),
-    ...(by === undefined ? {} : { by }),
   }
 }
 
@@ -337,7 +336,6 @@ async function closeReport(deps: ApplyDeps, request: ApplyRequest, parts: Report
   }
   const report = {
     context: request.context,
-    by: request.by,
     summary,
     diagnostics: parts.diagnostics,
     changes: execution.changes,

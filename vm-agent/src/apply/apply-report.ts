@@ -53,8 +53,6 @@ export interface ApplyRequest {
   /** Diagnostics from decoding the raw bytes, reported along with all others. @default none */
   readonly found?: readonly Diagnostic[]
   readonly context: ContextReference
-  /** Login of the guest who applies it, for the history. @default the owner, or the machine itself */
-  readonly by?: string | undefined
   /** Parameter values by name. Values saved from an earlier version of the context may be omitted. */
   readonly parameters?: Readonly<Record<string, string>> | undefined
   /** Warnings are errors, and anything that cannot be done fails the apply. */
@@ -137,8 +135,6 @@ export interface ApplyProblems {
 /** The result of an apply. */
 export interface ApplyReport extends ApplyProblems {
   readonly context: ContextReference
-  /** As in `ApplyRequest`. */
-  readonly by: string | undefined
   readonly summary: ApplySummary
   readonly diagnostics: readonly Diagnostic[]
   /** All steps of the plan in order, including those with action `none`, up to any failure. */

@@ -18,8 +18,6 @@ import { writeUnfinishedApply } from './state/unfinished-apply.ts'
 /** Options of `rollbackApply`. */
 export interface RollbackRequest {
   readonly waitSeconds?: number
-  /** Login of the guest who requested it, for the history. @default the owner */
-  readonly by?: string | undefined
   /** Also revert files that were modified after the apply. */
   readonly isForced?: boolean
   readonly onWait?: (holder: string) => void
@@ -98,7 +96,7 @@ export async function rollbackApply(deps: ApplyDeps, request: RollbackRequest = 
     const { problems, irreversible } = await rollBack(deps, transactionDeps, last)
     const [finishedAt, durationMs] = [deps.clock.now(), Math.round(deps.clock.monotonic() - startedAt)]
     const paths = pathsOf(last)
-    await recordUndo(deps.stateDirectory, { context, by: request.by, paths, problems, finishedAt, durationMs })
+    await recordUndo(deps.stateDirectory, { context, paths, problems, finishedAt, durationMs })
     if (problems.length > 0) throw rollbackFailed(problems)
     const present = await readPresentContext(deps.stateDirectory)
     return { ...titleOf(last), present, paths, packages: packagesOf(last.records), irreversible, recovery: undefined }

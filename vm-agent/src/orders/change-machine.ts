@@ -24,7 +24,7 @@ const MAX_REPORT_CHARS = 20_000
 
 /** Applies a context. Never rejects: failures are in the summary. */
 export async function applyProposal(
-  { applyDeps, gate, by, signal }: ChangeDeps,
+  { applyDeps, gate, signal }: ChangeDeps,
   { text, context, isStrict, parameters }: Proposal,
   onProgress: (progress: Reply<'progress'>) => void,
 ): Promise<Reply<'finished'>> {
@@ -32,7 +32,7 @@ export async function applyProposal(
   const ended = new AbortController()
   try {
     const { summary, lines, usage } = await gate.applyContext(applyDeps, {
-      ...{ text, context, isStrict, parameters, by, signal, waitSeconds: LOCK_WAIT_SECONDS, resumptions: 0 },
+      ...{ text, context, isStrict, parameters, signal, waitSeconds: LOCK_WAIT_SECONDS, resumptions: 0 },
       onProgress: paceProgress(applyDeps.clock, (one) => onProgress({ type: 'progress', ...one }), ended.signal),
     })
     return {
@@ -56,12 +56,12 @@ export async function applyProposal(
 
 /** Rolls back the last apply. Never rejects. @param isForced - also restore files that were modified after the apply */
 export async function undoApply(
-  { applyDeps, gate, by, signal }: ChangeDeps,
+  { applyDeps, gate, signal }: ChangeDeps,
   isForced: boolean,
 ): Promise<Reply<'finished'> | Reply<'refused'>> {
   const end = startSummary(applyDeps)
   try {
-    const request = { isForced, waitSeconds: LOCK_WAIT_SECONDS, by, signal }
+    const request = { isForced, waitSeconds: LOCK_WAIT_SECONDS, signal }
     const { paths, irreversible } = await gate.during(() => rollbackApply(applyDeps, request))
     const report = [
       ...paths.map((path) => `restored: ${path}`),

@@ -37,12 +37,10 @@ export interface MachineOrdersDeps {
   /** Called when an apply or undo has ended. */
   readonly onEnded: (end: { readonly context: ContextReference | undefined; readonly summary: ApplySummary }) => void
   readonly onNotice: (text: string) => void
-  /** Durably records that ownership was transferred. @throws {AgentError} state-unusable */
-  readonly onNewOwner: (owner: { readonly accountId: string; readonly login: string }) => Promise<void>
 }
 
 /** The part of an exchange that is about orders. */
-export type OrderReport = Pick<MachineExchange, 'keyring' | 'access' | 'owner' | 'responses' | 'received'>
+export type OrderReport = Pick<MachineExchange, 'keyring' | 'responses' | 'received'>
 
 /** Receives, executes and responds to this machine's orders. */
 export interface MachineOrders {
@@ -113,13 +111,7 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
     if (state === undefined) return
     const next = nextOrders(state, event)
     // Save the state before responding or running effects.
-    const isSaved = await save(next.state).then(() => true, noteFailure)
-    const { accountId, heir } = next.state.authority
-    if (accountId !== state.authority.accountId && heir !== undefined) {
-      // The coordinator will resend the transfer.
-      if (!isSaved) return
-      await deps.onNewOwner({ accountId, login: heir }).catch(noteFailure)
-    }
+    await save(next.state).catch(noteFailure)
     state = next.state
     for (const effect of next.effects) effects.start(effect)
     deps.onChange()
@@ -174,24 +166,11 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
     })
   }
 
-  async function take(
-    { keyrings, access, transfer, orders }: ExchangeResponse,
-    sent: OrderReport,
-    effects: OrderEffects,
-  ): Promise<void> {
+  async function take({ keyrings, orders }: ExchangeResponse, sent: OrderReport, effects: OrderEffects): Promise<void> {
     if (sent.responses.length > 0) await handle({ type: 'acknowledged', responses: sent.responses }, effects)
     const statements = keyrings.flatMap(bytesOf)
-    if (transfer !== undefined) {
-      const [transferList = NO_BYTES] = bytesOf(transfer.accessList)
-      const [takeOver = NO_BYTES] = bytesOf(transfer.takeOver)
-      await handle({ type: 'transferred', transferList, takeOver, keyrings: statements }, effects)
-      return
-    }
     // Handle keyrings before orders, because an order may come from a newly added client.
     if (statements.length > 0) await handle({ type: 'keyrings', statements }, effects)
-    // Handle the guest list after the keyrings, which may add its signer.
-    for (const statement of access === undefined ? [] : bytesOf(access))
-      await handle({ type: 'access', statement }, effects)
     for (const { orderId, body } of orders) receive(orderId, body)
   }
 
@@ -241,8 +220,6 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
       const pending = (state?.pending ?? []).map(({ orderId }) => orderId)
       return {
         keyring: state?.keyringSeen ?? 0,
-        access: state?.accessSeen ?? 0,
-        ...(state === undefined || state.isOwnerDisputed ? {} : { owner: state.authority.accountId }),
         responses: state === undefined ? [] : await responses.seal(state),
         received: [...new Set([...pending, ...unread])].slice(0, MAX_EXCHANGED),
       }
@@ -257,7 +234,6 @@ export function createMachineOrders(deps: MachineOrdersDeps, first: OrdersState 
 }
 
 const NEVER = new AbortController().signal
-const NO_BYTES = new Uint8Array()
 
 /** Skips a text that is not base64url. */
 function bytesOf(text: string): readonly Uint8Array[] {

@@ -4,7 +4,6 @@ import { readStatement } from '@muster/protocol/orders/statement.ts'
 import { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import type { OrderRequest } from '@muster/protocol/wire/machines/order-messages.ts'
 import { MAX_EXCHANGED } from '@muster/protocol/wire/machines/orders.ts'
-import { acceptAccess, authorizeSender, changeOwner } from './authorize.ts'
 import { endWork, startWork, update } from './next-change.ts'
 import type { OrderEvent, OrderEventOf, Reply } from './order-events.ts'
 import { isFollowing, type MachineSnapshot, type OrdersState, type PendingOrder, type Ticket } from './orders-state.ts'
@@ -46,10 +45,6 @@ export function nextOrders(state: OrdersState, event: OrderEvent): OrdersStep {
       return stay(onAcknowledged(state, event))
     case 'keyrings':
       return stay(onKeyrings(state, event))
-    case 'access':
-      return stay(acceptAccess(state, event.statement))
-    case 'transferred':
-      return stay(onTransferred(state, event))
   }
 }
 
@@ -61,11 +56,17 @@ function canAccept(state: OrdersState, orderId: string): boolean {
 function onOrdered(state: OrdersState, event: OrderEventOf<'ordered'>): OrdersStep {
   const { orderId, by, order, snapshot } = event
   if (!canAccept(state, orderId)) return stay(state)
-  const sender = authorizeSender(state, { by, accountId: order.accountId })
-  if (sender === undefined || !order.machines.includes(state.authority.machineId))
+  const { accountId, machineId, keyring } = state.authority
+  const sender = keyring.clients.find(({ signing }) => signing === by)
+  if (sender === undefined || order.accountId !== accountId || !order.machines.includes(machineId))
     return stay(rejectUntrusted(state, orderId))
-  const pending = addPending(state, { ...NEW_ORDER, orderId, nonce: order.nonce, client: sender.keys })
-  return execute(pending, { orderId, by, guest: sender.guest, request: order.request, snapshot })
+  const pending = addPending(state, {
+    ...NEW_ORDER,
+    orderId,
+    nonce: order.nonce,
+    client: { signing: sender.signing, sealing: sender.sealing },
+  })
+  return execute(pending, { orderId, by, request: order.request, snapshot })
 }
 
 const NEW_ORDER = { isChange: false, lastSequence: 0, isOver: false, unacked: [] } as const
@@ -83,17 +84,14 @@ function rejectUntrusted(state: OrdersState, orderId: string): OrdersState {
 interface AuthorizedOrder {
   readonly orderId: string
   readonly by: string
-  /** The guest's login; undefined for the owner. */
-  readonly guest: string | undefined
   readonly request: OrderRequest
   readonly snapshot: MachineSnapshot
 }
 
 function execute(state: OrdersState, order: AuthorizedOrder): OrdersStep {
-  const { orderId, request, snapshot, guest } = order
+  const { orderId, request, snapshot } = order
   const refuse = (code: Parameters<typeof refusal>[0]) => stay(respond(state, orderId, { reply: refusal(code) }))
   if (request.type === 'inspect') return { state, effects: [{ type: 'inspect', orderId, parts: request.parts }] }
-  if (guest !== undefined && (request.type === 'update' || request.type === 'follow')) return refuse('owner-only')
   if (request.type === 'update') {
     const { type: _, ...proposal } = request
     return update(state, { orderId, proposal }, snapshot)
@@ -105,15 +103,14 @@ function execute(state: OrdersState, order: AuthorizedOrder): OrdersStep {
   }
   const ticket = state.tickets.find((one) => isGood(one, order, request.ticket))
   if (ticket === undefined) return refuse('ticket-stale')
-  const who = guest === undefined ? {} : { by: guest }
   switch (request.type) {
     case 'apply': {
       const { proposal } = ticket
       if (proposal === undefined) return refuse('ticket-stale')
-      return startWork(state, { type: 'apply', orderId, proposal, ...who })
+      return startWork(state, { type: 'apply', orderId, proposal })
     }
     case 'undo':
-      return startWork(state, { type: 'undo', orderId, isForced: request.isForced, ...who }, snapshot.context)
+      return startWork(state, { type: 'undo', orderId, isForced: request.isForced }, snapshot.context)
     case 'follow':
       return follow(state, order, request.isFollowing)
   }
@@ -203,18 +200,6 @@ function onKeyrings(state: OrdersState, { statements }: OrderEventOf<'keyrings'>
   if (keyring === state.authority.keyring) return { ...state, keyringSeen }
   const tickets = state.tickets.filter(({ by }) => knowsClient(keyring, by))
   return { ...state, authority: { ...state.authority, keyring }, keyringSeen, tickets }
-}
-
-/**
- * Retries with newer keyrings, because the client that signed the offer may have been added while the machine was off.
- */
-function onTransferred(
-  state: OrdersState,
-  { transferList, takeOver, keyrings }: OrderEventOf<'transferred'>,
-): OrdersState {
-  const next = changeOwner(state, transferList, takeOver)
-  if (!next.isOwnerDisputed || keyrings.length === 0) return next
-  return changeOwner(onKeyrings(state, { type: 'keyrings', statements: keyrings }), transferList, takeOver)
 }
 
 /** Also reads the version of a rejected keyring, which the coordinator would otherwise resend on every exchange. */

@@ -60,9 +60,8 @@ export function createOrderEffects(deps: OrderEffectsDeps): OrderEffects {
     tasks.start(async () => {
       const reply =
         effect.type === 'undo'
-          ? await work.undo(effect.isForced, { by: effect.by, signal: stop })
+          ? await work.undo(effect.isForced, { signal: stop })
           : await work.apply(effect.proposal, {
-              by: effect.by,
               onProgress: (progress) => dispatch({ type: 'progressed', orderId, progress }),
               signal: stop,
             })

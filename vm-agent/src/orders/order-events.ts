@@ -24,8 +24,6 @@ export interface ViewDetails {
 
 /** Options of an apply or undo. */
 export interface WorkOptions {
-  /** The guest's login, for the history; undefined for the owner. */
-  readonly by: string | undefined
   readonly signal: AbortSignal
 }
 
@@ -76,18 +74,6 @@ export type OrderEvent =
     }
   /** Signed keyrings as the coordinator hands them out, oldest first. */
   | { readonly type: 'keyrings'; readonly statements: readonly Uint8Array[] }
-  /** The signed list of guests. */
-  | { readonly type: 'access'; readonly statement: Uint8Array }
-  /**
-   * An ownership transfer: the owner's signed offer, the new owner's acceptance, and any newer keyrings of the previous
-   * owner.
-   */
-  | {
-      readonly type: 'transferred'
-      readonly transferList: Uint8Array
-      readonly takeOver: Uint8Array
-      readonly keyrings: readonly Uint8Array[]
-    }
 
 /** One kind of event. */
 export type OrderEventOf<T extends OrderEvent['type']> = Extract<OrderEvent, { readonly type: T }>
@@ -96,6 +82,5 @@ export type OrderEventOf<T extends OrderEvent['type']> = Extract<OrderEvent, { r
 export type OrderEffect =
   | { readonly type: 'inspect'; readonly orderId: string; readonly parts: readonly ViewPart[] }
   | { readonly type: 'plan'; readonly orderId: string; readonly proposal: Proposal }
-  /** `by` is the guest's login; omitted for the owner. */
-  | { readonly type: 'apply'; readonly orderId: string; readonly proposal: Proposal; readonly by?: string }
-  | { readonly type: 'undo'; readonly orderId: string; readonly isForced: boolean; readonly by?: string }
+  | { readonly type: 'apply'; readonly orderId: string; readonly proposal: Proposal }
+  | { readonly type: 'undo'; readonly orderId: string; readonly isForced: boolean }

@@ -1,6 +1,5 @@
 import { join } from 'node:path'
-import { Keyring, PartyKeys, SigningKey } from '@muster/protocol/wire/accounts/keyring.ts'
-import { MachineAccess } from '@muster/protocol/wire/machines/machine-access.ts'
+import { Keyring, PartyKeys } from '@muster/protocol/wire/accounts/keyring.ts'
 import { MachineId } from '@muster/protocol/wire/machines/machines.ts'
 import { MachineReply } from '@muster/protocol/wire/machines/order-messages.ts'
 import { type Static, Type } from 'typebox'
@@ -9,7 +8,7 @@ import { type OrdersState, type OwnedMachine, ordersOf, ordersWithoutClients } f
 import { respond } from './orders-step.ts'
 import { refusal } from './refusals.ts'
 
-/** Name of the state file (0600) with the trusted clients, guests, followed context and unacknowledged changes. */
+/** Name of the state file (0600) with the trusted clients, followed context and unacknowledged changes. */
 export const ORDERS_FILE = 'orders.json'
 /** Name of the state file (0600) with the key that decrypts orders: `AGE-SECRET-KEY-…`. */
 export const SEALING_KEY_FILE = 'sealing.key'
@@ -27,9 +26,7 @@ const Change = Type.Object({
 const Stored = Type.Object({
   version: Type.Literal(1),
   machineId: MachineId,
-  heir: Type.Optional(Type.String({ minLength: 1, maxLength: 100 })),
   keyring: Keyring,
-  access: Type.Optional(Type.Object({ by: SigningKey, list: MachineAccess })),
   following: Type.Union([Followed, Type.Null()]),
   versions: Type.Array(Followed),
   changes: Type.Array(Change),
@@ -37,10 +34,10 @@ const Stored = Type.Object({
 
 /** Encodes the part of the state that survives a restart. Tickets are omitted; clients request new ones. */
 export function encodeOrders(state: OrdersState): string {
-  const { authority, access, following, versions, pending } = state
+  const { authority, following, versions, pending } = state
   const changes = pending.flatMap(({ isChange, ...order }) => (isChange ? [order] : []))
-  const { machineId, heir, keyring } = authority
-  const stored = { version: 1, machineId, heir, keyring, access, following: following ?? null, versions, changes }
+  const { machineId, keyring } = authority
+  const stored = { version: 1, machineId, keyring, following: following ?? null, versions, changes }
   return `${JSON.stringify(stored)}\n`
 }
 
@@ -55,18 +52,6 @@ export async function ordersFor(stateDir: string, { machineId, owner }: OwnedMac
   const { accountId } = owner
   const isOurs = state?.authority.machineId === machineId && state.authority.accountId === accountId
   return isOurs ? state : ordersWithoutClients({ machineId, accountId })
-}
-
-/**
- * Returns the new owner if the orders record shows a transfer that the pairing record lacks. The orders record is
- * written first, so this happens if the agent was killed between the two writes.
- * @throws {AgentError} state-damaged, state-unusable
- */
-export async function newOwnerOf(stateDir: string, { machineId, owner }: OwnedMachine) {
-  const stored = await readOrders(stateDir)
-  const { accountId } = stored?.keyring ?? owner
-  const isNew = stored?.machineId === machineId && accountId !== owner.accountId
-  return isNew && stored.heir !== undefined ? { accountId, login: stored.heir } : undefined
 }
 
 async function readOrders(stateDir: string): Promise<Static<typeof Stored> | undefined> {
@@ -85,12 +70,10 @@ export async function dropOrders(stateDir: string): Promise<void> {
   await removeStateFile(join(stateDir, ORDERS_FILE))
 }
 
-function stateOf({ machineId, heir, keyring, access, following, ...rest }: Static<typeof Stored>): OrdersState {
+function stateOf({ machineId, keyring, following, ...rest }: Static<typeof Stored>): OrdersState {
   const { versions, changes } = rest
   const pending = changes.map((change) => ({ ...change, isChange: true }))
-  const owner = { accountId: keyring.accountId, ...(heir === undefined ? {} : { heir }) }
-  const authority = { machineId, ...owner, keyring }
-  const guests = { access, accessSeen: access?.list.version ?? 0 }
-  const state: OrdersState = { ...ordersOf(authority), ...guests, pending, following: following ?? undefined, versions }
+  const authority = { machineId, accountId: keyring.accountId, keyring }
+  const state: OrdersState = { ...ordersOf(authority), pending, following: following ?? undefined, versions }
   return pending.reduce((before, { orderId }) => respond(before, orderId, { reply: refusal('interrupted') }), state)
 }

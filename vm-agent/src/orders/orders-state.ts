@@ -1,5 +1,4 @@
 import type { Keyring, PartyKeys } from '@muster/protocol/wire/accounts/keyring.ts'
-import type { MachineAccess } from '@muster/protocol/wire/machines/machine-access.ts'
 import type { ContextReference } from '@muster/protocol/wire/machines/machines.ts'
 import type { MachineReply, OrderRequest } from '@muster/protocol/wire/machines/order-messages.ts'
 
@@ -16,16 +15,7 @@ export interface OwnedMachine {
 export interface Authority {
   readonly machineId: string
   readonly accountId: string
-  /** Login of an owner who received the machine by transfer. The pairing record may still name the previous one. */
-  readonly heir?: string
   readonly keyring: Keyring
-}
-
-/** The guests who may also send orders. */
-export interface SignedAccess {
-  /** Signing key of the owner's client that signed the list. */
-  readonly by: string
-  readonly list: MachineAccess
 }
 
 /** A response that the coordinator has not acknowledged yet. */
@@ -97,12 +87,6 @@ export interface OrdersState {
   readonly authority: Authority
   /** Highest keyring version seen, whether accepted or not, so that the coordinator does not resend it. */
   readonly keyringSeen: number
-  /** Undefined if there are no guests. */
-  readonly access: SignedAccess | undefined
-  /** Highest guest list version seen. */
-  readonly accessSeen: number
-  /** Whether the coordinator claimed a new owner without valid proof. The proof is requested again after a restart. */
-  readonly isOwnerDisputed: boolean
   readonly pending: readonly PendingOrder[]
   /** Oldest first. */
   readonly tickets: readonly Ticket[]
@@ -118,9 +102,6 @@ export function ordersOf(authority: Authority): OrdersState {
   return {
     authority,
     keyringSeen: authority.keyring.version,
-    access: undefined,
-    accessSeen: 0,
-    isOwnerDisputed: false,
     pending: [],
     tickets: [],
     work: undefined,

@@ -1,14 +1,6 @@
 import type { Reply } from './order-events.ts'
 
-type Code =
-  | 'ticket-stale'
-  | 'busy'
-  | 'no-context'
-  | 'not-following'
-  | 'version-old'
-  | 'interrupted'
-  | 'plan-too-large'
-  | 'owner-only'
+type Code = 'ticket-stale' | 'busy' | 'no-context' | 'not-following' | 'version-old' | 'interrupted' | 'plan-too-large'
 
 const MESSAGES: Readonly<Record<Code, readonly [message: string, hint: string]>> = {
   'ticket-stale': ['The machine has changed since you last viewed it', 'Review its current state, then try again.'],
@@ -26,7 +18,6 @@ const MESSAGES: Readonly<Record<Code, readonly [message: string, hint: string]>>
     'The agent restarted before it could report the result',
     "Reload the machine's page to see its current state.",
   ],
-  'owner-only': ['Only the owner can control automatic updates', 'Apply the new version manually.'],
   'plan-too-large': [
     'The plan is too large to be shown for approval',
     'Run "muster-agent plan" on the machine to see it.',

@@ -84,8 +84,6 @@ export interface MachinePairing {
   status(): { readonly token: Secret; readonly status: MachineStatus } | undefined
   /** Sets whether the machine is in a cluster, in which case it shows no PIN. Idempotent. */
   belongs(isMember: boolean): void
-  /** Records that ownership was transferred. */
-  belongsTo(owner: PairedMachine['owner']): void
   /** Shows a new PIN at the request of root. */
   renew(): void
   /** Records that the machine was removed from the coordinator. */
@@ -205,7 +203,6 @@ export function createMachinePairing(deps: PairingDeps, options: PairingOptions)
       if (isNow !== isMember) dispatch({ type: 'membership', isMember: isNow })
       isMember = isNow
     },
-    belongsTo: (owner) => dispatch({ type: 'taken-over', owner }),
     renew: () => dispatch({ type: 'renew' }),
     forgotten: () => dispatch({ type: 'forgotten' }),
     redraw: () => notifier.notify(),

@@ -40,7 +40,6 @@ async function start(root: string, stateDir: string): Promise<MachineOrders> {
       onChange: () => undefined,
       onEnded: () => undefined,
       onNotice: () => undefined,
-      onNewOwner: async () => undefined,
     },
     await ordersFor(stateDir, machine),
   )

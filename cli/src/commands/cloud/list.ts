@@ -28,12 +28,6 @@ async function list(deps: CliDeps): Promise<ExitCode> {
   const head = ['NAME', 'STATE', 'DRIVER', 'MACHINES', 'LAST SEEN']
   const none = 'No clouds. Add one: muster cloud add NAME'
   deps.terminal.print(rows.length === 0 ? none : formatTable(deps.terminal, head, rows))
-  for (const cloud of clouds.filter(({ transferVersion }) => transferVersion !== undefined)) {
-    const name = referenceOf(cloud)
-    deps.terminal.note(
-      `${name} is being transferred to you. Accept: muster cloud take ${name}. Decline: muster cloud decline ${name}`,
-    )
-  }
   deps.terminal.printJson({ clouds })
   return EXIT.done
 }

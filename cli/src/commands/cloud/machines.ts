@@ -50,7 +50,7 @@ const EXAMPLES = `
 Examples:
   muster cloud machines cern                                   # List every machine with its user
   muster cloud stop cern alice/lab/head-0                      # Power it off until you start it again
-  muster cloud unshare cern alice                              # Revoke access first, so that nothing is replaced
+  muster unshare cloud cern alice                              # Revoke access first, so that nothing is replaced
   muster cloud terminate cern --user alice --yes --delete-data # Then delete what is left
 
 The order is signed locally and verified by the cloud agent. The cluster's owner sees it in the cluster's events.`

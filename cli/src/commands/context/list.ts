@@ -1,6 +1,4 @@
-import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
-import { printable } from '@muster/protocol/encoding/printable.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { machinesWith } from '@muster/protocol/wire/contexts/contexts.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -40,12 +38,6 @@ async function listContexts(deps: CliDeps, options: ListOptions): Promise<ExitCo
   ])
   const head = ['NAME', 'VERSION', 'SEALED', 'PAIRED MACHINES', 'CHANGED', 'DESCRIPTION']
   deps.terminal.print(rows.length === 0 ? 'No contexts.' : formatTable(deps.terminal, head, rows))
-  for (const context of shared.filter(({ right }) => right === 'own')) {
-    const name = referenceOf(context)
-    deps.terminal.note(
-      `${printable(name)} is being transferred to you. Accept with: muster context take ${quoteForDisplay(name)}`,
-    )
-  }
   deps.terminal.printJson({ contexts, shared })
   return EXIT.done
 }

@@ -37,9 +37,8 @@ async function history(deps: CliDeps, reference: string): Promise<ExitCode> {
 }
 
 function linesOf(deps: CliDeps, entry: HistoryEntry): readonly string[] {
-  const { summary, kind, by, changes, warnings, programs } = entry
-  const who = by === undefined ? '' : `  by ${printable(by)}`
-  const title = `${timeAgo(deps, summary.finishedAt)}  ${kind === 'undo' ? 'undo' : formatOutcome(summary.outcome)}  ${printable(nameOf(entry))}${who}`
+  const { summary, kind, changes, warnings, programs } = entry
+  const title = `${timeAgo(deps, summary.finishedAt)}  ${kind === 'undo' ? 'undo' : formatOutcome(summary.outcome)}  ${printable(nameOf(entry))}`
   return [
     title,
     ...changes.flatMap((change) => change.split('\n')).map((line) => `  ${printable(line)}`),

@@ -1,11 +1,8 @@
-import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { readableContexts } from '@muster/contexts/context/readable-contexts.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
-import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatOutcome, waitsForValues } from '@muster/protocol/format/apply-result.ts'
-import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { ClusterMachines } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import type { Context } from '@muster/protocol/wire/contexts/contexts.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
@@ -22,18 +19,17 @@ import { formatTable } from '../../terminal/table.ts'
 
 /** `muster machine list` */
 export function addMachineList(parent: Command, host: CommandHost): void {
-  const command = parent.command('list').description('List your machines, including shared and cluster machines')
+  const command = parent.command('list').description('List your paired machines and those of your clusters')
   command.action(() => host.run(command, list))
 }
 
 async function list(deps: CliDeps): Promise<ExitCode> {
   const api = await openServer(deps)
   const machines = await listMachines(deps, api)
-  const shared = await listMachines(deps, api, { isShared: true })
   const used = machines.flatMap(({ status }) => status.context?.id ?? [])
   const contexts = await readableContexts(api, used, { signal: deps.signal })
-  const rows = [...machines, ...shared].map((machine) => [
-    referenceOf(machine),
+  const rows = machines.map((machine) => [
+    machine.name,
     formatState(machine),
     formatContext(machine, contexts),
     machine.status.addresses[0] ?? '',
@@ -54,19 +50,7 @@ async function list(deps: CliDeps): Promise<ExitCode> {
         ]),
   ]
   deps.terminal.print(tables.length === 0 ? 'No machines.' : tables.join('\n\n'))
-  for (const { name, waiting = [] } of machines.filter((machine) => machine.waiting !== undefined)) {
-    const who = waiting.map(printable).join(', ')
-    deps.terminal.note(
-      `${printable(name)} has pending access requests from ${who}. For details: muster machine share ${printable(name)}`,
-    )
-  }
-  for (const machine of shared.filter(({ right }) => right === 'own')) {
-    const name = referenceOf(machine)
-    deps.terminal.note(
-      `${printable(name)} is being transferred to you. Accept with: muster machine take ${quoteForDisplay(name)}`,
-    )
-  }
-  deps.terminal.printJson({ machines, shared, clusters })
+  deps.terminal.printJson({ machines, clusters })
   return EXIT.done
 }
 

@@ -48,8 +48,6 @@ async function show(deps: CliDeps, reference: string): Promise<ExitCode> {
     formatFields(deps.terminal, [
       ['name', machine.name],
       ['id', machine.id],
-      ['owner', machine.owner],
-      ['access', describeAccess(machine)],
       ['state', machine.isOnline ? formatOutcome(status.state) : `offline, was ${formatOutcome(status.state)}`],
       ['context', describeContext(machine) || 'none'],
       ['new version', newer === undefined ? undefined : `${newer}: ${applyCommand(machine, context)}`],
@@ -82,13 +80,6 @@ async function detailsOf(deps: CliDeps, api: ApiClient, machine: Machine): Promi
     deps.terminal.note(`Cannot read the details from the machine: ${printable(error.message)}`)
     return undefined
   }
-}
-
-/** Describes the status of the user's access request for a shared machine. */
-function describeAccess({ accessRequest, owner = '', name }: Machine): string | undefined {
-  if (accessRequest === undefined) return undefined
-  if (accessRequest === 'waiting') return `waiting for approval from ${owner}`
-  return `declined by ${owner}. To try again: muster machine request-access ${quoteForDisplay(referenceOf({ owner, name }))}`
 }
 
 /** Returns the command that applies the latest version of a machine's context. */

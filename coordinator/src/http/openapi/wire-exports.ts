@@ -30,7 +30,6 @@ import * as contexts from '@muster/protocol/wire/contexts/contexts.ts'
 import * as market from '@muster/protocol/wire/contexts/market.ts'
 import * as administration from '@muster/protocol/wire/coordinator/administration.ts'
 import * as meta from '@muster/protocol/wire/coordinator/meta.ts'
-import * as machineAccess from '@muster/protocol/wire/machines/machine-access.ts'
 import * as machines from '@muster/protocol/wire/machines/machines.ts'
 import * as orders from '@muster/protocol/wire/machines/orders.ts'
 import * as pairings from '@muster/protocol/wire/machines/pairings.ts'
@@ -71,7 +70,6 @@ export const WIRE_EXPORTS: Readonly<Record<string, unknown>> = {
   ...market,
   ...administration,
   ...meta,
-  ...machineAccess,
   ...machines,
   ...orders,
   ...pairings,

@@ -1,10 +1,8 @@
-import { CloudAccessQuery, NewCloudOwner, StoredCloudAccess } from '@muster/protocol/wire/clusters/cloud-access.ts'
+import { AccessChange, CloudAccessQuery, StoredCloudAccess } from '@muster/protocol/wire/clusters/cloud-access.ts'
 import { CloudId } from '@muster/protocol/wire/clusters/cloud-agents.ts'
-import { AccessChange } from '@muster/protocol/wire/machines/machine-access.ts'
 import { Type } from 'typebox'
 import { changeCloudAccess, findCloudUser, readCloudAccess } from '../../clouds/access.ts'
-import { declineCloudTransfer, leaveSharedCloud } from '../../clouds/decline.ts'
-import { acceptCloudTransfer } from '../../clouds/transfer.ts'
+import { leaveSharedCloud } from '../../clouds/decline.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { needsAccount, noContent, problems, success } from '../../http/route-schemas.ts'
 import type { App, Parts } from '../../parts.ts'
@@ -13,13 +11,11 @@ import { findOwnCloud } from './clouds.ts'
 
 /** Body limit for the largest signed access list. */
 const ACCESS_BODY = 210_000
-/** Body limit for a statement that contains a keyring. */
-const KEYRING_BODY = 50_000
 const tags = ['clouds']
 const ById = Type.Object({ id: CloudId })
 const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
 
-/** Registers the routes for clouds' signed access lists and ownership transfers. */
+/** Registers the routes for clouds' signed access lists. */
 export function registerCloudAccessRoutes(app: App, parts: Parts): void {
   app.get('/clouds/:id/access', {
     onRequest: parts.guards.account('clusters:read'),
@@ -61,56 +57,6 @@ export function registerCloudAccessRoutes(app: App, parts: Parts): void {
     handler: async (request, reply) => {
       await parts.store.write(async (tx) => {
         await changeCloudAccess(parts, tx, await findOwnCloud(tx, request, request.params.id), request.body)
-      })
-      return reply.code(204).send(null)
-    },
-  })
-
-  app.post('/clouds/:id/owner', {
-    bodyLimit: KEYRING_BODY,
-    onRequest: parts.guards.account('clusters:write'),
-    schema: {
-      tags,
-      operationId: 'acceptCloudTransfer',
-      summary: 'Accept a signed ownership transfer of a cloud',
-      ...needsAccount('clusters:write'),
-      params: ById,
-      body: NewCloudOwner,
-      response: {
-        204: noContent,
-        ...problems(
-          ...account,
-          ...(['right-missing', 'wrong-statement', 'agent-outdated', 'cloud-in-use', 'cloud-name-taken'] as const),
-          ...(['too-many', 'too-large'] as const),
-        ),
-      },
-    },
-    handler: async (request, reply) => {
-      const by = accountOf(request)
-      await parts.store.write(async (tx) => {
-        const cloud = await requireRight(tx, by, 'own', (access) => tx.clouds.find(access, request.params.id))
-        // A retry after a lost response.
-        if (cloud.ownerId !== by.accountId) await acceptCloudTransfer(parts, tx, cloud, { by, input: request.body })
-      })
-      return reply.code(204).send(null)
-    },
-  })
-
-  app.delete('/clouds/:id/owner', {
-    onRequest: parts.guards.account('clusters:write'),
-    schema: {
-      tags,
-      operationId: 'declineCloudTransfer',
-      summary: 'Decline an ownership transfer; existing access is not affected',
-      ...needsAccount('clusters:write'),
-      params: ById,
-      response: { 204: noContent, ...problems(...account, 'right-missing') },
-    },
-    handler: async (request, reply) => {
-      const by = accountOf(request)
-      await parts.store.write(async (tx) => {
-        const cloud = await requireRight(tx, by, 'own', (access) => tx.clouds.find(access, request.params.id))
-        await declineCloudTransfer(parts, tx, cloud, by)
       })
       return reply.code(204).send(null)
     },

@@ -3,19 +3,16 @@ import { Machine, MachineChange, MachineId } from '@muster/protocol/wire/machine
 import { ExchangeResponse, MAX_EXCHANGED_CHARS, MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
-import { accessOf, decideAccess, type Permission } from '../../access.ts'
+import { accessOf } from '../../access.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { closedSignal } from '../../http/closed-signal.ts'
 import { notFound } from '../../http/errors/api-error.ts'
 import { allowMatch, etagOf, requireMatch } from '../../http/etag.ts'
 import { IfMatch, needsAccount, needsMachine, noContent, problems, success } from '../../http/route-schemas.ts'
-import { presentMachine, presentMachines } from '../../machines/present.ts'
+import { presentMachine } from '../../machines/present.ts'
 import { createExchange } from '../../orders/exchange.ts'
 import type { App, Parts } from '../../parts.ts'
 import { emitResourceEvent } from '../../sharing/events.ts'
-import { OwnerQuery, ownerFilterOf } from '../../sharing/owner-filter.ts'
-import { readPerson } from '../../sharing/person.ts'
-import { requireRight } from '../../sharing/require-right.ts'
 import type { StoredMachine } from '../../store/machines/machines.ts'
 import type { Repositories } from '../../store/repositories.ts'
 import type { Transaction } from '../../store/store.ts'
@@ -26,27 +23,22 @@ const SMALL_BODY = 16_384
 const EXCHANGE_BODY = MAX_EXCHANGED_CHARS + 32_768
 const tags = ['machines']
 const ById = Type.Object({ id: MachineId })
-const ListQuery = Type.Object({ ...PageQuery.properties, ...OwnerQuery.properties })
 const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
-/** Errors for users who can see a machine but not change it. */
-const foreign = ['right-missing'] as const
 const matched = ['precondition-required', 'precondition-failed'] as const
 
-/** Registers the routes for paired machines. Owners can change them; other users can see those shared with them. */
+/** Registers the routes for paired machines. */
 export function registerMachineRoutes(app: App, parts: Parts): void {
   const { store, clock } = parts
   const { read } = parts.store
   const exchange = createExchange(parts)
 
   async function forget(tx: Transaction, machine: StoredMachine, actor: string): Promise<void> {
-    // Emit first, while the other users still have access.
     await emitResourceEvent(tx, machine, {
       at: clock.now(),
       type: 'machine-forgotten',
       actor,
       data: { name: machine.name },
     })
-    await tx.shares.endAll(machine.id)
     await tx.machines.remove(machine.id)
     tx.notify(machineTopic(machine.id))
   }
@@ -58,21 +50,17 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
       operationId: 'listMachines',
       summary: 'List machines',
       ...needsAccount('machines:read'),
-      querystring: ListQuery,
+      querystring: PageQuery,
       response: { 200: success(pageOf(Machine), 'Newest first.'), ...problems(...account, 'invalid-cursor') },
     },
     handler: async (request, reply) => {
       const by = accountOf(request)
-      const { owner = '', isShared = false } = request.query
-      const whose = ownerFilterOf(request.query)
-      const access =
-        whose.from === undefined ? accessOf(by.accountId) : decideAccess(await readPerson(read, by), 'read')
       return parts.paginate(request, reply, {
-        scope: ['machines', by.accountId, owner, String(isShared)],
+        scope: ['machines', by.accountId],
         query: request.query,
-        read: (page) => read.machines.list(access, whose, page),
+        read: (page) => read.machines.list(accessOf(by.accountId), page),
         keyOf: (machine) => machine.id,
-        present: (machines) => presentMachines(read, by, machines),
+        present: (machines) => machines.map((machine) => presentMachine(machine, by.requestedAt)),
       })
     },
   })
@@ -88,11 +76,9 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
       response: { 200: success(Machine, 'With the ETag of its name.'), ...problems(...account) },
     },
     handler: async (request, reply) => {
-      const machine = await findMachine(read, request, request.params.id, 'read')
-      const [presented] = await presentMachines(read, accountOf(request), [machine])
-      if (presented === undefined) throw notFound()
+      const machine = await findMachine(read, request, request.params.id)
       reply.header('etag', etagOf(machine.id, machine.revision))
-      return presented
+      return presentMachine(machine, clock.now())
     },
   })
 
@@ -107,11 +93,11 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
       params: ById,
       headers: IfMatch,
       body: MachineChange,
-      response: { 200: success(Machine, 'With its new ETag.'), ...problems(...account, ...foreign, ...matched) },
+      response: { 200: success(Machine, 'With its new ETag.'), ...problems(...account, ...matched) },
     },
     handler: async (request, reply) => {
       const machine = await store.write(async (tx) => {
-        const found = await findMachine(tx, request, request.params.id, 'manage')
+        const found = await findMachine(tx, request, request.params.id)
         requireMatch(request, etagOf(found.id, found.revision))
         const renamed = { ...found, name: request.body.name.normalize('NFC'), revision: found.revision + 1 }
         await tx.machines.update(renamed)
@@ -137,11 +123,11 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
       ...needsAccount('machines:write'),
       params: ById,
       headers: IfMatch,
-      response: { 204: noContent, ...problems(...account, ...foreign, 'precondition-failed') },
+      response: { 204: noContent, ...problems(...account, 'precondition-failed') },
     },
     handler: async (request, reply) => {
       await store.write(async (tx) => {
-        const found = await findMachine(tx, request, request.params.id, 'manage')
+        const found = await findMachine(tx, request, request.params.id)
         allowMatch(request, etagOf(found.id, found.revision))
         await forget(tx, found, accountOf(request).accountId)
       })
@@ -194,12 +180,9 @@ function callingMachine({ principal }: FastifyRequest): StoredMachine {
   return principal.machine
 }
 
-/** Returns a machine on which the caller has this permission. @throws {ApiError} not-found, right-missing */
-export function findMachine(
-  read: Repositories,
-  request: FastifyRequest,
-  id: string,
-  permission: Permission,
-): Promise<StoredMachine> {
-  return requireRight(read, accountOf(request), permission, (access) => read.machines.find(access, id))
+/** Returns one of the caller's machines. @throws {ApiError} not-found */
+export async function findMachine(read: Repositories, request: FastifyRequest, id: string): Promise<StoredMachine> {
+  const machine = await read.machines.find(accessOf(accountOf(request).accountId), id)
+  if (machine === undefined) throw notFound()
+  return machine
 }

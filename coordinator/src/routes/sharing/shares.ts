@@ -4,7 +4,6 @@ import { SHARED_CLUSTERS } from '../../clusters/shared-clusters.ts'
 import { SHARED_CONTEXTS } from '../../contexts/shared-contexts.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { needsAccount, noContent, nounOf, problems, success } from '../../http/route-schemas.ts'
-import { SHARED_MACHINES } from '../../machines/shared-machines.ts'
 import type { App, Parts } from '../../parts.ts'
 import type { Resource, SharedKind } from '../../sharing/kind.ts'
 import { createShares } from '../../sharing/shares.ts'
@@ -13,20 +12,10 @@ const SMALL_BODY = 16_384
 const tags = ['sharing']
 const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found', 'right-missing'] as const
 
-const cannotTake = [
-  'name-taken',
-  'cluster-name-taken',
-  'cluster-deployed',
-  'too-many',
-  'quota-exceeded',
-  'mesh-off',
-] as const
-
-/** Registers the routes for shares and ownership transfers, for each kind of resource. */
+/** Registers the routes for shares, for each kind of resource. */
 export function registerShareRoutes(app: App, parts: Parts): void {
   registerKind(app, parts, SHARED_CONTEXTS)
   registerKind(app, parts, SHARED_CLUSTERS)
-  registerKind(app, parts, SHARED_MACHINES)
 }
 
 function registerKind<T extends Resource>(app: App, parts: Parts, kind: SharedKind<T>): void {
@@ -79,24 +68,6 @@ function registerKind<T extends Resource>(app: App, parts: Parts, kind: SharedKi
     },
     handler: async (request, reply) => {
       await shares.end(accountOf(request), request.params.id, request.query.with)
-      return reply.code(204).send(null)
-    },
-  })
-
-  if (kind.transferTo === undefined) return
-  app.post(`${path}/:id/owner`, {
-    bodyLimit: SMALL_BODY,
-    onRequest: parts.guards.account(scopes.write),
-    schema: {
-      tags,
-      operationId: `accept${noun}Transfer`,
-      summary: 'Accept an ownership transfer',
-      ...needsAccount(scopes.write),
-      params: Type.Object({ id: idSchema }),
-      response: { 204: noContent, ...problems(...account, ...cannotTake) },
-    },
-    handler: async (request, reply) => {
-      await shares.takeOver(accountOf(request), request.params.id)
       return reply.code(204).send(null)
     },
   })

@@ -71,8 +71,6 @@ export interface CloudStore {
   ofCluster(clusterId: string): Promise<readonly StoredCloud[]>
   /** Updates everything except the owner. */
   update(cloud: StoredCloud): Promise<void>
-  /** Transfers the cloud to another account, which must not have a cloud with this name. */
-  setOwner(id: string, ownerId: string): Promise<void>
   seen(ids: readonly string[], at: number): Promise<void>
   /** Returns the clouds that are marked online but have not been seen since `at`. */
   silentSince(at: number): Promise<readonly EnrolledCloud[]>
@@ -144,9 +142,6 @@ export function createCloudStore(db: Db): CloudStore {
     async update(cloud) {
       const { id: _id, owner_id: _owner, ...changed } = toRow(cloud)
       await db.updateTable('clouds').set(changed).where('id', '=', cloud.id).execute()
-    },
-    async setOwner(id, ownerId) {
-      await db.updateTable('clouds').set({ owner_id: ownerId }).where('id', '=', id).execute()
     },
     async seen(ids, at) {
       if (ids.length > 0) await db.updateTable('clouds').set({ seen_at: at }).where('id', 'in', ids).execute()

@@ -62,7 +62,7 @@ export interface ClusterStore {
   count(ownerId: string): Promise<number>
   /** @returns false if the version is no longer `fromVersion` */
   update(cluster: StoredCluster, fromVersion: number): Promise<boolean>
-  /** Whether a cluster with this id has been deleted or transferred. */
+  /** Whether a cluster with this id has been deleted. */
   wasRemoved(id: string): Promise<boolean>
   /** Deletes the cluster and its dependent rows. */
   remove(id: string): Promise<void>

@@ -51,8 +51,6 @@ export interface ContextStore {
   list(access: Access, filter: ContextFilter, page: PageRequest): Promise<readonly StoredContext[]>
   count(ownerId: string): Promise<number>
   nameIsTaken(ownerId: string, name: string, exceptId: string): Promise<boolean>
-  /** Transfers the context to another account, which must not have a context with this name. */
-  setOwner(context: StoredContext, ownerId: string): Promise<void>
   /** @returns false if the revision is no longer `fromRevision` */
   update(context: StoredContext, fromRevision: number): Promise<boolean>
   remove(id: string): Promise<void>
@@ -145,10 +143,6 @@ export function createContextStore(db: Db): ContextStore {
         .where('id', '!=', exceptId)
         .executeTakeFirst()
       return row !== undefined
-    },
-    async setOwner({ id, revision, updatedAt }, ownerId) {
-      const changed = { owner_id: ownerId, revision, updated_at: updatedAt }
-      await db.updateTable('contexts').set(changed).where('id', '=', id).execute()
     },
     async update(context, fromRevision) {
       const result = await db

@@ -1,10 +1,9 @@
 import type { MachineStatus } from '@muster/protocol/wire/machines/machines.ts'
-import type { ExpressionBuilder, Selectable } from 'kysely'
+import type { Selectable } from 'kysely'
 import type { Access } from '../../access.ts'
 import { prepareQuery } from '../database/prepared-query.ts'
 import type { Db, PageRequest } from '../query.ts'
-import type { MachinesTable, Tables } from '../schema/tables.ts'
-import { type OwnerFilter, sharedResourceIds } from '../sharing/shares.ts'
+import type { MachinesTable } from '../schema/tables.ts'
 
 /** The owner's latest request to show a PIN on the machine's console. */
 export interface StoredPinRequest {
@@ -28,10 +27,6 @@ export interface StoredMachine {
   /** A `MachineKeys` statement, signed by the client that paired the machine. */
   readonly keys: string | null
   readonly pinRequest: StoredPinRequest | null
-  /** Set until the machine has confirmed its transfer to a new owner. */
-  readonly formerOwnerId: string | null
-  /** The latest guest list version that the machine has reported; 0 if none. */
-  readonly accessSeen: number
 }
 
 /** How many machines run one version of a context. */
@@ -47,13 +42,12 @@ export interface MachineStore {
   find(access: Access, id: string): Promise<StoredMachine | undefined>
   byToken(tokenHash: string): Promise<StoredMachine | undefined>
   byPublicKey(ownerId: string, publicKey: string): Promise<StoredMachine | undefined>
-  list(access: Access, filter: OwnerFilter, page: PageRequest): Promise<readonly StoredMachine[]>
+  list(access: Access, page: PageRequest): Promise<readonly StoredMachine[]>
   /** Returns those of the ids that are accessible machines. */
   reachable(access: Access, ids: readonly string[]): Promise<ReadonlySet<string>>
   count(ownerId: string): Promise<number>
   /** Updates everything except the owner. */
   update(machine: StoredMachine): Promise<void>
-  setOwner(id: string, ownerId: string): Promise<void>
   seen(ids: readonly string[], at: number): Promise<void>
   remove(id: string): Promise<void>
   removeOfOwner(ownerId: string): Promise<number>
@@ -84,7 +78,7 @@ export function createMachineStore(db: Db): MachineStore {
       await db.insertInto('machines').values(toRow(machine)).execute()
     },
     async find(access, id) {
-      const row = await from().where('id', '=', id).where(reachOf(db, access)).executeTakeFirst()
+      const row = await from().where('id', '=', id).where('owner_id', '=', access.owner).executeTakeFirst()
       return row === undefined ? undefined : fromRow(row)
     },
     async byToken(tokenHash) {
@@ -95,19 +89,14 @@ export function createMachineStore(db: Db): MachineStore {
       const row = await from().where('owner_id', '=', ownerId).where('public_key', '=', publicKey).executeTakeFirst()
       return row === undefined ? undefined : fromRow(row)
     },
-    async list(access, { from: whose }, page) {
-      const within = from().where(reachOf(db, access))
-      let query = within.where('owner_id', whose === 'others' ? '!=' : '=', access.owner)
-      if (typeof whose === 'object') {
-        const person = db.selectFrom('accounts').select('accounts.id').where('login', '=', whose.login)
-        query = within.where('owner_id', 'in', person)
-      }
+    async list(access, page) {
+      let query = from().where('owner_id', '=', access.owner)
       if (page.after !== undefined) query = query.where('id', '<', page.after)
       const rows = await query.orderBy('id', 'desc').limit(page.limit).execute()
       return rows.map(fromRow)
     },
     async reachable(access, ids) {
-      const query = db.selectFrom('machines').select('id').where(reachOf(db, access))
+      const query = db.selectFrom('machines').select('id').where('owner_id', '=', access.owner)
       return new Set((await query.where('id', 'in', [...ids]).execute()).map(({ id }) => id))
     },
     async count(ownerId) {
@@ -121,9 +110,6 @@ export function createMachineStore(db: Db): MachineStore {
     async update(machine) {
       const { id: _id, owner_id: _owner, ...changed } = toRow(machine)
       await db.updateTable('machines').set(changed).where('id', '=', machine.id).execute()
-    },
-    async setOwner(id, ownerId) {
-      await db.updateTable('machines').set({ owner_id: ownerId }).where('id', '=', id).execute()
     },
     async seen(ids, at) {
       for (let from = 0; from < ids.length; from += BATCH) {
@@ -158,14 +144,6 @@ export function createMachineStore(db: Db): MachineStore {
   }
 }
 
-/** Filters for the machines that the account owns or that are shared with it. */
-function reachOf(db: Db, access: Access) {
-  return (eb: ExpressionBuilder<Tables, 'machines'>) => {
-    const isOwn = eb('owner_id', '=', access.owner)
-    return access.audiences.length === 0 ? isOwn : eb.or([isOwn, eb('id', 'in', sharedResourceIds(db, access))])
-  }
-}
-
 function toRow(machine: StoredMachine): Selectable<MachinesTable> {
   return {
     id: machine.id,
@@ -181,8 +159,6 @@ function toRow(machine: StoredMachine): Selectable<MachinesTable> {
     context_version: machine.status.context?.version ?? null,
     keys: machine.keys,
     pin_request: machine.pinRequest === null ? null : JSON.stringify(machine.pinRequest),
-    former_owner_id: machine.formerOwnerId,
-    access_seen: machine.accessSeen,
   }
 }
 
@@ -199,7 +175,5 @@ function fromRow(row: Selectable<MachinesTable>): StoredMachine {
     status: JSON.parse(row.status),
     keys: row.keys,
     pinRequest: row.pin_request === null ? null : JSON.parse(row.pin_request),
-    formerOwnerId: row.former_owner_id,
-    accessSeen: row.access_seen,
   }
 }

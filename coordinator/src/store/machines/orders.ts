@@ -39,7 +39,6 @@ export interface StoredDelivery {
   readonly lastNumber: number | null
   /** When the machine was last seen. */
   readonly machineSeenAt: number
-  readonly machineOwnerId: string
 }
 
 /** An order to which a machine has not sent its final response. */
@@ -96,8 +95,6 @@ export interface OrderStore {
   withdraw(orderId: string, keptUntil: number): Promise<void>
   /** Cancels the `later` orders with this topic for these machines. @returns the affected order ids */
   supersede(topic: AccountTopic, machineIds: readonly string[], keptUntil: number): Promise<readonly string[]>
-  /** Cancels all of an account's orders that a machine has not fetched. @returns the affected order ids */
-  expireFrom(accountId: string, machineId: string, keptUntil: number): Promise<readonly string[]>
   /** Marks overdue deliveries as expired. @returns the affected order ids */
   expire(now: number, keptUntil: number): Promise<readonly string[]>
   /** Deletes the bodies that no machine needs any more. */
@@ -201,7 +198,6 @@ export function createOrderStore(db: Db): OrderStore {
         .innerJoin('machines', 'machines.id', 'order_deliveries.machine_id')
         .select(['account_id as accountId', 'delivery', 'state', 'ends_at as endsAt', 'last_number as lastNumber'])
         .select(['order_deliveries.size_bytes as sizeBytes', 'last_seen_at as machineSeenAt'])
-        .select('machines.owner_id as machineOwnerId')
         .where('order_id', '=', orderId)
         .where('machine_id', '=', machineId)
         .executeTakeFirst(),
@@ -246,11 +242,6 @@ export function createOrderStore(db: Db): OrderStore {
         .where('state', '=', 'waiting')
         .execute()
       return distinct(rows)
-    },
-    async expireFrom(accountId, machineId, keptUntil) {
-      const sent = db.selectFrom('orders').select('id').where('account_id', '=', accountId)
-      const waiting = expire(keptUntil).where('machine_id', '=', machineId).where('state', '=', 'waiting')
-      return distinct(await waiting.where('order_id', 'in', sent).execute())
     },
     async expire(now, keptUntil) {
       return distinct(await expire(keptUntil).where('state', 'in', OPEN).where('ends_at', '<=', now).execute())

@@ -53,10 +53,6 @@ export interface MarketStore {
   withdraw(id: string, version: number, withdrawnAt: number): Promise<boolean>
   /** Newest first, with those that were withdrawn. */
   versions(id: string): Promise<readonly PublishedVersion[]>
-  /** Changes the owner and removes the official status. */
-  setOwner(id: string, ownerId: string): Promise<void>
-  /** Moves an entry to a resource that replaces it and has a new owner. */
-  move(id: string, next: Pick<StoredEntry, 'id' | 'ownerId'>): Promise<void>
   /** Deletes the entry and all related rows, when its resource is deleted. */
   remove(id: string): Promise<void>
 }
@@ -145,23 +141,6 @@ export function createMarketStore(db: Db): MarketStore {
     },
     async remove(id) {
       await db.deleteFrom('market_entries').where('id', '=', id).execute()
-    },
-    async move(id, next) {
-      const row = await db.selectFrom('market_entries').selectAll().where('id', '=', id).executeTakeFirst()
-      if (row === undefined) return
-      const moved = { ...row, id: next.id, owner_id: next.ownerId, official_at: null }
-      await db.insertInto('market_entries').values(moved).execute()
-      for (const table of ['market_versions', 'market_stars', 'market_reports'] as const) {
-        await db.updateTable(table).set({ entry_id: next.id }).where('entry_id', '=', id).execute()
-      }
-      await db.deleteFrom('market_entries').where('id', '=', id).execute()
-    },
-    async setOwner(id, ownerId) {
-      await db
-        .updateTable('market_entries')
-        .set({ owner_id: ownerId, official_at: null })
-        .where('id', '=', id)
-        .execute()
     },
   }
 }

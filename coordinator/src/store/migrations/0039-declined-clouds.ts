@@ -8,8 +8,7 @@ export const declinedClouds: Migration = {
       .createTable('declined_clouds')
       .addColumn('cloud_id', 'text', (c) => c.notNull().references('clouds.id').onDelete('cascade'))
       .addColumn('account_id', 'text', (c) => c.notNull().references('accounts.id').onDelete('cascade'))
-      .addColumn('granted', 'text', (c) => c.notNull())
-      .addPrimaryKeyConstraint('declined_clouds_key', ['cloud_id', 'account_id', 'granted'])
+      .addPrimaryKeyConstraint('declined_clouds_key', ['cloud_id', 'account_id'])
       .execute()
     // Used when an account is deleted.
     await db.schema.createIndex('declined_clouds_by_account').on('declined_clouds').column('account_id').execute()

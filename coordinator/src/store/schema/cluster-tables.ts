@@ -148,14 +148,11 @@ interface CloudAccessTable {
   statement: string
   /** The decoded statement, as JSON of `CloudAccess`. */
   list: string
-  /** JSON of a `CloudTransfer` for the agent. */
-  transfer: string | null
 }
 
 interface DeclinedCloudsTable {
   cloud_id: string
   account_id: string
-  granted: 'use' | 'own'
 }
 
 export interface DeploymentsTable {

@@ -26,9 +26,6 @@ export interface Tables extends ClusterTables, MarketTables {
   claims: ClaimsTable
   mailbox_messages: MailboxMessagesTable
   machines: MachinesTable
-  machine_access: MachineAccessTable
-  machine_transfers: MachineTransfersTable
-  access_requests: AccessRequestsTable
   orders: OrdersTable
   order_deliveries: OrderDeliveriesTable
   order_responses: OrderResponsesTable
@@ -222,8 +219,6 @@ export interface MachinesTable {
   keys: string | null
   /** JSON of a `StoredPinRequest`. */
   pin_request: string | null
-  former_owner_id: string | null
-  access_seen: number
 }
 
 export interface OrdersTable {
@@ -254,29 +249,6 @@ interface OrderResponsesTable {
   machine_id: string
   number: number
   body: string
-}
-
-interface MachineAccessTable {
-  machine_id: string
-  version: number
-  /** Signed by a client of the owner. */
-  statement: string
-  /** The decoded statement, as JSON of `MachineAccess`. */
-  list: string
-}
-
-interface AccessRequestsTable {
-  machine_id: string
-  account_id: string
-  requested_at: number
-  /** Null unless the machine's owner has declined. */
-  declined_at: number | null
-}
-
-interface MachineTransfersTable {
-  machine_id: string
-  access_list: string
-  take_over: string
 }
 
 export interface KeyringsTable {

@@ -44,7 +44,6 @@ export interface GroupStore {
    * others). The caller filters out expired memberships.
    */
   membershipsOf(accountId: string): Promise<readonly Membership[]>
-  countOwned(ownerId: string): Promise<number>
   remove(id: string): Promise<void>
   /** Returns the ids of groups named as `OWNER/NAME`. */
   idsByName(names: readonly string[]): Promise<readonly string[]>
@@ -127,10 +126,6 @@ export function createGroupStore(db: Db): GroupStore {
     async membershipsOf(accountId) {
       const [own, shared] = [await idsOf(accountId), await proven(accountId)]
       return [...own.map(({ group_id }) => ({ group: group_id })), ...shared]
-    },
-    async countOwned(ownerId) {
-      const count = db.selectFrom('groups').select((eb) => eb.fn.countAll<number>().as('count'))
-      return Number((await count.where('owner_id', '=', ownerId).executeTakeFirstOrThrow()).count)
     },
     async remove(id) {
       await db.deleteFrom('groups').where('id', '=', id).execute()

@@ -12,10 +12,6 @@ export interface StoredBytesStore {
    * access lists.
    */
   kept(accountId: string): Promise<number>
-  /** Returns the size of one context with all its versions. */
-  ofContext(contextId: string): Promise<number>
-  /** Returns the size of one cluster's definitions. */
-  ofCluster(clusterId: string): Promise<number>
   /** Characters in the mailboxes of an account's claims. */
   inMailboxes(accountId: string): Promise<number>
 }
@@ -56,17 +52,6 @@ export function createStoredBytesStore(db: Db): StoredBytesStore {
       )
       .unionAll(
         db
-          .selectFrom('machine_access')
-          .innerJoin('machines', 'machines.id', 'machine_access.machine_id')
-          // Each statement is also stored in decoded form.
-          .select((eb) => [
-            sql<number | null>`sum(2 * octet_length(statement))`.as('bytes'),
-            eb.fn.countAll<number>().as('rows'),
-          ])
-          .where('owner_id', '=', accountId),
-      )
-      .unionAll(
-        db
           .selectFrom('cloud_access')
           .innerJoin('clouds', 'clouds.id', 'cloud_access.cloud_id')
           .select((eb) => [
@@ -82,22 +67,6 @@ export function createStoredBytesStore(db: Db): StoredBytesStore {
         (sum, { bytes, rows }) => sum + Number(bytes ?? 0) + Number(rows) * ROW_BYTES,
         0,
       )
-    },
-    async ofContext(contextId) {
-      const { bytes, rows } = await db
-        .selectFrom('context_versions')
-        .select((eb) => [eb.fn.sum<number | null>('size_bytes').as('bytes'), eb.fn.countAll<number>().as('rows')])
-        .where('context_id', '=', contextId)
-        .executeTakeFirstOrThrow()
-      return Number(bytes ?? 0) + Number(rows) * ROW_BYTES
-    },
-    async ofCluster(clusterId) {
-      const { bytes, rows } = await db
-        .selectFrom('cluster_definitions')
-        .select((eb) => [eb.fn.sum<number | null>('size_bytes').as('bytes'), eb.fn.countAll<number>().as('rows')])
-        .where('cluster_id', '=', clusterId)
-        .executeTakeFirstOrThrow()
-      return Number(bytes ?? 0) + Number(rows) * ROW_BYTES
     },
     async inMailboxes(accountId) {
       const row = await db

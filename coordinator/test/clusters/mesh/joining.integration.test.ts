@@ -55,6 +55,9 @@ function connected(alice: TestPerson, path: string, count: number): Promise<Test
 const typesOf = async (app: MeshedApp, alice: TestPerson) =>
   (await app.store.read.events.after(alice.id, 0, 1000)).map(({ type }) => type)
 
+const connectedPeers = (view: Parameters<typeof listAt>[0]) =>
+  listAt(view, 'members').flatMap(({ peer, connection }) => (connection === undefined ? [] : [peer]))
+
 describe('machines that the owner has authorized', () => {
   test('join with their section, are listed with slot and age, and find each other', PATIENT, async () => {
     const { app, alice, path, authorize } = await start()
@@ -76,11 +79,7 @@ describe('machines that the owner has authorized', () => {
     expect(view.json).toMatchObject({ phase: 'member', definitionVersion: 1, awaited: [] })
     expect(listAt(view, 'members').filter((one) => one['isSelf'])).toMatchObject([{ role: 'coordinator', cloud: '' }])
     const peers = members.map(({ mesh }) => mesh.self)
-    expect(
-      listAt(view, 'links')
-        .map(({ to }) => to)
-        .toSorted(),
-    ).toEqual(peers.toSorted())
+    expect(connectedPeers(view).toSorted()).toEqual(peers.toSorted())
     expect(listAt(view, 'members').filter((one) => one['role'] === 'worker')).toMatchObject([
       { service: 'worker', cloud: 'south', slot: 0 },
     ])
@@ -187,7 +186,7 @@ describe('machines that the owner has authorized', () => {
     await revoke(cut.mesh.self)
     expect(await admissions()).toMatchObject([{ slot: 0 }])
     const view = await connected(alice, path, 1)
-    expect(listAt(view, 'links')).toMatchObject([{ to: kept.mesh.self }])
+    expect(connectedPeers(view)).toEqual([kept.mesh.self])
     await eventually(() =>
       kept.mesh.members().some(({ peer, connection }) => peer === cut.mesh.self && connection) ? undefined : true,
     )

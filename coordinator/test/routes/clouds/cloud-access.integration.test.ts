@@ -4,7 +4,6 @@ import { generateParty, openParty, type Party } from '@muster/protocol/orders/pa
 import { signStatement } from '@muster/protocol/orders/statement.ts'
 import { createSeededRandom } from '@muster/runtime/time/random.ts'
 import { expect, test } from 'vitest'
-import { passRounds } from '../../pass-rounds.ts'
 import { createTestApp, listAt, pick, type TestPerson } from '../../test-app.ts'
 import { createCloud, createCluster, REPORT, sendReport, workers } from '../../test-cloud.ts'
 import { silentMeshes } from '../../test-meshes.ts'
@@ -91,94 +90,6 @@ test("only the next version of the list is accepted, signed by one of the owner'
   expect([codeOf(await put(2, sign(2, []))), (await put(7, sign(7, []))).status]).toEqual(['keyring-changed', 204])
 })
 
-/** Bob has a phone, to which alice can offer her cloud. */
-async function startTransfer() {
-  const started = await start()
-  const { bob, phone, cloud, path, sign } = started
-  const clients = [{ ...phone.keys, name: 'a phone', addedAt: '2026-01-01T00:00:00Z' }]
-  const hers = { accountId: bob.id, version: 1, clients }
-  await bob.call('PUT', '/api/v2/keyring', { body: { version: 1, statement: signKeyring(hers, phone.signer) } })
-  const heir = { accountId: bob.id, login: 'bob', clients: [phone.keys] }
-  const proposal = (version: number, users: readonly object[] = []) => sign(version, users, undefined, { heir })
-  const take = (version: number, by = phone) => {
-    const accepted = { cloudId: cloud.id, transferVersion: version, keyring: hers }
-    const statement = encodeBase64url(signStatement('take-over', accepted, by.signer))
-    return bob.call('POST', `${path}/owner`, { body: { statement } })
-  }
-  return { ...started, transferVersion: proposal, take }
-}
-
-test('a cloud changes owner at once, and its agent gets the proof whenever it reports another owner', async () => {
-  const {
-    testApp,
-    alice,
-    bob,
-    cloud,
-    path,
-    keyring,
-    sign,
-    put,
-    follow,
-    transferVersion: proposal,
-    take,
-  } = await startTransfer()
-  const carol = await testApp.signUp('carol')
-  await put(1, sign(1, [{ account: 'carol', id: carol.id, allowance: {} }]))
-  await follow(1, 'carol')
-  expect((await take(1)).status).toBe(404)
-  const proposed = proposal(2, [{ account: 'carol', id: carol.id, allowance: {} }])
-  await put(2, proposed)
-  expect((await bob.call('GET', path)).json).toMatchObject({ owner: 'alice', transferVersion: 2 })
-  expect([codeOf(await take(1)), codeOf(await take(2, await newParty(3)))]).toEqual([
-    'wrong-statement',
-    'wrong-statement',
-  ])
-
-  const cluster = await createCluster(alice, [cloud])
-  await deploy(alice, cluster, { machines: [workers(1)] })
-  expect((await take(2)).json).toMatchObject({ code: 'cloud-in-use', detail: expect.stringContaining('of alice') })
-  await endDeployment(alice, cluster)
-  await sendReport(cloud, {
-    report: { ...REPORT, access: 2 },
-    clusters: [{ cluster, revision: 2, isEnding: true, machines: [] }],
-  })
-  expect([(await take(2)).status, (await take(2)).status]).toEqual([204, 204])
-
-  expect([await namesFor(alice), await namesFor(bob), await namesFor(carol)]).toEqual([[], ['north'], []])
-  const known = { access: 1, owner: alice.id, keyrings: [{ account: alice.id, version: 0 }] }
-  const reported = { newOwner: { accessList: proposed, takeOver: expect.any(String) }, keyrings: [keyring] }
-  expect((await sendReport(cloud, known)).json).toMatchObject(reported)
-  expect((await sendReport(cloud, { ...known, access: 2, owner: bob.id })).json['newOwner']).toBeUndefined()
-  expect((await sendReport(cloud, known)).json, 'its journal was lost').toMatchObject(reported)
-  expect((await bob.call('GET', `${path}/access`)).json).toMatchObject({ version: 2 })
-})
-
-test('an agent gets the proof even if it reports the former owner during the transfer', async () => {
-  const { testApp, alice, cloud, put, transferVersion: proposal, take } = await startTransfer()
-  const known = { report: { ...REPORT, access: 1 }, access: 1, owner: alice.id }
-  await put(1, proposal(1))
-  await sendReport(cloud, { ...known, access: 0 })
-
-  // Another write blocks the transfer, so the agent is still authenticated as Alice's.
-  const writing = Promise.withResolvers<void>()
-  const other = testApp.store.write(() => writing.promise)
-  const taken = take(1)
-  await passRounds()
-  const reported = sendReport(cloud, { ...known, report: { ...known.report, machines: 1 } })
-  await passRounds()
-  writing.resolve()
-  await Promise.all([other, reported])
-  expect((await taken).status).toBe(204)
-  expect((await sendReport(cloud, known)).json).toHaveProperty('newOwner')
-})
-
-test('a transfer offer that the agent no longer has is invalid after the store is restored', async () => {
-  const { put, transferVersion: proposal, take, follow } = await startTransfer()
-  await put(1, proposal(1))
-  await follow(2)
-  expect(codeOf(await take(1))).toBe('wrong-statement')
-})
-
 test('a user can give up a cloud once no cluster has machines there, until its owner shares it again', async () => {
   const { alice, bob, cloud, path, sign, put, follow } = await start()
   const user = { account: 'bob', id: bob.id, allowance: {} }
@@ -201,22 +112,11 @@ test('a user can give up a cloud once no cluster has machines there, until its o
   const declined = async () => (await alice.call('GET', `${path}/access`)).json['declined']
   await put(2, sign(2, [user, { account: 'carol', allowance: {} }]))
   await follow(2, 'bob', 'carol')
-  expect([await namesFor(bob), await declined()]).toEqual([[], [{ accountId: bob.id, login: 'bob', right: 'use' }]])
+  expect([await namesFor(bob), await declined()]).toEqual([[], [{ accountId: bob.id, login: 'bob' }]])
   await put(3, sign(3, []))
   await put(4, sign(4, [user]))
   expect([await namesFor(bob), await declined()]).toEqual([['north'], undefined])
   expect((await alice.call('DELETE', `${path}/share`)).status).toBe(400)
-})
-
-test('a user who declines the transfer of a cloud can still use it', async () => {
-  const { alice, bob, path, put, follow, transferVersion: proposal, take } = await startTransfer()
-  await put(1, proposal(1, [{ account: 'bob', id: bob.id, allowance: {} }]))
-  await follow(1, 'bob')
-  const decline = () => bob.call('DELETE', `${path}/owner`)
-  expect((await decline()).status).toBe(204)
-  expect((await bob.call('GET', path)).json).toMatchObject({ owner: 'alice' })
-  expect([codeOf(await decline()), codeOf(await take(1))]).toEqual(['right-missing', 'right-missing'])
-  expect((await alice.call('GET', `${path}/access`)).json['declined']).toMatchObject([{ login: 'bob', right: 'own' }])
 })
 
 test('unknown names are reported and counted', async () => {

@@ -153,17 +153,12 @@ test('a withdrawn version is gone for everyone except users whose machines have 
   expect((await token('DELETE', path, { headers: { 'if-match': '*' } })).status).toBe(204)
 })
 
-test('a published context keeps its name, and its listing follows an ownership transfer', async () => {
-  const { alice, bob, id, path } = await start()
+test('a published context keeps its name', async () => {
+  const { alice, path } = await start()
   const change = (body: object) => alice.call('PATCH', path, { body, headers: { 'if-match': '*' } })
   expect((await change({ name: 'cms' })).json).toMatchObject({ code: 'context-published' })
   expect((await change({ description: 'other notes' })).status).toBe(200)
   expect((await alice.call('DELETE', path, { headers: { 'if-match': '*' } })).json['code']).toBe('context-published')
-  await alice.call('PUT', `${path}/shares`, { body: { with: 'bob', right: 'own' } })
-  expect((await write(bob, `${path}/owner`, {})).status).toBe(204)
-  expect((await alice.call('GET', `${MARKET}/${id}`)).json).toMatchObject({ owner: 'bob' })
-  expect(await found(alice, 'owner=bob&name=atlas')).toEqual(['atlas'])
-  expect(await found(alice, 'owner=alice&name=atlas')).toEqual([])
 })
 
 test('a search matches words and prefixes in name, summary and tags, best match first', async () => {
@@ -253,10 +248,6 @@ test('users star and report entries; operators hide them from everyone not using
   await decide({ isHidden: false })
   expect(await found(bob, 'query=atlas')).toEqual(['atlas'])
   expect(listAt(await operator.call('GET', moderated), 'items')).toEqual([])
-  // Operators vouch for what this owner publishes, not for a later owner.
-  await alice.call('PUT', `${path}/shares`, { body: { with: 'bob', right: 'own' } })
-  await write(bob, `${path}/owner`, {})
-  expect((await bob.call('GET', entry)).json).toMatchObject({ owner: 'bob', isOfficial: false })
 })
 
 test('a cluster definition is published without owner-specific parts, once its contexts are published', async () => {
@@ -289,7 +280,7 @@ test('a cluster definition is published without owner-specific parts, once its c
 })
 
 test('the name of a context that was published never refers to another context', async () => {
-  const { alice, bob, id, path } = await start()
+  const { alice, id, path } = await start()
   const rename = (contextId: string, name: string) =>
     alice.call('PATCH', `${CONTEXTS}/${contextId}`, { body: { name }, headers: { 'if-match': '*' } })
   await withdraw(alice, id, 2)
@@ -298,9 +289,6 @@ test('the name of a context that was published never refers to another context',
 
   const created = await write(alice, CONTEXTS, { name: 'atlas', format: 'plain', body: 'another text' })
   const renamed = await rename(await create(alice, 'other'), 'atlas')
-  const ofBob = `${CONTEXTS}/${await create(bob, 'atlas')}`
-  await bob.call('PUT', `${ofBob}/shares`, { body: { with: 'alice', right: 'own' } })
-  const transferred = await write(alice, `${ofBob}/owner`, {})
-  for (const { json } of [created, renamed, transferred])
+  for (const { json } of [created, renamed])
     expect(json).toMatchObject({ code: 'name-taken', detail: expect.stringContaining('was published as "atlas"') })
 })

@@ -101,7 +101,7 @@ test('revoked invitations, invalid ones and those of a deleted group get the sam
   expect(refused.map(({ json }) => json['code'])).toEqual(Array(3).fill('invitation-unknown'))
 })
 
-test('only its members can refer to a group, and a group owns nothing', async () => {
+test('only its members can refer to a group', async () => {
   const { alice, bob, context, shares, invite, join } = await start()
   const own = textAt(await make(bob, CONTEXTS, { name: 'mine', format: 'plain', body: 'text' }), 'id')
   const share = async (right: string) => {
@@ -110,7 +110,7 @@ test('only its members can refer to a group, and a group owns nothing', async ()
   }
   expect(await share('read')).toBe('unknown-person')
   await join(bob, await invite())
-  expect([await share('read'), await share('own')]).toEqual([204, 'invalid-request'])
+  expect(await share('read')).toBe(204)
   expect(await seenBy(alice)).toEqual([['bob', 'read', 'alice/pool']])
   // The stronger of two rights applies.
   await alice.call('PUT', shares, { body: { with: 'bob', right: 'edit' } })

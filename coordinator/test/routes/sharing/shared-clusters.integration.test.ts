@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest'
 import { createTestApp, listAt, pick, type TestPerson } from '../../test-app.ts'
-import { createCloud, createCluster, sendReport, workers } from '../../test-cloud.ts'
+import { createCloud, createCluster } from '../../test-cloud.ts'
 import { silentMeshes } from '../../test-meshes.ts'
-import { deploy, endDeployment } from '../../test-signing.ts'
 
 /** Alice has a cluster with an agent in its definition. */
 async function start() {
@@ -50,45 +49,6 @@ test('an editor of a definition cannot choose the agents that admit members', as
   ])
   expect((await define(alice, [{ name: 'north', agents: [stranger] }])).status).toBe(200)
   expect((await alice.call('GET', path)).text).toContain(stranger.peer)
-})
-
-test('a definition is transferred with its versions, but without anything created from it', async () => {
-  const { testApp, alice, bob, cloud, path, share, define } = await start()
-  const carol = await testApp.signUp('carol')
-  const once = (key: string) => ({ headers: { 'idempotency-key': key } })
-  const context = { format: 'plain', body: '' }
-  await alice.call('POST', '/api/v2/contexts', { body: { name: 'web', ...context }, ...once('web') })
-  // Transferred earlier.
-  await bob.call('POST', '/api/v2/contexts', { body: { name: 'queue', ...context }, ...once('queue') })
-  await define(alice, [{ name: 'north' }], ['web@3', 'queue', 'bob/own', 'carol/other@2'])
-  await alice.call('PUT', `${path}/shares`, { body: { with: 'carol', right: 'own' } })
-  await share('own')
-  expect((await bob.call('POST', `${path}/owner`)).status).toBe(204)
-  expect([(await alice.call('GET', path)).status, (await bob.call('GET', path)).status]).toEqual([404, 404])
-  const [taken, ...others] = listAt(await bob.call('GET', '/api/v2/clusters'), 'items')
-  expect([taken, others]).toMatchObject([{ name: 'farm', version: 2 }, []])
-  const next = `/api/v2/clusters/${taken?.['id']}`
-  const { text, ...found } = await bob.call('GET', next)
-  expect(listAt(found as never, 'definition.services').map((service) => service['context'])).toEqual([
-    ...['alice/web@3', 'queue', 'own', 'carol/other@2'],
-  ])
-  expect(text).not.toContain(cloud.identity.peer)
-  expect((await carol.call('GET', next)).json).toMatchObject({ owner: 'bob', right: 'edit' })
-  expect(listAt(await bob.call('GET', `${next}/costs`), 'items')).toEqual([])
-})
-
-test('a cluster with machines cannot be transferred, and the error gives the next step', async () => {
-  const { alice, bob, cloud, path, share } = await start()
-  await share('own')
-  const clusterId = path.split('/').at(-1) ?? ''
-  expect((await deploy(alice, clusterId, { machines: [workers(1)] })).status).toBe(200)
-  const refused = await bob.call('POST', `${path}/owner`)
-  expect(refused.json).toMatchObject({ code: 'cluster-deployed', hint: expect.stringContaining('make your own copy') })
-  expect(await share('own')).toBe(400)
-  await endDeployment(alice, clusterId)
-  const reports = [{ cluster: clusterId, revision: 2, isEnding: true, machines: [] }]
-  await sendReport(cloud, { clusters: reports })
-  expect((await bob.call('POST', `${path}/owner`)).status).toBe(204)
 })
 
 test('the shares of a deleted cluster are removed', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { bearer, createTestApp, listAt, pick, type TestAppOptions, type TestPerson, textAt } from '../../test-app.ts'
+import { bearer, createTestApp, listAt, type TestAppOptions, type TestPerson, textAt } from '../../test-app.ts'
 
 const PATH = '/api/v2/contexts'
 let keys = 0
@@ -47,11 +47,9 @@ test('each right allows its own actions and includes the weaker rights', async (
     expect((await share('bob', right)).status).toBe(204)
     expect(await tries(), right).toEqual([200, 403, 403, 403, 403, 403])
   }
-  for (const right of ['edit', 'own']) {
-    await share('bob', right)
-    expect(await tries(), right).toEqual([200, 201, 403, 403, 403, 403])
-  }
-  expect((await bob.call('GET', path)).json).toMatchObject({ owner: 'alice', right: 'own', latest: { version: 3 } })
+  await share('bob', 'edit')
+  expect(await tries()).toEqual([200, 201, 403, 403, 403, 403])
+  expect((await bob.call('GET', path)).json).toMatchObject({ owner: 'alice', right: 'edit', latest: { version: 2 } })
 })
 
 test("lists show what is shared, by whom and with which right; shared names never shadow the user's own", async () => {
@@ -107,45 +105,6 @@ test('guessing names is soon rate limited, even for names that exist', async () 
   expect(await sharedWith(bob)).toEqual([])
   await testApp.clock.advance(60_000)
   expect((await share('bob', 'read')).status).toBe(204)
-})
-
-test('a context is transferred when the recipient accepts, and its former owner keeps nothing', async () => {
-  const { alice, bob, mallory, path, share } = await start()
-  await share('mallory', 'read')
-  await share('bob', 'edit')
-  expect((await bob.call('POST', `${path}/owner`)).status).toBe(403)
-  await share('bob', 'own')
-  const usedBefore = pick(await bob.call('GET', '/api/v2/session'), 'storage.usedBytes')
-  expect((await alice.call('GET', path)).json['owner']).toBeUndefined()
-  expect((await bob.call('POST', `${path}/owner`)).status).toBe(204)
-  expect((await bob.call('GET', path)).json['owner']).toBeUndefined()
-  expect((await alice.call('GET', path)).status).toBe(404)
-  // The response to her create request is still stored, but she no longer has access to it.
-  expect((await write(alice, PATH, { name: 'web', format: 'plain', body: 'the first text' }, 'first')).status).toBe(404)
-  expect(pick(await bob.call('GET', '/api/v2/session'), 'storage.usedBytes')).toBeGreaterThan(Number(usedBefore))
-  expect(pick(await alice.call('GET', '/api/v2/session'), 'storage.usedBytes')).toBe(0)
-  expect(await sharedWith(mallory)).toEqual([['bob', 'web', 'read']])
-  expect(listAt(await bob.call('GET', `${path}/shares`), 'items').map(({ with: name }) => name)).toEqual(['mallory'])
-})
-
-test('other recipients of a transfer offer cannot take a context from its new owner', async () => {
-  const { bob, mallory, path, share } = await start()
-  await share('bob', 'own')
-  await share('mallory', 'own')
-  expect((await bob.call('POST', `${path}/owner`)).status).toBe(204)
-  expect((await mallory.call('POST', `${path}/owner`)).json['code']).toBe('right-missing')
-  expect((await mallory.call('GET', path)).json).toMatchObject({ owner: 'bob', right: 'edit' })
-})
-
-test("a context is not transferred if the recipient's quota is full or the name is taken", async () => {
-  const { bob, path, share } = await start({ limits: { contextsPerAccount: 1 } })
-  await share('bob', 'own')
-  const own = await write(bob, PATH, { name: 'web', format: 'plain', body: 'my own' })
-  const take = async () => (await bob.call('POST', `${path}/owner`)).json['code']
-  expect(await take()).toBe('name-taken')
-  await bob.call('PATCH', `${PATH}/${textAt(own, 'id')}`, { body: { name: 'mine' }, headers: { 'if-match': '*' } })
-  expect(await take()).toBe('too-many')
-  expect(await sharedWith(bob)).toEqual([['alice', 'web', 'own']])
 })
 
 test('a recipient can give up a share, and it is removed with either account', async () => {

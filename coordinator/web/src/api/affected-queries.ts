@@ -35,10 +35,9 @@ export const AFFECTED_BY_EVENT: Readonly<Record<EventType, readonly QuerySubject
   'context-version-published': ['contexts'],
   'context-deleted': ['contexts'],
   'market-changed': ['market', 'contexts', 'clusters'],
-  'share-changed': ['contexts', 'clusters', 'machines', 'clouds'],
-  'owner-changed': ['contexts', 'clusters', 'machines', 'clouds'],
+  'share-changed': ['contexts', 'clusters', 'clouds'],
   // Group membership determines access to everything shared with the group.
-  'group-changed': ['groups', 'contexts', 'clusters', 'machines', 'clouds'],
+  'group-changed': ['groups', 'contexts', 'clusters', 'clouds'],
   'pairing-claimed': [],
   'pairing-rejected': [],
   'pairing-completed': ['machines'],

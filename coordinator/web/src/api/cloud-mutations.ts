@@ -55,15 +55,6 @@ export function useRemoveSharedCloud(id: string) {
   })
 }
 
-/** Declines an incoming ownership transfer of a cloud. */
-export function useDeclineTransfer(id: string) {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: () => api.clouds.declineTransfer(id),
-    onSuccess: () => client.invalidateQueries({ queryKey: ['clouds'] }),
-  })
-}
-
 function takeCloud(client: QueryClient, cloud: Cloud): Promise<void> {
   client.setQueryData(cloudQuery(cloud.id).queryKey, cloud)
   return client.invalidateQueries({ queryKey: ['clouds', 'list'] })

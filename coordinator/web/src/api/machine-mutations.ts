@@ -22,21 +22,3 @@ export function useForgetMachine() {
     },
   })
 }
-
-/** Declines another user's request for access to a machine. */
-export function useDeclineAccess(id: string) {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: (accountId: string) => api.machines.declineAccess(id, accountId),
-    onSettled: () => client.invalidateQueries({ queryKey: ['machines'] }),
-  })
-}
-
-/** Requests access to a machine from its owner. */
-export function useRequestAccess(id: string) {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: () => api.machines.requestAccess(id),
-    onSuccess: () => client.invalidateQueries({ queryKey: ['machines'] }),
-  })
-}

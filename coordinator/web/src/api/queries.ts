@@ -103,16 +103,6 @@ export const machinesQuery = queryOptions({
   refetchInterval: 30_000,
 })
 
-/** Machines shared with the account, most recently paired first. */
-export const sharedMachinesQuery = queryOptions({
-  queryKey: ['machines', 'shared'],
-  queryFn: async ({ signal }) => {
-    const items = await allItems((page) => api.machines.list({ ...page, isShared: true }), { signal })
-    return items.toSorted((a, b) => b.pairedAt.localeCompare(a.pairedAt))
-  },
-  refetchInterval: 30_000,
-})
-
 /** One machine with its ETag. */
 export function machineQuery(id: string) {
   return queryOptions({

@@ -37,14 +37,13 @@ export function CloudTable({ clouds }: { readonly clouds: readonly Cloud[] }) {
 
 function CloudName({ cloud }: { readonly cloud: Cloud }) {
   const { driver, account } = cloud.report ?? {}
-  const transferNote = cloud.transferVersion === undefined ? undefined : 'transfer pending'
   return (
     <div>
       <Link to="/clouds/$id" params={{ id: cloud.id }} className="row-link breakable">
         {referenceOf(cloud)}
       </Link>
       <Text size="xs" c="dimmed" className="breakable">
-        {[transferNote, driver, account?.id, account?.region].filter((part) => part !== undefined).join(' · ')}
+        {[driver, account?.id, account?.region].filter((part) => part !== undefined).join(' · ')}
       </Text>
     </div>
   )

@@ -4,15 +4,7 @@ import {
   throughCoordinator,
 } from '@muster/clusters/operations/cloud-machines.ts'
 import { deleteVolume, type ListedVolume } from '@muster/clusters/operations/volumes.ts'
-import {
-  cancelCloudTransfer,
-  proposeCloudTransfer,
-  readCloudUsers,
-  renewCloudUsers,
-  shareCloud,
-  takeOverCloud,
-  unshareCloud,
-} from '@muster/protocol/orders/cloud-users.ts'
+import { readCloudUsers, renewCloudUsers, shareCloud, unshareCloud } from '@muster/protocol/orders/cloud-users.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import type { CloudMachine, MachineAction } from '@muster/protocol/wire/clusters/cloud-machines.ts'
 import type { CloudAllowance } from '@muster/protocol/wire/clusters/clouds.ts'
@@ -74,21 +66,6 @@ export function useRenewUsers(cloudId: string) {
   return useSigned(({ client }, accounts: readonly string[]) =>
     renewCloudUsers(client, cloudId, ({ account }) => accounts.includes(account)),
   )
-}
-
-/** Requests an ownership transfer to the given username. */
-export function useRequestTransfer(cloudId: string) {
-  return useSigned(({ client }, login: string) => proposeCloudTransfer(client, cloudId, login))
-}
-
-/** Cancels a pending ownership transfer. */
-export function useCancelTransfer(cloudId: string) {
-  return useSigned<void, void>(({ client }) => cancelCloudTransfer(client, cloudId))
-}
-
-/** Accepts an incoming ownership transfer. */
-export function useAcceptTransfer(cloudId: string) {
-  return useSigned<void, void>(({ client }) => takeOverCloud(client, cloudId))
 }
 
 /** Wraps a mutation that needs this browser's signing key. */

@@ -10,7 +10,6 @@ import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { type Column, RowTable } from '../shell/row-table.tsx'
 import { RemoveSharedCloud } from './remove-shared-cloud.tsx'
 import { ShareCloud } from './share-cloud.tsx'
-import { TransferCloud } from './transfer-cloud.tsx'
 import { useCloudUsers, useRenewUsers, useUnshareCloud } from './use-cloud-users.ts'
 
 /**
@@ -19,7 +18,6 @@ import { useCloudUsers, useRenewUsers, useUnshareCloud } from './use-cloud-users
  */
 export function UserSection({ cloud }: { readonly cloud: Cloud }) {
   const title = cloud.owner === undefined ? 'Access' : 'Your limits'
-  // The recipient of a pending transfer has no access yet.
   if (cloud.owner !== undefined && guestsOf(cloud, undefined).length === 0) return null
   return (
     <Paper component="section" withBorder p="md" aria-label={title}>
@@ -148,7 +146,6 @@ function OwnUsers({ cloud, title }: { readonly cloud: Cloud; readonly title: str
         <SignAgain
           what="The access list"
           staleReason={list.data.staleReason}
-          follower="cloud agent"
           names={list.data.void.map(({ account }) => account)}
           isPending={renew.isPending}
           error={renew.error}
@@ -156,7 +153,6 @@ function OwnUsers({ cloud, title }: { readonly cloud: Cloud; readonly title: str
         />
       )}
       <GuestTable label={title} guests={guests} columns={canChange ? [...COLUMNS, change] : COLUMNS} />
-      {canChange && <TransferCloud cloudId={id} users={list.data} />}
     </Stack>
   )
 }

@@ -7,7 +7,7 @@ import {
 } from '@muster/clusters/deploy/administrators.ts'
 import { keysFingerprint } from '@muster/protocol/orders/keys-fingerprint.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
-import type { Guest } from '@muster/protocol/wire/machines/machine-access.ts'
+import type { Administrator } from '@muster/protocol/wire/clusters/signed-clusters.ts'
 import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query'
 import { type FormEvent, useState } from 'react'
 import { ensureOwner } from '../orders/owner-query.ts'
@@ -131,7 +131,8 @@ function useAdministrators(cluster: Cluster) {
       mutationFn: async (login: string) => await findAdministrator(await client(), cluster, login, {}),
     }),
     add: useMutation({
-      mutationFn: async (guest: Guest) => await addAdministrator(await client(), cluster, guest, { now: Date.now() }),
+      mutationFn: async (guest: Administrator) =>
+        await addAdministrator(await client(), cluster, guest, { now: Date.now() }),
       onSuccess,
     }),
     remove: useMutation({

@@ -4,7 +4,7 @@ export const CLUSTER_TABS = {
   Machines: ['machines'],
   Costs: ['costs'],
   Settings: ['definition', 'users', 'volumes', 'sharing', 'market', 'delete'],
-  Diagnostics: ['events', 'scaling', 'network', 'mesh', 'members', 'services'],
+  Diagnostics: ['events', 'scaling', 'network', 'services'],
 } as const
 
 /** A section of the cluster page. */

@@ -10,7 +10,7 @@ import { ClusterCosts } from '../usage/cluster-costs.tsx'
 import { CLUSTER_TABS, type ClusterSection } from './cluster-search.ts'
 import { OverviewTab } from './overview-tab.tsx'
 
-// These are loaded lazily so that the Overview does not wait for the planner, the editor and the graph library.
+// These are loaded lazily so that the Overview does not wait for the planner and the editor.
 const MachinesTab = lazy(async () => ({ default: (await import('../deployment/machines-tab.tsx')).MachinesTab }))
 const MachinePanel = lazy(async () => ({
   default: (await import('../deployment/machines/machine-panel.tsx')).MachinePanel,

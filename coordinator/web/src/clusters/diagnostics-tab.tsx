@@ -10,7 +10,7 @@ import { useDeployment } from '../deployment/use-deployment.ts'
 import { QueryView } from '../shell/query-view.tsx'
 import { ExplainMachines } from '../usage/explain-machines.tsx'
 import type { ClusterSection } from './cluster-search.ts'
-import { MeshView } from './mesh-view.tsx'
+import { ServicesView } from './services-view.tsx'
 
 /** One section of a cluster's Diagnostics tab. */
 export function DiagnosticsTab({ cluster, section }: { readonly cluster: Cluster; readonly section: ClusterSection }) {
@@ -19,10 +19,8 @@ export function DiagnosticsTab({ cluster, section }: { readonly cluster: Cluster
       return <Scaling cluster={cluster} />
     case 'network':
       return <Network cluster={cluster} />
-    case 'mesh':
-    case 'members':
     case 'services':
-      return <MeshView cluster={cluster} tab={section} />
+      return <ServicesView cluster={cluster} />
     default:
       return <ClusterLog clusterId={cluster.id} />
   }

@@ -24,7 +24,7 @@ export function TerminateMachines({ cluster }: { readonly cluster: Cluster }) {
   const action = count === 0 ? 'Stop deployment' : `Terminate ${formatCount(count, 'machine')}`
   return (
     <Stack gap="xs" align="flex-start">
-      <Text size="sm">Terminate all machines but keep the definition, so you can redeploy or transfer it later.</Text>
+      <Text size="sm">Terminate all machines but keep the definition, so you can redeploy it later.</Text>
       <Button color="red" variant="light" onClick={dialog.open}>
         {action}
       </Button>

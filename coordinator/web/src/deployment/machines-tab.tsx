@@ -46,7 +46,7 @@ export function MachinesTab({ cluster, clouds, planned, onPlan }: MachinesTabPro
             return data === null ? (
               <Stack gap="lg">
                 {list}
-                <NotDeployed cluster={cluster} onPlan={() => onPlan([])} />
+                <NotDeployed cluster={cluster} hasJoinedMachines={rows.length > 0} onPlan={() => onPlan([])} />
               </Stack>
             ) : (
               <Stack gap="lg">

@@ -5,15 +5,22 @@ import { Link } from '@tanstack/react-router'
 import { QueryView } from '../shell/query-view.tsx'
 import { useUsableClouds } from './use-usable-clouds.ts'
 
+interface NotDeployedProps {
+  readonly cluster: Cluster
+  /** @default false */
+  readonly hasJoinedMachines?: boolean
+  readonly onPlan: () => void
+}
+
 /** Empty state for a cluster that has not been deployed. */
-export function NotDeployed({ cluster, onPlan }: { readonly cluster: Cluster; readonly onPlan: () => void }) {
+export function NotDeployed({ cluster, hasJoinedMachines = false, onPlan }: NotDeployedProps) {
   const clouds = useUsableClouds(cluster)
   return (
     <QueryView query={clouds} what="clouds">
       {(all) => (
         <EmptyState
           icon={<IconRocket />}
-          title="This cluster has no machines yet"
+          title={hasJoinedMachines ? 'No machines have been launched in a cloud' : 'This cluster has no machines yet'}
           description={
             all.length === 0
               ? 'Add a cloud to launch machines for this cluster. It takes a few minutes.'

@@ -32,7 +32,7 @@ export function ContextSection({ machine, connection, view }: ContextSectionProp
   // New versions are sent by the client that saves them, so only contexts that the user can edit can be applied
   // automatically.
   const known = contexts?.find(({ id }) => id === context?.id)
-  const isFollowable = machine.owner === undefined && known !== undefined && includesRight(known.right, 'edit')
+  const isFollowable = known !== undefined && includesRight(known.right, 'edit')
   return (
     <Paper component="section" withBorder p="md" aria-label="Context">
       <Stack>
@@ -45,17 +45,15 @@ export function ContextSection({ machine, connection, view }: ContextSectionProp
             {connection !== undefined && view?.undo !== undefined && (
               <UndoApply connection={connection} view={view} undo={view.undo} />
             )}
-            {(machine.owner === undefined || connection !== undefined) && (
-              <Button
-                variant={context === undefined ? 'filled' : 'default'}
-                leftSection={<IconSwitchHorizontal size={16} />}
-                renderRoot={(props) => (
-                  <Link to="/machines/$id/apply" params={{ id: machine.id }} search={{}} {...props} />
-                )}
-              >
-                {context === undefined ? 'Choose a context' : 'Change context'}
-              </Button>
-            )}
+            <Button
+              variant={context === undefined ? 'filled' : 'default'}
+              leftSection={<IconSwitchHorizontal size={16} />}
+              renderRoot={(props) => (
+                <Link to="/machines/$id/apply" params={{ id: machine.id }} search={{}} {...props} />
+              )}
+            >
+              {context === undefined ? 'Choose a context' : 'Change context'}
+            </Button>
           </Group>
         </Group>
         {latest !== undefined && context?.id !== undefined && (

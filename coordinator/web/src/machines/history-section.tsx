@@ -37,7 +37,7 @@ export function HistorySection({ history }: { readonly history: readonly History
 }
 
 function EntryTitle({ entry }: { readonly entry: HistoryEntry }) {
-  const { context, by, summary } = entry
+  const { context, summary } = entry
   const outcome = describeOutcome(summary)
   return (
     <Group gap="xs">
@@ -47,7 +47,6 @@ function EntryTitle({ entry }: { readonly entry: HistoryEntry }) {
       <Text size="sm" className="breakable">
         {context.name}
         {context.version !== undefined && `, version ${context.version}`}
-        {by !== undefined && `, by ${by}`}
       </Text>
       <Text size="sm" c="dimmed" component="div">
         <AgeText at={summary.finishedAt} />

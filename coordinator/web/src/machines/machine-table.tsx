@@ -40,11 +40,6 @@ export function MachineName({ machine }: { readonly machine: Machine }) {
       <Text size="xs" c="dimmed" className="breakable">
         {where.join(' · ')}
       </Text>
-      {machine.waiting !== undefined && (
-        <Text size="xs" className="breakable">
-          {machine.waiting.join(', ')} {machine.waiting.length === 1 ? 'is' : 'are'} waiting for approval
-        </Text>
-      )}
     </div>
   )
 }

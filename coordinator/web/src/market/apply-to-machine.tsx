@@ -1,10 +1,9 @@
 import { Button, Stack, Text } from '@mantine/core'
 import { useDisclosure } from '@mantine/hooks'
-import { includesRight, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { IconCpu } from '@tabler/icons-react'
 import { useQuery } from '@tanstack/react-query'
 import { Link } from '@tanstack/react-router'
-import { machinesQuery, sharedMachinesQuery } from '../api/queries.ts'
+import { machinesQuery } from '../api/queries.ts'
 import { Dialog } from '../shell/dialog.tsx'
 
 interface ApplyToMachineProps {
@@ -14,10 +13,8 @@ interface ApplyToMachineProps {
 
 /** Button and dialog for applying a context to an already paired machine. Renders nothing if the user has none. */
 export function ApplyToMachine({ contextId, version }: ApplyToMachineProps) {
-  const { data: own = [] } = useQuery(machinesQuery)
-  const { data: shared = [] } = useQuery(sharedMachinesQuery)
+  const { data: machines = [] } = useQuery(machinesQuery)
   const [isOpen, dialog] = useDisclosure(false)
-  const machines = [...own, ...shared.filter(({ right }) => includesRight(right, 'use'))]
   if (machines.length === 0) return null
   return (
     <>
@@ -36,7 +33,7 @@ export function ApplyToMachine({ contextId, version }: ApplyToMachineProps) {
                   search={{ context: contextId, version }}
                   className="row-link breakable"
                 >
-                  {referenceOf(machine)}
+                  {machine.name}
                 </Link>
                 <Text size="xs" c="dimmed">
                   {machine.status.context === undefined ? 'no context yet' : `uses ${machine.status.context.name}`}

@@ -10,10 +10,10 @@ import {
 import { browserName } from '@muster/protocol/format/browser-name.ts'
 import { type OwnerClient, openClient } from '@muster/protocol/orders/client.ts'
 import { createClientKey, openKeyClient } from '@muster/protocol/orders/client-key.ts'
-import type { KeyedMachine } from '@muster/protocol/orders/guest-keys.ts'
 import type { NewcomerLink } from '@muster/protocol/orders/link.ts'
 import { type OwnedMachine, openMachine } from '@muster/protocol/orders/owned-machine.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import {
   type QueryClient,
   queryOptions,
@@ -80,7 +80,7 @@ export async function ensureOwner(queries: QueryClient): Promise<Owner> {
  *
  * @throws {OrderError} unknown-machine
  */
-export function connectTo(owner: Owner, machine: KeyedMachine, signal: AbortSignal): OwnedMachine {
+export function connectTo(owner: Owner, machine: Pick<Machine, 'id' | 'keys'>, signal: AbortSignal): OwnedMachine {
   return openMachine(owner.client, owner.client.keysOf(machine), { clock: browserClock, signal })
 }
 

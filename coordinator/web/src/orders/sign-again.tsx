@@ -9,8 +9,6 @@ interface SignAgainProps {
   /** Name of the list, used at the start of the heading. */
   readonly what: string
   readonly staleReason: StaleReason
-  /** The party that enforces the list, such as "machine". */
-  readonly follower: string
   /** Names currently on the list. */
   readonly names: readonly string[]
   readonly isPending: boolean
@@ -20,7 +18,7 @@ interface SignAgainProps {
 }
 
 /** Lets the owner review an access list that is no longer valid, choose who stays on it, and sign it again. */
-export function SignAgain({ what, staleReason, follower, names, isPending, error, onSign }: SignAgainProps) {
+export function SignAgain({ what, staleReason, names, isPending, error, onSign }: SignAgainProps) {
   const [left, setLeft] = useState<readonly string[]>([])
   const kept = names.filter((name) => !left.includes(name))
   const toggle = (name: string) => setLeft(left.includes(name) ? left.filter((one) => one !== name) : [...left, name])
@@ -28,7 +26,7 @@ export function SignAgain({ what, staleReason, follower, names, isPending, error
     <Alert color="yellow" variant="light" icon={<IconKey />} title={`${what} must be signed again`}>
       <Stack gap="xs">
         {error !== null && <ProblemAlert error={error} />}
-        <Text size="sm">{formatStaleList(staleReason, { client: 'browser', follower })}</Text>
+        <Text size="sm">{formatStaleList(staleReason, 'browser')}</Text>
         {names.length === 0 && <Text size="sm">The list is empty.</Text>}
         {names.map((name) => (
           <Checkbox

@@ -16,7 +16,6 @@ import { DashboardSection } from '../dashboard/dashboard-section.tsx'
 import { NextSteps } from '../dashboard/next-steps.tsx'
 import { needsAttention } from '../machines/machine-state.tsx'
 import { MachineTable } from '../machines/machine-table.tsx'
-import { SharedMachines } from '../machines/shared-machine-table.tsx'
 import { Page } from '../shell/page.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 import { UnlessStale } from '../status/unless-stale.tsx'
@@ -102,7 +101,6 @@ export function DashboardPage() {
           )
         }
       </QueryView>
-      <SharedMachines />
       <Suspense>{shownClusters.length > 0 && <RecentEvents clusters={shownClusters} />}</Suspense>
     </Page>
   )

@@ -5,7 +5,6 @@ export const RIGHT_CHOICES: readonly { readonly value: Right; readonly label: st
   { value: 'read', label: 'view' },
   { value: 'use', label: 'use' },
   { value: 'edit', label: 'edit' },
-  { value: 'own', label: 'take ownership' },
 ]
 
 /** Returns the label for a permission. */

@@ -27,7 +27,7 @@ export function ShareList({ kind, thing, shares }: ShareListProps) {
                   <b>{share.with}</b> can {formatRight(share.right)}
                 </Text>
                 <Text size="xs" c="dimmed" component="div">
-                  {share.right === 'own' ? 'Transfer requested' : 'Shared'} <AgeText at={share.sharedAt} />
+                  Shared <AgeText at={share.sharedAt} />
                 </Text>
               </Stack>
               <Button

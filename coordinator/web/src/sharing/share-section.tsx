@@ -40,7 +40,7 @@ export function ShareSection({ kind, thing, children }: ShareSectionProps) {
 
 function ShareForm({ kind, thing }: Pick<ShareSectionProps, 'kind' | 'thing'>) {
   const [name, setName] = useState('')
-  const [right, setRight] = useState<Right>(kind.defaultRight ?? 'use')
+  const [right, setRight] = useState<Right>('use')
   const share = useShare(kind, thing.id)
   const { data: groups = { items: [], proven: [] } } = useQuery(groupsQuery)
   const target = name.trim()

@@ -8,12 +8,6 @@ export interface SharedKind {
   readonly subject: QuerySubject
   /** The available permissions, each with a description. */
   readonly rights: Readonly<Partial<Record<Right, string>>>
-  /** The preselected permission. @default use */
-  readonly defaultRight?: Right
-  /** Explains the effect of accepting an ownership transfer. */
-  readonly transferNote?: string
-  /** Whether the resource's URL changes after a transfer. @default false */
-  readonly movesOnTransfer?: boolean
 }
 
 /** A resource that can be shared. */

@@ -1,4 +1,4 @@
-import { Badge, Stack, Title } from '@mantine/core'
+import { Stack, Title } from '@mantine/core'
 import { useId } from 'react'
 import { type Column, RowTable } from '../shell/row-table.tsx'
 import { formatRight } from './format-right.ts'
@@ -16,8 +16,7 @@ export const SHARED_COLUMNS: readonly Column<Shareable>[] = [
   { label: 'Owner', cell: ({ owner }) => owner },
   {
     label: 'Permission',
-    cell: ({ right = 'read' }) =>
-      right === 'own' ? <Badge variant="light">Transfer pending</Badge> : formatRight(right),
+    cell: ({ right = 'read' }) => formatRight(right),
   },
 ]
 

@@ -24,12 +24,3 @@ export function useUnshare({ api, subject }: SharedKind, id: string) {
     onSuccess: () => client.invalidateQueries({ queryKey: [subject] }),
   })
 }
-
-/** Accepts an incoming ownership transfer. */
-export function useAcceptShareTransfer({ api, subject }: SharedKind, id: string) {
-  const client = useQueryClient()
-  return useMutation({
-    mutationFn: () => api.takeOver(id),
-    onSuccess: () => client.invalidateQueries({ queryKey: [subject] }),
-  })
-}

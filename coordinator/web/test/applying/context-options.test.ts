@@ -15,7 +15,7 @@ function context(id: string, name: string): Context {
     createdAt: AT,
     machineCount: 0,
   } as const
-  return { id, name, description: '', latest, uses: [], createdAt: AT, updatedAt: AT, right: 'own' }
+  return { id, name, description: '', latest, uses: [], createdAt: AT, updatedAt: AT, right: 'edit' }
 }
 
 function entry(id: string, name: string, more: Partial<MarketEntry> = {}): MarketEntry {

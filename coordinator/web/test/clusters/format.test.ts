@@ -2,15 +2,9 @@ import { shortPeer } from '@muster/clusters/definition/slots.ts'
 import { expect, test } from 'vitest'
 import { decodeClusterSearch } from '../../src/clusters/cluster-search.ts'
 import { offsetOf } from '../../src/clusters/definition/text-offset.ts'
-import {
-  describeConnection,
-  formatRtt,
-  formatShortDuration,
-  timeOfAge,
-} from '../../src/clusters/members/format-member.ts'
+import { formatShortDuration, timeOfAge } from '../../src/clusters/members/format-member.ts'
 import { findStaleness } from '../../src/clusters/members/freshness.ts'
 import { STALE_AFTER_MS } from '../../src/status/staleness.ts'
-import { COORDINATOR, connected, memberAt } from './sample-mesh.ts'
 
 test.each([
   [0, '0 s'],
@@ -27,14 +21,6 @@ test('a PeerId is abbreviated to its end', () => {
   expect(shortPeer(`12D3Koo${'1'.repeat(37)}abcdefgh`)).toBe('…abcdefgh')
 })
 
-test('connections are shown with their route and round-trip time', () => {
-  expect(describeConnection(COORDINATOR)).toBe('self')
-  expect(describeConnection(memberAt('cern', 'web', 0))).toBe('indirect (seen by other members)')
-  expect(describeConnection(memberAt('cern', 'web', 0, connected()))).toBe('direct, 2.3 ms')
-  expect(describeConnection(memberAt('cern', 'web', 0, connected(true)))).toBe('relayed, 2.3 ms')
-  expect(formatRtt(123.4)).toBe('123 ms')
-})
-
 test('an age is measured from when the response arrived', () => {
   expect(timeOfAge(5_000, Date.parse('2026-01-01T00:00:05Z'))).toBe('2026-01-01T00:00:00.000Z')
 })
@@ -48,7 +34,7 @@ test('fresh member data is current; old data, or data from a coordinator outside
 })
 
 test('the URL keeps the tab and drops invalid values', () => {
-  expect(decodeClusterSearch({ tab: 'members', more: 1 })).toEqual({ tab: 'members' })
+  expect(decodeClusterSearch({ tab: 'services', more: 1 })).toEqual({ tab: 'services' })
   expect(decodeClusterSearch({ tab: 'constructor' })).toEqual({})
 })
 

@@ -8,9 +8,8 @@ import { Login } from './accounts.ts'
  * - `read`: view it
  * - `use`: apply or deploy it
  * - `edit`: add versions
- * - `own`: become its owner upon accepting
  */
-export const Right = Type.Union([Type.Literal('read'), Type.Literal('use'), Type.Literal('edit'), Type.Literal('own')])
+export const Right = Type.Union([Type.Literal('read'), Type.Literal('use'), Type.Literal('edit')])
 export type Right = Static<typeof Right>
 
 /** All access levels, lowest first. */

@@ -1,10 +1,9 @@
 import { type Static, Type } from 'typebox'
 import { AccountId, Login } from '../accounts/accounts.ts'
 import { GroupId } from '../accounts/groups.ts'
-import { Keyring, MAX_CLIENTS, PartyKeys, StatementText } from '../accounts/keyring.ts'
+import { BaseVersion, MAX_CLIENTS, PartyKeys } from '../accounts/keyring.ts'
 import { Audience } from '../accounts/sharing.ts'
-import { AccessText, Guest } from '../machines/machine-access.ts'
-import { CloudId, MAX_CLOUD_USERS } from './cloud-agents.ts'
+import { AccessText, CloudId, MAX_CLOUD_USERS } from './cloud-agents.ts'
 import { CloudAllowance } from './clouds.ts'
 
 /*
@@ -32,11 +31,17 @@ export const CloudAccess = Type.Object({
   cloudId: CloudId,
   version: Type.Integer({ minimum: 1 }),
   users: Type.Array(SignedUser, { maxItems: MAX_CLOUD_USERS }),
-  /** The recipient of a pending ownership transfer, with their clients' keys. */
-  heir: Type.Optional(Guest),
 })
 export type CloudAccess = Static<typeof CloudAccess>
 
+/** `PUT /clouds/{id}/access`: must be based on the version that `GET` returns (409 `keyring-changed`). */
+export const AccessChange = Type.Object({
+  version: Type.Integer({ minimum: 1 }),
+  /** The base version, if it is not `version - 1`. */
+  after: Type.Optional(BaseVersion),
+  statement: AccessText,
+})
+export type AccessChange = Static<typeof AccessChange>
 /** `GET /clouds/{id}/access?with=NAME`: also resolves a user or group name (404 `unknown-person`). */
 export const CloudAccessQuery = Type.Object({ with: Type.Optional(Audience) })
 
@@ -48,11 +53,10 @@ export const FoundUser = Type.Object({
 })
 export type FoundUser = Static<typeof FoundUser>
 
-/** A user who has declined access to a cloud, or its ownership. */
+/** A user who has declined access to a cloud. */
 export const DeclinedCloud = Type.Object({
   accountId: AccountId,
   login: Login,
-  right: Type.Union([Type.Literal('use'), Type.Literal('own')]),
 })
 export type DeclinedCloud = Static<typeof DeclinedCloud>
 
@@ -67,19 +71,3 @@ export const StoredCloudAccess = Type.Object({
   found: Type.Optional(FoundUser),
 })
 export type StoredCloudAccess = Static<typeof StoredCloudAccess>
-
-/**
- * Accepts the ownership of a cloud. It is signed by one of the recipient's clients that the transfer names (purpose
- * `take-over`). From then on, the agent trusts only lists signed by this keyring.
- */
-export const CloudTakeOver = Type.Object({
-  cloudId: CloudId,
-  /** Version of the `CloudAccess` that proposes the transfer. */
-  transferVersion: Type.Integer({ minimum: 1 }),
-  keyring: Keyring,
-})
-export type CloudTakeOver = Static<typeof CloudTakeOver>
-
-/** `POST /clouds/{id}/owner`: a signed `CloudTakeOver`. */
-export const NewCloudOwner = Type.Object({ statement: StatementText })
-export type NewCloudOwner = Static<typeof NewCloudOwner>

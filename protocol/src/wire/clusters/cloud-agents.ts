@@ -3,7 +3,6 @@ import { AccountId, Login } from '../accounts/accounts.ts'
 import { MAX_KEYRING_VERSIONS, SealingKey, StatementText } from '../accounts/keyring.ts'
 import { Audience } from '../accounts/sharing.ts'
 import { idSchema, MAX_MESSAGE_LENGTH, Timestamp } from '../common.ts'
-import { AccessText, OwnershipTransfer } from '../machines/machine-access.ts'
 import { MAX_EXCHANGE_WAIT_MS } from '../machines/orders.ts'
 import { CloudCatalog, CloudUser } from './clouds.ts'
 import { ClusterId, ClusterLabel, PeerId } from './clusters.ts'
@@ -64,6 +63,9 @@ export const CloudProblem = Type.Object({
 })
 export type CloudProblem = Static<typeof CloudProblem>
 
+/** A signed access list as base64url. */
+export const AccessText = Type.String({ pattern: '^[A-Za-z0-9_-]+$', maxLength: 200_000, description: 'base64url' })
+
 /** Why an agent's configuration refuses guests, and how its owner can change that. */
 export const GuestNotice = Type.Object({ message: Message, hint: Message })
 export type GuestNotice = Static<typeof GuestNotice>
@@ -109,8 +111,6 @@ export const Cloud = Type.Object({
   /** This account's clusters that may have machines there. Only for shared clouds, and only in `GET /clouds/{id}`. */
   clusters: Type.Optional(Type.Array(ClusterLabel)),
   createdAt: Timestamp,
-  /** Set if the owner has proposed transferring the cloud to this account: the version of that `CloudAccess`. */
-  transferVersion: Type.Optional(Type.Integer({ minimum: 1 })),
   /** False if the owner has turned the cloud off, which stops new launches. Changed with `PATCH /clouds/{id}`. */
   isEnabled: Type.Boolean(),
   /** Whether an agent has enrolled, and (`isOnline`) whether it is connected now. */
@@ -232,8 +232,6 @@ export const AgentExchange = Type.Object({
    * Highest `CloudAccess` version seen, whether or not it was trusted. Absent on agents that accept no signed lists.
    */
   access: Type.Optional(Type.Integer({ minimum: 0 })),
-  /** The cloud's owner as the agent knows it. Absent whenever `access` is. */
-  owner: Type.Optional(AccountId),
   /** The newest keyring versions that the agent has received, for the owners of its cloud and clusters. */
   keyrings: Type.Optional(Type.Array(SeenKeyring, { maxItems: MAX_AGENT_CLUSTERS })),
   /**
@@ -256,8 +254,6 @@ export const AgentExchangeResponse = Type.Object({
   ended: Type.Array(ClusterId, { maxItems: MAX_AGENT_CLUSTERS }),
   /** A signed `CloudAccess` newer than the version that the agent has seen. */
   access: Type.Optional(AccessText),
-  /** An ownership transfer of the cloud. Resent until the agent reports the new owner. */
-  newOwner: Type.Optional(OwnershipTransfer),
   /** Signed `Keyring`s newer than the agent's, oldest first within each account. */
   keyrings: Type.Optional(Type.Array(StatementText, { maxItems: MAX_KEYRING_VERSIONS })),
   /** Console requests that users are waiting on. Resent until the agent responds. */

@@ -73,17 +73,6 @@ export const MeshEndpoint = Type.Object({
 })
 export type MeshEndpoint = Static<typeof MeshEndpoint>
 
-/** An edge in the mesh graph. A pair may appear twice, once from each end. */
-export const MeshLink = Type.Object({
-  from: PeerId,
-  to: PeerId,
-  /** The member that reported the link. */
-  reportedBy: PeerId,
-  isRelayed: Type.Boolean(),
-  rttMs: Type.Optional(Milliseconds),
-})
-export type MeshLink = Static<typeof MeshLink>
-
 /** Counters since the coordinator started. Fields that end in `Now` are gauges. */
 export const MeshNumbers = Type.Object({
   members: Type.Object({
@@ -133,8 +122,6 @@ export const ClusterMesh = Type.Object({
       endpoints: Type.Array(MeshEndpoint),
     }),
   ),
-  /** The coordinator's own connections. Connections between other members are not visible here. */
-  links: Type.Array(MeshLink),
   /** Slots with a token that is neither used nor expired. */
   awaited: Type.Array(Type.Object({ name: MachineName, ...ClusterSlot.properties, expiresAt: Timestamp })),
   numbers: MeshNumbers,

@@ -1,13 +1,20 @@
 import { type Static, Type } from 'typebox'
 import { AccountId, Login } from '../accounts/accounts.ts'
-import { SealingKey, SigningKey, StatementText } from '../accounts/keyring.ts'
+import { MAX_CLIENTS, PartyKeys, SealingKey, SigningKey, StatementText } from '../accounts/keyring.ts'
 import { idSchema, Timestamp } from '../common.ts'
-import { Guest } from '../machines/machine-access.ts'
 import { SealedText } from '../machines/orders.ts'
 import { ClusterAgent, ClusterId, ClusterLabel, ClusterSlot, PeerId, ProvidedPort, ServiceKind } from './clusters.ts'
 import { DesiredState } from './deployments.ts'
 import { OverlayNetwork } from './network.ts'
 import { VolumeName } from './volumes.ts'
+
+/** A co-administrator of a cluster, with their clients' keys. */
+export const Administrator = Type.Object({
+  accountId: AccountId,
+  login: Login,
+  clients: Type.Array(PartyKeys, { minItems: 1, maxItems: MAX_CLIENTS }),
+})
+export type Administrator = Static<typeof Administrator>
 
 /*
  * Everything that a cluster acts on is signed by a client of its owner, or of a co-administrator. The coordinator stores
@@ -51,7 +58,7 @@ export const ClusterAccess = Type.Object({
   cluster: ClusterId,
   /** The `serial` of the first definition that contained this list, so that a later list always has a higher version. */
   version: Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER }),
-  administrators: Type.Array(Guest, { maxItems: MAX_ADMINISTRATORS }),
+  administrators: Type.Array(Administrator, { maxItems: MAX_ADMINISTRATORS }),
   /** The cloud agents that co-administrators may deploy to. Only the owner can add a cloud. */
   agents: Type.Array(PeerId, { maxItems: 512 }),
   /** The volumes that they may attach. Only the owner can add one, because her other volumes are not theirs to read. */

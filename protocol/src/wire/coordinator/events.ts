@@ -32,8 +32,6 @@ export const EventType = Type.Union([
   Type.Literal('market-changed'),
   /** A share changed. `data` has `name`, `owner`, `with` and `right`, which is null if the share ended. */
   Type.Literal('share-changed'),
-  /** Ownership was transferred. `data` has `name`, `from` and `to`. */
-  Type.Literal('owner-changed'),
   /** A group was created or deleted, or its members changed. `data` has `name`, `change` and `member`. */
   Type.Literal('group-changed'),
   Type.Literal('pairing-claimed'),

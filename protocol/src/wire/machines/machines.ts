@@ -1,7 +1,5 @@
 import { type Static, Type } from 'typebox'
-import { Login } from '../accounts/accounts.ts'
-import { SigningKey, StatementText } from '../accounts/keyring.ts'
-import { SHARED_FIELDS } from '../accounts/sharing.ts'
+import { StatementText } from '../accounts/keyring.ts'
 import { DisplayName, idSchema, Timestamp } from '../common.ts'
 
 export const MachineId = idSchema('mch')
@@ -101,21 +99,12 @@ export const MachineStatus = Type.Object({
       last: Type.Optional(Type.Object({ id: PinRequestId, outcome: PinRequestOutcome })),
     }),
   ),
-  /** True if it supports ownership transfers. Omitted by older agents. */
-  canChangeOwner: Type.Optional(Type.Boolean()),
   /** Set during an apply. */
   progress: Type.Optional(Type.Object({ done: Type.Integer({ minimum: 0 }), total: Type.Integer({ minimum: 0 }) })),
 })
 export type MachineStatus = Static<typeof MachineStatus>
 
-/**
- * The state of a request for access to another user's machine: `waiting` for the owner, or `declined` (it can be
- * requested again).
- */
-export const AccessRequestState = Type.Union([Type.Literal('waiting'), Type.Literal('declined')])
-export type AccessRequestState = Static<typeof AccessRequestState>
-
-/** A machine as seen by its owner or by a user it is shared with. */
+/** A machine as seen by its owner. */
 export const Machine = Type.Object({
   id: MachineId,
   name: DisplayName,
@@ -126,17 +115,6 @@ export const Machine = Type.Object({
   status: MachineStatus,
   /** A signed `MachineKeys`. Without it, the machine accepts no orders until its owner pairs it again. */
   keys: Type.Optional(StatementText),
-  ...SHARED_FIELDS,
-  /** Users with clients that are waiting for the owner to admit them. */
-  waiting: Type.Optional(Type.Array(Login)),
-  /** For a shared machine: this account's clients that the owner has admitted. */
-  admitted: Type.Optional(Type.Array(SigningKey)),
-  /**
-   * For a shared machine: the state of this account's last access request. Absent if there is none or it was granted.
-   */
-  accessRequest: Type.Optional(AccessRequestState),
-  /** Set if the owner has proposed transferring the machine to this account: the version of that `MachineAccess`. */
-  transferVersion: Type.Optional(Type.Integer({ minimum: 1 })),
 })
 export type Machine = Static<typeof Machine>
 

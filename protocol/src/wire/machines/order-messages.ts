@@ -122,8 +122,6 @@ export const HistoryEntry = Type.Object({
   kind: Type.Union([Type.Literal('apply'), Type.Literal('undo')]),
   context: ContextReference,
   summary: ApplySummary,
-  /** Sign-in name of the guest who sent the order. Absent for the owner and for automatic applies. */
-  by: Type.Optional(Type.String({ maxLength: 100 })),
   /** User-facing descriptions, with secrets masked. */
   changes: Type.Array(Type.String()),
   warnings: Type.Array(Type.String()),
@@ -208,7 +206,7 @@ export function countPlanned({ changes, total = changes.length }: Pick<Planned, 
  * - `changed-since`: see `UndoView`
  * - `version-old`: the machine already had this version or a newer one
  * - `interrupted`: the agent was restarted partway through
- * - `nothing-to-undo`, `not-following`, `owner-only`, `failed`
+ * - `nothing-to-undo`, `not-following`, `failed`
  */
 export const Refused = Type.Object({
   type: Type.Literal('refused'),

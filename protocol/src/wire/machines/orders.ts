@@ -1,8 +1,6 @@
 import { type Static, Type } from 'typebox'
-import { AccountId } from '../accounts/accounts.ts'
 import { MAX_KEYRING_VERSIONS, StatementText } from '../accounts/keyring.ts'
 import { idSchema, Timestamp } from '../common.ts'
-import { AccessText, OwnershipTransfer } from './machine-access.ts'
 import { MachineId, MachineStatus, PinRequestId } from './machines.ts'
 
 export const OrderId = idSchema('ord')
@@ -104,13 +102,6 @@ export const MachineExchange = Type.Object({
   status: MachineStatus,
   /** Highest keyring version that the machine has seen; 0 for none. */
   keyring: Type.Integer({ minimum: 0 }),
-  /** Highest `MachineAccess` version seen; 0 for none. Omitted by agents that accept no guests. */
-  access: Type.Optional(Type.Integer({ minimum: 0 })),
-  /**
-   * The owner as the machine knows it. Omitted by older agents, and by an agent that could not verify an ownership
-   * transfer.
-   */
-  owner: Type.Optional(AccountId),
   /** In order, at most `MAX_EXCHANGED_CHARS` in total. Resent until an exchange that contains them succeeds. */
   responses: Type.Array(
     Type.Object({
@@ -134,10 +125,6 @@ export const ExchangeResponse = Type.Object({
   orders: Type.Array(Type.Object({ orderId: OrderId, body: SealedText })),
   /** Signed `Keyring`s newer than the version that the machine has seen, oldest first. */
   keyrings: Type.Array(StatementText, { maxItems: MAX_KEYRING_VERSIONS }),
-  /** A signed `MachineAccess` newer than the version that the machine has seen. */
-  access: Type.Optional(AccessText),
-  /** An ownership transfer. Resent until the machine reports the new owner. */
-  transfer: Type.Optional(OwnershipTransfer),
   /**
    * A request to show a PIN on the console. Resent until the status refers to it, and only to machines that support it.
    */

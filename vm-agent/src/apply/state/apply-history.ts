@@ -37,9 +37,9 @@ export async function readApplyHistory(stateDirectory: string): Promise<readonly
 
 /** Adds a finished apply to the history. @throws {ApplyError} */
 export async function recordApply(stateDirectory: string, report: ApplyReport): Promise<void> {
-  const { context, by, summary, notDone, skipped, warnings, runs, error } = report
+  const { context, summary, notDone, skipped, warnings, runs, error } = report
   await remember(stateDirectory, {
-    ...{ kind: 'apply', context, summary, ...(by === undefined ? {} : { by }) },
+    ...{ kind: 'apply', context, summary },
     changes: report.changes.filter(isChange).map(renderChange),
     warnings: [
       ...(error === undefined ? [] : [`${error.message} [${error.code}]`]),
@@ -60,8 +60,6 @@ function programEnd({ address, exitCode, isTimedOut, durationMs, outputPath }: P
 /** A finished undo. */
 export interface EndedUndo {
   readonly context: ContextReference
-  /** As in `ApplyRequest`. */
-  readonly by: string | undefined
   readonly paths: readonly string[]
   readonly problems: readonly string[]
   /** Epoch milliseconds. */
@@ -71,14 +69,14 @@ export interface EndedUndo {
 
 /** Adds an undo to the history. @throws {ApplyError} */
 export async function recordUndo(stateDirectory: string, undo: EndedUndo): Promise<void> {
-  const { context, by, paths, problems, finishedAt, durationMs } = undo
+  const { context, paths, problems, finishedAt, durationMs } = undo
   const summary: ApplySummary = {
     finishedAt: isoTime(finishedAt),
     outcome: problems.length === 0 ? 'undone' : 'rollback-failed',
     changes: paths.length,
     ...{ warnings: problems.length, notDone: 0, durationMs },
   }
-  const title = { kind: 'undo', context, summary, ...(by === undefined ? {} : { by }) } as const
+  const title = { kind: 'undo', context, summary } as const
   await remember(stateDirectory, { ...title, changes: paths, warnings: problems, programs: [] })
 }
 
@@ -95,7 +93,7 @@ export async function recordRecovery(stateDirectory: string, recovery: Recovery,
   if (!DIGEST.test(contextDigest)) return
   const context = { name: contextName, digest: contextDigest }
   if (recovery.of === 'rollback')
-    return recordUndo(stateDirectory, { context, by: undefined, paths: [], problems, finishedAt: now, durationMs: 0 })
+    return recordUndo(stateDirectory, { context, paths: [], problems, finishedAt: now, durationMs: 0 })
   const summary: ApplySummary = {
     finishedAt: isoTime(now),
     outcome: isComplete ? 'rolled-back' : 'rollback-failed',

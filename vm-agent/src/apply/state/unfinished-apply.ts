@@ -10,7 +10,6 @@ const UnfinishedApply = Type.Object({
   text: Type.String(),
   context: ContextReference,
   parameters: Type.Optional(Type.Record(Type.String(), Type.String())),
-  by: Type.Optional(Type.String()),
   isStrict: Type.Boolean(),
   /** How often the agent has resumed it. */
   resumptions: Type.Integer(),

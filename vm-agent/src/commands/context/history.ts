@@ -48,20 +48,15 @@ function listLines(entries: readonly HistoryEntry[]): readonly string[] {
   if (entries.length === 0) return ['Nothing has been applied here yet.']
   return textTable(
     HEAD,
-    entries.map(({ kind, context, by, summary }, index) => [
-      ...[`${index + 1}`, formatTime(summary.finishedAt), kind, `${formatContext(context)}${formatGuest(by)}`],
+    entries.map(({ kind, context, summary }, index) => [
+      ...[`${index + 1}`, formatTime(summary.finishedAt), kind, formatContext(context)],
       ...[formatOutcome(summary.outcome), `${summary.changes}`, `${summary.warnings + summary.notDone}`],
     ]),
   )
 }
 
-/** Names the guest who sent the order, if any. */
-function formatGuest(by: string | undefined): string {
-  return by === undefined ? '' : ` by ${by}`
-}
-
-function entryLines({ kind, context, by, summary, changes, warnings, programs }: HistoryEntry): readonly string[] {
-  const title = `${kind} of ${formatContext(context)}${formatGuest(by)}, ${formatOutcome(summary.outcome)} at ${formatTime(summary.finishedAt)}`
+function entryLines({ kind, context, summary, changes, warnings, programs }: HistoryEntry): readonly string[] {
+  const title = `${kind} of ${formatContext(context)}, ${formatOutcome(summary.outcome)} at ${formatTime(summary.finishedAt)}`
   const lines = [title, ...changes.flatMap((change) => change.split('\n')), ...warnings.map(labelWarning)]
   return [...lines.map(printable), ...programs.flatMap(programLines)]
 }

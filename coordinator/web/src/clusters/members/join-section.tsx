@@ -5,8 +5,8 @@ import { IconCheck, IconDownload, IconHourglass, IconHourglassOff } from '@table
 import { useMemo } from 'react'
 import { ShownOnce } from '../../shell/shown-once.tsx'
 import { useNow } from '../../shell/time/use-now.ts'
+import { findHolder } from './find-holder.ts'
 import { formatShortDuration } from './format-member.ts'
-import { findHolder } from './member-list.ts'
 
 interface JoinSectionProps {
   readonly machine: AuthorizedMachine

@@ -8,7 +8,7 @@ import { TypedConfirmation } from '../../shell/typed-confirmation.tsx'
 
 interface RevokeMemberProps {
   readonly clusterId: string
-  readonly member: MeshMember
+  readonly member: Pick<MeshMember, 'name' | 'cloud' | 'peer'>
   readonly onRevoked: () => void
 }
 

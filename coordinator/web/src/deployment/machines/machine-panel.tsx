@@ -1,7 +1,8 @@
-import { Stack, Text } from '@mantine/core'
+import { Group, Stack, Text } from '@mantine/core'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { statusQuery } from '../../api/deployment-queries.ts'
+import { RevokeMember } from '../../clusters/members/revoke-member.tsx'
 import { Dialog } from '../../shell/dialog.tsx'
 import { FactList } from '../../shell/fact-list.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
@@ -44,9 +45,15 @@ export function MachinePanel({ cluster, reference, onClose }: MachinePanelProps)
                     { label: 'Cloud', value: row.cloud },
                     { label: 'Addresses', value: row.addresses.join(', ') || 'none yet' },
                     { label: 'Instance', value: row.report?.instance },
+                    { label: 'Peer ID', value: row.peer && <code>{row.peer}</code> },
                     { label: 'Context', value: row.report && describeContext(row.report, service?.context) },
                   ]}
                 />
+                {row.peer !== undefined && (
+                  <Group>
+                    <RevokeMember clusterId={cluster.id} member={{ ...row, peer: row.peer }} onRevoked={onClose} />
+                  </Group>
+                )}
               </UnlessStale>
             )
           }}

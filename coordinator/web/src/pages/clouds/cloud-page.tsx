@@ -18,7 +18,6 @@ import { CloudSwitch } from '../../clouds/cloud-switch.tsx'
 import { MachineSection } from '../../clouds/machine-section.tsx'
 import { RemoveCloud } from '../../clouds/remove-cloud.tsx'
 import { RenewToken } from '../../clouds/renew-token.tsx'
-import { IncomingTransfer } from '../../clouds/transfer-cloud.tsx'
 import { UserSection } from '../../clouds/user-section.tsx'
 import { VolumeSection } from '../../clouds/volume-section.tsx'
 import { FactList } from '../../shell/fact-list.tsx'
@@ -57,7 +56,6 @@ function CloudDetails({ cloud }: { readonly cloud: Cloud }) {
   const isStale = (cloud.isEnrolled && !cloud.isOnline) || undefined
   return (
     <Stack>
-      <IncomingTransfer cloud={cloud} />
       <AgentNote cloud={cloud} />
       <GuestRefusal cloud={cloud} />
       {cloud.report !== undefined && cloud.report.problems.length > 0 && (

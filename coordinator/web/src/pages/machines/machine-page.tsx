@@ -1,25 +1,19 @@
 import { Paper, Stack, Text, Title } from '@mantine/core'
-import { includesRight } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { useQuery } from '@tanstack/react-query'
-import { Navigate, useNavigate, useParams } from '@tanstack/react-router'
+import { Navigate, useParams } from '@tanstack/react-router'
 import { presentData } from '../../api/gone.ts'
 import { machineQuery } from '../../api/queries.ts'
 import { ContextSection } from '../../machines/context-section.tsx'
 import { ForgetMachine } from '../../machines/forget-machine.tsx'
-import { GuestKeys } from '../../machines/guest-keys.tsx'
 import { HardwareSection } from '../../machines/hardware-section.tsx'
 import { HistorySection } from '../../machines/history-section.tsx'
 import { MachineAccess } from '../../machines/machine-access.tsx'
 import { MachineFactsList } from '../../machines/machine-facts-list.tsx'
-import { sharedMachines } from '../../machines/machine-sharing.ts'
 import { MachineStateBadge } from '../../machines/machine-state.tsx'
 import { RenameMachine } from '../../machines/rename-machine.tsx'
-import { SharedMachine } from '../../machines/shared-machine.tsx'
 import { connectionTo, useMachineView } from '../../machines/use-machine.ts'
 import { useOwner } from '../../orders/owner-query.ts'
-import { ShareSection } from '../../sharing/share-section.tsx'
-import { SharedNote } from '../../sharing/shared-note.tsx'
 import { Page } from '../../shell/page.tsx'
 import { ProblemAlert } from '../../shell/problem-alert.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
@@ -35,8 +29,7 @@ export function MachinePage() {
       title={loaded?.value.name ?? 'Machine'}
       lead={loaded !== undefined && <MachineStateBadge machine={loaded.value} />}
       actions={
-        loaded !== undefined &&
-        loaded.value.owner === undefined && (
+        loaded !== undefined && (
           <>
             <RenameMachine machine={loaded.value} etag={loaded.etag} />
             <ForgetMachine machine={loaded.value} />
@@ -45,9 +38,7 @@ export function MachinePage() {
       }
     >
       <QueryView query={machine} what="machine">
-        {({ value }) =>
-          includesRight(value.right, 'use') ? <MachineDetails machine={value} /> : <SharedMachine machine={value} />
-        }
+        {({ value }) => <MachineDetails machine={value} />}
       </QueryView>
     </Page>
   )
@@ -57,11 +48,8 @@ function MachineDetails({ machine }: { readonly machine: Machine }) {
   const owner = useOwner()
   const connection = connectionTo(owner.data, machine)
   const view = useMachineView(connection)
-  const navigate = useNavigate()
-  const kind = sharedMachines(owner.data, machine.owner === undefined)
   return (
     <Stack>
-      <SharedNote kind={kind} thing={machine} onGone={() => void navigate({ to: '/machines' })} />
       {owner.data !== undefined && (
         <MachineAccess owner={owner.data} machine={machine}>
           {null}
@@ -84,13 +72,6 @@ function MachineDetails({ machine }: { readonly machine: Machine }) {
           {connection !== undefined && machine.isOnline && <HardwareSection connection={connection} />}
         </Stack>
       </Paper>
-      {machine.owner === undefined && (
-        <Paper component="section" withBorder p="md" aria-label="Sharing">
-          <ShareSection kind={kind} thing={machine}>
-            {owner.data !== undefined && <GuestKeys owner={owner.data} machineId={machine.id} />}
-          </ShareSection>
-        </Paper>
-      )}
     </Stack>
   )
 }

@@ -9,7 +9,6 @@ import { computersQuery } from '../../computers/computer-queries.ts'
 import { ComputerSection } from '../../computers/computer-section.tsx'
 import { MachineLists } from '../../machines/machine-lists.tsx'
 import { NoMachines } from '../../machines/no-machines.tsx'
-import { SharedMachines } from '../../machines/shared-machine-table.tsx'
 import { Page } from '../../shell/page.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
 
@@ -42,7 +41,6 @@ export function MachinesPage() {
           </QueryView>
         )}
       </QueryView>
-      <SharedMachines />
       <BootSection />
     </Page>
   )
