@@ -1,13 +1,11 @@
 import { Command } from 'commander'
 import type { CommandHost } from './command-host.ts'
-import { addAccountCommands } from './commands/account.ts'
-import { addAdminCommands } from './commands/admin.ts'
-import { addClientCommands } from './commands/client.ts'
+import { addApi } from './commands/api.ts'
 import { addCloudAdd } from './commands/cloud/add.ts'
-import { addCloudDisable, addCloudEnable } from './commands/cloud/enable.ts'
 import { addCloudList } from './commands/cloud/list.ts'
 import { addCloudMachines } from './commands/cloud/machines.ts'
 import { addCloudRemove } from './commands/cloud/remove.ts'
+import { addCloudSet } from './commands/cloud/set.ts'
 import { addCloudShow } from './commands/cloud/show.ts'
 import { addCloudToken } from './commands/cloud/token.ts'
 import { addClusterAuthorize } from './commands/cluster/authorize.ts'
@@ -47,11 +45,11 @@ import { addContextList } from './commands/context/list.ts'
 import { addContextNew } from './commands/context/new.ts'
 import { addContextPlan } from './commands/context/plan.ts'
 import { addContextRename } from './commands/context/rename.ts'
-import { addContextRender } from './commands/context/render.ts'
 import { addContextSave } from './commands/context/save.ts'
 import { addContextShow } from './commands/context/show.ts'
 import { addContextUserData } from './commands/context/user-data.ts'
 import { addContextValidate } from './commands/context/validate.ts'
+import { addDeviceCommands } from './commands/device.ts'
 import { addGroupCommands } from './commands/group.ts'
 import { addCancel } from './commands/jobs/cancel.ts'
 import { addJobs } from './commands/jobs/list.ts'
@@ -60,26 +58,21 @@ import { addLogs, addRun } from './commands/jobs/run.ts'
 import { addLogin } from './commands/login.ts'
 import { addLogout } from './commands/logout.ts'
 import { addMachineApply } from './commands/machine/apply.ts'
-import { addMachineFollow } from './commands/machine/follow.ts'
 import { addMachineForget } from './commands/machine/forget.ts'
-import { addMachineHardware } from './commands/machine/hardware.ts'
 import { addMachineHistory } from './commands/machine/history.ts'
 import { addMachineList } from './commands/machine/list.ts'
 import { addMachinePin } from './commands/machine/pin.ts'
-import { addMachineRename } from './commands/machine/rename.ts'
+import { addMachineSet } from './commands/machine/set.ts'
 import { addMachineShow } from './commands/machine/show.ts'
 import { addMachineUndo } from './commands/machine/undo.ts'
-import { addMarketLink } from './commands/market/link.ts'
 import { addMarketPublish } from './commands/market/publish.ts'
 import { addMarketSearch } from './commands/market/search.ts'
 import { addMarketShow } from './commands/market/show.ts'
-import { addMarketStarAndReport } from './commands/market/star-report.ts'
 import { addMarketWithdraw } from './commands/market/withdraw.ts'
 import { addNames } from './commands/names.ts'
 import { addNotifyCommands } from './commands/notify.ts'
 import { addOpen } from './commands/open.ts'
 import { addPair } from './commands/pair.ts'
-import { addSessionCommands } from './commands/session.ts'
 import { addShare } from './commands/share.ts'
 import { addTokenCommands } from './commands/token.ts'
 import { addDown, addUp } from './commands/up.ts'
@@ -112,48 +105,31 @@ export function createProgram(host: CommandHost): Command {
     .description('Run Slurm clusters in your clouds, and turn VM images into configured machines.')
     .version(version, '-V, --version', 'Print the version')
     .helpOption('-h, --help', 'Show help')
-    .helpCommand('help [command]', 'Show help for a command')
     .option('--server <url>', 'Coordinator URL (default: MUSTER_SERVER, or the last one you signed in to)')
     .option('--json', 'Print results as JSON, and errors as JSON on standard error')
     .option('--quiet', 'Print only results and errors')
     .addHelpText('after', EXAMPLES)
     .showSuggestionAfterError()
     .configureHelp({ showGlobalOptions: true })
-  for (const add of [addUp, addRun, addDown, addPair, addJobs, addLogs, addCancel, addNotebook, addOpen])
-    add(program, host)
-  addShare(program, host)
-  addLogin(program, host)
-  addLogout(program, host)
-  addWhoami(program, host)
-  addAccountCommands(program.command('account').description('Manage your account and sign-in methods'), host)
-  addSessionCommands(program.command('session').description('Manage browser sessions'), host)
-  addTokenCommands(program.command('token').description('Manage API tokens'), host)
-  addNotifyCommands(program.command('notify').description('Get notified by email, Slack, Mattermost or webhook'), host)
-  const context = program.command('context').description('Manage contexts')
-  for (const add of CONTEXT_COMMANDS) add(context, host)
-  const machine = program.command('machine').description('Manage paired machines')
-  for (const add of MACHINE_COMMANDS) add(machine, host)
-  const vm = program.command('vm').description('Run virtual machines on this computer')
-  for (const add of [addVmRun, addVmList, addVmStartAndStop, addVmSsh, addVmDelete, addVmDoctor]) add(vm, host)
-  addVmRegister(vm, host)
-  addClientCommands(
-    program.command('client').description('Manage the browsers and CLIs that your machines trust'),
-    host,
-  )
-  const market = program.command('market').description('Browse and publish contexts and cluster definitions')
-  for (const add of MARKET_COMMANDS) add(market, host)
-  addGroupCommands(program.command('group').description('Manage groups'), host)
-  const cloud = program.command('cloud').description('Manage clouds and their agents')
-  for (const add of CLOUD_COMMANDS) add(cloud, host)
-  const cluster = program.command('cluster').description('Deploy and manage clusters')
-  for (const add of CLUSTER_COMMANDS) add(cluster, host)
-  const volume = program.command('volume').description('Manage the volumes that keep the data of clusters')
-  for (const add of VOLUME_COMMANDS) add(volume, host)
-  addAdminCommands(program.command('admin').description('Administer the coordinator (operators only)'), host)
-  addCompletion(program, host)
-  addNames(program, host)
+  for (const [heading, commands] of Object.entries(COMMANDS_BY_TASK)) {
+    program.commandsGroup(`${heading}:`)
+    for (const add of commands) add(program, host)
+  }
+  program.helpCommand('help [command]', 'Show help for a command')
   return program
 }
+
+type AddCommand = (parent: Command, host: CommandHost) => void
+
+/** A command that only holds subcommands. */
+function group(name: string, description: string, commands: readonly AddCommand[]): AddCommand {
+  return (parent, host) => {
+    const command = parent.command(name).description(description)
+    for (const add of commands) add(command, host)
+  }
+}
+
+const VM_COMMANDS = [addVmRun, addVmList, addVmStartAndStop, addVmSsh, addVmDelete, addVmDoctor, addVmRegister] as const
 
 const CONTEXT_COMMANDS = [
   addContextNew,
@@ -167,7 +143,6 @@ const CONTEXT_COMMANDS = [
   addContextDelete,
   addContextClone,
   addContextImport,
-  addContextRender,
   addContextUserData,
 ] as const
 
@@ -176,22 +151,13 @@ const MACHINE_COMMANDS = [
   addMachineShow,
   addMachineApply,
   addMachineUndo,
-  addMachineFollow,
+  addMachineSet,
   addMachineHistory,
-  addMachineHardware,
   addMachinePin,
-  addMachineRename,
   addMachineForget,
 ] as const
 
-const MARKET_COMMANDS = [
-  addMarketSearch,
-  addMarketShow,
-  addMarketPublish,
-  addMarketStarAndReport,
-  addMarketLink,
-  addMarketWithdraw,
-] as const
+const MARKET_COMMANDS = [addMarketSearch, addMarketShow, addMarketPublish, addMarketWithdraw] as const
 
 const CLOUD_COMMANDS = [
   addCloudAdd,
@@ -199,8 +165,7 @@ const CLOUD_COMMANDS = [
   addCloudShow,
   addCloudMachines,
   addCloudToken,
-  addCloudEnable,
-  addCloudDisable,
+  addCloudSet,
   addCloudRemove,
 ] as const
 
@@ -239,3 +204,36 @@ const CLUSTER_COMMANDS = [
   addClusterRevoke,
   addClusterDelete,
 ] as const
+
+/** The top-level commands, under the headings of `--help` and the reference. */
+const COMMANDS_BY_TASK: Readonly<Record<string, readonly AddCommand[]>> = {
+  'Run a cluster': [
+    addUp,
+    addDown,
+    addOpen,
+    group('cluster', 'Define, scale and inspect clusters, and manage their users', CLUSTER_COMMANDS),
+    group('volume', 'Manage the volumes that keep the data of clusters', VOLUME_COMMANDS),
+    group('cloud', 'Manage clouds and their agents', CLOUD_COMMANDS),
+  ],
+  'Run jobs': [addRun, addJobs, addLogs, addCancel, addNotebook],
+  'Configure machines': [
+    addPair,
+    group('machine', 'Manage paired machines and those of your clusters', MACHINE_COMMANDS),
+    group('context', 'Write and store machine configurations', CONTEXT_COMMANDS),
+    group('vm', 'Run virtual machines on this computer', VM_COMMANDS),
+  ],
+  'Work with others': [
+    group('market', 'Browse and publish contexts and cluster definitions', MARKET_COMMANDS),
+    addShare,
+    group('group', 'Manage groups', [addGroupCommands]),
+  ],
+  'Manage your account': [
+    addLogin,
+    addLogout,
+    addWhoami,
+    group('device', 'Link the browsers, CLIs and keys that your machines trust', [addDeviceCommands]),
+    group('token', 'Manage API tokens', [addTokenCommands]),
+    group('notify', 'Get notified by email, Slack, Mattermost or webhook', [addNotifyCommands]),
+  ],
+  'Scripts and shells': [addApi, addCompletion, addNames],
+}

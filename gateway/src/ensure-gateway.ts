@@ -131,7 +131,7 @@ async function enrollAgent(deps: GatewayDeps, host: GatewayHost, { api, agentUrl
   const client = await device.openClient(api)
   if (!client.isLinked()) {
     throw new OperationError('not-allowed', 'The gateway is running, but this computer is not linked to your account', {
-      hint: 'Run "muster client link", or "muster client import FILE". If you have lost all linked devices and have no such file, run "muster client reset".',
+      hint: 'Run "muster device link", or "muster device import FILE". If you have lost all linked devices and have no such file, run "muster device reset".',
     })
   }
   await host.authorize?.(client)

@@ -75,7 +75,7 @@ groups:
           severity: warning
         annotations:
           summary: Cloud {{ $labels.cloud }} of {{ $labels.owner }} reports a problem
-          description: muster admin clouds shows the error code, and the owner can see the details.
+          description: The Administration page shows the error code, and the owner can see the details.
 
       - alert: MusterClusterUnhealthy
         expr: max by (cluster, owner) (muster_cluster_state{state=~"degraded|failed|unreachable"}) == 1

@@ -27,7 +27,7 @@ beforeAll(async () => {
     const status = { state: 'configured', hostname: name, agentVersion: '0.1.0', context } as const
     const report = { status: { ...status, addresses: [] }, keyring: 0, responses: [], received: [], waitMs: 0 }
     await obeying.machines.exchange(report)
-    await muster('machine', 'rename', obeying.machineId, name)
+    await muster('machine', 'set', obeying.machineId, '--name', name)
     machines.set(name, { ...obeying, context: { ...context, digest } })
   }
 })

@@ -48,14 +48,11 @@ describe.each(['bash', 'zsh', 'fish'] as const)('in %s', (shell) => {
   test.runIf(hasProgram(shell)).each([
     [['con'], ['context']],
     [
-      ['context', 'ren'],
-      ['rename', 'render'],
+      ['context', 's'],
+      ['save', 'show'],
     ],
     [['--server', 'there', 'con'], ['context']],
-    [
-      ['--json', 'machine', 'fo'],
-      ['follow', 'forget'],
-    ],
+    [['--json', 'machine', 'hi'], ['history']],
     [['context', 'show', 'alice', '--t'], ['--text']],
     [['pair', 'BCDF-GHJK', '--c'], ['--context']],
     [['pair', 'BCDF-GHJK', '--context', 'al'], ['alice-desktop']],

@@ -154,7 +154,7 @@ describe('muster context list, show, diff and clone', () => {
     [['context', 'show', 'nothing'], 1, 'not-found'],
     [['context', 'show', 'a@0'], 64, 'usage'],
     [['machine', 'show', 'nothing'], 1, 'not-found'],
-    [['machine', 'rename', 'nothing', 'x'], 1, 'not-found'],
+    [['machine', 'set', 'nothing', '--name', 'x'], 1, 'not-found'],
   ])('%j exits %i', async (args, code, error) => {
     const ended = await muster(args)
     expect(ended).toMatchObject({ code, stdout: '', stderr: expect.stringContaining(`error[${error}]`) })

@@ -42,22 +42,12 @@ const FAILING = new Set([
   ...['vm run', 'vm start', 'vm stop', 'vm ssh', 'vm delete', 'vm doctor', 'vm register'],
   ...['context user-data', 'cluster revoke', 'cluster replace', 'cluster stop', 'cluster move'],
   ...['cloud stop', 'cloud start', 'cloud terminate', 'volume delete', 'volume restore'],
-  ...['account link', 'account unlink', 'client import', 'notify test'],
+  ...['device import', 'notify test'],
   ...['up', 'down', 'run', 'jobs', 'logs', 'cancel', 'notebook'],
 ])
 
 /** Commands that the machine itself responds to. */
-const OBEYED = new Set([
-  'machine pin',
-  'machine apply',
-  'machine undo',
-  'machine follow',
-  'machine history',
-  'machine hardware',
-])
-
-/** Commands that end the account's sessions, which the other commands need. */
-const ENDING = new Set(['account password', 'account delete', 'session end'])
+const OBEYED = new Set(['machine pin', 'machine apply', 'machine undo', 'machine set', 'machine history'])
 
 let coordinator: CoordinatorHere
 let cli: CommandLine
@@ -96,7 +86,7 @@ function commandsOf(command: Command, path: readonly string[]): readonly string[
 /** Runs a command's sample invocation. For `pair`, a machine shows a PIN and executes the orders. */
 async function call(commandName: string, options: Partial<HereOptions>, ...more: readonly string[]) {
   copies += 1
-  const phone = commandName === 'client admit' ? await openPhone() : ''
+  const phone = commandName === 'device link' ? await openPhone() : ''
   const cloud = `a-cloud-with-a-long-name-${agents.length + (commandName === 'cloud add' ? 1 : 0)}`
   const files: Readonly<Record<string, string>> = {
     LINK: `${coordinator.url}/settings#client=${phone}`,
@@ -105,7 +95,6 @@ async function call(commandName: string, options: Partial<HereOptions>, ...more:
     OLD: cli.file('old.txt', '[cernvm]\norganisations=ALICE\n[elastiq-setup]\nquota_max_vms=3\n'),
     ABSTRACT: cli.file('old.json', '{"values":{"name":"school"},"abstract":{"html_body":""}}'),
     FOLDER: `${cli.folder}/import-${copies}`,
-    AUDIT: `${cli.folder}/audit-${copies}.csv`,
     NEW: `${cli.folder}/new-${copies}.context`,
     COPY: `copy-${copies}`,
     CLONED: `copy-${copies - 1}`,
@@ -116,9 +105,8 @@ async function call(commandName: string, options: Partial<HereOptions>, ...more:
     DEPLOYED: cli.file('deployed.yaml', DEPLOYED.replace('CLOUD', cloud)),
   }
   const args = [...commandName.split(' '), ...(CALLS[commandName] ?? []).map((arg) => files[arg] ?? arg), ...more]
-  const env = { MUSTER_TOKEN: ENDING.has(commandName) ? await tokenOfSomebody() : token }
-  // The current password, then the new one.
-  const password = `${person.password}\n${person.password}\n`
+  const env = { MUSTER_TOKEN: token }
+  const password = `${person.password}\n`
   const run = (stdin: string) =>
     cli.run(args, { ...options, env, stdin: args.includes('--password-stdin') ? password : stdin })
   if (commandName === 'vm doctor') return await cli.run(args, { ...options, env: { PATH: '/nonexistent' } })
@@ -144,38 +132,24 @@ async function call(commandName: string, options: Partial<HereOptions>, ...more:
   return ended
 }
 
-/** Returns the token of a disposable account with the same password. */
-async function tokenOfSomebody(): Promise<string> {
-  const { api } = await signUp(coordinator.url, `somebody-${copies}`)
-  return (await api.accounts.createToken({ name: 'cli', scopes: ['account:read'], expiresInDays: 1 })).token
-}
-
 let groups = 0
-let team = ''
 
 /** Performs `bob`'s setup for a command that involves him, and returns the placeholder values. */
 async function sharePlaceholders(commandName: string): Promise<Readonly<Record<string, string>>> {
-  if (commandName === 'account approve') {
-    return { CODE: (await person.api.accounts.startDevice('program', 'muster on laptop')).userCode }
-  }
-  if (CALLS[commandName]?.includes('SOMEBODY') === true) {
-    await tokenOfSomebody()
-    return { SOMEBODY: `somebody-${copies}` }
-  }
   if (commandName === 'group create') groups += 1
   const GROUP = `pool-${groups}`
-  if (commandName === 'group expel') {
+  if (commandName === 'group remove') {
     const own = (await person.api.groups.list()).items.find(({ name }) => name === GROUP)
     const { token: invitation } = await person.api.groups.invite(own?.id ?? '', { uses: 1, expiresInDays: 1 })
     await bob.api.groups.join(invitation)
   }
   if (commandName === 'group join') {
-    team = `team-${copies}`
+    const team = `team-${copies}`
     const { id } = await bob.api.groups.create({ name: team })
     const { token: invitation } = await bob.api.groups.invite(id, { uses: 1, expiresInDays: 1 })
     return { INVITATION: invitationLink(coordinator.url, invitation) }
   }
-  return { GROUP, TEAM: `bob/${team}` }
+  return { GROUP }
 }
 
 /** Opens another CLI client of the same user and returns the link that it shows. */

@@ -9,7 +9,7 @@ afterAll(() => people.stop())
 
 test('commands that run at once in a new account agree on one key, and lose no other account’s', async () => {
   const list = async (login: string) => {
-    const { code, stdout, stderr } = await people.as(login, ['client', 'list', '--json'])
+    const { code, stdout, stderr } = await people.as(login, ['device', 'list', '--json'])
     expect([code, stderr]).toEqual([0, ''])
     return JSON.parse(stdout)
   }

@@ -55,13 +55,17 @@ test('a context is published without the password in it, found, copied, and with
   expect(shown.stdout).toMatch(/^\+ .*eve/m)
   expect((await as('bob', ['context', 'show', 'alice/desk', '--text'])).stdout).not.toContain('sesame')
   expect(await as('bob', ['context', 'show', 'alice/desk@1', '--text'])).toMatchObject({ code: 1 })
-  const rendered = await as('bob', ['context', 'render', 'alice/desk', '--parameters', '-'], 'eve-password = mine\n')
+  const rendered = await as(
+    'bob',
+    ['context', 'user-data', '--format', 'plain', 'alice/desk', '--parameters', '-'],
+    'eve-password = mine\n',
+  )
   expect(rendered.stdout).toContain('users=eve:eve:mine')
   expect(await as('bob', ['context', 'clone', 'alice/desk', 'mine'])).toMatchObject({ code: 0 })
 
-  const link = await as('bob', ['market', 'link', 'alice/desk'])
+  const link = await as('bob', ['market', 'show', '--link', 'alice/desk'])
   expect(link.stdout).toBe(`${people.url}/market/alice/desk\n`)
-  const secret = await as('bob', ['market', 'link', 'alice/desk', '--set', 'eve-password=x'])
+  const secret = await as('bob', ['market', 'show', '--link', 'alice/desk', '--set', 'eve-password=x'])
   expect(secret.code).not.toBe(0)
   await as('alice', ['context', 'save', '-', '--name', 'desk'], '[cernvm]\norganisations=ATLAS\n')
   await as('alice', ['market', 'publish', 'desk'])
@@ -102,8 +106,8 @@ test('a cluster definition is published, and another user creates a cluster from
   expect((await as('alice', ['market', 'publish', 'farm', ...args])).stdout).toContain('alice/farm@1')
   expect((await as('bob', ['market', 'search', 'farm'])).stdout).toMatch(/alice\/farm +cluster +1 +Web farm/)
   expect((await as('bob', ['market', 'show', 'alice/farm'])).stdout).toMatch(/head +singleton +alice\/web@1/)
-  expect((await as('bob', ['market', 'link', 'alice/farm'])).stdout).toBe(`${people.url}/market/alice/farm\n`)
-  expect((await as('bob', ['market', 'link', 'alice/farm', '--set', 'slots=8'])).code).not.toBe(0)
+  expect((await as('bob', ['market', 'show', '--link', 'alice/farm'])).stdout).toBe(`${people.url}/market/alice/farm\n`)
+  expect((await as('bob', ['market', 'show', '--link', 'alice/farm', '--set', 'slots=8'])).code).not.toBe(0)
   const file = `${people.cli.folder}/mine.yaml`
   expect(await as('bob', ['cluster', 'clone', 'alice/farm', 'mine', '--out', file])).toMatchObject({ code: 0 })
   expect(readFileSync(file, 'utf8')).toContain('context: alice/web@1')

@@ -65,43 +65,60 @@ describe('a token', () => {
 
 test('browser sessions are listed and signed out, and the command leaves no session of its own', async () => {
   const laptop = await signIn()
-  const listed = (await json('session', 'list')).sessions
+  const listed = (await json('api', 'sessions?limit=1', '--paginate')).items
   expect(listed).toHaveLength(2)
-  expect(await withPassword('session', 'end', String(listed[0].id).slice(-8))).toMatchObject({ code: 0 })
+  const end = ['api', '-X', 'DELETE', `sessions/${listed[0].id}`]
+  expect(await cli.run(end)).toMatchObject({ code: 64, stderr: expect.stringContaining('--password-stdin') })
+  expect(await withPassword(...end)).toMatchObject({ code: 0, stdout: '' })
   await expect(laptop.api.accounts.session()).rejects.toMatchObject({ status: 401 })
-  expect(await alice.api.accounts.session()).toMatchObject({ account: { login: alice.login } })
-  expect(await withPassword('session', 'end', '--all')).toMatchObject({
-    code: 0,
-    stdout: expect.stringContaining('1 browser signed out'),
-  })
-  expect((await json('session', 'list')).sessions).toEqual([])
-  expect(await withPassword('session', 'end')).toMatchObject({ code: 64 })
+  expect((await json('api', '/api/v2/sessions')).items).toMatchObject([{ id: listed[1].id }])
 })
 
-test('an account is created, changes its password and is deleted along with the local sign-in', async () => {
+test('an account is created, changes its password and is deleted through the API', async () => {
   const login = `${alice.login}-new`
-  expect(await withPassword('account', 'create', login)).toMatchObject({
-    code: 0,
-    stdout: expect.stringContaining(`as ${login} until`),
-  })
-  expect((await cli.run(['account', 'show'])).stdout).toMatch(/password +yes/)
+  await cli.run(['logout'])
+  const stdin = JSON.stringify({ login, password: PASSWORD })
+  expect(await cli.run(['api', 'accounts', '--input', '-'], { stdin })).toMatchObject({ code: 0 })
+  expect(await withPassword('login', '--login', login)).toMatchObject({ code: 0 })
   const other = 'another long password'
-  const change = (stdin: string) => cli.run(['account', 'password', '--password-stdin'], { stdin })
-  expect(await change(`${PASSWORD}\n`)).toMatchObject({ code: 65, stderr: expect.stringContaining('no new password') })
-  expect(await change(`${PASSWORD}\n${other}\n`)).toMatchObject({ code: 0 })
-  expect(await withPassword('account', 'delete', '--yes')).toMatchObject({ code: 77 })
-  const deleted = await cli.run(['account', 'delete', '--yes', '--password-stdin'], { stdin: other })
-  expect(deleted).toMatchObject({ code: 0, stdout: `Deleted account ${login}.\n` })
-  expect(cli.credentials()?.text).not.toContain('mst_')
+  const passwords = cli.file('passwords.json', JSON.stringify({ currentPassword: PASSWORD, newPassword: other }))
+  expect(await withPassword('api', '-X', 'PUT', 'account/password', '--input', passwords)).toMatchObject({ code: 0 })
+  expect(await withPassword('api', '-X', 'DELETE', 'account')).toMatchObject({ code: 77 })
+  const deleted = await cli.run(['api', '-X', 'DELETE', 'account', '--password-stdin'], { stdin: other })
+  expect(deleted).toMatchObject({ code: 0 })
+  expect(await cli.run(['whoami'])).toMatchObject({ code: 77 })
+})
+
+test('an operator reads the audit log as CSV, and suspends an account after re-authenticating', async () => {
+  const bob = await signUp(coordinator.url, `bob-${people}`, PASSWORD)
+  await coordinator.appoint((await alice.api.accounts.session()).account.id)
+  await withPassword('login', '--login', alice.login)
+  const audit = await cli.run(['api', '-X', 'GET', 'administration/audit-log', '-f', 'format=csv'])
+  expect(audit.stdout).toContain(bob.login)
+  const path = `administration/accounts/${bob.login}/suspension`
+  expect(await withPassword('api', '-X', 'PUT', path)).toMatchObject({ code: 0 })
+  await expect(bob.api.accounts.session()).rejects.toMatchObject({ status: 401 })
+})
+
+test.each([
+  ['https://elsewhere.example/api/v2/session'],
+  ['../../session'],
+  ['%2e%2e/%2e%2e/session'],
+  ['groups', '-f', 'name'],
+  ['groups', '-F', 'name=no json'],
+  ['groups', '--input', '-', '--password-stdin'],
+])('muster api refuses %j before it sends anything', async (...args) => {
+  const fetch = () => Promise.reject(new Error('a request was sent'))
+  expect(await cli.run(['api', ...args], { fetch })).toMatchObject({ code: 64 })
 })
 
 test('another CLI client is approved by its code', async () => {
   const code = await alice.api.accounts.startDevice('program', 'muster on laptop')
-  const approved = await withPassword('account', 'approve', code.userCode, '--yes')
+  const approved = await withPassword('device', 'link', code.userCode, '--yes')
   expect(approved).toMatchObject({ code: 0, stderr: expect.stringContaining('muster on laptop') })
   const { token } = await alice.api.accounts.deviceToken(code.deviceCode)
   expect((await cli.run(['whoami'], { env: { MUSTER_TOKEN: token } })).stdout).toContain(alice.login)
-  expect(await withPassword('account', 'approve', 'BBBB-BBBB', '--yes')).toMatchObject({ code: 1 })
+  expect(await withPassword('device', 'link', 'BBBB-BBBB', '--yes')).toMatchObject({ code: 1 })
 })
 
 describe('confirmed in the browser', () => {
@@ -135,7 +152,7 @@ describe('confirmed in the browser', () => {
 
   test('a command changes nothing when a different user is signed in there', async () => {
     const mallory = await signUp(coordinator.url, `mallory-${people}`, PASSWORD)
-    const ended = await cli.run(['account', 'delete', '--yes', '--browser'], approvedBy(mallory))
+    const ended = await cli.run(['api', '-X', 'DELETE', 'account', '--browser'], approvedBy(mallory))
     expect(ended).toMatchObject({ code: 1, stderr: expect.stringContaining(`signed in as ${mallory.login}`) })
     expect(await mallory.api.accounts.session()).toMatchObject({ account: { login: mallory.login } })
     expect(await alice.api.accounts.session()).toMatchObject({ account: { login: alice.login } })

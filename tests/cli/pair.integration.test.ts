@@ -163,7 +163,7 @@ describe('muster pair', () => {
     await Promise.all([muster(['pair', machine.pin, '--context', 'atlas', '--yes']), machine.serve(OBEDIENT)])
     const [newest] = (await alice.api.machines.list()).items
     const id = newest?.id ?? ''
-    expect(await muster(['machine', 'rename', id, 'my testbed'])).toMatchObject({ code: 0 })
+    expect(await muster(['machine', 'set', id, '--name', 'my testbed'])).toMatchObject({ code: 0 })
     expect(await muster(['machine', 'show', 'my testbed'])).toMatchObject({
       code: 0,
       stdout: expect.stringContaining(id),

@@ -52,9 +52,9 @@ test('users join a group through its link and get access to what is shared with 
   await publish('alice', 'desk', TEXT)
   await as('alice', ['share', 'context', 'desk', 'alice/pool'])
   expect((await as('bob', ['group', 'join', '-', '--yes'], `${link}\n`)).stdout).toContain('Joined alice/pool')
-  expect((await as('alice', ['group', 'show', 'pool'])).stdout).toMatch(/bob +member/)
+  expect((await as('alice', ['group', 'list', 'pool'])).stdout).toMatch(/bob +member/)
   expect((await as('bob', ['context', 'show', 'alice/desk'])).stdout).toContain('use it')
-  await as('bob', ['group', 'leave', 'alice/pool'])
+  await as('bob', ['group', 'remove', 'alice/pool'])
   expect(await as('bob', ['context', 'show', 'alice/desk'])).toMatchObject({ code: 1 })
 })
 
@@ -136,7 +136,7 @@ test("a machine with another user's context reports new versions but cannot foll
 
   const served = new AbortController()
   const obeyed = obeyOrders({ ...obeying, context: { id, name, digest, version: 1 } }, OBEDIENT, served.signal)
-  const following = await as('bob', ['machine', 'follow', 'testbed'])
+  const following = await as('bob', ['machine', 'set', '--follow', 'testbed'])
   served.abort()
   await obeyed
   expect(following).toMatchObject({

@@ -12,7 +12,7 @@ test("the reopened npm start account can replace a cloud's agent, which its toke
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const { cloud } = await (await openAccount(coordinator.url, folder, folder)).api.clouds.create({ name: 'meadow' })
   const again = await openAccount(coordinator.url, folder, folder)
-  await expect(again.api.clouds.renewToken(cloud.id)).rejects.toMatchObject({ code: 'scope-missing' })
+  await expect(again.api.clouds.renewToken(cloud.id)).rejects.toMatchObject({ code: 'session-needed' })
   expect(await again.inSession(({ clouds }) => clouds.renewToken(cloud.id))).toMatchObject({
     cloud: { name: 'meadow' },
   })

@@ -56,7 +56,7 @@ test.runIf(programs)(
       )
 
     await muster('notify add email alice@example.org')
-    await muster(`notify confirm alice@example.org ${mail.code()}`)
+    await muster(`notify add email alice@example.org --code ${mail.code()}`)
     await muster('notify add slack', `${slack.url}\n`)
     {
       await using _agent = await startFakeAgent(one.url, await muster('cloud add north'))

@@ -150,8 +150,10 @@ test('a group grants the operator role while the provider lists it; the last ope
     expiresInDays: 1,
   })
   using cli = createCommandLine(world.coordinator.url)
-  const reported = await cli.run(['admin', 'accounts'], { env: { MUSTER_TOKEN: token } })
-  expect(reported.stderr).toContain('grace keeps the operator role only because there is no other operator')
+  const reported = await cli.run(['api', 'administration/accounts'], { env: { MUSTER_TOKEN: token } })
+  expect(JSON.parse(reported.stdout).items).toContainEqual(
+    expect.objectContaining({ login: 'grace', operator: 'kept' }),
+  )
 })
 
 test("a provider can be linked only by the account's owner, and only to one account", async () => {

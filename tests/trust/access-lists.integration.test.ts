@@ -54,16 +54,16 @@ async function createOwner(login: string) {
 test('after a recovery, removing the lost device shows what it signed, and the agent keeps its guests', async () => {
   const alice = await signUp(coordinator.url, 'alice')
   const [lost, replacement] = [await deviceOf(alice), await deviceOf(alice)]
-  const { key } = await lost.json(['client', 'create', 'recovery'])
+  const { key } = await lost.json(['device', 'export', '--key', 'recovery'])
   const cloud = stack.use(await createCloudHere())
   await cloud.enroll(coordinator.url, (await lost.run(['cloud', 'add', 'here'])).stdout.trim())
   cloud.start()
   const [{ id } = { id: '' }] = (await alice.api.clouds.list()).items
   await until('the catalog', () => alice.api.clouds.catalog(id).catch(() => undefined))
   await lost.json(['share', 'cloud', 'here', 'bob', '--machines', '2'])
-  const { clients } = await lost.json(['client', 'list'])
+  const { clients } = await lost.json(['device', 'list'])
   const lostKey = clients.find(({ isThis }: { isThis: boolean }) => isThis).signing
-  await replacement.json(['client', 'recover', '--key-file', '-'], key)
+  await replacement.json(['device', 'import', '--key', '-'], key)
 
   // The lost client's change is signed again too, so it has to be named.
   const definition = `apiVersion: muster/v1
@@ -81,7 +81,7 @@ clouds: [{ agent: here }]
   await lost.json(['cluster', 'pause', 'farm'])
 
   const remove = (...flags: readonly string[]) =>
-    replacement.run(['client', 'remove', '--yes', ...flags, '--', lostKey])
+    replacement.run(['device', 'remove', '--yes', ...flags, '--', lostKey])
   const removed = await remove()
   expect(removed.code, removed.stderr).toBe(0)
   expect(removed.stderr).toContain('cloud here: bob (2 machines).')
@@ -97,13 +97,13 @@ clouds: [{ agent: here }]
 test('a script that suspects a theft must choose whether the guests stay', async () => {
   const person = await signUp(coordinator.url, 'carol')
   const desktop = await deviceOf(person)
-  await desktop.json(['client', 'list'])
+  await desktop.json(['device', 'list'])
   const phone = await openClientOf(person.api, 'phone')
-  await desktop.json(['client', 'admit', '--yes', `#client=${phone.link()}`])
+  await desktop.json(['device', 'link', '--yes', `#client=${phone.link()}`])
   await phone.synchronize()
   const { id } = (await person.api.clouds.create({ name: 'north' })).cloud
   await shareCloud(phone, id, 'mallory', () => ({}))
-  const remove = ['client', 'remove', 'phone', '--yes', '--rotate-secrets']
+  const remove = ['device', 'remove', 'phone', '--yes', '--rotate-secrets']
   expect(await desktop.run(remove)).toMatchObject({ code: 64, stderr: expect.stringContaining('mallory (no limit') })
   expect((await desktop.json([...remove, '--suspend-guests'])).accessLists).toMatchObject({
     updated: [],

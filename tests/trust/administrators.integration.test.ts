@@ -31,7 +31,7 @@ async function start(stack: AsyncDisposableStack) {
   await alice.muster('cluster', 'deploy', alice.cli.file('farm.yaml', fileOf()), '--yes')
   const share = ['share', 'cluster', 'farm', 'bob', '--to', 'administer']
   expect((await alice.attempt(...share, '--yes')).stderr).toContain('bob has no keys yet')
-  const { fingerprint } = JSON.parse(await bob.muster('client', 'list', '--json'))
+  const { fingerprint } = JSON.parse(await bob.muster('device', 'list', '--json'))
   const unconfirmed = await alice.attempt(...share)
   expect([unconfirmed.code === 0, unconfirmed.stderr]).toEqual([false, expect.stringContaining(fingerprint)])
   expect((await bob.attempt('cluster', 'show', 'alice/farm')).code).not.toBe(0)

@@ -49,7 +49,7 @@ function device(env: Readonly<Record<string, string>> = {}) {
     ...more,
   ]
   const ownKey = async () =>
-    (await json(['client', 'list'])).clients.find(({ isThis }: { isThis: boolean }) => isThis).signing
+    (await json(['device', 'list'])).clients.find(({ isThis }: { isThis: boolean }) => isThis).signing
   return { cli, run, json, deploy, ownKey }
 }
 
@@ -87,13 +87,13 @@ describe("an owner's devices", () => {
     const enrolled = await cloud.enroll(coordinator.url, (await laptop.json(['cloud', 'add', 'here'])).token)
     const [key = 'none'] = /\b[0-9a-f]{4}(-[0-9a-f]{4}){5}\b/.exec(enrolled.stdout) ?? []
     expect((await laptop.run(['cloud', 'show', 'here'])).stdout).toContain(key)
-    const { pin } = await laptop.json(['client', 'list'])
+    const { pin } = await laptop.json(['device', 'list'])
     expect(readFileSync(join(cloud.folder, 'state/keyring-pins.json'), 'utf8')).toContain(pin.split('.')[2])
     cloud.start()
     await until('the catalog', async () => (await laptop.json(['cloud', 'show', 'here'])).catalog, WAIT)
     await laptop.json(laptop.deploy())
     secret = await secretOf(1)
-    recoveryKey = (await laptop.json(['client', 'create', 'recovery'])).key
+    recoveryKey = (await laptop.json(['device', 'export', '--key', 'recovery'])).key
   })
 
   test(
@@ -102,9 +102,9 @@ describe("an owner's devices", () => {
     async () => {
       desktop = device()
       const refused = await desktop.run(['cluster', 'scale', 'farm', 'worker=2', '--no-wait'])
-      expect(refused).toMatchObject({ code: 77, stderr: expect.stringContaining('muster client link') })
-      const { link } = await desktop.json(['client', 'link'])
-      expect(await laptop.json(['client', 'admit', link, '--yes'])).toMatchObject({ updated: ['farm'], failed: [] })
+      expect(refused).toMatchObject({ code: 77, stderr: expect.stringContaining('muster device link') })
+      const { link } = await desktop.json(['device', 'link'])
+      expect(await laptop.json(['device', 'link', link, '--yes'])).toMatchObject({ updated: ['farm'], failed: [] })
       await alice.api.contexts.create({
         name: 'other',
         description: '',
@@ -114,12 +114,12 @@ describe("an owner's devices", () => {
       })
       const file = desktop.cli.file('other.yaml', DEFINITION.replace('context: worker', 'context: other'))
       await desktop.json(['cluster', 'deploy', file, '--yes', '--no-wait'])
-      expect(await desktop.json(['client', 'sync'])).toEqual({ updated: [], failed: [] })
+      expect(await desktop.json(['device', 'sync'])).toEqual({ updated: [], failed: [] })
     },
   )
 
   test('a CI job deploys from a fresh machine with its key, until the key is removed', PATIENT, async () => {
-    const { key } = await desktop.json(['client', 'create', 'ci'])
+    const { key } = await desktop.json(['device', 'export', '--key', 'ci'])
     const job = device({ MUSTER_CLIENT_KEY: key })
     await job.json(job.deploy())
     expect(existsSync(join(job.cli.folder, 'muster/keys.json'))).toBe(false)
@@ -131,13 +131,13 @@ describe("an owner's devices", () => {
       stderr: expect.stringContaining('--accept-agent KEY'),
     })
     // A thief with this key could link one of their own, which would then receive the new secrets.
-    expect(await job.run(['client', 'create', 'backdoor'])).toMatchObject({ code: 0 })
-    expect(await desktop.run(['client', 'remove', 'ci', '--yes', '--rotate-secrets'])).toMatchObject({
+    expect(await job.run(['device', 'export', '--key', 'backdoor'])).toMatchObject({ code: 0 })
+    expect(await desktop.run(['device', 'remove', 'ci', '--yes', '--rotate-secrets'])).toMatchObject({
       code: 64,
       stderr: expect.stringContaining('the client "backdoor", which it linked'),
     })
-    expect(await job.run(['client', 'remove', 'backdoor', '--yes'])).toMatchObject({ code: 0 })
-    const removed = await desktop.json(['client', 'remove', 'ci', '--yes', '--rotate-secrets'])
+    expect(await job.run(['device', 'remove', 'backdoor', '--yes'])).toMatchObject({ code: 0 })
+    const removed = await desktop.json(['device', 'remove', 'ci', '--yes', '--rotate-secrets'])
     expect(removed).toMatchObject({ lastChanged: ['farm'], updated: ['farm'], failed: [], rotated: ['farm'] })
     expect(await job.run(job.deploy())).toMatchObject({ code: 77, stderr: expect.stringContaining('was removed') })
     secret = await secretOf(1, secret)
@@ -147,7 +147,7 @@ describe("an owner's devices", () => {
     await laptop.json(['cluster', 'pause', 'farm'])
     await laptop.json(['cluster', 'unpause', 'farm'])
     // A key may start with a dash.
-    expect(await desktop.run(['client', 'remove', '--yes', '--', await laptop.ownKey()])).toMatchObject({ code: 0 })
+    expect(await desktop.run(['device', 'remove', '--yes', '--', await laptop.ownKey()])).toMatchObject({ code: 0 })
     expect(await laptop.run(['cluster', 'pause', 'farm'])).toMatchObject({ code: 77 })
     await desktop.json(['cluster', 'scale', 'farm', 'worker=2', '--no-wait'])
     expect(await secretOf(2)).toBe(secret)
@@ -155,14 +155,14 @@ describe("an owner's devices", () => {
 
   test('the recovery key links a new device, more versions later than one response holds', PATIENT, async () => {
     for (let round = 0; round < 8; round += 1) {
-      await desktop.json(['client', 'create', 'short-lived'])
-      await desktop.json(['client', 'remove', 'short-lived', '--yes'])
+      await desktop.json(['device', 'export', '--key', 'short-lived'])
+      await desktop.json(['device', 'remove', 'short-lived', '--yes'])
     }
     const replacement = device()
-    expect(await replacement.run(['client', 'recover', '--key-file', '-'], recoveryKey.slice(0, -1))).toMatchObject({
+    expect(await replacement.run(['device', 'import', '--key', '-'], recoveryKey.slice(0, -1))).toMatchObject({
       code: 77,
     })
-    expect(await replacement.json(['client', 'recover', '--key-file', '-'], recoveryKey)).toMatchObject({
+    expect(await replacement.json(['device', 'import', '--key', '-'], recoveryKey)).toMatchObject({
       updated: ['farm'],
     })
     await replacement.json(replacement.deploy('--new-secrets'))
@@ -171,12 +171,12 @@ describe("an owner's devices", () => {
 
   test("a reset convinces no agent; a command on the agent's host does, and the machines follow", PATIENT, async () => {
     const last = device()
-    const reset = ['client', 'reset', '--yes', '--password-stdin']
+    const reset = ['device', 'reset', '--yes', '--password-stdin']
     const { pin } = await last.json(reset, `${alice.password}\n`)
     expect(await last.run(last.deploy())).toMatchObject({ stderr: expect.stringContaining('does not verify') })
     await last.json(last.deploy('--force'))
     const { stderr } = await desktop.run(['cluster', 'pause', 'farm'])
-    expect(stderr).toContain('muster client link')
+    expect(stderr).toContain('muster device link')
     expect(stderr).not.toContain('--force')
     await until('the rejection', () => cloud.agent().stderr().includes('rejected a deployment') || undefined, WAIT)
     expect(await secretOf(2)).toBe(secret)
@@ -230,7 +230,7 @@ test(
     await lost.json(['cluster', 'create', file])
     const before = await joinSlot(lost)
 
-    await found.json(['client', 'reset', '--yes', '--password-stdin'], `${dave.password}\n`)
+    await found.json(['device', 'reset', '--yes', '--password-stdin'], `${dave.password}\n`)
     await found.json(['cluster', 'create', file, '--update', '--force'])
     expect(await joinSlot(found)).toMatchObject({ peer: before.peer, generation: before.generation + 1 })
   },
@@ -259,6 +259,6 @@ test('a CLI that signs in with a link is linked in the same step, and one that s
     if (opensLink) await browser.admit(decodeLink(link.hash.slice('#client='.length)))
     await carol.api.accounts.approveDevice(link.searchParams.get('code') ?? '')
     expect((await login.ended).code).toBe(0)
-    expect(JSON.parse((await cli.run(['client', 'link', '--json'])).stdout)).toMatchObject({ isKnown: opensLink })
+    expect(JSON.parse((await cli.run(['device', 'link', '--json'])).stdout)).toMatchObject({ isKnown: opensLink })
   }
 })

@@ -33,7 +33,7 @@ async function start() {
   const [laptop, desktop] = [device(), device()]
   const agent = stack.use(await startFakeAgent(url, (await laptop.muster('cloud', 'add', 'here')).token))
   await laptop.deploy()
-  await laptop.muster('client', 'admit', (await desktop.muster('client', 'link')).link, '--yes')
+  await laptop.muster('device', 'link', (await desktop.muster('device', 'link')).link, '--yes')
   return { laptop, desktop, agent }
 }
 
@@ -45,9 +45,9 @@ test('a device that is linked later can change the contexts of a running cluster
 
 test('removing a client can rotate the secrets that it knew', async () => {
   const { laptop, agent } = await start()
-  const { clients } = await laptop.muster('client', 'list')
+  const { clients } = await laptop.muster('device', 'list')
   const { signing } = clients.find(({ isThis }: { isThis: boolean }) => !isThis)
-  await laptop.muster('client', 'remove', '--yes', '--rotate-secrets', '--', signing)
+  await laptop.muster('device', 'remove', '--yes', '--rotate-secrets', '--', signing)
   // Scaling waits for the agent, which then has the latest bundle.
   await laptop.muster('cluster', 'scale', 'farm', 'worker=2')
   expect(new Set(agent.bundles.map(({ seed }) => seed)).size).toBe(2)

@@ -29,7 +29,7 @@ test('running clusters are listed again after a restore from an old backup, and 
     async () => await api.clouds.catalog((await api.clouds.list()).items[0]?.id ?? '').catch(() => undefined),
   )
   await muster('cluster', 'deploy', cli.file('old.yaml', definitionOf('old')), '--yes')
-  await bob.muster('client', 'list')
+  await bob.muster('device', 'list')
   const operate = async (command: string) => {
     const args = [command, join(cli.folder, 'backup'), '--data', coordinator.dataFolder]
     expect(await runMuster('muster-coordinator', args)).toMatchObject({ code: 0 })

@@ -74,7 +74,7 @@ async function expectUndisturbed(computer: Laptop): Promise<void> {
 }
 
 async function clientsOf(computer: Laptop): Promise<readonly string[]> {
-  const { clients } = JSON.parse(await computer.run('muster client list --json'))
+  const { clients } = JSON.parse(await computer.run('muster device list --json'))
   return clients.map(({ name }: { name: string }) => name)
 }
 
@@ -104,16 +104,16 @@ describe('access to a gateway, and its recovery', { timeout: TIMEOUT_MS }, () =>
   })
 
   test('a second computer is linked with a file, which can then be revoked', async () => {
-    await laptop.run('muster client export access.json')
+    await laptop.run('muster device export access.json')
     const file = join(laptop.home, 'access.json')
-    await desktop.run(`muster client import ${file}`)
+    await desktop.run(`muster device import ${file}`)
     expect(await desktop.run('mkdir work; cd work; muster run -- cat /home/ada/thesis')).toContain('draft')
     const before = await site.inventory()
     await desktop.run('muster up --yes')
     expect(await site.inventory()).toEqual(before)
 
-    await desktop.run('muster client remove access.json --yes')
-    await expect(desktop.run(`XDG_CONFIG_HOME=$HOME/thief muster client import ${file}`)).rejects.toThrow(
+    await desktop.run('muster device remove access.json --yes')
+    await expect(desktop.run(`XDG_CONFIG_HOME=$HOME/thief muster device import ${file}`)).rejects.toThrow(
       'Permission denied',
     )
     // This needs a session, which is approved over ssh.
@@ -167,9 +167,9 @@ describe('access to a gateway, and its recovery', { timeout: TIMEOUT_MS }, () =>
     const replacement = await addComputer('replacement')
     const { gateway } = await list(HOME, 'instances')
     await expect(replacement.run(`muster up --cloud ${HOME} --gateway ${gateway?.id} --yes`)).rejects.toThrow(
-      'muster client reset',
+      'muster device reset',
     )
-    await replacement.run('muster client reset --yes')
+    await replacement.run('muster device reset --yes')
     await replacement.run('muster cluster clone lab lab; muster cluster deploy lab.yaml --force --yes')
     await replacement.run('muster up --yes')
     // New cluster secrets make Slurm requeue the job.
@@ -193,8 +193,8 @@ describe('access to a gateway, and its recovery', { timeout: TIMEOUT_MS }, () =>
 
   test('a linked computer takes everything down', async () => {
     const tablet = await addComputer('tablet')
-    await laptop.run('ssh lab scancel --me; muster client export access.json')
-    await tablet.run(`muster client import ${laptop.home}/access.json; muster down --all --yes`)
+    await laptop.run('ssh lab scancel --me; muster device export access.json')
+    await tablet.run(`muster device import ${laptop.home}/access.json; muster down --all --yes`)
     const left = (await site.inventory()).filter((line) => /^(instance|volume) /.test(line))
     expect(left).toEqual([HOME, OTHER].map((cloud) => expect.stringContaining(`volume ${cloud}/`)))
   })

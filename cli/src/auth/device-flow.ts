@@ -5,6 +5,9 @@ import { signInLink } from '@muster/protocol/orders/link.ts'
 import type { DeviceKind } from '@muster/protocol/wire/accounts/accounts.ts'
 import type { CliDeps } from '../deps.ts'
 
+/** Maximum length of the name that the browser shows for a sign-in request. */
+const MAX_NAME_LENGTH = 100
+
 /**
  * Runs the device authorization flow: prints a code and waits for its approval in a browser.
  *
@@ -19,7 +22,7 @@ export async function runDeviceFlow<T>(
   fetch: (deviceCode: string) => Promise<T>,
 ): Promise<T> {
   const name = purpose === undefined ? clientName(deps) : `${clientName(deps).slice(0, 60)}, to ${purpose}`
-  const device = await api.accounts.startDevice(kind, name, { signal: deps.signal })
+  const device = await api.accounts.startDevice(kind, name.slice(0, MAX_NAME_LENGTH), { signal: deps.signal })
   const { terminal } = deps
   const userCode = printable(device.userCode)
   const page = printable(device.verificationUri)

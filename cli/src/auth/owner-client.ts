@@ -29,7 +29,7 @@ const KeysFile = Type.Object({ version: Type.Literal(1), clients: Type.Record(Ty
 
 const KEYS_FILE = 'keys.json'
 
-const REMEDY = 'Restore the file from a backup. Or delete it and approve this CLI again with "muster client link".'
+const REMEDY = 'Restore the file from a backup. Or delete it and approve this CLI again with "muster device link".'
 
 /** Opens this CLI as a client of the account and syncs the keyring with the account's other clients. */
 export async function openOwnerClient(deps: CliDeps, api: ApiClient): Promise<OwnerClient> {
@@ -101,7 +101,7 @@ export function isKnownClient(client: OwnerClient): boolean {
 }
 
 /** Hint for a client that is not trusted yet. */
-export const APPROVE_CLIENT_HINT = 'Run "muster client link" to approve it.'
+export const APPROVE_CLIENT_HINT = 'Run "muster device link" to approve it.'
 
 /** The keys that this CLI uses to sign orders for one account. */
 export interface StoredParty {
@@ -124,7 +124,7 @@ export async function storedParties(deps: CliDeps, server: string): Promise<read
   )
   if (parties.length > 0) return parties
   throw new CliError('not-signed-in', 'No cloud agent trusts this CLI yet', {
-    hint: `Run "muster client link" on this computer while ${server} is up, or use a CLI that you have deployed from before.`,
+    hint: `Run "muster device link" on this computer while ${server} is up, or use a CLI that you have deployed from before.`,
   })
 }
 

@@ -15,7 +15,7 @@ export function reportSync({ terminal }: CliDeps, results: readonly SyncResult[]
   const failed = results.flatMap(({ name, error }) => (error === undefined ? [] : [{ name, error }]))
   for (const { name, error } of failed) {
     terminal.warn(
-      printable(`${name} was not updated. ${error.message}. ${error.hint ?? 'Try again: muster client sync'}`),
+      printable(`${name} was not updated. ${error.message}. ${error.hint ?? 'Try again: muster device sync'}`),
     )
   }
   return { updated, failed: failed.map(({ name, error: { code, message } }) => ({ name, code, message })) }

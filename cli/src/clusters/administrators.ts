@@ -26,7 +26,7 @@ export const ADMINISTER: SignedRight = {
       `${login} will be root on the machines of ${name}, can read its secrets, and can launch and delete machines at your expense.`,
     )
     terminal.note(
-      `The fingerprint of ${login}'s keys is ${fingerprint}. Ask ${login} to compare it with "muster client list".`,
+      `The fingerprint of ${login}'s keys is ${fingerprint}. Ask ${login} to compare it with "muster device list".`,
     )
     if (!isConfirmed && !(await terminal.confirm(`Make ${login} a co-administrator of ${name}?`, signal))) {
       throw new CliError('declined', 'Nothing was changed')

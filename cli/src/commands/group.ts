@@ -17,8 +17,13 @@ import { formatTable } from '../terminal/table.ts'
 
 /** `muster group …` */
 export function addGroupCommands(parent: Command, host: CommandHost): void {
-  const list = parent.command('list').description('List your groups, newest first')
-  list.action(() => host.run(list, listGroups))
+  const list = parent
+    .command('list')
+    .description('List your groups, or the members of one')
+    .argument('[group]', 'NAME or OWNER/NAME')
+  list.action((name?: string) =>
+    host.run(list, (deps) => (name === undefined ? listGroups(deps) : showGroup(deps, name))),
+  )
 
   const create = parent
     .command('create')
@@ -26,23 +31,14 @@ export function addGroupCommands(parent: Command, host: CommandHost): void {
     .argument('<name>', 'Group name (lowercase letters and digits)')
   create.action((name: string) => host.run(create, (deps) => createGroup(deps, name)))
 
-  const show = parent
-    .command('show')
-    .description('Show the members of a group')
-    .argument('<group>', 'NAME or OWNER/NAME')
-  show.action((name: string) => host.run(show, (deps) => showGroup(deps, name)))
-
   addInvitationCommands(parent, host)
 
-  const leave = parent.command('leave').description('Leave a group').argument('<group>', 'OWNER/NAME')
-  leave.action((name: string) => host.run(leave, (deps) => removeMember(deps, name, undefined)))
-
   const expel = parent
-    .command('expel')
-    .description('Remove a member from a group that you own')
-    .argument('<group>', 'Group name')
-    .argument('<person>', 'Username of the member')
-  expel.action((name: string, person: string) => host.run(expel, (deps) => removeMember(deps, name, person)))
+    .command('remove')
+    .description('Remove a member from a group, or leave one')
+    .argument('<group>', 'NAME or OWNER/NAME')
+    .argument('[person]', 'Username; omit to leave the group yourself')
+  expel.action((name: string, person?: string) => host.run(expel, (deps) => removeMember(deps, name, person)))
 
   const remove = parent
     .command('delete')

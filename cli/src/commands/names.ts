@@ -7,7 +7,6 @@ import { openServer } from '../auth/server.ts'
 import type { CommandHost } from '../command-host.ts'
 import { NAMED, type Named } from '../completion-script.ts'
 import type { CliDeps } from '../deps.ts'
-import { shortId } from '../terminal/short-id.ts'
 
 /** `muster names`: a hidden command that prints one name per line for the completion scripts. */
 export function addNames(program: Command, host: CommandHost): void {
@@ -33,14 +32,6 @@ async function names(deps: CliDeps, kind: Named): Promise<ExitCode> {
     cloud: async () => {
       const clouds = await allItems((page) => api.clouds.list(page), call)
       return clouds.map((cloud) => ({ name: referenceOf(cloud) }))
-    },
-    identity: async () => {
-      const { items } = await api.providers.identities(call)
-      return items.map(({ id, provider }) => ({ name: provider?.name ?? shortId(id) }))
-    },
-    session: async () => {
-      const sessions = await allItems((page) => api.accounts.listSessions(page), call)
-      return sessions.map(({ id }) => ({ name: shortId(id) }))
     },
     token: () => allItems((page) => api.accounts.listTokens(page), call),
   }

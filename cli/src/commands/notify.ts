@@ -1,3 +1,4 @@
+import { quoteForDisplay } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import {
@@ -35,16 +36,12 @@ export function addNotifyCommands(parent: Command, host: CommandHost): void {
     .description('Send notifications to an email address or a webhook')
     .addArgument(new Argument('<kind>', 'Kind of channel').choices(CHANNEL_KINDS))
     .argument('[address]', 'Email address')
+    .option('--code <code>', 'Confirm the address with the code that was sent to it')
     .addHelpText('after', EXAMPLES)
-  add.action((kind: ChannelKind, address?: string) => host.run(add, (deps) => addChannel(deps, kind, address)))
-
-  const confirm = parent
-    .command('confirm')
-    .description('Confirm an email address')
-    .argument('<channel>', CHANNEL_HELP)
-    .argument('<code>', 'Code from the confirmation email')
-  confirm.action((reference: string, code: string) =>
-    host.run(confirm, (deps) => confirmChannel(deps, reference, code)),
+  add.action((kind: ChannelKind, address: string | undefined, { code }: { readonly code?: string }) =>
+    host.run(add, (deps) =>
+      code === undefined ? addChannel(deps, kind, address) : confirmChannel(deps, address ?? kind, code),
+    ),
   )
 
   const test = parent
@@ -152,7 +149,7 @@ function reportAttempt({ terminal }: CliDeps, channel: NotificationChannel): Exi
   }
   terminal.print(
     channel.state === 'unconfirmed'
-      ? `Sent a code to ${label}. Enter it with "muster notify confirm ${id} CODE".`
+      ? `Sent a code to ${label}. Enter it with "muster notify add email ${quoteForDisplay(label)} --code CODE".`
       : `Sent a test to ${label}. Your notifications go there.`,
   )
   terminal.printJson({ channel })

@@ -40,7 +40,7 @@ async function open(deps: CliDeps, options: PagesOptions): Promise<ExitCode> {
   }
   if (splitPinnedUrl(server) !== undefined) {
     throw new CliError('not-allowed', "This computer has no ssh access to the coordinator's gateway", {
-      hint: 'Run "muster client export FILE" on the computer that set it up, and "muster client import FILE" here.',
+      hint: 'Run "muster device export FILE" on the computer that set it up, and "muster device import FILE" here.',
     })
   }
   deps.terminal.print(server)

@@ -26,7 +26,7 @@ export async function sendToFollowers(deps: CliDeps, api: ApiClient, context: Co
       terminal.note(`Sent to the machines that follow this context: ${namesOf(sent.notified)}.`)
     if (sent.unknown.length === 0) return
     terminal.warn(`These machines follow this context but do not trust this CLI yet: ${namesOf(sent.unknown)}.`)
-    terminal.warn('Approve this CLI with "muster client link", then run: muster machine apply MACHINE CONTEXT')
+    terminal.warn('Approve this CLI with "muster device link", then run: muster machine apply MACHINE CONTEXT')
   } catch (error) {
     if (!(error instanceof ApiError) || error.code !== 'scope-missing') throw error
     terminal.note('Machines that follow this context were not updated: this token has no access to machines.')

@@ -137,7 +137,7 @@ export function createTerminal(streams: TerminalStreams, options: TerminalOption
 }
 
 /** Also escapes the C1 control characters, which JSON allows and some terminals obey. */
-function formatJson(value: unknown, indent = 0): string {
+export function formatJson(value: unknown, indent = 0): string {
   const text = JSON.stringify(value ?? null, undefined, indent)
   return text.replaceAll(/[\u007f-\u009f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`)
 }

@@ -56,7 +56,7 @@ type AccessFile = Static<typeof AccessFile>
 
 const MAX_FILE_BYTES = 256 * 1024
 
-/** `muster client export`. @throws {CliError} bad-file; {GatewayError}; {OrderError} unknown-client */
+/** `muster device export`. @throws {CliError} bad-file; {GatewayError}; {OrderError} unknown-client */
 export async function exportAccess(deps: CliDeps, file: string): Promise<ExitCode> {
   requireNewFile(file)
   const client = await openOwnerClient(deps, await openServer(deps))
@@ -85,18 +85,18 @@ export async function exportAccess(deps: CliDeps, file: string): Promise<ExitCod
   }
   await writeNewFile(file, `${JSON.stringify(access)}\n`)
   deps.terminal.print(`Wrote ${file}. Keep it secret: it gives full access to your clusters and gateways.
-On the other computer:  muster client import FILE
-To revoke the file:     muster client remove ${name}`)
+On the other computer:  muster device import FILE
+To revoke the file:     muster device remove ${name}`)
   deps.terminal.printJson({ file, name, ...report })
   return EXIT.done
 }
 
-/** `muster client import`. It can be repeated. @throws {CliError} bad-file, usage, not-signed-in; {GatewayError} */
+/** `muster device import`. It can be repeated. @throws {CliError} bad-file, usage, not-signed-in; {GatewayError} */
 export async function importAccess(outer: CliDeps, file: string): Promise<ExitCode> {
   const { terminal, signal } = outer
-  requirePosix(outer.environment, 'muster client import')
+  requirePosix(outer.environment, 'muster device import')
   const access = decodeJson(AccessFile, await readBytes(terminal, file, MAX_FILE_BYTES))
-  if (access === undefined) throw new CliError('bad-file', `${file} is not from "muster client export"`)
+  if (access === undefined) throw new CliError('bad-file', `${file} is not from "muster device export"`)
   const deps = asStep({ ...outer, server: access.server })
   await requireFreeNames(deps, access)
   const api = await linkComputer(deps, access)

@@ -84,7 +84,7 @@ export function createCloudOrderHandler(deps: CloudOrderDeps): (request: string)
     const isVolumeOwner = volume !== undefined && knowsClient(deps.keyringOf(volume.account.owner), by)
     if (cloudId !== deps.cloudId || !(isVolumeOwner || knowsClient(deps.keyring(), by))) {
       throw new CloudOrderError('unknown-client', "This cloud's agent does not recognize this browser or CLI", {
-        hint: 'Authorize it with "muster client link" in the CLI, or on the settings page in a browser. On the agent\'s host, you can use "muster-cloud-agent machines" instead.',
+        hint: 'Authorize it with "muster device link" in the CLI, or on the settings page in a browser. On the agent\'s host, you can use "muster-cloud-agent machines" instead.',
       })
     }
     const validUntil = requireUnexpired(expiresAt, clock.now())

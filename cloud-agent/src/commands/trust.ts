@@ -23,7 +23,7 @@ const FETCH_TIMEOUT_MS = 90_000
 const POLL_INTERVAL_MS = 250
 
 const HELP = `
-Use this when a user of this cloud has lost all her devices and has run "muster client reset". Get the fingerprint from
+Use this when a user of this cloud has lost all her devices and has run "muster device reset". Get the fingerprint from
 her directly: whoever has its keys controls her clusters in this cloud. Her former clients are refused at once, and her
 machines keep running.`
 
@@ -36,7 +36,7 @@ const decodeResponse = (message: object) => (Value.Check(Response, message) ? me
 /** Registers `trust`. */
 export function registerTrust(program: Command, io: AgentIo): void {
   withAgentOptions(program.command('trust').description('replace the clients that this agent trusts for an account'))
-    .argument('<fingerprint>', 'printed by "muster client list" on the account\'s new device')
+    .argument('<fingerprint>', 'printed by "muster device list" on the account\'s new device')
     .option('--json', 'print JSON')
     .addHelpText('after', HELP)
     .action((text: string, flags: TrustFlags) => runCommand(io, flags.json === true, () => trust(io, text, flags)))

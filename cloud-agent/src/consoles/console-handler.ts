@@ -56,7 +56,7 @@ async function responseFor(
   const authority = authorityOf(value.cluster)
   if (authority === undefined || !mayDeploy(authority, by)) {
     throw new ConsoleError('unknown-client', "This cloud's agent does not recognize this browser or CLI", {
-      hint: 'Authorize it with "muster client link" in the CLI, or on the settings page in a browser.',
+      hint: 'Authorize it with "muster device link" in the CLI, or on the settings page in a browser.',
     })
   }
   requireFresh(statement)

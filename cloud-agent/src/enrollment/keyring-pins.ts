@@ -34,6 +34,6 @@ export function requireKeyringPin(text: string): KeyringPin {
   const pin = parseKeyringPin(text)
   if (pin !== undefined) return pin
   throw new AgentError('bad-fingerprint', 'The fingerprint of the keyring is incomplete', {
-    hint: 'Copy all of it. It starts with acc_, and "muster client list" prints it.',
+    hint: 'Copy all of it. It starts with acc_, and "muster device list" prints it.',
   })
 }

@@ -3,7 +3,7 @@ import type { CloudLimits } from '../lifecycle/limits.ts'
 
 /**
  * The cloud's enabled flag and limits, which together control new launches. The owner sets the flag with `muster cloud
- * enable` and `muster cloud disable`.
+ * set --launches`.
  */
 export interface LaunchPolicy {
   isEnabled(): boolean

@@ -60,7 +60,7 @@ export async function findAdministrator(
   const { id: accountId, clients = [] } = await client.api.clusters.userKeys(cluster.id, login, options)
   if (accountId !== undefined && clients.length > 0) return { accountId, login, clients }
   throw new DeployError('no-keys', `${login} has no keys yet`, {
-    hint: `Ask ${login} to run "muster client list", or to open Settings in a browser.`,
+    hint: `Ask ${login} to run "muster device list", or to open Settings in a browser.`,
   })
 }
 

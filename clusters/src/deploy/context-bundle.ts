@@ -253,7 +253,7 @@ export async function openBundle(identity: Secret, sealed: string): Promise<Cont
     if (!(error instanceof OrderError)) throw error
   }
   throw new DeployError('secrets-sealed', 'This client cannot decrypt the secrets of this cluster', {
-    hint: 'Run "muster client sync" on a computer that you have deployed from, or open Settings in that browser. Or replace the secrets: deploy with --new-secrets.',
+    hint: 'Run "muster device sync" on a computer that you have deployed from, or open Settings in that browser. Or replace the secrets: deploy with --new-secrets.',
   })
 }
 

@@ -178,7 +178,7 @@ async function tryVerify(
     const repair = `To replace the copy, run "${repairCommand(stored, seen)}" with your own file.`
     const hint =
       cluster.owner === undefined && !(await isStillListed(client, signal))
-        ? 'The coordinator no longer lists this browser or CLI among your devices. If you have reset or changed that list, link it again from Settings or with "muster client link". If not, change your password and see the guide on linking devices.'
+        ? 'The coordinator no longer lists this browser or CLI among your devices. If you have reset or changed that list, link it again from Settings or with "muster device link". If not, change your password and see the guide on linking devices.'
         : `Its machines are not affected. Unless you have just reset your list of clients, tell the coordinator's operator. ${repair}`
     return {
       active: undefined,

@@ -48,7 +48,7 @@ export function fillInBootBlock(document: ContextDocument, filled: FilledParamet
 export function checkBootBlock(document: ContextDocument, filled: FilledParameters): readonly Diagnostic[] {
   return openSettings(document).map((setting) => {
     const message = 'The boot loader does not support parameters: it reads the user-data as is'
-    const hint = 'Use the output of "muster context render" as the machine\'s user-data.'
+    const hint = 'Use the output of "muster context user-data --format plain" as the machine\'s user-data.'
     return unknownIn(setting, filled) ?? problem('parameter-in-boot-block', setting.span, message, hint)
   })
 }

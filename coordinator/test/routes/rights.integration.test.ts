@@ -218,7 +218,7 @@ test('no token can reach routes that would let a thief keep access or take over 
   for (const route of SESSION_ONLY) {
     const [method = '', path = ''] = route.split(' ')
     const response = await token(method as 'GET', `${API}${path.replaceAll(/\{[^}]+\}/g, 'alice')}`)
-    expect([response.status, response.json['code']], route).toEqual([403, 'scope-missing'])
+    expect([response.status, response.json['code']], route).toEqual([403, 'session-needed'])
   }
 })
 

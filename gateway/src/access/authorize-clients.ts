@@ -34,7 +34,7 @@ export async function revokeOnGateways(deps: GatewayDeps, client: OwnerClient): 
       if (!(error instanceof GatewayError)) throw error
       deps.emit({
         type: 'warning',
-        message: `removed clients can still sign in to the gateway of ${gateway.cloudName}. ${error.message}. Try again: muster client sync`,
+        message: `removed clients can still sign in to the gateway of ${gateway.cloudName}. ${error.message}. Try again: muster device sync`,
       })
     })
   }

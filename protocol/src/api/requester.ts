@@ -225,7 +225,7 @@ function decodeResponse<Schema extends TSchema>(schema: Schema, text: string, re
 /**
  * Reads the body and decodes it in one step. Streaming decoding would load a megabyte of Node's character set tables.
  */
-async function readText(response: FetchResponse): Promise<string> {
+export async function readText(response: FetchResponse): Promise<string> {
   if (response.body === null) return ''
   const chunks: Uint8Array[] = []
   let size = 0

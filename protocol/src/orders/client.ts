@@ -225,7 +225,7 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
   function requireKnown(): Keyring {
     if (record.keyring.version > 0 && isListed(record, party)) return record.keyring
     throw new OrderError('unknown-client', 'This browser or CLI is not linked to your account', {
-      hint: 'Get its link with "muster client link" or from Settings, and open the link on a device that is already linked.',
+      hint: 'Get its link with "muster device link" or from Settings, and open the link on a device that is already linked.',
     })
   }
 
@@ -369,7 +369,7 @@ function signerOf(statement: string): string {
 
 function removedClient(): OrderError {
   return new OrderError('unknown-client', 'The key of this browser or CLI was removed', {
-    hint: 'Authorize it again: get its link from Settings or "muster client link", and open the link in a client that your machines trust.',
+    hint: 'Authorize it again: get its link from Settings or "muster device link", and open the link in a client that your machines trust.',
   })
 }
 
@@ -382,7 +382,7 @@ function unknownMachine(hasNoKeys: boolean): OrderError {
     {
       hint: hasNoKeys
         ? 'Run "muster-agent pair --add" on the machine as root, and enter the PIN it shows.'
-        : 'Authorize this client: get its link from Settings or "muster client link", and open the link in the browser or CLI that paired the machine. Or run "muster-agent pair --add" on the machine as root, and enter its PIN.',
+        : 'Authorize this client: get its link from Settings or "muster device link", and open the link in the browser or CLI that paired the machine. Or run "muster-agent pair --add" on the machine as root, and enter its PIN.',
     },
   )
 }

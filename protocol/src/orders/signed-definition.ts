@@ -154,6 +154,6 @@ export function decodeToken(text: string): Uint8Array {
 
 function unknownSigner(): OrderError {
   return new OrderError('unknown-client', 'It was not signed by a current client of the owner or a co-administrator', {
-    hint: 'Deploy again from a browser or CLI that "muster client list" shows as trusted.',
+    hint: 'Deploy again from a browser or CLI that "muster device list" shows as trusted.',
   })
 }

@@ -344,7 +344,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await refusal.getByRole('link', { name: 'Link this browser' }).click()
     const link = page.getByLabel('Link', { exact: true })
     await expectInView(link)
-    await muster('client', 'admit', (await link.textContent()) ?? '', '--yes')
+    await muster('device', 'link', (await link.textContent()) ?? '', '--yes')
     await page.getByRole('list', { name: 'Authorized clients' }).waitFor()
     await page.goBack()
 

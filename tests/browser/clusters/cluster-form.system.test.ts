@@ -46,7 +46,7 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
     await page.goto('/settings')
     await page
       .getByLabel('Recovery key', { exact: true })
-      .fill((await alice.muster('client', 'create', 'paper')).trim())
+      .fill((await alice.muster('device', 'export', '--key', 'paper')).trim())
     await button('Use key').click()
     await button('Remove paper').waitFor()
   })

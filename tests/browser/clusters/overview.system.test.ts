@@ -16,7 +16,7 @@ describe.runIf(hasChromium())('a cluster of 500 machines', () => {
     lab = await startLargeCluster(stack)
     page = (await lab.open()).page
     await page.goto('/settings')
-    await page.getByLabel('Recovery key', { exact: true }).fill(await lab.muster('client', 'create', 'paper'))
+    await page.getByLabel('Recovery key', { exact: true }).fill(await lab.muster('device', 'export', '--key', 'paper'))
     await press('Use key')
     await page.getByRole('list', { name: 'Authorized clients' }).waitFor()
   })

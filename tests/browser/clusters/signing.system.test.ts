@@ -57,7 +57,7 @@ describe.runIf(hasChromium())('a cluster that was deployed from a CLI, in a brow
   afterAll(() => stack.disposeAsync())
 
   test('a recovery key links the browser, which then creates a key and removes another', async () => {
-    const key = (await alice.muster('client', 'create', 'paper')).trim()
+    const key = (await alice.muster('device', 'export', '--key', 'paper')).trim()
     await page.goto('/settings')
     await page.getByLabel('Recovery key', { exact: true }).fill(key)
     await button(page, 'Use key').click()
@@ -73,7 +73,7 @@ describe.runIf(hasChromium())('a cluster that was deployed from a CLI, in a brow
     await button(page, 'Remove').click()
     await button(page, 'Remove paper').waitFor({ state: 'detached' })
     await until('new secrets', () => agent.bundles.at(-1)?.seed !== agent.bundles[0]?.seed || undefined)
-    expect(await alice.muster('client', 'list')).not.toContain('paper')
+    expect(await alice.muster('device', 'list')).not.toContain('paper')
   })
 
   test('a co-administrator is added, sees the status, learns of a concurrent change, and is removed', async () => {

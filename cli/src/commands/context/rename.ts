@@ -7,7 +7,7 @@ import type { CommandHost } from '../../command-host.ts'
 import { findContext, parseContextName } from '../../contexts/stored-context.ts'
 import type { CliDeps } from '../../deps.ts'
 
-/** `muster context rename` and `muster context describe` */
+/** `muster context rename` */
 export function addContextRename(parent: Command, host: CommandHost): void {
   const rename = parent
     .command('rename')
@@ -15,15 +15,6 @@ export function addContextRename(parent: Command, host: CommandHost): void {
     .argument('<context>', 'Context name')
     .argument('<new-name>', 'New name')
   rename.action((context: string, name: string) => host.run(rename, (deps) => change(deps, context, { name })))
-
-  const describe = parent
-    .command('describe')
-    .description('Set the description of a context')
-    .argument('<context>', 'Context name')
-    .argument('<description>', 'New description')
-  describe.action((context: string, description: string) =>
-    host.run(describe, (deps) => change(deps, context, { description })),
-  )
 }
 
 async function change(deps: CliDeps, input: string, request: ContextChange): Promise<ExitCode> {
@@ -32,10 +23,7 @@ async function change(deps: CliDeps, input: string, request: ContextChange): Pro
   const { id, name } = await findContext(deps, api, parseContextName(input))
   const { etag } = await api.contexts.get(id, { signal })
   const { value: context } = await api.contexts.change(id, request, etag, { signal })
-  const isRenamed = request.name !== undefined
-  deps.terminal.print(
-    `${isRenamed ? `Renamed ${printable(name)} to ${printable(context.name)}.` : `Updated the description of ${printable(name)}: ${printable(context.description)}`}`,
-  )
+  deps.terminal.print(`Renamed ${printable(name)} to ${printable(context.name)}.`)
   deps.terminal.printJson({ context })
   return EXIT.done
 }

@@ -12,14 +12,14 @@ import { type Command, Option } from 'commander'
 import { CliError } from '../../cli-error.ts'
 import type { CommandHost } from '../../command-host.ts'
 import { withParameterOptions } from '../../contexts/parameters.ts'
-import { chooseRelease, readExtraContent, type UserDataFlags } from '../../contexts/user-data.ts'
+import { chooseRelease, filledContext, readExtraContent, type UserDataFlags } from '../../contexts/user-data.ts'
 import type { CliDeps } from '../../deps.ts'
 import { requireNewFile, writeNewFile } from '../../files/new-file.ts'
 import { rememberSecretFile } from '../../files/secret-files.ts'
 import { collect } from '../../option-parsers.ts'
 
 interface UserDataOptions extends UserDataFlags {
-  readonly format: UserDataFormat
+  readonly format: UserDataFormat | 'plain'
   readonly mirror: readonly string[]
   readonly gzip?: boolean
   readonly out?: string
@@ -29,6 +29,7 @@ const EXAMPLES = `
 Examples:
   muster context user-data                           # Install the agent and show a PIN
   muster context user-data atlas@2 --out user-data   # Install the agent and apply a stored context
+  muster context user-data pool --format plain --set workers=8   # Only the context, for an old CernVM image
   muster context user-data ./atlas.context --gzip --out user-data.gz
   muster context user-data --join join.conf --format script
 
@@ -43,7 +44,11 @@ export function addContextUserData(parent: Command, host: CommandHost): void {
   const command = withParameterOptions(parent.command('user-data'))
     .description('Generate user-data that installs the agent on a stock image')
     .argument('[context]', 'Context to include: NAME, NAME@VERSION or a file path')
-    .addOption(new Option('--format <format>', 'Output format').choices(USER_DATA_FORMATS).default('cloud-config'))
+    .addOption(
+      new Option('--format <format>', 'Output format; plain is the context alone, with its parameters substituted')
+        .choices([...USER_DATA_FORMATS, 'plain'])
+        .default('cloud-config'),
+    )
     .option('--channel <name>', 'Release channel to install the agent from', DEFAULT_CHANNEL)
     .option('--join <file>', 'Include the [muster] section written by "muster cluster authorize"')
     .option('--coordinator <url>', 'Coordinator URL for the machine (default: its public URL)')
@@ -63,6 +68,7 @@ export function addContextUserData(parent: Command, host: CommandHost): void {
 
 async function makeUserData(deps: CliDeps, reference: string | undefined, options: UserDataOptions): Promise<ExitCode> {
   const { format, mirror: mirrors, out } = options
+  if (format === 'plain') return await renderPlain(deps, reference, options)
   if (options.gzip === true && out === undefined) {
     throw new CliError('usage', '--gzip produces binary data, which cannot be printed to a terminal', {
       hint: 'Specify an output file with --out.',
@@ -89,6 +95,23 @@ async function makeUserData(deps: CliDeps, reference: string | undefined, option
   deps.terminal.note(`${bytes} bytes of user-data${where}: installs muster-agent ${version} from ${coordinatorUrl}`)
   for (const warning of warningsOf(coordinatorUrl, releaseKeys, extras)) {
     deps.terminal.warn(warning)
+  }
+  return EXIT.done
+}
+
+/** For consumers without the agent, which would not substitute parameters themselves. */
+async function renderPlain(deps: CliDeps, reference: string | undefined, options: UserDataOptions): Promise<ExitCode> {
+  if (reference === undefined || options.join !== undefined || options.gzip === true) {
+    throw new CliError('usage', '--format plain requires a context, and cannot be combined with --join or --gzip')
+  }
+  requireNewFile(options.out)
+  const text = await filledContext(deps, reference, options)
+  if (options.out === undefined) {
+    deps.terminal.printText(text)
+    deps.terminal.printJson({ text })
+  } else {
+    await writeNewFile(options.out, text)
+    deps.terminal.printJson({ file: options.out })
   }
   return EXIT.done
 }

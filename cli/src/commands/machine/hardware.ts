@@ -1,28 +1,14 @@
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { hardwareFacts } from '@muster/protocol/format/hardware.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
-import type { Command } from 'commander'
 import { connectToMachine, openOwnerClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
-import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { findMachine } from '../../machines/find-machine.ts'
 import { formatFields } from '../../terminal/table.ts'
 
-/** `muster machine hardware` */
-export function addMachineHardware(parent: Command, host: CommandHost): void {
-  const command = parent
-    .command('hardware')
-    .description("Show a machine's CPU, disks, graphics and network cards")
-    .argument('<machine>', 'Machine name or ID')
-    .addHelpText(
-      'after',
-      '\nThis data comes from the machine itself, so it must be online. The coordinator cannot read it.',
-    )
-  command.action((reference: string) => host.run(command, (deps) => showHardware(deps, reference)))
-}
-
-async function showHardware(deps: CliDeps, reference: string): Promise<ExitCode> {
+/** Prints the hardware that a machine itself reports. The coordinator cannot read it. */
+export async function showHardware(deps: CliDeps, reference: string): Promise<ExitCode> {
   const api = await openServer(deps)
   const client = await openOwnerClient(deps, api)
   const machine = await findMachine(deps, api, reference)

@@ -27,6 +27,7 @@ import type { CliDeps } from '../../deps.ts'
 import { describeContext, findMachine } from '../../machines/find-machine.ts'
 import { timeAgo } from '../../terminal/format-age.ts'
 import { formatFields } from '../../terminal/table.ts'
+import { showHardware } from './hardware.ts'
 
 /** `muster machine show` */
 export function addMachineShow(parent: Command, host: CommandHost): void {
@@ -34,7 +35,10 @@ export function addMachineShow(parent: Command, host: CommandHost): void {
     .command('show')
     .description("Show a machine's status")
     .argument('<machine>', 'Machine name or ID')
-  command.action((reference: string) => host.run(command, (deps) => show(deps, reference)))
+    .option('--hardware', 'Show its CPU, disks, graphics and network cards instead; it must be online')
+  command.action((reference: string, { hardware }: { readonly hardware?: boolean }) =>
+    host.run(command, (deps) => (hardware === true ? showHardware(deps, reference) : show(deps, reference))),
+  )
 }
 
 async function show(deps: CliDeps, reference: string): Promise<ExitCode> {
@@ -85,7 +89,7 @@ async function detailsOf(deps: CliDeps, api: ApiClient, machine: Machine): Promi
 /** Returns the command that applies the latest version of a machine's context. */
 function applyCommand(machine: Machine, context: Context | undefined): string {
   const reference = context === undefined ? (machine.status.context?.name ?? 'CONTEXT') : referenceOf(context)
-  return `muster machine apply ${quoteForDisplay(referenceOf(machine))} ${quoteForDisplay(reference)}`
+  return `muster machine apply ${quoteForDisplay(machine.name)} ${quoteForDisplay(reference)}`
 }
 
 function describeApply(deps: CliDeps, machine: Machine, context: Context | undefined): string | undefined {

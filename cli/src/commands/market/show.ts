@@ -13,6 +13,7 @@ import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { isCluster, type MarketEntryDetails } from '@muster/protocol/wire/contexts/market.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
+import { Option } from 'commander'
 import { openServer } from '../../auth/server.ts'
 import { CliError } from '../../cli-error.ts'
 import type { CommandHost } from '../../command-host.ts'
@@ -20,9 +21,11 @@ import { DEFAULT_FACTS } from '../../contexts/default-facts.ts'
 import { resourceJson, showPlan } from '../../contexts/format-plan.ts'
 import { parseContextName } from '../../contexts/stored-context.ts'
 import type { CliDeps } from '../../deps.ts'
+import { collect } from '../../option-parsers.ts'
 import { timeAgo } from '../../terminal/format-age.ts'
 import { formatFields, formatTable } from '../../terminal/table.ts'
 import { findEntry } from './find-entry.ts'
+import { printLink } from './link.ts'
 
 /** `muster market show` */
 export function addMarketShow(parent: Command, host: CommandHost): void {
@@ -30,7 +33,16 @@ export function addMarketShow(parent: Command, host: CommandHost): void {
     .command('show')
     .description("Show an entry's description, parameters and plan")
     .argument('<context>', 'OWNER/NAME or OWNER/NAME@VERSION')
-  show.action((name: string) => host.run(show, (deps) => showEntry(deps, name)))
+    .option('--link', 'Print only a shareable link')
+    .addOption(
+      new Option('--set <name=value>', 'Put a non-secret parameter into the link (repeatable)')
+        .argParser(collect)
+        .default([])
+        .implies({ link: true }),
+    )
+  show.action((name: string, { link, set }: { readonly link?: boolean; readonly set: readonly string[] }) =>
+    host.run(show, (deps) => (link === true ? printLink(deps, name, set) : showEntry(deps, name))),
+  )
 }
 
 async function showEntry(deps: CliDeps, name: string): Promise<ExitCode> {

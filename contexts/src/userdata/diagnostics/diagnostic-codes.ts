@@ -246,7 +246,7 @@ export const DIAGNOSTIC_CODES = {
   'parameter-in-boot-block': {
     severity: 'info',
     meaning:
-      'The boot loader reads the user-data before parameters are substituted. Use "muster context render" to substitute them first.',
+      'The boot loader reads the user-data before parameters are substituted. Use "muster context user-data --format plain" to substitute them first.',
   },
   'parameter-unused': {
     severity: 'warning',

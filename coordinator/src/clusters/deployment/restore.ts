@@ -129,7 +129,7 @@ async function verifyUpload(
   // Any agent could make up an account's first keyring, so it is believed only if the cloud is that account's own.
   if (stored === undefined && cloud.ownerId !== ownerId) {
     throw refusal(
-      'Its owner has no keys on this coordinator. It is listed again once the owner runs "muster client list".',
+      'Its owner has no keys on this coordinator. It is listed again once the owner runs "muster device list".',
     )
   }
   const owner: Keyring = stored ?? { ...claimed.authority.keyring, version: 0 }

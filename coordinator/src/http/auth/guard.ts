@@ -85,8 +85,7 @@ export function createGuards(deps: GuardDeps): Guards {
 
   async function session(request: FastifyRequest): Promise<void> {
     const principal = await signedIn(request)
-    if (principal.kind !== 'session')
-      throw new ApiError('scope-missing', 'This requires a browser session, not an API token.')
+    if (principal.kind !== 'session') throw new ApiError('session-needed')
     request.principal = principal
   }
 

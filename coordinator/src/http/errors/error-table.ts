@@ -64,11 +64,17 @@ export const ERROR_TABLE = {
     hint: 'Enter the password that you sign in with.',
     explanation: 'Changing the password or deleting the account requires the current password.',
   },
+  'session-needed': {
+    status: 403,
+    title: 'An API token cannot do this',
+    hint: 'Use the web pages, or "muster api", which asks you to re-authenticate.',
+    explanation: 'Actions that could give a stolen token lasting access require a session.',
+  },
   'scope-missing': {
     status: 403,
     title: 'The token does not allow this',
     hint: 'Create a token with this scope, or sign in with the browser.',
-    explanation: 'API tokens are limited to their scopes. Some actions require a browser session.',
+    explanation: 'API tokens are limited to their scopes.',
   },
   'not-operator': {
     status: 403,

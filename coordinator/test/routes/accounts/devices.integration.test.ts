@@ -96,7 +96,7 @@ describe('device sign-in', () => {
     const begun = await call('POST', PATH)
     const body = { userCode: textAt(begun, 'userCode') }
     const token = bearer(app, await alice.token('contexts:read'))
-    expect((await token('POST', `${PATH}/approve`, { body })).json['code']).toBe('scope-missing')
+    expect((await token('POST', `${PATH}/approve`, { body })).json['code']).toBe('session-needed')
     expect((await call('POST', `${PATH}/approve`, { body })).status).toBe(401)
   })
 })

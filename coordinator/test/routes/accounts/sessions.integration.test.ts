@@ -88,7 +88,7 @@ describe('the sessions of an account', () => {
     const token = bearer(app, await alice.token('contexts:read', 'contexts:write'))
     const id = textAt(await alice.call('GET', '/api/v2/sessions'), 'items.0.id')
     expect((await token('GET', '/api/v2/sessions')).json['code']).toBe('scope-missing')
-    expect((await token('DELETE', `/api/v2/sessions/${id}`)).json['code']).toBe('scope-missing')
+    expect((await token('DELETE', `/api/v2/sessions/${id}`)).json['code']).toBe('session-needed')
     const elsewhere = createCall(app, { cookie: alice.cookie, 'sec-fetch-site': 'cross-site' })
     expect((await elsewhere('DELETE', `/api/v2/sessions/${id}`)).json['code']).toBe('cross-site')
     expect((await alice.call('DELETE', '/api/v2/sessions/no-id')).status).toBe(404)

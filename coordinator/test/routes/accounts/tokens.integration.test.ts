@@ -21,7 +21,7 @@ describe('API tokens', () => {
     const alice = await signUp('alice')
     const token = bearer(app, await alice.token('contexts:read', 'contexts:write'))
     const input = { name: 'more', scopes: ['machines:write'] }
-    expect((await token('POST', '/api/v2/tokens', { body: input })).json['code']).toBe('scope-missing')
+    expect((await token('POST', '/api/v2/tokens', { body: input })).json['code']).toBe('session-needed')
     expect((await token('GET', '/api/v2/tokens')).status).toBe(403)
     const id = 'tok_00000000000000000000000000'
     expect((await token('DELETE', `/api/v2/tokens/${id}`)).status).toBe(403)

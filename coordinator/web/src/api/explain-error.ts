@@ -110,7 +110,7 @@ const PAGE_HINTS: Readonly<Record<string, string>> = {
   'cluster-deployed': 'Terminate its machines first.',
   'unknown-cloud': 'Add it under Clouds, or choose another one.',
   'secrets-sealed':
-    'Open Settings in a browser that you have deployed from, or run "muster client sync" on such a computer.',
+    'Open Settings in a browser that you have deployed from, or run "muster device sync" on such a computer.',
   'agent-silent': 'Check the Clouds page for when the agent was last seen.',
   'not-signed-in': 'Sign in again. Your input is kept until you leave this page.',
 }

@@ -12,7 +12,7 @@ export function OwnLink({ owner }: { readonly owner: Owner }) {
     <Alert color="blue" variant="light" icon={<IconKey />} title="This browser is not linked yet">
       <Stack gap="xs">
         <Text size="sm">
-          Open this link in a browser that is already linked, or run <Code>muster client admit LINK</Code> in a linked
+          Open this link in a browser that is already linked, or run <Code>muster device link LINK</Code> in a linked
           CLI. The link contains no secrets, but do not share it.
         </Text>
         <Code block className="breakable" style={{ whiteSpace: 'pre-wrap' }} aria-label="Link" tabIndex={0}>

@@ -9,7 +9,7 @@ import { Page } from '../../shell/page.tsx'
 
 const DONE: Readonly<Record<DeviceKind, string>> = {
   program:
-    'The CLI is signed in to your account. You can revoke its token in Settings. To change machines and clusters with it, run “muster client link” and open the link here.',
+    'The CLI is signed in to your account. You can revoke its token in Settings. To change machines and clusters with it, run “muster device link” and open the link here.',
   browser:
     'The other browser is signed in to your account. You can end its session in Settings. To change machines and clusters from that browser, also authorize it in Settings.',
   command: 'The command continues in your terminal.',

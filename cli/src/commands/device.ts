@@ -41,6 +41,8 @@ import { requireNewFile, writeNewFile } from '../files/new-file.ts'
 import { gatewayDeps } from '../gateway/gateway-deps.ts'
 import { timeAgo } from '../terminal/format-age.ts'
 import { formatTable } from '../terminal/table.ts'
+import type { ApproveOptions } from './approve-sign-in.ts'
+import { approveSignIn } from './approve-sign-in.ts'
 
 interface ConfirmOptions {
   readonly yes?: boolean
@@ -52,10 +54,11 @@ interface RemoveOptions extends ConfirmOptions {
   readonly suspendGuests?: boolean
 }
 
-const CREATE_HELP = `
+const EXPORT_HELP = `
 Examples:
-  muster client create ci --out ci.key   # Give it to the job as MUSTER_CLIENT_KEY, along with MUSTER_TOKEN
-  muster client create recovery          # Print it, and keep it offline for "muster client recover"
+  muster device export desktop.muster    # Gives another computer your account, gateways and clusters
+  muster device export --key ci ci.key   # Give it to the job as MUSTER_CLIENT_KEY, along with MUSTER_TOKEN
+  muster device export --key recovery    # Print it, and keep it offline for "muster device import --key"
 
 The key is shown only once. Together with a token or your password, it can change all your machines and clusters.`
 
@@ -63,73 +66,73 @@ const RESET_HELP = `
 Use this only if you have no linked device and no recovery key. It changes what the coordinator lists, which convinces no
 cloud agent or machine: each of them needs a command on its own host afterward. On your gateways, it is run for you.`
 
-/** `muster client …`: manages the browsers, CLIs and keys that can change an account's machines and clusters. */
-export function addClientCommands(parent: Command, host: CommandHost): void {
+/** `muster device …`: manages the browsers, CLIs and keys that can change an account's machines and clusters. */
+export function addDeviceCommands(parent: Command, host: CommandHost): void {
   const list = parent.command('list').description('List the browsers, CLIs and keys that are linked to your account')
   list.action(() => host.run(list, showClients))
 
-  const link = parent.command('link').description('Print a link for approving this CLI from a trusted client')
-  link.action(() => host.run(link, showLink))
-
-  const admit = parent
-    .command('admit')
-    .description('Trust another browser or CLI')
-    .argument('<link>', 'Full link shown by the new client')
+  const link = parent
+    .command('link')
+    .description('Print this CLI’s link, or approve the link or sign-in code of another device')
+    .argument('[link]', 'Link or eight-letter code that the other device shows')
+    .option('--password-stdin', 'Read your password, which a sign-in requires, from standard input')
     .option('-y, --yes', 'Skip the confirmation prompt')
-  admit.action((text: string, options: ConfirmOptions) => host.run(admit, (deps) => admitLink(deps, text, options)))
+  link.action((text: string | undefined, options: ApproveOptions) =>
+    host.run(link, (deps) => {
+      if (text === undefined) return showLink(deps)
+      return isSignInRequest(text) ? approveSignIn(deps, text, options) : admitLink(deps, text, options)
+    }),
+  )
 
   const remove = parent
     .command('remove')
     .description('Stop trusting a browser, CLI or key')
-    .argument('<name>', 'Client name or key prefix')
+    .argument('<name>', 'Device name or key prefix')
     .option('--rotate-secrets', 'Also replace the secrets of all running clusters')
     .option(
       '--keep-others',
-      'With --yes and --rotate-secrets, keep the clients that it linked, guests and co-administrators',
+      'With --yes and --rotate-secrets, keep the devices that it linked, guests and co-administrators',
     )
-    .option('--suspend-guests', 'Do not re-sign its access lists of clouds and machines')
+    .option('--suspend-guests', 'Do not re-sign its access lists of clouds')
     .option('-y, --yes', 'Skip the confirmation prompts')
   remove.action((name: string, options: RemoveOptions) => host.run(remove, (deps) => removeByName(deps, name, options)))
 
-  const sync = parent.command('sync').description('Update your clusters after a client was linked or removed')
+  const sync = parent.command('sync').description('Update your clusters after a device was linked or removed')
   sync.action(() => host.run(sync, syncAll))
   addRecoveryCommands(parent, host)
 }
 
 function addRecoveryCommands(parent: Command, host: CommandHost): void {
-  const create = parent
-    .command('create')
-    .description('Create a client key, for a CI job or for recovery')
-    .argument('<name>', 'Name under which the key is listed')
-    .option('--out <file>', 'Write the key to a new file readable only by you')
-    .addHelpText('after', CREATE_HELP)
-  create.action((name: string, { out }: { out?: string }) => host.run(create, (deps) => createKey(deps, name, out)))
-
-  const recover = parent
-    .command('recover')
-    .description('Link this CLI with a client key, without another device')
-    .option('--key-file <file>', 'Read the key from a file ("-" for standard input) instead of prompting')
-  recover.action(({ keyFile }: { keyFile?: string }) => host.run(recover, (deps) => recoverWithKey(deps, keyFile)))
-
   const exporting = parent
     .command('export')
-    .description('Write a file that links another computer to your account, gateways and clusters')
-    .argument('<file>', 'A new file, readable only by you')
-  exporting.action((file: string) =>
-    host.run(exporting, async (deps) => (await import('../up/access-file.ts')).exportAccess(deps, file)),
+    .description('Write a file that links another computer, or create a key for CI or recovery')
+    .argument('[file]', 'A new file, readable only by you')
+    .option('--key <name>', 'Create only a client key with this name; without a file, it is printed')
+    .addHelpText('after', EXPORT_HELP)
+  exporting.action((file: string | undefined, { key }: { readonly key?: string }) =>
+    host.run(exporting, async (deps) =>
+      key !== undefined
+        ? createKey(deps, key, file)
+        : (await import('../up/access-file.ts')).exportAccess(deps, requireFile(file)),
+    ),
   )
 
   const importing = parent
     .command('import')
-    .description('Link this computer with a file from "muster client export", and set up ssh')
-    .argument('<file>', 'The file ("-" for standard input)')
-  importing.action((file: string) =>
-    host.run(importing, async (deps) => (await import('../up/access-file.ts')).importAccess(deps, file)),
+    .description('Link this computer with a file or key from "muster device export"')
+    .argument('[file]', 'The file ("-" for standard input)')
+    .option('--key', 'Use a recovery key; without a file, you are prompted for it')
+  importing.action((file: string | undefined, { key }: { readonly key?: boolean }) =>
+    host.run(importing, async (deps) =>
+      key === true
+        ? recoverWithKey(deps, file)
+        : (await import('../up/access-file.ts')).importAccess(deps, requireFile(file)),
+    ),
   )
 
   const reset = parent
     .command('reset')
-    .description('Start a new list of clients after losing all of them')
+    .description('Start a new list of devices after losing all of them')
     .option('-y, --yes', 'Skip the confirmation prompt')
     .addHelpText('after', RESET_HELP)
   addConfirmation(reset)
@@ -143,7 +146,7 @@ async function showClients(deps: CliDeps): Promise<ExitCode> {
   const self = client.party.keys.signing
   if (!isKnown) {
     deps.terminal.note(
-      `This CLI is not linked to your account yet, so it lists only itself. ${APPROVE_CLIENT_HINT} With a recovery key, run "muster client recover".`,
+      `This CLI is not linked to your account yet, so it lists only itself. ${APPROVE_CLIENT_HINT} With a recovery key, run "muster device import --key".`,
     )
   }
   const rows = clients.map(({ name, signing, addedAt }) => [
@@ -169,11 +172,22 @@ async function showLink(deps: CliDeps): Promise<ExitCode> {
   deps.terminal.note(
     isKnown
       ? 'Your machines and cloud agents already trust this CLI. You do not need to open the link below.'
-      : 'Open this link in a browser that is already linked, or pass it to "muster client admit" on a linked CLI. If you have neither, run "muster client recover".',
+      : 'Open this link in a browser that is already linked, or pass it to "muster device link" on a linked CLI. If you have neither, run "muster device import --key".',
   )
   deps.terminal.print(link)
   deps.terminal.printJson({ link, isKnown })
   return EXIT.done
+}
+
+/** Whether this is a sign-in code or a link with one, as opposed to the keys of a device that is already signed in. */
+function isSignInRequest(text: string): boolean {
+  return URL.parse(text)?.searchParams.has('code') ?? /^[a-z]{4}[- ]?[a-z]{4}$/i.test(text.trim())
+}
+
+/** @throws {CliError} usage */
+function requireFile(file: string | undefined): string {
+  if (file !== undefined) return file
+  throw new CliError('usage', 'The file name is missing', { hint: 'Name a file, or use --key; see --help.' })
 }
 
 async function admitLink(deps: CliDeps, text: string, options: ConfirmOptions): Promise<ExitCode> {
@@ -218,7 +232,7 @@ async function removeByName(deps: CliDeps, reference: string, options: RemoveOpt
   const isUnreviewed = options.rotateSecrets === true && options.yes === true && options.keepOthers !== true
   if (remaining !== undefined && isUnreviewed) {
     throw new CliError('usage', printable(remaining), {
-      hint: 'Nothing was changed. Use "muster client remove NAME" and "muster unshare cluster CLUSTER USER", or add --keep-others if you trust them all.',
+      hint: 'Nothing was changed. Use "muster device remove NAME" and "muster unshare cluster CLUSTER USER", or add --keep-others if you trust them all.',
     })
   }
   if (remaining !== undefined) terminal.warn(printable(remaining))
@@ -280,7 +294,7 @@ async function syncAll(deps: CliDeps): Promise<ExitCode> {
   const client = await openOwnerClient(deps, await openServer(deps))
   const report = reportSync(deps, await syncClusters(client, signingOptions(deps)))
   await revokeOnGateways(gatewayDeps(deps), client)
-  if (report.failed.length === 0) deps.terminal.print('All your clusters are up to date with your clients.')
+  if (report.failed.length === 0) deps.terminal.print('All your clusters are up to date with your devices.')
   deps.terminal.printJson(report)
   return report.failed.length === 0 ? EXIT.done : EXIT.failed
 }
@@ -306,10 +320,11 @@ async function recoverWithKey(deps: CliDeps, keyFile: string | undefined): Promi
   if (await client.synchronize(deps.signal)) return reportLinked(deps)
   const key =
     keyFile === undefined
-      ? ((await readClientKey(deps)) ?? (await deps.terminal.promptHidden('Client key: ', deps.signal, '--key-file')))
+      ? ((await readClientKey(deps)) ??
+        (await deps.terminal.promptHidden('Client key: ', deps.signal, 'a file name, or "-"')))
       : await readSecretLine(deps, keyFile, 'client key')
   const results = await linkWith(await openClientOfKey(deps, api, key), client, signingOptions(deps))
-  deps.terminal.print('This CLI is now linked. Remove the devices that you lost with "muster client remove".')
+  deps.terminal.print('This CLI is now linked. Remove the devices that you lost with "muster device remove".')
   deps.terminal.printJson({ isKnown: true, ...reportSync(deps, results) })
   return EXIT.done
 }
@@ -324,12 +339,12 @@ async function resetKeyring(deps: CliDeps, options: ConfirmOptions & Confirmatio
   }
   const kept = client.isLinked() ? client.keyring().clients.map(({ name }) => printable(name)) : ['this CLI']
   terminal.note(
-    `Only these clients will be listed: ${kept.join(', ')}. If you have a recovery key, use "muster client recover" instead.`,
+    `Only these devices will be listed: ${kept.join(', ')}. If you have a recovery key, use "muster device import --key" instead.`,
   )
-  await confirmOrFail(deps, options, 'Replace the list of clients?')
-  await inConfirmedSession(deps, options, 'replace your list of clients', (api) => client.reset(api, signal))
+  await confirmOrFail(deps, options, 'Replace the list of devices?')
+  await inConfirmedSession(deps, options, 'replace your list of devices', (api) => client.reset(api, signal))
   const pin = formatKeyringPin(client.keyring())
-  terminal.print(`The list was replaced. Except on your gateways, cloud agents and machines still trust the clients that they knew.
+  terminal.print(`The list was replaced. Except on your gateways, cloud agents and machines still trust the devices that they knew.
 
 On the host of each cloud agent:  muster-cloud-agent trust ${pin}
 Then, for each cluster:           muster cluster deploy FILE --force
@@ -351,12 +366,12 @@ function findClient(clients: readonly Client[], reference: string): Client {
   const [first, second] = found
   if (first === undefined) {
     throw new CliError('not-found', `No browser or CLI is named "${reference}"`, {
-      hint: 'Run "muster client list" to see trusted clients.',
+      hint: 'Run "muster device list" to see trusted devices.',
     })
   }
   if (second !== undefined) {
     const keys = found.map(({ signing }) => signing.slice(0, 8)).join(', ')
-    throw new CliError('usage', `Multiple clients are named "${reference}"`, { hint: `Specify one by key: ${keys}` })
+    throw new CliError('usage', `Multiple devices are named "${reference}"`, { hint: `Specify one by key: ${keys}` })
   }
   return first
 }

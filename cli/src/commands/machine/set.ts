@@ -3,6 +3,7 @@ import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { nameOf } from '@muster/protocol/orders/owned-machine.ts'
 import { includesRight, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { connectToMachine, openOwnerClient } from '../../auth/owner-client.ts'
@@ -12,27 +13,47 @@ import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { findMachine } from '../../machines/find-machine.ts'
 
-interface FollowOptions {
-  readonly off?: boolean
+interface SetOptions {
+  readonly name?: string
+  readonly follow?: boolean
 }
 
-/** `muster machine follow` */
-export function addMachineFollow(parent: Command, host: CommandHost): void {
+/** `muster machine set` */
+export function addMachineSet(parent: Command, host: CommandHost): void {
   const command = parent
-    .command('follow')
-    .description("Automatically apply new versions of a machine's context")
+    .command('set')
+    .description('Rename a paired machine, or turn its automatic updates on or off')
     .argument('<machine>', 'Machine name or ID')
-    .option('--off', 'Turn off automatic updates')
+    .option('--name <name>', 'New name in your list; the hostname does not change')
+    .option('--follow', 'Apply new versions of its context automatically')
+    .option('--no-follow', 'Stay at the current version')
     .addHelpText('after', '\nUndoing an apply or applying a different context also turns off automatic updates.')
-  command.action((reference: string, options: FollowOptions) =>
-    host.run(command, (deps) => follow(deps, reference, options.off !== true)),
-  )
+  command.action((reference: string, options: SetOptions) => host.run(command, (deps) => set(deps, reference, options)))
 }
 
-async function follow(deps: CliDeps, reference: string, isFollowing: boolean): Promise<ExitCode> {
+async function set(deps: CliDeps, reference: string, { name, follow }: SetOptions): Promise<ExitCode> {
+  if (name === undefined && follow === undefined) {
+    throw new CliError('usage', 'Nothing to change', { hint: 'Add --name, --follow or --no-follow.' })
+  }
   const api = await openServer(deps)
+  const found = await findMachine(deps, api, reference)
+  // First, because it fails if the machine is offline.
+  const isFollowing = follow === undefined ? undefined : await setFollowing(deps, api, found, follow)
+  const machine = name === undefined ? found : await rename(deps, api, found, name)
+  deps.terminal.printJson({ machineId: machine.id, name: machine.name, isFollowing })
+  return EXIT.done
+}
+
+async function rename({ terminal, signal }: CliDeps, api: ApiClient, found: Machine, name: string): Promise<Machine> {
+  const { etag } = await api.machines.get(found.id, { signal })
+  const { value: machine } = await api.machines.change(found.id, { name }, etag, { signal })
+  terminal.print(`Renamed ${printable(found.name)} to ${printable(machine.name)}.`)
+  return machine
+}
+
+/** @returns the setting that the machine reports afterward */
+async function setFollowing(deps: CliDeps, api: ApiClient, machine: Machine, isFollowing: boolean): Promise<boolean> {
   const client = await openOwnerClient(deps, api)
-  const machine = await findMachine(deps, api, reference)
   const name = printable(machine.name)
   const owned = connectToMachine(deps, client, machine)
   const { ticket, context } = await owned.inspect()
@@ -49,8 +70,7 @@ async function follow(deps: CliDeps, reference: string, isFollowing: boolean): P
       ? `${name} now follows ${what}. New versions are applied automatically.`
       : `${name} stays at ${what}.`,
   )
-  deps.terminal.printJson({ machineId: machine.id, name: machine.name, isFollowing: view.isFollowing })
-  return EXIT.done
+  return view.isFollowing
 }
 
 /** New versions are pushed by the client that saves them, so a machine cannot follow another user's context. */

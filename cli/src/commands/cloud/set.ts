@@ -1,26 +1,25 @@
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
+import { Option } from 'commander'
 import { openServer } from '../../auth/server.ts'
 import { findCloud } from '../../clouds/cloud.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
-/** `muster cloud enable` */
-export function addCloudEnable(parent: Command, host: CommandHost): void {
+/** `muster cloud set` */
+export function addCloudSet(parent: Command, host: CommandHost): void {
   const command = parent
-    .command('enable')
-    .description('Allow new machines in a cloud again')
+    .command('set')
+    .description('Turn launches in a cloud on or off; running machines are not affected')
     .argument('<cloud>', 'Cloud name or ID')
-  command.action((reference: string) => host.run(command, (deps) => change(deps, reference, true)))
-}
-
-/** `muster cloud disable` */
-export function addCloudDisable(parent: Command, host: CommandHost): void {
-  const command = parent
-    .command('disable')
-    .description('Stop launching machines in a cloud; running machines are not affected')
-    .argument('<cloud>', 'Cloud name or ID')
-  command.action((reference: string) => host.run(command, (deps) => change(deps, reference, false)))
+    .addOption(
+      new Option('--launches <state>', 'Whether new machines may be launched')
+        .choices(['on', 'off'])
+        .makeOptionMandatory(),
+    )
+  command.action((reference: string, { launches }: { readonly launches: string }) =>
+    host.run(command, (deps) => change(deps, reference, launches === 'on')),
+  )
 }
 
 async function change(deps: CliDeps, reference: string, isEnabled: boolean): Promise<ExitCode> {
