@@ -46,7 +46,7 @@ export async function ensureGateway(deps: GatewayDeps, job: GatewayJob | LocalGa
 async function setUp(deps: GatewayDeps, host: GatewayHost): Promise<ReadyGateway> {
   const finish = async ({ api }: Session, id: string, stale?: Cloud['report']): Promise<ReadyGateway> => {
     const cloud = await waitForCatalog(deps, host, api, id, stale)
-    await host.finish?.(cloud)
+    await host.finish?.(cloud, api)
     return { server: api.baseUrl, cloud: { id, name: cloud.name } }
   }
   const current = host.currentEnrollment && (await openSession(deps, host, host.currentEnrollment))

@@ -15,6 +15,8 @@ export type GatewayCoordinator =
   /** This CLI is signed in to it. It may run on another gateway. */
   | { readonly type: 'signed-in'; readonly server: string }
 
+type GatewayFlavor = Pick<Flavor, 'id'> & Partial<Pick<Flavor, 'name'>>
+
 /** A gateway as it should be. */
 export interface GatewayJob {
   readonly spec: InfrastructureSpec
@@ -25,16 +27,16 @@ export interface GatewayJob {
   openCloud(extra: DriverSettings): Promise<Cloud>
   readonly infrastructure: Infrastructure
   /** Used only if an instance or the state volume has to be created. */
-  readonly flavor: Pick<Flavor, 'id'>
+  readonly flavor: GatewayFlavor
   /** Tried in this order if `flavor` has no capacity. */
-  readonly fallbackFlavors: readonly Pick<Flavor, 'id'>[]
+  readonly fallbackFlavors: readonly GatewayFlavor[]
   readonly image: Pick<Image, 'id'>
   /** Of the image. */
   readonly architecture: 'x64' | 'arm64'
   readonly coordinator: GatewayCoordinator
   /** Who sets it up, such as `ada@laptop`. */
   readonly owner: string
-  /** Of its instance, disks and address together. */
+  /** Of an instance of `flavor`, its disks and its address together. */
   readonly hourlyCost?: Price | undefined
   /** Whether the user has agreed to replacing an instance that is `locked-out`. */
   readonly mayReplaceInstance?: boolean

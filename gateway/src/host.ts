@@ -1,4 +1,5 @@
 import type { ConnectResult, GatewayStatus } from '@muster/clouds/cloud/gateway-setup.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { Static } from 'typebox'
@@ -28,8 +29,8 @@ export interface GatewayHost {
   /** Whether a report can be from this host, as opposed to a predecessor. @throws if the agent has exited */
   isOwnReport(report: Cloud['report']): Promise<boolean>
   readAgentLog(): Promise<string>
-  /** Records that the setup is complete. */
-  finish?(cloud: Cloud): Promise<void>
+  /** Records that the setup is complete, here and at the coordinator. */
+  finish?(cloud: Cloud, api: ApiClient): Promise<void>
 }
 
 /** A coordinator that runs on the gateway. */

@@ -27,7 +27,16 @@ export async function createCloud(
   requireDiskSpace(parts, ROW_BYTES)
   const createdAt = parts.clock.now()
   const id = parts.ids('cld')
-  const cloud: StoredCloud = { id, ownerId, name, createdAt, disabledAt: null, enrollment: null, agent: null }
+  const cloud: StoredCloud = {
+    id,
+    ownerId,
+    name,
+    createdAt,
+    disabledAt: null,
+    enrollment: null,
+    agent: null,
+    gateway: null,
+  }
   if (!(await tx.clouds.insert(cloud))) throw new ApiError('cloud-name-taken')
   await emitCloudEvent(tx, cloud, { type: 'cloud-created', at: createdAt })
   return { status: 201, headers: { location: `/api/v2/clouds/${id}` }, body: presentCloud(cloud, createdAt) }
@@ -38,7 +47,7 @@ export async function issueEnrollment(parts: Parts, tx: Transaction, cloud: Stor
   const now = parts.clock.now()
   const token = issueToken('mse', parts.random)
   const expiresAt = now + ENROLLMENT_MS
-  const renewed = { ...cloud, enrollment: { tokenHash: hashToken(token), expiresAt }, agent: null }
+  const renewed = { ...cloud, enrollment: { tokenHash: hashToken(token), expiresAt }, agent: null, gateway: null }
   await tx.clouds.update(renewed)
   await tx.shares.endAll(cloud.id)
   if (cloud.agent !== null) {
@@ -48,16 +57,20 @@ export async function issueEnrollment(parts: Parts, tx: Transaction, cloud: Stor
   return { cloud: presentCloud(renewed, now), token, expiresAt: wireTime(expiresAt) }
 }
 
-/** Enables or disables a cloud, and notifies its agent. */
+/** Enables or disables a cloud, or records its gateway, and notifies its agent. */
 export async function changeCloud(
   parts: Parts,
   tx: Transaction,
   cloud: StoredCloud,
-  { isEnabled }: CloudChange,
+  { isEnabled = cloud.disabledAt === null, gateway }: CloudChange,
 ): Promise<StoredCloud> {
-  if (isEnabled === (cloud.disabledAt === null)) return cloud
+  if (isEnabled === (cloud.disabledAt === null) && gateway === undefined) return cloud
   const now = parts.clock.now()
-  const changed = { ...cloud, disabledAt: isEnabled ? null : now }
+  const changed = {
+    ...cloud,
+    disabledAt: isEnabled ? null : (cloud.disabledAt ?? now),
+    gateway: gateway ?? cloud.gateway,
+  }
   await tx.clouds.update(changed)
   tx.notify(cloudTopic(cloud.id))
   await emitCloudEvent(tx, cloud, { type: 'cloud-changed', at: now })

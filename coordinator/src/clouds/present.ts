@@ -19,8 +19,14 @@ export function isCloudOnline({ agent }: StoredCloud, now: number): boolean {
 
 /** Converts a cloud to its owner's view. @param now - epoch ms, for the online status */
 export function presentCloud(cloud: StoredCloud, now: number): Cloud {
-  const { id, name, createdAt, disabledAt, agent } = cloud
-  const about = { id, name, createdAt: wireTime(createdAt), isEnabled: disabledAt === null }
+  const { id, name, createdAt, disabledAt, agent, gateway } = cloud
+  const about = {
+    id,
+    name,
+    createdAt: wireTime(createdAt),
+    isEnabled: disabledAt === null,
+    ...(gateway && { gateway }),
+  }
   if (agent === null) return { ...about, isEnrolled: false, isOnline: false }
   const { peer, sealing, seenAt, report } = agent
   return {
@@ -52,7 +58,7 @@ export async function presentClouds(
     if (viewer === undefined || shared === undefined) return []
     const { owner, through } = shared
     if (owner === undefined) return [withProblem(presented, unlisted.get(cloud.id))]
-    const { report, ...rest } = presented
+    const { report, gateway: _gateway, ...rest } = presented
     const names = through === undefined ? [viewer.id, viewer.login] : [through]
     const group = through === undefined ? {} : { through }
     return [

@@ -21,6 +21,8 @@ import type { Volume } from '@muster/clouds/cloud/volumes.ts'
 import { createConsoleFilter } from '@muster/clouds/hypervisors/console-text.ts'
 import { pinnedUrl, splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import type { CloudGateway } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
 import { authorizeClients } from '../access/authorize-clients.ts'
 import { callGateway, exclusively, probeGateway, requireSuccess } from '../access/gateway-commands.ts'
@@ -244,11 +246,29 @@ function createHost(run: GatewayRun, reached: Reached): GatewayHost {
     // After a rebuild, the coordinator still has the report of the previous instance, and a deployment would sign its address.
     isOwnReport: async (report) => report?.addresses.some((one) => one.includes(`/${addresses.private}/`)) === true,
     readAgentLog: async () => (await runOnGateway(deps, run.record(), AGENT_LOG)).output,
-    async finish({ name }) {
+    async finish({ id, name, gateway: known }, api) {
+      const gateway = describeGateway(run, reached, known)
+      if (!isDeepStrictEqual(gateway, known)) await api.clouds.change(id, { gateway }, { signal: deps.signal })
       await run.save({ cloudName: name, version: newerPrograms ? found?.version : deps.version })
       await rm(backupPaths(deps, setup.gateway).attempt, { force: true })
     },
   }
+}
+
+/** The job's flavor and price apply only if the instance has that flavor. Another computer may have launched it. */
+function describeGateway(
+  { job, record }: GatewayRun,
+  { instance, addresses }: Reached,
+  known: CloudGateway | undefined,
+): CloudGateway {
+  const { id, launch, hasCoordinator } = record()
+  const launched = [job.flavor, ...job.fallbackFlavors].find(
+    (one) => launch?.id === instance && one.id === launch.flavor,
+  )
+  const flavor = launched?.name ?? known?.flavor ?? launch?.flavor
+  const knownCost = flavor === known?.flavor ? known?.hourlyCost : undefined
+  const hourlyCost = launched === job.flavor ? (job.hourlyCost ?? knownCost) : knownCost
+  return { id, address: addresses.public, hasCoordinator, ...withoutUndefined({ flavor, hourlyCost }) }
 }
 
 function ownCoordinator({ deps, job, record }: GatewayRun, origin: string): OwnCoordinator {

@@ -33,6 +33,24 @@ describe.runIf(hasChromium())('a cluster of 500 machines', () => {
     await expectAccessible()
   })
 
+  test('a gateway is shown with its price, and the delete dialog says that it remains', async () => {
+    const id = (await lab.api.clouds.list()).items.find(({ name }) => name === 'north')?.id ?? ''
+    const hourlyCost = { amount: 0.12, currency: 'EUR' }
+    const gateway = { id: 'gw0123456789', flavor: 'tiny', address: '192.0.2.9', hasCoordinator: false, hourlyCost }
+    await lab.api.clouds.change(id, { gateway })
+    expect(await lab.api.clouds.change(id, { isEnabled: true })).toMatchObject({ gateway })
+    await page.goto(`/clusters/${lab.id}?tab=settings`)
+    await press('Delete this cluster')
+    await page.getByRole('dialog').getByText('1 gateway (0.12 EUR/h) will keep running').waitFor()
+    expect(await page.getByRole('dialog').textContent()).toContain('muster down')
+    for (const path of ['/', `/clouds/${id}`, `/clusters/${lab.id}`]) {
+      await page.goto(path)
+      expect(await region('Gateways').textContent()).toContain('north: gw0123456789 · tiny · 192.0.2.9 · 0.12 EUR/h')
+    }
+    expect(await region('Cost now').textContent()).toContain('Plus 1 gateway (0.12 EUR/h)')
+    await expectAccessible()
+  })
+
   test('a machine opens by keyboard, and can be restarted from there', async () => {
     await page.getByTitle('worker-south-199: busy').press('ArrowRight')
     await page.keyboard.press('Enter')

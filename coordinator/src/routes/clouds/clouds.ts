@@ -200,7 +200,7 @@ export function registerCloudRoutes(app: App, parts: Parts): void {
     schema: {
       tags,
       operationId: 'updateCloud',
-      summary: 'Enable or disable a cloud',
+      summary: 'Enable or disable a cloud, or record its gateway',
       ...needsAccount('clusters:write'),
       params: ById,
       body: CloudChange,

@@ -1,4 +1,4 @@
-import type { CloudReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { CloudGateway, CloudReport } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { ExpressionBuilder, Selectable } from 'kysely'
 import type { Access } from '../../access.ts'
@@ -34,6 +34,7 @@ export interface StoredCloud {
   /** The enrollment token, until it is used. */
   readonly enrollment: { readonly tokenHash: string; readonly expiresAt: number } | null
   readonly agent: StoredCloudAgent | null
+  readonly gateway: CloudGateway | null
 }
 
 /** A cloud that an agent serves. */
@@ -189,6 +190,7 @@ function toRow({ enrollment, agent, ...cloud }: StoredCloud): Selectable<CloudsT
     name: cloud.name,
     created_at: cloud.createdAt,
     disabled_at: cloud.disabledAt,
+    gateway: cloud.gateway && JSON.stringify(cloud.gateway),
     enrollment_hash: enrollment?.tokenHash ?? null,
     enrollment_expires_at: enrollment?.expiresAt ?? null,
     token_hash: agent?.tokenHash ?? null,
@@ -209,6 +211,7 @@ function fromRow(row: Selectable<CloudsTable>): StoredCloud {
     name: row.name,
     createdAt: row.created_at,
     disabledAt: row.disabled_at,
+    gateway: row.gateway === null ? null : JSON.parse(row.gateway),
     enrollment:
       enrollment_hash === null || enrollment_expires_at === null
         ? null

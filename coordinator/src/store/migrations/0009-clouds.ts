@@ -30,6 +30,7 @@ async function createClouds(db: Kysely<unknown>): Promise<void> {
     .addColumn('name', 'text', (c) => c.notNull())
     .addColumn('created_at', 'bigint', (c) => c.notNull())
     .addColumn('disabled_at', 'bigint')
+    .addColumn('gateway', 'text')
     .addColumn('enrollment_hash', 'text', (c) => c.unique())
     .addColumn('enrollment_expires_at', 'bigint')
     .addColumn('token_hash', 'text', (c) => c.unique())

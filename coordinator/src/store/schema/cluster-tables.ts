@@ -121,6 +121,8 @@ export interface CloudsTable {
   created_at: number
   /** Null while the cloud is enabled. */
   disabled_at: number | null
+  /** A `CloudGateway`, as JSON. */
+  gateway: string | null
   enrollment_hash: string | null
   enrollment_expires_at: number | null
   /** This and the following columns describe the enrolled agent; null without one. */

@@ -66,7 +66,7 @@ export function ClusterTabs({ cluster, etag, overview }: ClusterTabsProps) {
           {tab === 'Machines' && (
             <MachinesTab cluster={cluster} clouds={overview.clouds} planned={planned} onPlan={setPlanned} />
           )}
-          {tab === 'Costs' && <ClusterCosts clusterId={cluster.id} />}
+          {tab === 'Costs' && <ClusterCosts cluster={cluster} />}
           {tab === 'Settings' && <SettingsTab cluster={cluster} etag={etag} section={section} />}
           {tab === 'Diagnostics' && <DiagnosticsTab cluster={cluster} section={section} />}
         </Suspense>

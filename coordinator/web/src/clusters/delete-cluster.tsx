@@ -13,6 +13,7 @@ import { leaveAfter } from '../api/gone.ts'
 import { useDataConfirmation } from '../deployment/data-loss.tsx'
 import { EndingClouds } from '../deployment/ending-clouds.tsx'
 import { useDeployment } from '../deployment/use-deployment.ts'
+import { RemainingGateways, useGateways } from '../overview/gateways.tsx'
 import { Dialog } from '../shell/dialog.tsx'
 import { ProblemAlert } from '../shell/problem-alert.tsx'
 import { TypedConfirmation } from '../shell/typed-confirmation.tsx'
@@ -59,6 +60,7 @@ interface DeletionProps extends DeleteClusterProps {
 }
 
 function Deletion({ cluster, etag, deployment, onClose }: DeletionProps) {
+  const gateways = useGateways(cluster)
   const navigate = useNavigate()
   const { mutateAsync, ...removal } = useDeleteCluster(cluster.id)
   const end = useEndDeployment(cluster.id)
@@ -117,6 +119,7 @@ function Deletion({ cluster, etag, deployment, onClose }: DeletionProps) {
           : 'The definition is deleted. Members keep working together until their certificates expire, within a day. The machines themselves are not affected.'}
       </Text>
       <KeptVolumes deployment={deployment} />
+      <RemainingGateways gateways={gateways} />
       {data.warning}
     </TypedConfirmation>
   )

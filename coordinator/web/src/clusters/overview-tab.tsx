@@ -12,6 +12,7 @@ import { Link } from '@tanstack/react-router'
 import { ClusterLog } from '../deployment/cluster-log.tsx'
 import { BudgetMeter } from '../overview/budget-meter.tsx'
 import { CloudPicture } from '../overview/cloud-picture.tsx'
+import { GatewaySection, PlusGateways, useGateways } from '../overview/gateways.tsx'
 import { Detail, Figure, StatCard } from '../overview/stat-card.tsx'
 import { CommandLine } from '../status/status-view.tsx'
 import { UsageGraph } from '../usage/usage-graph.tsx'
@@ -19,6 +20,7 @@ import { UsageGraph } from '../usage/usage-graph.tsx'
 /** The Overview tab: how to log in, the jobs, the costs and the machines, followed by their history. */
 export function OverviewTab({ cluster, overview }: { readonly cluster: Cluster; readonly overview: ClusterOverview }) {
   const { login, jobs, spending } = overview
+  const gateways = useGateways(cluster)
   return (
     <Stack>
       <div className="stat-cards" data-with-command>
@@ -50,6 +52,7 @@ export function OverviewTab({ cluster, overview }: { readonly cluster: Cluster; 
           <Figure value={formatRate(spending.now)} />
           <Text size="sm">{formatCeiling(spending)}</Text>
           {spending.volumes.length > 0 && <Detail>Plus {formatSums(spending.volumes)} a month for volumes</Detail>}
+          <PlusGateways gateways={gateways} />
         </StatCard>
         <StatCard title="This month" staleSince={spending.staleSince}>
           <Figure value={formatMonth(spending)} />
@@ -57,6 +60,7 @@ export function OverviewTab({ cluster, overview }: { readonly cluster: Cluster; 
         </StatCard>
       </div>
       <CloudPicture clouds={overview.clouds} paths={overview.paths} />
+      <GatewaySection gateways={gateways} />
       <SimpleGrid cols={{ base: 1, lg: 2 }} style={{ alignItems: 'start' }}>
         <UsageGraph cluster={cluster} />
         <ClusterLog clusterId={cluster.id} title="Recent events" initialCount={6} />

@@ -12,11 +12,13 @@ import type { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts
 import { Link } from '@tanstack/react-router'
 import { ActivityCounts } from '../overview/activity.tsx'
 import { BudgetMeter } from '../overview/budget-meter.tsx'
+import { PlusGateways, useGateways } from '../overview/gateways.tsx'
 import { Detail, Figure, StaleNote, StatCard } from '../overview/stat-card.tsx'
 import { StatusView } from '../status/status-view.tsx'
 
 /** Sums up the machines, jobs and costs of all clusters. A sum is as stale as its oldest part. */
 export function ClusterTotals({ clusters }: { readonly clusters: readonly ClusterOverview[] }) {
+  const gateways = useGateways()
   const sum = (pick: (cluster: ClusterOverview) => number | undefined) =>
     clusters.reduce((total, cluster) => total + (pick(cluster) ?? 0), 0)
   const oldest = (part: 'jobs' | 'spending') =>
@@ -37,6 +39,7 @@ export function ClusterTotals({ clusters }: { readonly clusters: readonly Cluste
       <StatCard title="In your clouds" staleSince={oldest('spending')}>
         <Figure value={formatCount(machines.length, 'machine')} />
         <Detail>In {formatCount(clusters.filter(({ isActive }) => isActive).length, 'active cluster')}</Detail>
+        {gateways.length > 0 && <Detail>Plus {formatCount(gateways.length, 'gateway')}</Detail>}
       </StatCard>
       <StatCard title="Jobs" staleSince={oldest('jobs')}>
         {clusters.some(({ jobs }) => jobs?.running !== undefined) && (
@@ -51,10 +54,11 @@ export function ClusterTotals({ clusters }: { readonly clusters: readonly Cluste
       <StatCard title="Cost now" staleSince={oldest('spending')}>
         <Figure value={formatRate(now)} />
         {volumes.length > 0 && <Detail>Plus {formatSums(volumes)} a month for volumes</Detail>}
+        <PlusGateways gateways={gateways} />
       </StatCard>
       <StatCard title="This month" staleSince={oldest('spending')}>
         <Figure value={formatMonth({ month, now })} />
-        <Detail>Updated every ten minutes. Excludes deleted clusters.</Detail>
+        <Detail>Updated every ten minutes. Excludes gateways and deleted clusters.</Detail>
       </StatCard>
     </div>
   )

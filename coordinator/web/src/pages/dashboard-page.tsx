@@ -16,6 +16,11 @@ import { DashboardSection } from '../dashboard/dashboard-section.tsx'
 import { NextSteps } from '../dashboard/next-steps.tsx'
 import { needsAttention } from '../machines/machine-state.tsx'
 import { MachineTable } from '../machines/machine-table.tsx'
+
+
+import { GatewaySection, gatewaysIn } from '../overview/gateways.tsx'
+
+
 import { Page } from '../shell/page.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 import { UnlessStale } from '../status/unless-stale.tsx'
@@ -89,6 +94,7 @@ export function DashboardPage() {
           )
         }
       </QueryView>
+      <GatewaySection gateways={gatewaysIn(clouds)} />
       {isNew && <NextSteps hasContexts={(usable.data?.length ?? 0) > 0} hasMachines={!hasNoMachines} />}
       <QueryView query={machines} what="machines">
         {(all) =>

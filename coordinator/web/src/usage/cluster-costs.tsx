@@ -6,9 +6,11 @@ import {
   type NamedCosts,
   STOPPED_MACHINES_NOTE,
 } from '@muster/clusters/costs/format-costs.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { clusterCostsQuery } from '../api/deployment-queries.ts'
+import { PlusGateways, useGateways } from '../overview/gateways.tsx'
 import { QueryView } from '../shell/query-view.tsx'
 
 const SPANS = [
@@ -18,9 +20,10 @@ const SPANS = [
 ]
 
 /** Shows a cluster's machine hours and cost by service, cloud and day. */
-export function ClusterCosts({ clusterId }: { readonly clusterId: string }) {
+export function ClusterCosts({ cluster }: { readonly cluster: Cluster }) {
+  const gateways = useGateways(cluster)
   const [days, setDays] = useState('30')
-  const costs = useQuery(clusterCostsQuery(clusterId, Number(days)))
+  const costs = useQuery(clusterCostsQuery(cluster.id, Number(days)))
   return (
     <Paper component="section" withBorder p="md" aria-label="Costs">
       <Stack gap="md">
@@ -51,6 +54,7 @@ export function ClusterCosts({ clusterId }: { readonly clusterId: string }) {
             )
           }}
         </QueryView>
+        <PlusGateways gateways={gateways} />
       </Stack>
     </Paper>
   )

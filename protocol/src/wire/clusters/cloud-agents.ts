@@ -4,7 +4,7 @@ import { MAX_KEYRING_VERSIONS, SealingKey, StatementText } from '../accounts/key
 import { Audience } from '../accounts/sharing.ts'
 import { idSchema, MAX_MESSAGE_LENGTH, Timestamp } from '../common.ts'
 import { MAX_EXCHANGE_WAIT_MS } from '../machines/orders.ts'
-import { CloudCatalog, CloudUser } from './clouds.ts'
+import { CloudCatalog, CloudUser, Price } from './clouds.ts'
 import { ClusterId, ClusterLabel, PeerId } from './clusters.ts'
 import { PendingConsoleRequest } from './consoles.ts'
 import { ClusterDayCosts } from './costs.ts'
@@ -100,6 +100,18 @@ export type CloudReport = Static<typeof CloudReport>
 export const NewCloud = Type.Object({ name: ClusterLabel })
 export type NewCloud = Static<typeof NewCloud>
 
+/** The instance that `muster up` has created for a cloud's agent. It outlives clusters. For display only. */
+export const CloudGateway = Type.Object({
+  id: Type.String({ pattern: '^gw[0-9a-f]{10}$' }),
+  flavor: Type.Optional(Type.String({ maxLength: 255 })),
+  address: Address,
+  /** Whether this coordinator runs on it. */
+  hasCoordinator: Type.Boolean(),
+  /** Of its instance, disks and address together. */
+  hourlyCost: Type.Optional(Price),
+})
+export type CloudGateway = Static<typeof CloudGateway>
+
 /** A cloud, as returned by `GET /clouds` and `GET /clouds/{id}`. */
 export const Cloud = Type.Object({
   id: CloudId,
@@ -123,10 +135,15 @@ export const Cloud = Type.Object({
   sealing: Type.Optional(SealingKey),
   /** The agent's latest report. For a shared cloud, `account` is omitted and `users` and `volumes` are only the caller's. */
   report: Type.Optional(CloudReport),
+  /** Only for the owner. */
+  gateway: Type.Optional(CloudGateway),
 })
 export type Cloud = Static<typeof Cloud>
 
-export const CloudChange = Type.Object({ isEnabled: Type.Boolean() })
+export const CloudChange = Type.Object({
+  isEnabled: Type.Optional(Type.Boolean()),
+  gateway: Type.Optional(CloudGateway),
+})
 export type CloudChange = Static<typeof CloudChange>
 
 /**

@@ -20,6 +20,7 @@ import { RemoveCloud } from '../../clouds/remove-cloud.tsx'
 import { RenewToken } from '../../clouds/renew-token.tsx'
 import { UserSection } from '../../clouds/user-section.tsx'
 import { VolumeSection } from '../../clouds/volume-section.tsx'
+import { GatewaySection, gatewaysIn } from '../../overview/gateways.tsx'
 import { FactList } from '../../shell/fact-list.tsx'
 import { Page } from '../../shell/page.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
@@ -81,6 +82,7 @@ function CloudDetails({ cloud }: { readonly cloud: Cloud }) {
         </div>
       )}
       {cloud.owner === undefined && cloud.report !== undefined && <MachineSection cloud={cloud} />}
+      <GatewaySection gateways={gatewaysIn([cloud])} />
       <VolumeSection cloud={cloud} />
       {catalog.data && (
         <Stack data-stale={isStale}>
@@ -112,8 +114,16 @@ function AgentNote({ cloud }: { readonly cloud: Cloud }) {
           It was last seen <AgeText at={cloud.seenAt} />, so this data may be out of date.{' '}
         </>
       )}
-      Running machines are not affected. To diagnose the problem, run <code>muster-cloud-agent doctor</code> on the
-      agent’s host.
+      Running machines are not affected.{' '}
+      {cloud.gateway === undefined ? (
+        <>
+          To diagnose the problem, run <code>muster-cloud-agent doctor</code> on the agent’s host.
+        </>
+      ) : (
+        <>
+          To repair its gateway, run <code>muster up</code>.
+        </>
+      )}
     </Alert>
   )
 }

@@ -1,0 +1,87 @@
+import { Alert, Anchor, Paper, Stack, Text, Title } from '@mantine/core'
+import { hourlyCost } from '@muster/clusters/costs/cost-ceiling.ts'
+import { formatRate } from '@muster/clusters/overview/format-overview.ts'
+import { formatCount } from '@muster/protocol/format/count.ts'
+import type { Cloud, CloudGateway } from '@muster/protocol/wire/clusters/cloud-agents.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import { useQuery } from '@tanstack/react-query'
+import { Link } from '@tanstack/react-router'
+import { cloudsQuery } from '../api/cloud-queries.ts'
+import { Detail } from './stat-card.tsx'
+
+interface GatewaysProps {
+  readonly gateways: readonly (CloudGateway & { readonly cloud: Cloud })[]
+}
+
+/** Lists the gateways of those clouds that have one. */
+export function gatewaysIn(clouds: readonly Cloud[]): GatewaysProps['gateways'] {
+  return clouds.flatMap((cloud) => (cloud.gateway === undefined ? [] : { ...cloud.gateway, cloud }))
+}
+
+/** The account's gateways, or those that a cluster needs: in its clouds, and the one with the coordinator. */
+export function useGateways(cluster?: Cluster): GatewaysProps['gateways'] {
+  const { data: clouds = [] } = useQuery(cloudsQuery)
+  const peers = cluster?.definition.clouds.flatMap(({ agents = [] }) => agents.map(({ peer }) => peer))
+  return gatewaysIn(clouds).filter(
+    ({ cloud, hasCoordinator }) => hasCoordinator || (peers?.includes(cloud.peer ?? '') ?? true),
+  )
+}
+
+/** Formats a count with its cost, if that is known: `2 gateways (0.04 EUR/h)`. */
+function formatGateways({ gateways }: GatewaysProps): string {
+  const cost = hourlyCost(gateways.map((gateway) => ({ price: gateway.hourlyCost, count: 1 })))
+  return formatCount(gateways.length, 'gateway') + (cost.prices.length === 0 ? '' : ` (${formatRate(cost)})`)
+}
+
+/** The small print below a number of machines or a cost that does not include gateways. */
+export function PlusGateways({ gateways }: GatewaysProps) {
+  return gateways.length > 0 && <Detail>Plus {formatGateways({ gateways })}</Detail>
+}
+
+/** A card that lists gateways. Renders nothing if there are none. */
+export function GatewaySection({ gateways }: GatewaysProps) {
+  if (gateways.length === 0) return null
+  return (
+    <Paper component="section" withBorder p="md" aria-label="Gateways">
+      <Stack gap="xs">
+        <Title order={2}>{gateways.length === 1 ? 'Gateway' : 'Gateways'}</Title>
+        {gateways.map(({ cloud, id, flavor, address, hasCoordinator, hourlyCost: price }) => (
+          <Text key={cloud.id} size="sm" className="breakable">
+            <Anchor
+              inherit
+              underline="always"
+              renderRoot={(props) => <Link to="/clouds/$id" params={{ id: cloud.id }} {...props} />}
+            >
+              {cloud.name}
+            </Anchor>
+            {': '}
+            {[
+              id,
+              flavor,
+              address,
+              price && formatRate({ prices: [price], unpriced: 0 }),
+              hasCoordinator && 'runs this coordinator',
+            ]
+              .filter(Boolean)
+              .join(' · ')}
+          </Text>
+        ))}
+        <Detail>
+          A gateway keeps running without clusters, until <code>muster down</code> removes it. Its price includes its
+          disks and address, and is not part of a cluster’s costs or budget.
+        </Detail>
+      </Stack>
+    </Paper>
+  )
+}
+
+/** Warns that a deletion leaves gateways running. */
+export function RemainingGateways({ gateways }: GatewaysProps) {
+  if (gateways.length === 0) return null
+  return (
+    <Alert color="yellow" variant="light" title={`${formatGateways({ gateways })} will keep running`}>
+      The instance, disks, address and network remain in {gateways.map(({ cloud }) => cloud.name).join(', ')}. To remove
+      them too, run <code>muster down</code> on your computer.
+    </Alert>
+  )
+}
