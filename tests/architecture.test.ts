@@ -7,6 +7,7 @@ import {
   environmentIsReadInEntryFiles,
   machinePathsIn,
   outsideDocumentsIn,
+  requestsUseTheTransport,
   timeAndChanceArePassedIn,
   vagueFoldersIn,
 } from './architecture/code-rules.ts'
@@ -174,6 +175,22 @@ const RULES: readonly GuardedRule[] = [
       ['coordinator/web/src/a.tsx', 'setTimeout(() => {}, 1)'],
       ['vm-agent/src/a.ts', 'const x = new Date(0); const now = clock.now()'],
       ['tests/bench/a.ts', 'const x = performance.now()'],
+    ],
+  },
+  {
+    name: 'there is one HTTP transport',
+    rule: requestsUseTheTransport,
+    broken: [
+      ['cli/src/a.ts', "import { request } from 'node:https'"],
+      ['cli/src/a.ts', "import http from 'http'"],
+      ['vm-agent/src/a.ts', "const { get } = await import('node:http')"],
+      ['cli/src/a.ts', 'await fetch(url)'],
+      ['cli/src/a.ts', 'createApiClient({ fetch })'],
+      ['cli/src/a.ts', 'globalThis.fetch(url)'],
+    ],
+    kept: [
+      ['cli/src/a.ts', "import { createServer, type Server } from 'node:http'"],
+      ['cli/src/a.ts', 'function f({ fetch }: Deps) { fetch(url) }'],
     ],
   },
   {

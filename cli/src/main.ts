@@ -43,7 +43,6 @@ async function main(args: readonly string[]): Promise<number> {
     args,
     environment,
     streams: { input: process.stdin, output: process.stdout, errors: process.stderr },
-    fetch: (url, init) => fetch(url, init),
   })
 }
 

@@ -1,9 +1,8 @@
+import { openCoordinatorRoutes } from '@muster/gateway/access/coordinator-routes.ts'
 import { noteStoppedProcesses } from '@muster/gateway/local/processes.ts'
 import { refreshBackups } from '@muster/gateway/remote/gateway-backups.ts'
-import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
 import type { Fetch } from '@muster/protocol/api/requester.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
-import { createFetch } from '@muster/runtime/http/create-fetch.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { type Command, CommanderError } from 'commander'
 import { exitCodeOf } from './cli-error.ts'
@@ -15,7 +14,9 @@ import { reportError } from './terminal/report-error.ts'
 import { createTerminal, type Terminal, type TerminalStreams } from './terminal/terminal.ts'
 
 /** Process-level inputs, supplied by the entry point. */
-export interface CliInputs extends Omit<CliDeps, 'terminal' | 'server'> {
+export interface CliInputs extends Omit<CliDeps, 'terminal' | 'server' | 'fetch'> {
+  /** Replaces the transport. */
+  readonly fetch?: Fetch | undefined
   /** Arguments after the program name. */
   readonly args: readonly string[]
   readonly streams: TerminalStreams
@@ -31,7 +32,8 @@ export async function runCli(inputs: CliInputs): Promise<ExitCode> {
         isJson: options.json === true,
         isQuiet: options.quiet === true,
       })
-      const deps = { ...inputs, fetch: withPinning(inputs.fetch), terminal, server: options.server }
+      using routes = openCoordinatorRoutes(inputs)
+      const deps = { ...inputs, fetch: inputs.fetch ?? routes.fetch, terminal, server: options.server }
       try {
         exitCode = await work(deps)
       } catch (error) {
@@ -64,12 +66,6 @@ export async function runCli(inputs: CliInputs): Promise<ExitCode> {
     return error.exitCode === 0 ? EXIT.done : EXIT.usage
   }
   return exitCode
-}
-
-/** Adds support for pinned URLs, which the global `fetch` cannot verify. */
-function withPinning(fetch: Fetch): Fetch {
-  const pinning = createFetch()
-  return (url, init) => (splitPinnedUrl(url) === undefined ? fetch(url, init) : pinning(url, init))
 }
 
 /** Returns the subcommand that the parsed arguments selected. */

@@ -2,12 +2,15 @@ import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
 import { createServer as createHttpsServer } from 'node:https'
-import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
+import { type AddressInfo, connect, createServer, type LookupFunction, type Server, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { TLSSocket } from 'node:tls'
 import { type CloudHttpOptions, createCloudHttp } from '@muster/clouds/http/cloud-http.ts'
-import { proxyFor } from '@muster/clouds/http/proxy.ts'
-import { createSelfSignedCertificate } from '@muster/runtime/http/certificate.ts'
+import { pinnedUrl } from '@muster/protocol/api/pinned-url.ts'
+import { certificatePin, createSelfSignedCertificate } from '@muster/runtime/http/certificate.ts'
+import { createFetch } from '@muster/runtime/http/create-fetch.ts'
+import { proxyFor } from '@muster/runtime/http/proxy.ts'
+import { requestStatus } from '@muster/runtime/http/transport.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { describe, expect, onTestFinished, test } from 'vitest'
 
@@ -78,6 +81,36 @@ describe.each(['http', 'socks5h'] as const)('a %s proxy', (scheme) => {
     expect(clients).toEqual([HOST, undefined])
   })
 
+  test('carries requests to a pinned coordinator on one connection, and none to an impostor', async () => {
+    const [targets, paths]: [string[], unknown[]] = [[], []]
+    const coordinator = createHttpsServer({ cert, key: key.reveal() }, ({ url }, response) => {
+      paths.push(url)
+      response.end('hello')
+    })
+    const proxy = `${scheme}://127.0.0.1:${await listen(PROXIES[scheme](await listen(coordinator), targets))}`
+    const fetch = createFetch({ proxies: { HTTPS_PROXY: proxy } })
+    const get = async (pin: string, path: string) => {
+      const { body } = await fetch(pinnedUrl(`https://${HOST}:8443`, pin) + path, { method: 'GET', headers: {} })
+      while ((await body?.getReader().read())?.done === false);
+    }
+    for (const path of ['/a', '/b']) await get(certificatePin(new X509Certificate(cert).raw), path)
+    expect(targets).toEqual([`${HOST}:8443`])
+    await expect(get('A'.repeat(43), '/c')).rejects.toThrow('does not match the pin')
+    expect(paths).toEqual(['/a', '/b'])
+  })
+
+  test('gets only an address that the lookup has accepted', async () => {
+    const targets: string[] = []
+    const server = createHttpServer((_, response) => response.end())
+    const proxies = {
+      ALL_PROXY: `${scheme}://127.0.0.1:${await listen(PROXIES[scheme](await listen(server), targets))}`,
+    }
+    const get = (lookup: LookupFunction) => requestStatus(`http://${HOST}`, {}, { proxies, lookup })
+    await expect(get((_host, _options, done) => done(new Error('internal'), []))).rejects.toThrow('internal')
+    expect(await get((_host, _options, done) => done(null, [{ address: '2001:db8::1', family: 6 }]))).toBe(200)
+    expect(targets).toEqual([expect.stringContaining('2001:db8::1')])
+  })
+
   test('that refuses is named, without its password', async () => {
     const port = await listen(
       createServer((client) => client.once('data', () => client.end('HTTP/1.1 403 No\r\n\r\n'))),
@@ -92,6 +125,20 @@ describe.each(['http', 'socks5h'] as const)('a %s proxy', (scheme) => {
     const port = await listen(createServer(() => controller.abort(new Error('interrupted'))))
     await expect(post(`${scheme}://127.0.0.1:${port}`, {}, controller.signal)).rejects.toThrow('interrupted')
   })
+})
+
+test('a SOCKS proxy gets the login, and an IPv4 address as such', async () => {
+  const received: string[] = []
+  const replies = ['\x05\x02', '\x01\0', '\x05\0\0\x03\x01a\0\0', 'HTTP/1.1 204 OK\r\n\r\n']
+  const port = await listen(
+    createServer((client) =>
+      client.on('data', (bytes) => client.write(replies[received.push(String(bytes)) - 1] ?? '')),
+    ),
+  )
+  expect(
+    await requestStatus('http://10.1.2.3', {}, { proxies: { ALL_PROXY: `socks5://ada:p%40@127.0.0.1:${port}` } }),
+  ).toBe(204)
+  expect(received.slice(1, 3)).toEqual(['\x01\x03ada\x02p@', '\x05\x01\0\x01\x0a\x01\x02\x03\0P'])
 })
 
 test.each([

@@ -3,9 +3,9 @@ import { chmod, mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { joinEnrollmentToken } from '@muster/protocol/orders/keyring-pin.ts'
+import { findFreePort } from '@muster/runtime/http/free-port.ts'
 import { EXIT } from '@muster/runtime/lifecycle/exit.ts'
 import { DemoError } from '../demo-error.ts'
-import { freePort } from '../free-port.ts'
 import { type RunningProgram, startProgram } from '../program.ts'
 import type { DemoAccount } from '../seed.ts'
 
@@ -77,7 +77,7 @@ async function settingsOf(
   const lines = [
     'driver = process',
     `state = ${join(folder, 'state')}`,
-    `listen = /ip4/127.0.0.1/tcp/${await freePort(0)}`,
+    `listen = /ip4/127.0.0.1/tcp/${await findFreePort()}`,
     'relay = off',
     // Shortened for the demo, so that a killed machine is replaced while the user watches.
     'silent_seconds = 45',

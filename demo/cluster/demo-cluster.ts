@@ -11,10 +11,10 @@ import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
 import type { Cluster, NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import { findFreePort } from '@muster/runtime/http/free-port.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { systemRandom } from '@muster/runtime/time/random.ts'
 import { DemoError } from '../demo-error.ts'
-import { freePort } from '../free-port.ts'
 import { pollUntil } from '../poll.ts'
 import { type JobQueue, openQueue } from '../queue/queue.ts'
 import type { DemoAccount } from '../seed.ts'
@@ -96,7 +96,7 @@ async function startAll(options: DemoClusterOptions, running: { stop(): Promise<
   const { api, client } = options.account
   const queue = await openQueue(queueFolder)
   if (options.jobs > 0) await queue.add(options.jobs)
-  const port = await freePort(PREFERRED_PORT)
+  const port = await findFreePort(PREFERRED_PORT, '0.0.0.0')
   const starts = CLOUDS.map(async ({ name, price }) => {
     const cloud = await startCloud({ ...options, folder: join(folder, name), name, price, webPort: port })
     running.push(cloud)

@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { findFreePort } from '@muster/runtime/http/free-port.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 
 /** Timeout for startup with an empty database, and for shutdown. It allows for a busy machine. */
@@ -20,7 +20,7 @@ const NAMED_FILE = /(?:src|href)="(\/[^"]+)"/g
  */
 export async function checkCoordinator(file: string): Promise<readonly string[]> {
   const folder = mkdtempSync(join(tmpdir(), 'muster-check-'))
-  const url = `http://127.0.0.1:${await freePort()}`
+  const url = `http://127.0.0.1:${await findFreePort()}`
   const listen = ['--listen', new URL(url).host, '--public-url', url, '--mesh-listen', '/ip4/127.0.0.1/tcp/0']
   const child = spawn(file, ['serve', ...listen, '--data', join(folder, 'data')], {
     // The coordinator unpacks its web assets into TMPDIR.
@@ -86,13 +86,4 @@ async function checkPages(url: string): Promise<readonly string[]> {
     if (!asset.ok || isPage || byteLength === 0) problems.push(`${name} returned ${asset.status}, ${byteLength} bytes`)
   }
   return problems
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const address = server.address()
-  server.close()
-  await once(server, 'close')
-  return typeof address === 'object' && address !== null ? address.port : 0
 }

@@ -4,9 +4,9 @@ import { isTest } from './workspaces.ts'
 
 const ENTRY_FILE = /(^|\/)src\/main\.tsx?$|^bin\/|(^|\/)vite(st)?\.config\.ts$/
 
-/** `process.env` is read only in entry files, and in tests, which start programs. */
+/** `process.env` is read only in entry files, in tests, and for the proxy, which no request may forget. */
 export const environmentIsReadInEntryFiles: Rule = (file) => {
-  if (ENTRY_FILE.test(file.path) || isTest(file)) return []
+  if (ENTRY_FILE.test(file.path) || isTest(file) || file.path === 'runtime/src/http/proxy.ts') return []
   const findings: Finding[] = []
   const refuse = (offset: number) =>
     findings.push({ path: file.path, line: lineAt(file, offset), message: 'process.env outside an entry file' })
@@ -28,6 +28,58 @@ export const environmentIsReadInEntryFiles: Rule = (file) => {
     },
   })
   return findings
+}
+
+const FREE_OF_HTTP_RULE = /^(runtime\/src\/http|coordinator\/web|packaging|demo|bin)\//
+const HTTP_MODULE = /^(node:)?(https?|http2)$|^(undici|axios|got|node-fetch)$/
+const SERVER_EXPORTS = new Set(['createServer', 'STATUS_CODES'])
+
+/** Shipped programs send requests only through `runtime/src/http`. A `fetch` that they use must be passed in. */
+export const requestsUseTheTransport: Rule = (file) => {
+  if (FREE_OF_HTTP_RULE.test(file.path) || isTest(file)) return []
+  const offsets: number[] = []
+  const fetchUses: number[] = []
+  const serverImports = new Set<unknown>()
+  let isFetchBound = false
+  const bind = (node: unknown) => {
+    isFetchBound ||= nameOf(node) === 'fetch'
+  }
+  const use = (node: { readonly type: string; readonly start: number }) => {
+    if (node.type === 'Identifier' && nameOf(node) === 'fetch') fetchUses.push(node.start)
+  }
+  visit(file, {
+    ImportDeclaration(node) {
+      if (!HTTP_MODULE.test(node.source.value) || node.importKind === 'type') return
+      for (const one of node.specifiers) {
+        const isAllowed =
+          one.type === 'ImportSpecifier' &&
+          (one.importKind === 'type' || SERVER_EXPORTS.has(nameOf(one.imported) ?? ''))
+        if (!isAllowed) offsets.push(one.start)
+      }
+    },
+    VariableDeclarator({ id, init }) {
+      bind(id)
+      if (id.type !== 'ObjectPattern' || init?.type !== 'AwaitExpression') return
+      if (id.properties.every((one) => one.type === 'Property' && SERVER_EXPORTS.has(nameOf(one.key) ?? '')))
+        serverImports.add(init.argument)
+    },
+    ImportExpression(node) {
+      if (HTTP_MODULE.test(nameOf(node.source) ?? '') && !serverImports.has(node)) offsets.push(node.start)
+    },
+    MemberExpression(node) {
+      if (isMember(node, 'globalThis', 'fetch')) offsets.push(node.start)
+    },
+    FunctionDeclaration: ({ id, params }) => [id, ...params].forEach(bind),
+    ObjectPattern: ({ properties }) => properties.map((one) => one.value).forEach(bind),
+    CallExpression: (node) => [node.callee, ...node.arguments].forEach(use),
+    Property: ({ value }) => use(value),
+  })
+  const message = 'an HTTP client outside runtime/src/http'
+  return [...offsets, ...(isFetchBound ? [] : fetchUses)].map((offset) => ({
+    path: file.path,
+    line: lineAt(file, offset),
+    message,
+  }))
 }
 
 const TIMERS = new Set(['setTimeout', 'setInterval'])

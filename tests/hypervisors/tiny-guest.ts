@@ -1,7 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { findFreePort } from '@muster/clouds/hypervisors/free-port.ts'
 import {
   CONSOLE_FILE,
   type Host,
@@ -10,6 +9,7 @@ import {
   type VmSpec,
 } from '@muster/clouds/hypervisors/hypervisor.ts'
 import { createSeedImage } from '@muster/clouds/hypervisors/seed-image.ts'
+import { findFreePort } from '@muster/runtime/http/free-port.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { onTestFinished } from 'vitest'
 

@@ -1,6 +1,5 @@
 import { randomInt } from 'node:crypto'
-import { once } from 'node:events'
-import { createServer } from 'node:net'
+import { findFreePort } from '@muster/runtime/http/free-port.ts'
 
 /** Browsers block port 10080, and Linux assigns ephemeral ports from 32768 up. */
 const FIRST = 11_000
@@ -18,19 +17,7 @@ export async function freePort(): Promise<number> {
   for (let tries = 0; tries < MAX_TRIES; tries++) {
     const port = next
     next = port === LAST ? FIRST : port + 1
-    if (await isFree(port)) return port
+    if ((await findFreePort(port)) === port) return port
   }
   throw new Error('no free port was found')
-}
-
-async function isFree(port: number): Promise<boolean> {
-  const server = createServer().listen(port, '127.0.0.1')
-  try {
-    await once(server, 'listening')
-  } catch {
-    return false
-  }
-  server.close()
-  await once(server, 'close')
-  return true
 }

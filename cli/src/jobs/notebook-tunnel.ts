@@ -4,7 +4,8 @@ import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { addAbortSignal, pipeline } from 'node:stream'
-import { findFreePort } from '@muster/clouds/hypervisors/free-port.ts'
+import { findFreePort } from '@muster/runtime/http/free-port.ts'
+import { requestStatus } from '@muster/runtime/http/transport.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import type { CliDeps } from '../deps.ts'
 import { openSecretUrl, pathForBrowser } from '../platform/platform.ts'
@@ -60,19 +61,11 @@ export async function serveNotebook(
   }
 }
 
-async function responds({ clock, signal, fetch }: CliDeps, origin: string): Promise<boolean> {
+async function responds({ clock, signal }: CliDeps, origin: string): Promise<boolean> {
   const limit = timeoutSignal(clock, PROBE.timeoutMs, signal)
   try {
     // This route needs no token.
-    const response = await fetch(`${origin}/api`, {
-      method: 'GET',
-      headers: {},
-      redirect: 'manual',
-      credentials: 'same-origin',
-      signal: limit.signal,
-    })
-    await response.body?.cancel()
-    return response.ok
+    return (await requestStatus(`${origin}/api`, { signal: limit.signal })) === 200
   } catch {
     return false
   } finally {

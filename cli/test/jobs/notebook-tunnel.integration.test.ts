@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
-import { findFreePort } from '@muster/clouds/hypervisors/free-port.ts'
+import { findFreePort } from '@muster/runtime/http/free-port.ts'
 import { expect, onTestFinished, test } from 'vitest'
 import { listenForBrowser } from '../../src/jobs/notebook-tunnel.ts'
 import { createLaptop } from './laptop.ts'

@@ -17,6 +17,7 @@ import { GATEWAY_CREDENTIALS_FOLDER } from '@muster/clouds/cloud/infrastructure.
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { removeFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { namesIn } from '@muster/runtime/files/read-file.ts'
+import { requestStatus } from '@muster/runtime/http/transport.ts'
 import { systemClock } from '@muster/runtime/time/clock.ts'
 import { DEFAULT_CONFIG_PATH, decodeAgentSettings } from '../config/agent-settings.ts'
 import { VERSION } from '../config/agent-version.ts'
@@ -160,11 +161,10 @@ async function restart(service: GatewayService): Promise<void> {
 async function waitForCoordinator(): Promise<void> {
   const signal = AbortSignal.timeout(COORDINATOR_TIMEOUT_MS)
   while (!signal.aborted && (await isActive(COORDINATOR))) {
-    const response = await fetch(`http://127.0.0.1:${GATEWAY_COORDINATOR_PORT}/readyz`, { signal }).catch(
+    const status = await requestStatus(`http://127.0.0.1:${GATEWAY_COORDINATOR_PORT}/readyz`, { signal }).catch(
       () => undefined,
     )
-    await response?.body?.cancel()
-    if (response?.ok) return
+    if (status === 200) return
     await systemClock.sleep(POLL_MS)
   }
   throw await notRunningError(COORDINATOR)

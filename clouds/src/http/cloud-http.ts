@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto'
-import { type Agent, type IncomingHttpHeaders, type IncomingMessage, request as requestPlain } from 'node:http'
-import { type AgentOptions, request as requestTls } from 'node:https'
-import type { TLSSocket } from 'node:tls'
+import type { IncomingHttpHeaders } from 'node:http'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { type ProxyEnvironment, ProxyError, proxyFor } from '@muster/runtime/http/proxy.ts'
+import { createTransport, readBody, type TransportOptions } from '@muster/runtime/http/transport.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { CloudError } from '../cloud/cloud-error.ts'
-import { createAgent, type ProxyEnvironment, proxyFor } from './proxy.ts'
 
 /** Maximum response size, enough for 100,000 machines in any cloud's format. */
 const MAX_RESPONSE_BYTES = 64 * 1024 * 1024
@@ -23,7 +23,7 @@ export interface CloudHttpOptions {
   readonly clientCertificate?: { readonly certificate: string; readonly key: string }
   /** Whether to accept any server certificate, because the user's own configuration says so. */
   readonly isInsecure?: boolean
-  /** The variables that name a proxy. Without them, every connection is direct. */
+  /** The variables that name a proxy. @default those of this process */
   readonly environment?: ProxyEnvironment | undefined
   /** Unix socket to connect to instead of the URL's host and port. */
   readonly socketPath?: string
@@ -62,43 +62,50 @@ export type CloudHttp = (request: CloudRequest) => Promise<CloudResponse>
 
 /** Creates an HTTP client for one cloud, with a small connection pool. */
 export function createCloudHttp(options: CloudHttpOptions): CloudHttp {
-  const agents = new Map<string, Agent>()
-  const agentFor = (request: CloudRequest, proxy: URL | undefined) => {
-    // Writes always use a new connection. The server may close a kept-alive one just as a request is sent, leaving the
-    // outcome unknown.
-    const keepAlive = isReadOnly(request)
-    const isTls = request.url.startsWith('https:')
-    const key = `${keepAlive} ${isTls} ${proxy?.href}`
-    const pool = { keepAlive, maxSockets: MAX_CONNECTIONS, timeout: RESPONSE_TIMEOUT_MS }
-    const agent = agents.get(key) ?? createAgent(isTls, proxy, { ...pool, ...(isTls ? tlsOptions(options) : {}) })
-    agents.set(key, agent)
-    return agent
+  const { ca, clientCertificate, fingerprint, socketPath, environment } = options
+  const common: TransportOptions = {
+    proxies: environment,
+    socketPath,
+    maxConnections: MAX_CONNECTIONS,
+    tls: {
+      ca,
+      cert: clientCertificate?.certificate,
+      key: clientCertificate?.key,
+      rejectUnauthorized: !options.isInsecure,
+    },
+    verifyCertificate: fingerprint === undefined ? undefined : (raw) => verifyFingerprint(raw, fingerprint),
   }
+  const reads = createTransport({ ...common, keepAliveMs: RESPONSE_TIMEOUT_MS })
+  // The server may close a kept-alive connection just as a request is sent, leaving the outcome of a write unknown.
+  const writes = createTransport(common)
   return async (request) => {
-    const proxy = options.socketPath === undefined ? proxyFor(request.url, options.environment ?? {}) : undefined
     const deadline = timeoutSignal(options.clock, RESPONSE_TIMEOUT_MS, request.signal)
-    const sent = { isSent: false }
+    let isSent = false
+    const onSend = () => {
+      isSent = true
+    }
     try {
-      return await exchange(request, { agent: agentFor(request, proxy), signal: deadline.signal, options, sent })
+      const response = await (isReadOnly(request) ? reads : writes)(request.url, {
+        ...request,
+        signal: deadline.signal,
+        onSend,
+      })
+      const text = (await readBody(response, MAX_RESPONSE_BYTES)).toString()
+      return { status: response.statusCode ?? 0, headers: response.headers, text }
     } catch (error) {
       request.signal.throwIfAborted()
-      throw error instanceof CloudError ? error : toConnectionError(request, sent.isSent, proxy, error)
+      if (error instanceof CloudError) throw error
+      if (error instanceof ProxyError && error.code === 'invalid-proxy')
+        throw new CloudError('invalid', error.message, withoutUndefined({ hint: error.hint }))
+      throw toConnectionError(
+        request,
+        isSent,
+        socketPath === undefined ? proxyFor(request.url, environment) : undefined,
+        error,
+      )
     } finally {
       deadline.cancel()
     }
-  }
-}
-
-function tlsOptions(options: CloudHttpOptions): AgentOptions {
-  return {
-    ...(options.ca === undefined ? {} : { ca: options.ca }),
-    ...(options.clientCertificate === undefined
-      ? {}
-      : { cert: options.clientCertificate.certificate, key: options.clientCertificate.key }),
-    ...(options.isInsecure === true ? { rejectUnauthorized: false } : {}),
-    // `verifyFingerprint` checks the fingerprint before anything is sent. Session caching is off because a resumed
-    // session presents no certificate.
-    ...(options.fingerprint === undefined ? {} : { rejectUnauthorized: false, maxCachedSessions: 0 }),
   }
 }
 
@@ -106,64 +113,12 @@ function isReadOnly({ method }: CloudRequest): boolean {
   return method === 'GET' || method === 'HEAD'
 }
 
-interface Exchange {
-  readonly agent: Agent
-  readonly signal: AbortSignal
-  readonly options: CloudHttpOptions
-  /** Whether the cloud may have received the request. */
-  readonly sent: { isSent: boolean }
-}
-
-function exchange({ method, url, headers, body }: CloudRequest, deps: Exchange): Promise<CloudResponse> {
-  const { agent, signal, options, sent } = deps
-  const send = url.startsWith('https:') ? requestTls : requestPlain
-  const length = body === undefined ? {} : { 'content-length': String(Buffer.byteLength(body)) }
-  return new Promise((resolve, reject) => {
-    const location = options.socketPath === undefined ? {} : { socketPath: options.socketPath }
-    const request = send(url, { method, headers: { ...headers, ...length }, agent, signal, ...location })
-    request.on('error', reject)
-    // Node reports an abort only once the request has a socket, which a silent proxy never provides.
-    const onAbort = () => request.socket === null && reject(signal.reason)
-    signal.addEventListener('abort', onAbort, { once: true })
-    request.once('close', () => signal.removeEventListener('abort', onAbort))
-    request.on('response', (response) => readResponse(response).then(resolve, reject))
-    // Write nothing until the connection is established and the server is verified.
-    request.on('socket', (socket) => {
-      const start = () => {
-        try {
-          if (options.fingerprint !== undefined) verifyFingerprint(socket as TLSSocket, options.fingerprint)
-        } catch (error) {
-          request.destroy(error as Error)
-          return
-        }
-        sent.isSent = true
-        request.end(body)
-      }
-      if (!socket.connecting) start()
-      else socket.once(url.startsWith('https:') ? 'secureConnect' : 'connect', start)
-    })
-  })
-}
-
-function verifyFingerprint(socket: TLSSocket, fingerprint: string): void {
-  const { raw } = socket.getPeerCertificate()
+function verifyFingerprint(raw: Uint8Array, fingerprint: string): void {
   const actual = createHash('sha256').update(raw).digest('hex')
   if (actual === fingerprint.toLowerCase().replaceAll(':', '')) return
   throw new CloudError('unavailable', "The cloud's certificate does not match the configured fingerprint", {
     hint: `If the cloud has a new certificate, set "fingerprint" to ${actual}.`,
   })
-}
-
-async function readResponse(response: IncomingMessage): Promise<CloudResponse> {
-  const chunks: Uint8Array[] = []
-  let bytes = 0
-  for await (const chunk of response as AsyncIterable<Uint8Array>) {
-    bytes += chunk.length
-    if (bytes > MAX_RESPONSE_BYTES)
-      throw new Error(`its response is larger than ${MAX_RESPONSE_BYTES / 1024 / 1024} MiB`)
-    chunks.push(chunk)
-  }
-  return { status: response.statusCode ?? 0, headers: response.headers, text: Buffer.concat(chunks).toString('utf8') }
 }
 
 function toConnectionError(request: CloudRequest, isSent: boolean, proxy: URL | undefined, cause: unknown): CloudError {

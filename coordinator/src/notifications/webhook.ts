@@ -1,8 +1,7 @@
 import { createHmac } from 'node:crypto'
-import { request as httpRequest, type RequestOptions } from 'node:http'
-import { request as httpsRequest } from 'node:https'
 import { Secret } from '@muster/protocol/secret.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
+import { requestStatus } from '@muster/runtime/http/transport.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { DeliveryError } from './delivery-error.ts'
 import { findUrlProblem, isAllowedHost, publicLookup, type Resolve, resolveInDns } from './webhook-target.ts'
@@ -39,13 +38,12 @@ export async function postWebhook(
   const options = {
     method: 'POST',
     headers: { 'content-type': 'application/json', 'user-agent': 'Muster', ...signatureHeaders(webhook) },
-    // A pooled connection or a proxy would bypass the lookup.
-    agent: false,
-    autoSelectFamily: true,
-    lookup: isAllowedHost(url, webhook.allowedHosts) ? undefined : publicLookup(resolve, signal),
+    body: webhook.body,
     signal,
   }
-  const status = await requestStatus(url, options, webhook.body).catch((error: unknown) => {
+  // The connection is new and goes to an address that the lookup has checked, also through a proxy.
+  const lookup = isAllowedHost(url, webhook.allowedHosts) ? undefined : publicLookup(resolve, signal)
+  const status = await requestStatus(url, options, { lookup }).catch((error: unknown) => {
     if (error instanceof DeliveryError) throw error
     const cause = signal.aborted ? 'timeout' : (systemCode(error) ?? 'no response')
     throw new DeliveryError('unreachable', `The request failed (${cause}). Check the URL and its server.`)
@@ -65,19 +63,4 @@ function signatureHeaders({ signingSecret, id, now, body }: WebhookRequest): Rec
   const key = Buffer.from(signingSecret.reveal().slice(SECRET_PREFIX.length), 'base64')
   const signature = createHmac('sha256', key).update(`${id}.${timestamp}.${body}`).digest('base64')
   return { 'webhook-id': id, 'webhook-timestamp': timestamp, 'webhook-signature': `v1,${signature}` }
-}
-
-function requestStatus(url: URL, options: RequestOptions, body: string): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const request = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, options, (response) => {
-      resolve(response.statusCode ?? 0)
-      response.destroy()
-    })
-    request.on('error', reject)
-    // An endless series of 1xx responses would otherwise be parsed until the timeout.
-    request.once('information', () => request.once('information', () => request.destroy()))
-    // A protocol upgrade closes the request with neither a response nor an error.
-    request.on('close', () => reject(new Error('closed without a response')))
-    request.end(body)
-  })
 }

@@ -9,6 +9,7 @@ import type { BrowserProof } from './browser-proof.ts'
 import { isLoopback, type ProviderConfig } from './config.ts'
 import { keysOfProvider, readLogoutToken } from './logout-token.ts'
 import { describePerson, type Person } from './person.ts'
+import { providerFetch } from './provider-fetch.ts'
 
 /** Timeout for one request to the provider. */
 const TIMEOUT_SECONDS = 10
@@ -124,6 +125,7 @@ export async function discover(library: Library, config: ProviderConfig): Promis
     config.clientAuthentication === 'basic' ? library.ClientSecretBasic(secret) : library.ClientSecretPost(secret)
   return library.discovery(new URL(config.issuer), config.clientId, secret, authentication, {
     timeout: TIMEOUT_SECONDS,
+    [library.customFetch]: providerFetch,
     execute: isLoopback(config.issuer) ? [library.allowInsecureRequests] : [],
   })
 }

@@ -1,6 +1,7 @@
 import { MAX_CLOCK_SKEW_MS } from '@muster/mesh/trust/membership.ts'
-import { createRemoteJWKSet, errors, type JWTVerifyGetKey, jwtVerify } from 'jose'
+import { createRemoteJWKSet, customFetch, errors, type JWTVerifyGetKey, jwtVerify } from 'jose'
 import { ApiError } from '../http/errors/api-error.ts'
+import { providerFetch } from './provider-fetch.ts'
 
 /** The event type in a logout token. @see OpenID Connect Back-Channel Logout 1.0, 2.4 */
 const LOGOUT_EVENT = 'http://schemas.openid.net/event/backchannel-logout'
@@ -30,7 +31,7 @@ export interface LogoutTerms {
 
 /** Returns a provider's signing keys, which are fetched on demand and cached for a few minutes. */
 export function keysOfProvider(address: string): JWTVerifyGetKey {
-  return createRemoteJWKSet(new URL(address), { timeoutDuration: TIMEOUT_MS })
+  return createRemoteJWKSet(new URL(address), { timeoutDuration: TIMEOUT_MS, [customFetch]: providerFetch })
 }
 
 /**

@@ -3,13 +3,14 @@ import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
-import { Readable } from 'node:stream'
+import { Duplex, Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { MAX_GATEWAY_MESSAGE_CHARS } from '@muster/clouds/cloud/gateway-setup.ts'
 import { GATEWAY_PORTS } from '@muster/clouds/cloud/infrastructure.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { createFile, replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
+import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
 import { generateSshKey, missingProgramError, sshKeygen } from '@muster/runtime/workstation/ssh-keygen.ts'
 import type { Computer } from '../deps.ts'
@@ -31,6 +32,8 @@ export interface RemoteResult {
 
 /** The exit code of ssh when it fails itself, as opposed to the remote command. */
 const SSH_FAILED = 255
+const CONFIG_TIMEOUT_MS = 10_000
+const MAX_ERROR_CHARS = 4000
 const LOGIN_KEY = 'ssh-key'
 
 /** These override the user's ssh configuration, which is still read, because it may name a jump host. */
@@ -131,6 +134,39 @@ export async function openTunnel(deps: Computer, target: SshTarget, localPort: n
     })
   })
   return { closed }
+}
+
+/** Whether the user's ssh configuration has a ProxyJump or a ProxyCommand for a gateway. */
+export async function usesJumpHost(deps: Computer, target: SshTarget): Promise<boolean> {
+  const { environment, clock, signal } = deps
+  const argv = ['ssh', '-G', ...(await gatewaySshArguments(deps, target))] as const
+  const { output } = await runProgram({ argv, env: environment.childEnv, clock, signal, timeoutMs: CONFIG_TIMEOUT_MS })
+  return /^proxy(jump|command) /m.test(new TextDecoder().decode(output))
+}
+
+/** Connects to a port of the gateway's loopback, until `deps.signal` aborts. The stream fails with a {@link GatewayError}. */
+export async function connectOverSsh(deps: Computer, target: SshTarget, port: number): Promise<Duplex> {
+  const args = ['-W', `127.0.0.1:${port}`, ...(await gatewaySshArguments(deps, target))]
+  const child = spawn('ssh', args, { env: deps.environment.childEnv, signal: deps.signal })
+  let errors = ''
+  const stream = new Duplex({
+    read: () => child.stdout.resume(),
+    // If ssh has exited, its message explains more than a broken pipe.
+    write: (chunk, _encoding, done) => child.stdin.write(chunk, () => done()),
+    destroy(error, done) {
+      child.kill()
+      for (const pipe of child.stdio) pipe?.destroy()
+      done(error)
+    },
+  })
+  child.stdin.on('error', () => undefined)
+  child.stdout.on('data', (chunk) => stream.push(chunk) || child.stdout.pause())
+  child.stderr.on('data', (chunk) => {
+    errors = (errors + chunk).slice(-MAX_ERROR_CHARS)
+  })
+  child.on('error', (error) => stream.destroy(deps.signal.aborted ? undefined : error))
+  child.on('close', (code) => (code === SSH_FAILED ? stream.destroy(sshError(target, errors)) : stream.push(null)))
+  return stream
 }
 
 async function resultOf(

@@ -3,13 +3,14 @@ import { GATEWAY_FORMAT } from '@muster/clouds/cloud/gateway-names.ts'
 import { ConnectResult, type GatewayProgram } from '@muster/clouds/cloud/gateway-setup.ts'
 import type { DriverSettings } from '@muster/clouds/cloud/infrastructure.ts'
 import { formatSettings } from '@muster/clouds/drivers/driver.ts'
-import { findFreePort } from '@muster/clouds/hypervisors/free-port.ts'
 import { HOST_ADDRESS, VmError } from '@muster/clouds/hypervisors/hypervisor.ts'
 import { coordinatorIdentity } from '@muster/protocol/api/pinned-url.ts'
 import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { Bootstrapped } from '@muster/protocol/wire/coordinator/bootstrap.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { findFreePort } from '@muster/runtime/http/free-port.ts'
+import { requestStatus } from '@muster/runtime/http/transport.ts'
 import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
 import { Type } from 'typebox'
 import type { GatewayDeps } from '../deps.ts'
@@ -147,9 +148,8 @@ async function ensureCoordinator(deps: GatewayDeps, record: LocalGateway): Promi
   await ensureRunning(deps, COORDINATOR, [pages, api, mesh])
   await waitFor(deps, COORDINATOR, Number.POSITIVE_INFINITY, async (waitedMs) => {
     const signal = AbortSignal.any([deps.signal, AbortSignal.timeout(START_TIMEOUT_MS)])
-    const response = await fetch(`http://127.0.0.1:${pages}/readyz`, { signal }).catch(() => undefined)
-    await response?.body?.cancel()
-    if (response?.ok === true) return true
+    const status = await requestStatus(`http://127.0.0.1:${pages}/readyz`, { signal }).catch(() => undefined)
+    if (status === 200) return true
     await requireRunning(deps, COORDINATOR)
     if (waitedMs >= START_TIMEOUT_MS) throw await processError(deps, COORDINATOR, 'is not ready')
     return undefined

@@ -20,7 +20,7 @@ const COMMAND_TIMEOUT_MS = 120_000
 const STOP_TIMEOUT_MS = 20_000
 const POLL_MS = 100
 /** The user's variables that affect QEMU, downloads and the way to a coordinator. */
-const INHERITED = /^(MUSTER_EMULATE|MUSTER_IMAGE_MIRROR|NODE_EXTRA_CA_CERTS|NODE_USE_ENV_PROXY|(https?|no)_proxy)$/i
+const INHERITED = /^(MUSTER_EMULATE|MUSTER_IMAGE_MIRROR|NODE_EXTRA_CA_CERTS|(https?|all|no)_proxy)$/i
 
 /** Finds a program's executable for this computer. @throws {OperationError} not-found */
 export async function findExecutable(deps: ProgramDeps, program: GatewayProgram): Promise<string> {

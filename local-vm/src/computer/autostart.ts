@@ -23,7 +23,7 @@ const NAME = 'muster-computer'
 const RUN_KEY = String.raw`HKCU\Software\Microsoft\Windows\CurrentVersion\Run`
 /** The variables that the listener keeps from the shell that registered it. Tokens and cloud credentials are not among them. */
 const KEPT =
-  /^(PATH|HOME|LANG|DISPLAY|WAYLAND_DISPLAY|LOCALAPPDATA|WSL_DISTRO_NAME|XDG_(CONFIG|STATE|CACHE)_HOME|(HTTPS?|NO)_PROXY|NODE_(EXTRA_CA_CERTS|USE_ENV_PROXY|COMPILE_CACHE)|MUSTER_(HYPERVISOR|EMULATE|IMAGE_MIRROR))$/i
+  /^(PATH|HOME|LANG|DISPLAY|WAYLAND_DISPLAY|LOCALAPPDATA|WSL_DISTRO_NAME|XDG_(CONFIG|STATE|CACHE)_HOME|(HTTPS?|ALL|NO)_PROXY|NODE_(EXTRA_CA_CERTS|COMPILE_CACHE)|MUSTER_(HYPERVISOR|EMULATE|IMAGE_MIRROR))$/i
 
 /** Starts the listener in the background. @returns whether it also starts at every login */
 export async function startListener(deps: VmDeps): Promise<boolean> {

@@ -96,12 +96,18 @@ export function unreachable(baseUrl: string, cause: unknown): ApiError {
       details: { kind },
     })
   }
-  return new ApiError('unreachable', `The coordinator at ${baseUrl} cannot be reached (${kind})`, {
-    cause,
-    kind,
-    hint: HINTS[kind],
-    details: { kind },
-  })
+  // Such as an invalid proxy, or a failure of the ssh that carries the connection.
+  const explained = cause instanceof CodedError ? cause : undefined
+  return new ApiError(
+    'unreachable',
+    `The coordinator at ${baseUrl} cannot be reached (${explained?.message ?? kind})`,
+    {
+      cause,
+      kind,
+      hint: explained?.hint ?? HINTS[kind],
+      details: { kind },
+    },
+  )
 }
 
 function kindOf(cause: unknown): UnreachableKind {

@@ -1,5 +1,12 @@
-import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http'
-import { splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
+import { PIN_MISMATCH, splitPinnedUrl } from '@muster/protocol/api/pinned-url.ts'
+import {
+  createTransport,
+  type HttpRequest,
+  type HttpResponse,
+  readBody,
+  type Transport,
+  type TransportOptions,
+} from './transport.ts'
 
 /** The supported subset of the `fetch` options. */
 export interface FetchOptions {
@@ -9,73 +16,67 @@ export interface FetchOptions {
   readonly signal?: AbortSignal
 }
 
-/** Idle timeout of a connection, as in the global `fetch`. Callers set their own overall timeouts. */
-const IDLE_TIMEOUT_MS = 300_000
+/** Shorter than the time for which common servers keep an unused connection. */
+const KEEP_ALIVE_MS = 4000
 /** Status codes whose responses never have a body. */
 const NO_BODY = new Set([204, 205, 304])
 
-type Send = (url: URL, options: RequestOptions, onResponse: (response: IncomingMessage) => void) => ClientRequest
-
-interface Transport {
-  readonly send: Send
-  /** Delays writing the request until the server is verified. */
-  readonly whenVerified?: (request: ClientRequest, write: () => void) => void
-}
-
 /**
- * Implements the subset of `fetch` that the API client needs, on Node's HTTP client. The global `fetch` adds 15 MB to
- * an idle daemon, mostly for a WebAssembly parser. This one follows no redirects, uses no compression, and shares
- * Node's global connection pool and proxy settings. A pinned URL is verified by its pin instead of a certificate authority.
+ * Implements the subset of `fetch` that the API client needs. The global one adds 15 MB to an idle daemon, and ignores
+ * proxies. A pinned URL is verified by its pin instead of a certificate authority.
  */
-export function createFetch() {
+export function createFetch(options: Pick<TransportOptions, 'proxies' | 'dial'> = {}) {
+  const transports = new Map<string | undefined, Transport>()
   return async (url: string, init: FetchOptions) => {
-    init.signal?.throwIfAborted()
-    const pinned = splitPinnedUrl(url)
-    const target = new URL(pinned?.url ?? url)
-    const transport = pinned === undefined ? { send: await senderFor(target) } : await pinnedTransport(pinned.pin)
-    return toResponse(await exchange(transport, target, init), init.signal)
+    const { url: target = url, pin } = splitPinnedUrl(url) ?? {}
+    const verifyCertificate = pin === undefined ? undefined : await verifierFor(pin)
+    const transport =
+      transports.get(pin) ?? createTransport({ ...options, keepAliveMs: KEEP_ALIVE_MS, verifyCertificate })
+    transports.set(pin, transport)
+    return toResponse(await transport(target, init), init.signal)
   }
 }
 
-/** Loads the HTTP module lazily, because TLS also takes several megabytes. */
-async function senderFor({ protocol }: URL): Promise<Send> {
-  switch (protocol) {
-    case 'http:':
-      return (await import('node:http')).request
-    case 'https:':
-      return (await import('node:https')).request
-    default:
-      throw new TypeError(`${protocol} is not supported; use http: or https:`)
+/** Creates a `fetch` for libraries that need a real `Response`. It reads the whole body first. */
+export function createBufferedFetch(maxBytes: number) {
+  const transport = createTransport()
+  return async (url: string, init: BufferedFetchOptions = {}): Promise<Response> => {
+    try {
+      const request = { ...init, headers: Object.fromEntries(new Headers(init.headers)), body: init.body?.toString() }
+      const response = await transport(url, request)
+      const { statusCode: status = 0, headersDistinct } = response
+      const headers = Object.entries(headersDistinct).map(([name, values = []]): [string, string] => [
+        name,
+        values.join(', '),
+      ])
+      const body = await readBody(response, maxBytes)
+      return new Response(NO_BODY.has(status) ? null : body, { status, headers })
+    } catch (cause) {
+      init.signal?.throwIfAborted()
+      throw new TypeError('fetch failed', { cause })
+    }
   }
 }
 
-async function pinnedTransport(pin: string): Promise<Transport> {
-  const { requestUnverified, whenPinMatches } = await import('./pinned-request.ts')
-  return { send: requestUnverified, whenVerified: (request, write) => whenPinMatches(request, pin, write) }
+interface BufferedFetchOptions extends Pick<HttpRequest, 'method' | 'signal'> {
+  readonly headers?: Headers | Record<string, string>
+  /** Text or a form. */
+  readonly body?: { toString(): string } | null | undefined
 }
 
-/** Sends the request and resolves once the response headers arrive. */
-function exchange(
-  { send, whenVerified }: Transport,
-  url: URL,
-  { method, headers, body, signal }: FetchOptions,
-): Promise<IncomingMessage> {
-  return new Promise((resolve, reject) => {
-    const options = { method, headers, timeout: IDLE_TIMEOUT_MS, ...(signal === undefined ? {} : { signal }) }
-    const request = send(url, options, resolve)
-    request.on('timeout', () => request.destroy(silence()))
-    // On abort, reject with the caller's reason instead of Node's own error.
-    request.on('error', (error) => reject(signal?.aborted === true ? signal.reason : error))
-    if (whenVerified === undefined) request.end(body)
-    else whenVerified(request, () => request.end(body))
-  })
+async function verifierFor(pin: string): Promise<TransportOptions['verifyCertificate']> {
+  const { certificatePin } = await import('./certificate.ts')
+  return (certificate) => {
+    try {
+      if (certificatePin(certificate) === pin) return
+    } catch {
+      // A key that cannot be decoded is not the pinned one.
+    }
+    throw Object.assign(new Error('the server’s key does not match the pin'), { code: PIN_MISMATCH })
+  }
 }
 
-function silence(): Error {
-  return Object.assign(new Error(`no data for ${IDLE_TIMEOUT_MS / 1000} s`), { code: 'ETIMEDOUT' })
-}
-
-function toResponse(message: IncomingMessage, signal: AbortSignal | undefined) {
+function toResponse(message: HttpResponse, signal: AbortSignal | undefined) {
   const status = message.statusCode ?? 0
   const isEmpty = NO_BODY.has(status) || message.headers['content-length'] === '0'
   // The connection is only reused once the body has been consumed.
@@ -91,7 +92,7 @@ function toResponse(message: IncomingMessage, signal: AbortSignal | undefined) {
   }
 }
 
-function bodyOf(message: IncomingMessage, signal: AbortSignal | undefined) {
+function bodyOf(message: HttpResponse, signal: AbortSignal | undefined) {
   const chunks: AsyncIterator<Uint8Array> = message[Symbol.asyncIterator]()
   const cancel = async () => void message.destroy()
   return {

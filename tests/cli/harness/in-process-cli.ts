@@ -36,7 +36,7 @@ export async function runHere(args: readonly string[], options: HereOptions = {}
       hostname: 'here',
     }),
     streams: { input: Readable.from([options.stdin ?? '']), output: output.stream, errors: errors.stream },
-    fetch: options.fetch ?? ((url, init) => fetch(url, init)),
+    fetch: options.fetch,
     clock: options.clock ?? systemClock,
     random: systemRandom,
     signal: options.signal ?? new AbortController().signal,

@@ -1,9 +1,9 @@
-import { request } from 'node:http'
-import { connect } from 'node:net'
+import { connect, isIPv6 } from 'node:net'
 import type { ProbeSpec } from '@muster/mesh/mesh.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { environmentFor, ROOT_ACCOUNT } from '@muster/runtime/process/system-environment.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { probeHttp } from '../probes/probe-http.ts'
 
 /** Fallback timeout of a probe, in case the caller's own timeout fails. */
 const TIMEOUT_MS = 10_000
@@ -26,8 +26,10 @@ export async function performProbe(
     switch (spec.type) {
       case 'tcp':
         return await canConnect(spec.address, spec.port, deadline.signal)
-      case 'http':
-        return await probeHttp(spec, deadline.signal)
+      case 'http': {
+        const host = isIPv6(spec.address) ? `[${spec.address}]` : spec.address
+        return (await probeHttp(new URL(`http://${host}:${spec.port}${spec.path}`), deadline.signal)) === undefined
+      }
       case 'command':
         return await probeCommand(deps, spec.argv, deadline.signal)
     }
@@ -44,22 +46,6 @@ function canConnect(host: string, port: number, signal: AbortSignal): Promise<bo
       resolve(true)
       socket.destroy()
     })
-  })
-}
-
-function probeHttp(spec: Extract<ProbeSpec, { type: 'http' }>, signal: AbortSignal): Promise<boolean> {
-  return new Promise((resolve) => {
-    const { address: host, port, path } = spec
-    // Only the status matters, so skip the body and close the connection.
-    const requested = request(
-      { host, port, path, signal, agent: false, headers: { connection: 'close' } },
-      (response) => {
-        resolve((response.statusCode ?? 500) < 400)
-        response.destroy()
-      },
-    )
-    requested.once('error', () => resolve(false))
-    requested.end()
   })
 }
 

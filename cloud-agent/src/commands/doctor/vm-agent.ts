@@ -1,7 +1,6 @@
-import { once } from 'node:events'
-import { get, type IncomingMessage } from 'node:http'
 import type { PinnedFile } from '@muster/contexts/bootstrap/program.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { createTransport } from '@muster/runtime/http/transport.ts'
 import { silentLog } from '@muster/runtime/logging/log.ts'
 import { systemClock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import {
@@ -79,9 +78,8 @@ async function checkDownload(
   const problem = (message: string, hint: string) => ({ name: 'port', isOk: false, message, hint })
   const deadline = timeoutSignal(systemClock, DOWNLOAD_TIMEOUT_MS, signal)
   try {
-    const request = get(`${origin}${path}/sha256/${file.sha256}`, { signal: deadline.signal, agent: false })
-    const [response] = (await once(request, 'response')) as [IncomingMessage]
-    request.on('error', () => undefined)
+    const url = `${origin}${path}/sha256/${file.sha256}`
+    const response = await createTransport({ proxies: {} })(url, { signal: deadline.signal })
     if (response.statusCode === 200 && (await sha256Of(response)) === file.sha256)
       return { name: 'port', isOk: true, message: `${origin} serves the VM agent (checked from this host)` }
     response.destroy()

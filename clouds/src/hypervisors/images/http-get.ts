@@ -1,10 +1,9 @@
-import { get as getPlain, type IncomingHttpHeaders, type IncomingMessage } from 'node:http'
-import { get as getTls } from 'node:https'
+import type { IncomingHttpHeaders } from 'node:http'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
 import { formatDuration } from '@muster/protocol/format/duration.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
-import { createAgent, proxyFor } from '../../http/proxy.ts'
+import { createTransport } from '@muster/runtime/http/transport.ts'
 import { type Host, VmError } from '../hypervisor.ts'
 
 /** A connection that is silent for this long is closed. */
@@ -62,7 +61,7 @@ async function send(host: Host, url: URL, offset: number, signal: AbortSignal): 
   signal.throwIfAborted()
   const closed = new AbortController()
 
-  /** Limits one wait for the server. It races, because a request ignores an abort while its proxy is connecting. */
+  /** Limits one wait for the server. */
   async function receive<T>(wait: () => Promise<T>): Promise<T> {
     const received = new AbortController()
     const stalled = host.clock.sleep(STALL_TIMEOUT_MS, AbortSignal.any([signal, received.signal])).then(() => {
@@ -79,7 +78,14 @@ async function send(host: Host, url: URL, offset: number, signal: AbortSignal): 
     }
   }
 
-  const response = await receive(() => request(host, url, offset, closed.signal))
+  const headers = {
+    'user-agent': 'muster',
+    'accept-encoding': 'identity',
+    ...(offset > 0 && { range: `bytes=${offset}-` }),
+  }
+  const response = await receive(() =>
+    createTransport({ proxies: host.variables })(url, { headers, signal: closed.signal }),
+  )
   const chunks: AsyncIterator<Buffer> = response[Symbol.asyncIterator]()
   return {
     status: response.statusCode ?? 0,
@@ -89,19 +95,9 @@ async function send(host: Host, url: URL, offset: number, signal: AbortSignal): 
   }
 }
 
-function request(host: Host, url: URL, offset: number, signal: AbortSignal): Promise<IncomingMessage> {
-  return new Promise((resolve, reject) => {
-    const isTls = url.protocol === 'https:'
-    const get = isTls ? getTls : getPlain
-    const agent = createAgent(isTls, proxyFor(url.href, host.variables), { timeout: STALL_TIMEOUT_MS })
-    const range = offset > 0 ? { range: `bytes=${offset}-` } : {}
-    const headers = { 'user-agent': 'muster', 'accept-encoding': 'identity', ...range }
-    get(url, { agent, headers, signal }, resolve).on('error', reject)
-  })
-}
-
 function connectionFailed(url: URL, error: unknown): VmError {
-  if (error instanceof CodedError) return downloadFailed(url, error.message, { hint: error.hint ?? NETWORK_HINT })
+  if (error instanceof CodedError && error.code === 'invalid-proxy')
+    return downloadFailed(url, error.message, { hint: error.hint ?? NETWORK_HINT })
   const code = systemCode(error) ?? ''
   // Node quotes the proxy's URL with its password, and has no message if several addresses failed.
   const message = messageOf(error).replace(/\/\/\S*@/g, '//') || code

@@ -17,9 +17,7 @@ import { NextSteps } from '../dashboard/next-steps.tsx'
 import { needsAttention } from '../machines/machine-state.tsx'
 import { MachineTable } from '../machines/machine-table.tsx'
 
-
 import { GatewaySection, gatewaysIn } from '../overview/gateways.tsx'
-
 
 import { Page } from '../shell/page.tsx'
 import { QueryView } from '../shell/query-view.tsx'

@@ -1,7 +1,7 @@
-import type { IncomingMessage } from 'node:http'
 import type { SigningKey } from '@muster/contexts/resources/resource.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
+import { createTransport, type HttpResponse, ResponseTooLargeError, readBody } from '@muster/runtime/http/transport.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { throwIfStopped } from '../apply-error.ts'
 import { resolveInRoot } from '../filesystem/resolve-in-root.ts'
@@ -83,6 +83,7 @@ async function fetchKeyFile(
       return undefined
     } catch (error) {
       throwIfStopped(host.setting.signal)
+      if (error instanceof ResponseTooLargeError) return downloadFailure('signature', url, 'it exceeds 1 MiB')
       return downloadFailure('mirror', url, deadline.signal.aborted ? 'timed out' : reasonOf(error))
     } finally {
       deadline.cancel()
@@ -106,7 +107,7 @@ async function download(
   for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
     const response = await get(host, driver, url, signal)
     const { statusCode: status = 0, headers } = response
-    if (status === 200) return (await readBody(response)) ?? downloadFailure('signature', start, 'it exceeds 1 MiB')
+    if (status === 200) return await readBody(response, MAX_KEY_BYTES)
     response.destroy()
     const isTransient = status >= 500 || status === 429
     if (status >= 400 || headers.location === undefined)
@@ -120,28 +121,13 @@ async function download(
 }
 
 /** Uses the same proxy and certificate authorities as the package manager. TLS is loaded lazily to save memory. */
-async function get(host: PackageHost, driver: PackageDriver, url: URL, signal: AbortSignal): Promise<IncomingMessage> {
+async function get(host: PackageHost, driver: PackageDriver, url: URL, signal: AbortSignal): Promise<HttpResponse> {
   const configured = await driver.readProxy(host, url)
-  const proxyEnv =
+  const proxies =
     configured === undefined ? await readProxyVariables(host) : { http_proxy: configured, https_proxy: configured }
-  const isSecure = url.protocol === 'https:'
-  const client = isSecure ? await import('node:https') : await import('node:http')
-  const tls = isSecure ? await import('node:tls') : undefined
-  const trust = tls === undefined ? {} : { ca: [...tls.getCACertificates(), ...tls.getCACertificates('system')] }
-  const agent = new client.Agent({ proxyEnv, ...trust })
-  return new Promise((resolve, reject) => client.get(url, { agent, signal }, resolve).on('error', reject))
-}
-
-/** Returns undefined if the body is too large. */
-async function readBody(response: IncomingMessage): Promise<Uint8Array | undefined> {
-  const chunks: Uint8Array[] = []
-  let size = 0
-  for await (const chunk of response as AsyncIterable<Uint8Array>) {
-    size += chunk.byteLength
-    if (size > MAX_KEY_BYTES) return undefined
-    chunks.push(chunk)
-  }
-  return Buffer.concat(chunks)
+  const tls = url.protocol === 'https:' ? await import('node:tls') : undefined
+  const ca = tls && [...tls.getCACertificates(), ...tls.getCACertificates('system')]
+  return await createTransport({ proxies, tls: { ca } })(url, { signal })
 }
 
 function downloadFailure(kind: PackageFailure['kind'], url: URL, reason: string): PackageFailure {
