@@ -5,6 +5,9 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+  workflow_dispatch:
+  schedule:
+    - cron: "17 2 * * *"
 
 permissions:
   contents: read
@@ -26,3 +29,27 @@ jobs:
       - run: npm run check
       - run: npm test
       - run: npm run test:system -- tour
+
+  system:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 330
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4, 5, 6]
+    container:
+      image: node:24-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Own the checkout
+        run: chown -R root:root .
+      - uses: mamba-org/setup-micromamba@v2
+      - run: npm run test:system -- --shard=${{ matrix.shard }}/6
+        timeout-minutes: 300
+      - name: Publish the table
+        if: always()
+        run: npm run --silent test:system -- --shard=${{ matrix.shard }}/6 --results | sed 's/^/    /' >> "$GITHUB_STEP_SUMMARY"

@@ -22,12 +22,15 @@ beforeAll(() => {
   cli = createCommandLine()
   mkdirSync(join(cli.folder, 'bin'))
   chmodSync(cli.file('bin/muster', NAMES), 0o755)
+  const program = createProgram({ run: async () => undefined })
+  for (const shell of ['bash', 'zsh', 'fish'] as const)
+    cli.file(`completion.${shell}`, completionScript(program, shell))
 })
 afterAll(() => cli[Symbol.dispose]())
 
 /** Returns a shell's completions for the last argument. */
 function complete(shell: Shell, args: readonly string[]): readonly string[] {
-  const script = cli.file(`completion.${shell}`, completionScript(createProgram({ run: async () => undefined }), shell))
+  const script = join(cli.folder, `completion.${shell}`)
   const env = { PATH: `${join(cli.folder, 'bin')}:/usr/bin:/bin`, HOME: cli.folder, MUSTER_SERVER: 'usual' }
   const { stdout, stderr } = spawnSync(shell, probe(shell, script, args), { encoding: 'utf8', env, cwd: cli.folder })
   expect(stderr).toBe('')

@@ -35,8 +35,16 @@ export const EVERYDAY_PROGRAMS: readonly NeededProgram[] = [
     neededFor: 'local VMs on arm64',
     onlyIn: '/usr/share',
   },
+  { program: 'qemu-system-x86_64', debianPackage: 'qemu-system-x86', neededFor: 'machines under QEMU' },
   { program: 'qemu-img', debianPackage: 'qemu-utils', neededFor: 'disks for local VMs' },
   { program: 'sfdisk', debianPackage: 'fdisk', neededFor: 'partitioning disk images', folders: () => ['/usr/sbin'] },
+  { program: 'ssh', debianPackage: 'openssh-client', neededFor: 'logging in to machines' },
+  {
+    program: 'sshd',
+    debianPackage: 'openssh-server',
+    neededFor: 'running jobs over ssh',
+    folders: () => ['/usr/sbin'],
+  },
   { program: 'zsh', debianPackage: 'zsh', neededFor: 'shell completion tests' },
   { program: 'fish', debianPackage: 'fish', neededFor: 'shell completion tests' },
   { program: 'busybox', debianPackage: 'busybox', neededFor: 'running the bootstrap in a minimal shell' },
@@ -62,13 +70,6 @@ const MACHINE_PROGRAMS: readonly NeededProgram[] = [
   { program: 'mmdebstrap', debianPackage: 'mmdebstrap', neededFor: 'tests that apply contexts to a Debian tree' },
   { program: 'gpg', debianPackage: 'gnupg', neededFor: 'signing local package repositories' },
   { program: 'dpkg-scanpackages', debianPackage: 'dpkg-dev', neededFor: 'indexing local package repositories' },
-  { program: 'ssh', debianPackage: 'openssh-client', neededFor: 'logging in to machines' },
-  {
-    program: 'sshd',
-    debianPackage: 'openssh-server',
-    neededFor: 'running jobs over ssh',
-    folders: () => ['/usr/sbin'],
-  },
   { program: 'rsync', debianPackage: 'rsync', neededFor: 'copying a project to a cluster' },
   { program: 'nft', debianPackage: 'nftables', neededFor: 'tests with isolated networks and fault injection' },
   { program: 'socat', debianPackage: 'socat', neededFor: 'slow links between networks, where the kernel has no netem' },
@@ -122,7 +123,6 @@ export const NEEDED_PROGRAMS: readonly NeededProgram[] = [...EVERYDAY_PROGRAMS, 
 
 /** Additional programs for the system tests `vm`, `real-kernel` and `own-computer`. */
 export const VM_PROGRAMS: readonly NeededProgram[] = [
-  { program: 'qemu-system-x86_64', debianPackage: 'qemu-system-x86', neededFor: 'machines under QEMU' },
   { program: 'grub-mkimage', debianPackage: 'grub-pc-bin', neededFor: 'bootable disks' },
   { program: 'xorriso', debianPackage: 'xorriso', neededFor: 'cloud-init seeds for QEMU machines' },
 ]

@@ -1,40 +1,46 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { postgresProgramFolders } from '../postgres/program-folders.ts'
+import { startProgram } from '../program.ts'
 import { hasProgram } from './programs.ts'
-import { sortOutcome } from './results.ts'
+import { appendResult, readResults } from './results.ts'
 
-const file = (status: string, tests: readonly [name: string, status: string][], message?: string) => ({
-  name: '/root/a.test.ts',
-  status,
-  ...(message === undefined ? {} : { message }),
-  assertionResults: tests.map(([fullName, status]) => ({ fullName, status })),
-})
+function createFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'muster-results-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  return folder
+}
 
-test('tests are counted by outcome, and skipped tests are listed', () => {
-  const tests = [
-    ['one', 'passed'],
-    ['two', 'failed'],
-    ['three', 'skipped'],
-    ['four', 'pending'],
-  ] as const
-  expect(
-    sortOutcome(
-      { success: false, testResults: [file('failed', [...tests.map((t) => [...t] as [string, string])])] },
-      '/root',
-    ),
-  ).toEqual({
-    passed: 1,
-    failed: ['a.test.ts: two'],
-    notRun: ['a.test.ts: three', 'a.test.ts: four'],
+test('tests are counted by outcome, and a file that cannot be loaded or set up is a failure', async () => {
+  const folder = createFolder()
+  const files = {
+    mixed: "test('a', () => {}); test('b', () => { throw 1 }); test.skip('c', () => {})",
+    broken: "throw new Error('no')",
+    setup: "describe('a', () => { beforeAll(() => { throw 1 }); test('b', () => {}) })",
+  }
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, `${name}.test.js`), text)
+  const env = { MUSTER_TEST_RESULTS: join(folder, 'results') }
+  const options = ['--root', folder, '--globals', `--reporter=${join(import.meta.dirname, 'reporter.ts')}`]
+  await startProgram(process.execPath, ['node_modules/vitest/vitest.mjs', 'run', ...options], { env }).ended
+  expect(Object.fromEntries(readResults(env.MUSTER_TEST_RESULTS).map((one) => [one.name, one]))).toMatchObject({
+    'mixed.test.js': { passed: 1, failed: ['b'], skipped: 1 },
+    'broken.test.js': { failed: ['no'] },
+    'setup.test.js': { failed: ['its setup or teardown'] },
   })
 })
 
-test('a file that fails to load counts as a failure, although it has no tests', () => {
-  const report = { success: false, testResults: [file('failed', [], 'SyntaxError: no')] }
-  expect(sortOutcome(report, '/root').failed).toEqual(['a.test.ts: SyntaxError: no'])
+test('a resumed run repeats nothing that has passed, and an incomplete one is no success', async () => {
+  const env = { MUSTER_SYSTEM_RESULTS: join(createFolder(), 'results') }
+  const system = (...args: string[]) => startProgram(process.execPath, ['tests/run/system.ts', ...args], { env }).ended
+  for (const failed of [['first attempt'], []])
+    appendResult(env.MUSTER_SYSTEM_RESULTS, { name: 'vm', ms: 65_000, passed: 1, skipped: 0, failed })
+  expect(await system('--resume', 'vm')).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^\nRESULT.*\npassed +1:05 +vm\n/),
+  })
+  expect(await system('--results')).toMatchObject({ code: 1, stdout: expect.stringMatching(/^not run +postgres$/m) })
 })
 
 test('a program is found only if it is executable', () => {

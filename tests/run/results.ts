@@ -1,36 +1,66 @@
-/** The parts of vitest's JSON report that are used here. */
-export interface VitestReport {
-  readonly success: boolean
-  readonly testResults: readonly {
-    readonly name: string
-    readonly status: string
-    readonly message?: string
-    readonly assertionResults: readonly { readonly fullName: string; readonly status: string }[]
-  }[]
-}
+import { appendFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { dirname } from 'node:path'
 
-/** Tests by outcome; names are `file: test`. */
-export interface Outcome {
+/** The result of a test file, or of a suite with its own runner, which counts as one test. */
+export interface Result {
+  /** A path relative to the project root, or a suite's name. */
+  readonly name: string
+  readonly ms: number
   readonly passed: number
+  readonly skipped: number
+  /** The names of the failed tests. A file that cannot be loaded or set up has one entry. */
   readonly failed: readonly string[]
-  readonly notRun: readonly string[]
 }
 
-/** Groups a report's tests by outcome. A file that failed to load counts as one failure. */
-export function sortOutcome(report: VitestReport, root: string): Outcome {
-  const failed: string[] = []
-  const notRun: string[] = []
-  let passed = 0
-  for (const file of report.testResults) {
-    const shortName = file.name.startsWith(root) ? file.name.slice(root.length + 1) : file.name
-    let failuresInFile = 0
-    for (const test of file.assertionResults) {
-      const name = `${shortName}: ${test.fullName}`
-      if (test.status === 'passed') passed++
-      else if (test.status === 'failed') failuresInFile = failed.push(name)
-      else notRun.push(name)
-    }
-    if (file.status === 'failed' && failuresInFile === 0) failed.push(`${shortName}: ${file.message ?? 'not loaded'}`)
-  }
-  return { passed, failed, notRun }
+/** Adds a result to a file, with one line each, so that a killed run keeps what it has finished. */
+export function appendResult(file: string, result: Result): void {
+  mkdirSync(dirname(file), { recursive: true })
+  appendFileSync(file, `${JSON.stringify(result)}\n`)
+}
+
+/** Reads the results in a file, oldest first. */
+export function readResults(file: string): readonly Result[] {
+  const lines = existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : []
+  return lines.map((line) => JSON.parse(line) as Result)
+}
+
+/** Formats the number of tests by outcome. */
+export function formatCounts(results: readonly Result[]): string {
+  const sum = (count: (result: Result) => number) => results.reduce((total, result) => total + count(result), 0)
+  return `${sum(({ passed }) => passed)} passed, ${sum(({ failed }) => failed.length)} failed, ${sum(({ skipped }) => skipped)} skipped`
+}
+
+/** Formats a duration as `MINUTES:SECONDS`. */
+export function formatTime(ms: number): string {
+  const seconds = Math.round(ms / 1000)
+  return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`
+}
+
+const STATUSES = ['passed', 'skipped', 'not run', 'FAILED'] as const
+
+/** The latest outcome of a file or a suite. */
+export function findStatus(results: readonly Result[], name: string): (typeof STATUSES)[number] {
+  const result = results.findLast((one) => one.name === name)
+  if (result === undefined) return 'not run'
+  if (result.failed.length > 0) return 'FAILED'
+  return result.passed === 0 ? 'skipped' : 'passed'
+}
+
+/** Formats the latest result of each name, with the failures last, and the totals. */
+export function formatTable(results: readonly Result[], names: readonly string[]): string {
+  const latest = new Map(results.map((result) => [result.name, result]))
+  const groups = STATUSES.map((status) => ({
+    status,
+    members: names.filter((name) => findStatus(results, name) === status),
+  }))
+  const rows = groups.flatMap(({ status, members }) =>
+    members.map((name) => {
+      const result = latest.get(name)
+      const counts = result && result.skipped + result.failed.length > 0 ? ` (${formatCounts([result])})` : ''
+      return `${status.padEnd(7)} ${(result ? formatTime(result.ms) : '').padStart(6)}  ${name}${counts}`
+    }),
+  )
+  const totals = groups.map(({ status, members }) => `${members.length} ${status.toLowerCase()}`).join(', ')
+  const ms = names.reduce((sum, name) => sum + (latest.get(name)?.ms ?? 0), 0)
+  return ['RESULT    TIME  TEST', ...rows, `${totals}; ${formatTime(ms)} minutes in all`].join('\n')
 }

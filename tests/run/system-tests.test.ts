@@ -7,7 +7,7 @@ const SETTINGS = 'tests/browser/accounts/settings.system.test.ts'
 const select = (...args: string[]) => selectSystemTests(args, [TOUR, SHARING, SETTINGS])
 
 test('without a name, every system test runs', () => {
-  expect(select()).toEqual({ vitest: ['--project', 'system*'], suites: SUITES })
+  expect(select()).toEqual({ files: [TOUR, SHARING, SETTINGS], options: [], suites: SUITES })
 })
 
 test.each([
@@ -17,7 +17,7 @@ test.each([
   ['accounts/sharing', [SHARING]],
   [SHARING, [SHARING]],
 ])('"%s" selects its files and no suite', (name, files) => {
-  expect(select(name)).toEqual({ vitest: ['--project', 'system', ...files], suites: [] })
+  expect(select(name)).toEqual({ files, options: [], suites: [] })
 })
 
 test.each(['tuor', 'tou', ''])('the unknown name "%s" is an error, also next to a known one', (name) => {
@@ -27,15 +27,15 @@ test.each(['tuor', 'tou', ''])('the unknown name "%s" is an error, also next to 
 
 test('arguments after the name of a suite go to its runner', () => {
   expect(select('vm', 'a', 'd')).toMatchObject({
-    vitest: undefined,
+    files: [],
     suites: [{ command: ['tests/vm/main.ts', 'a', 'd'] }],
   })
 })
 
 test('options after the names of files go to vitest', () => {
-  expect(select('tour', '-t', 'pairs')).toMatchObject({ vitest: ['--project', 'system', TOUR, '-t', 'pairs'] })
+  expect(select('tour', '-t', 'pairs')).toMatchObject({ files: [TOUR], options: ['-t', 'pairs'] })
 })
 
-test('"postgres" selects the route tests on PostgreSQL', () => {
-  expect(select('postgres')).toEqual({ vitest: ['--project', 'system*', 'coordinator/test/routes/'], suites: [] })
+test('a suite can be followed by other tests', () => {
+  expect(select('postgres', 'tour')).toMatchObject({ files: [TOUR], suites: [{ name: 'postgres' }] })
 })

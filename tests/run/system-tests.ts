@@ -55,19 +55,22 @@ export const SUITES: readonly Suite[] = [
     command: ['tests/clouds/openstack/main.ts'],
     summary: 'the driver and a cluster on a real OpenStack',
   },
+  {
+    name: 'postgres',
+    command: ['tests/run/test.ts', 'system', '--project', 'system-postgres'],
+    summary: "the coordinator's route tests on PostgreSQL",
+  },
   { name: 'vm', command: ['tests/vm/main.ts'], summary: 'virtual machines under QEMU' },
 ]
 
 /** Test files that only the runners in `SUITES` may start. */
 export const OWN_RUNNER_FILES = ['tests/cluster/*.test.ts', 'tests/clouds/openstack/*.test.ts']
 
-/** Name of the second run of the coordinator's route tests, on PostgreSQL. */
-export const POSTGRES = 'postgres'
-
 /** What `npm run test:system` runs. */
 export interface Selection {
-  /** Arguments for vitest; undefined if only suites run. */
-  readonly vitest: readonly string[] | undefined
+  readonly files: readonly string[]
+  /** The options for vitest or for the one suite, with which it may run only some of its tests. */
+  readonly options: readonly string[]
   readonly suites: readonly Suite[]
 }
 
@@ -82,24 +85,32 @@ export function selectSystemTests(
   files: readonly string[],
 ): Selection | { readonly unknownName: string } {
   const suite = SUITES.find(({ name }) => name === args[0])
-  if (suite !== undefined)
-    return { vitest: undefined, suites: [{ ...suite, command: [...suite.command, ...args.slice(1)] }] }
+  const isList = SUITES.some(({ name }) => name === args[1]) || files.some((file) => testName(file) === args[1])
+  if (suite !== undefined && !isList)
+    return { files: [], options: args.slice(1), suites: [{ ...suite, command: [...suite.command, ...args.slice(1)] }] }
 
   const firstOption = args.findIndex((arg) => arg.startsWith('-'))
   const names = firstOption === -1 ? args : args.slice(0, firstOption)
   const options = args.slice(names.length)
-  if (names.length === 0) return { vitest: ['--project', 'system*', ...options], suites: SUITES }
+  if (names.length === 0) return { files, options, suites: SUITES }
 
   const suites = SUITES.filter(({ name }) => names.includes(name))
-  const others = names.filter((name) => name !== POSTGRES && !suites.some((selected) => selected.name === name))
+  const others = names.filter((name) => !suites.some((selected) => selected.name === name))
   const unknownName = others.find((name) => !files.some((file) => hasName(file, name)))
   if (unknownName !== undefined) return { unknownName }
 
-  const filters = files.filter((file) => others.some((name) => hasName(file, name)))
-  const projects = names.includes(POSTGRES)
-    ? ['--project', 'system*', 'coordinator/test/routes/']
-    : ['--project', 'system']
-  return { vitest: suites.length === names.length ? undefined : [...projects, ...filters, ...options], suites }
+  return { files: files.filter((file) => others.some((name) => hasName(file, name))), options, suites }
+}
+
+/** Lists the names under which a selection's results are recorded. */
+export function listNames({ files, suites }: Selection): readonly string[] {
+  return [...files, ...suites.map(({ name }) => name)]
+}
+
+/** Keeps those files and suites that pass a test. */
+export function narrow(selection: Selection, isKept: (name: string, index: number) => boolean): Selection {
+  const { files, suites } = selection
+  return { ...selection, files: files.filter(isKept), suites: suites.filter(({ name }, index) => isKept(name, index)) }
 }
 
 /** A file's name without its suffix: `tour` for `tests/demo/tour.system.test.ts`. */

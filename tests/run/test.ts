@@ -1,16 +1,6 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  statfsSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { cachedBuild } from '@muster/packaging/cached-build.ts'
@@ -27,17 +17,19 @@ import {
   type NeededProgram,
   VM_PROGRAMS,
 } from './programs.ts'
-import { type Outcome, sortOutcome, type VitestReport } from './results.ts'
+import { formatCounts, type Result, readResults } from './results.ts'
 
 /**
  * `test.ts TIER [VITEST ARGUMENTS…]`, behind `npm run test:unit`, `npm test` and `npm run test:system`. Installs what
- * the tier needs, runs vitest, lists the skipped tests with the reasons, and ends with one summary line.
+ * the tier needs, runs vitest, lists what failed or was skipped, and ends with one summary line.
  *
  * Nothing is retried: a flaky test is a bug. With CI=true a skipped test is a failure too, unless it needs something
  * optional: contexts by other authors, or programs from conda-forge.
  */
 const root = join(import.meta.dirname, '../..')
 const isCi = process.env['CI'] === 'true'
+/** A run of this many system tests needs most of the Debian trees. */
+const MANY_FILES = 100
 const NEEDED_BYTES = 8 * 1024 ** 3
 /** Temporary files are kept in memory if possible, because much of the tested code waits for fsync. */
 const TEMPORARY = hasCapacity('/dev/shm') ? '/dev/shm' : tmpdir()
@@ -47,18 +39,23 @@ async function main(): Promise<number> {
   const folder = mkdtempSync(join(TEMPORARY, 'muster-test-run-'))
   // Some tests start programs as other users.
   chmodSync(folder, 0o755)
-  const { missing, outcome, status } = await prepareAndRun(tier, args, folder).finally(() =>
+  const { missing, results, status } = await prepareAndRun(tier, args, folder).finally(() =>
     rmSync(folder, { recursive: true }),
   )
-  explainNotRun(outcome, missing)
-  for (const name of outcome.failed) console.log(`failed: ${name.split('\n')[0]}`)
-  console.log(`${outcome.passed} passed, ${outcome.failed.length} failed, ${outcome.notRun.length} skipped`)
-  if (outcome.passed === 0 || outcome.failed.length > 0 || status !== 0) return 1
-  return isCi && !outcome.notRun.every((name) => needsPublicContexts(name) || needsConda(name)) ? 1 : 0
+  const skipped = results.filter((result) => result.skipped > 0 && result.failed.length === 0)
+  for (const result of skipped) console.log(`skipped: ${result.skipped} in ${result.name}`)
+  for (const advice of adviseOnSkipped(skipped, missing)) console.log(`  ${advice}`)
+  const failures = results.flatMap(({ name, failed }) => failed.map((test) => `${name}: ${test.split('\n')[0]}`))
+  for (const failure of failures) console.log(`failed: ${failure}`)
+  if (status !== 0 && failures.length === 0)
+    console.log('failed: the run was interrupted, or had an error outside a test')
+  console.log(formatCounts(results))
+  if (!results.some(({ passed }) => passed > 0) || failures.length > 0 || status !== 0) return 1
+  return isCi && !skipped.every((result) => needsPublicContexts(result) || needsConda(result)) ? 1 : 0
 }
 
 interface Run {
-  readonly outcome: Outcome
+  readonly results: readonly Result[]
   readonly status: number
 }
 
@@ -84,8 +81,7 @@ async function prepare(tier: string, args: readonly string[], programs: string, 
   if (tier === 'unit') return { missing: [], built: {} }
   const path = process.env['PATH'] ?? ''
   const isSystem = tier === 'system'
-  const bootsGuests =
-    !hasFilter(args) || args.some((arg) => /^tests\/(real-kernel|hypervisors|own-computer)\//.test(arg))
+  const bootsGuests = args.some((arg) => /^tests\/(real-kernel|hypervisors|own-computer)\//.test(arg))
   const needed = isSystem ? [...NEEDED_PROGRAMS, ...(bootsGuests ? VM_PROGRAMS : [])] : EVERYDAY_PROGRAMS
   const installing = installMissingPrograms(path, (line) => console.log(line), needed)
   // System tests always use the built programs, so that one behaves the same alone as in a full run.
@@ -96,32 +92,28 @@ async function prepare(tier: string, args: readonly string[], programs: string, 
   // Let the installation finish even if the build fails.
   building.catch(() => undefined)
   const missing = await installing
-  if (isSystem && !hasFilter(args) && canBuildTrees()) void buildTreesAhead(over)
+  if (isSystem && args.length > MANY_FILES && canBuildTrees()) void buildTreesAhead(over)
   await building
   return { missing, built: { MUSTER_PROGRAMS: programs } }
 }
 
 async function runVitest(args: readonly string[], folder: string, built: NodeJS.ProcessEnv): Promise<Run> {
-  const report = join(folder, 'report.json')
+  const report = process.env['MUSTER_TEST_RESULTS'] ?? join(folder, 'results.jsonl')
+  const earlier = readResults(report).length
   const vitest = [process.execPath, join(root, 'node_modules/vitest/vitest.mjs')]
-  const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`]
+  const reporters = [`--reporter=${join(import.meta.dirname, 'reporter.ts')}`, '--reporter=minimal']
   const run = [...vitest, 'run', '--root', root, ...reporters, ...args]
   // This compile cache is for vitest itself. Programs that tests start get theirs from the configuration.
   const env = {
     ...{ ...process.env, NO_COLOR: isCi ? '1' : undefined },
-    ...{ NODE_COMPILE_CACHE: join(root, '.cache/node'), TMPDIR: TEMPORARY },
+    ...{ NODE_COMPILE_CACHE: join(root, '.cache/node'), TMPDIR: TEMPORARY, MUSTER_TEST_RESULTS: report },
   }
   // No signals are forwarded, because the run terminates when this process exits.
   const child = spawn('setpriv', ['--pdeathsig', 'TERM', '--', ...run], {
     ...{ cwd: root, stdio: 'inherit', env: { ...env, ...built } },
   })
   const [status] = (await once(child, 'exit')) as [number | null]
-  if (!existsSync(report)) {
-    console.log('\nThe test run was interrupted.')
-    return { outcome: { passed: 0, failed: [], notRun: [] }, status: 1 }
-  }
-  const parsed = JSON.parse(readFileSync(report, 'utf8')) as VitestReport
-  return { outcome: sortOutcome(parsed, root), status: status ?? 1 }
+  return { results: readResults(report).slice(earlier), status: status ?? 1 }
 }
 
 /** Whether a folder has enough space for a full run and allows executing programs. */
@@ -166,31 +158,22 @@ async function buildTreesAhead(over: AbortSignal): Promise<void> {
   }
 }
 
-function needsPublicContexts(name: string): boolean {
+function needsPublicContexts({ name }: Result): boolean {
   return name.startsWith('tests/public-contexts/') && !hasPublicContexts()
 }
 
-function needsConda(name: string): boolean {
+function needsConda({ name }: Result): boolean {
   return /^tests\/(ready-contexts\/apptainer|clouds\/drivers\/moto)/.test(name) && !canUseConda()
 }
 
-function explainNotRun(outcome: Outcome, missing: readonly NeededProgram[]): void {
-  if (outcome.notRun.length === 0) return
-  console.log(`\nSkipped (${outcome.notRun.length}):`)
-  for (const name of outcome.notRun) console.log(`  ${name}`)
-  console.log('To run them:')
-  if (process.getuid?.() !== 0) console.log('  tests that need root: run `sudo npm test`')
-  if (outcome.notRun.some(needsPublicContexts)) {
-    console.log('  tests of public contexts: put the contexts in ../shared/data/public-contexts')
-  }
-  if (outcome.notRun.some(needsConda)) {
-    console.log(
-      '  Apptainer and moto tests: install micromamba (https://mamba.readthedocs.io), then run `npm run test:system -- apptainer moto`',
-    )
-  }
-  for (const { debianPackage, neededFor } of missing) {
-    console.log(`  ${neededFor}: install it with \`sudo apt-get install ${debianPackage}\``)
-  }
+function adviseOnSkipped(skipped: readonly Result[], missing: readonly NeededProgram[]): readonly string[] {
+  if (skipped.length === 0) return []
+  return [
+    process.getuid?.() !== 0 && 'Some tests need root: run them with sudo.',
+    skipped.some(needsPublicContexts) && 'For public contexts, put them in ../shared/data/public-contexts.',
+    skipped.some(needsConda) && 'For Apptainer and moto, install micromamba (https://mamba.readthedocs.io).',
+    ...missing.map(({ debianPackage, neededFor }) => `For ${neededFor}: sudo apt-get install ${debianPackage}`),
+  ].filter((advice) => advice !== false)
 }
 
 process.exitCode = await main()

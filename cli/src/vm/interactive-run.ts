@@ -28,11 +28,13 @@ export interface RunRequest extends Omit<VmRequest, 'account' | 'fillIn' | 'conf
 /** Calls `runVm` with this CLI's prompts and keys. */
 export async function runVmInteractively(deps: CliDeps, request: RunRequest): ReturnType<typeof runVm> {
   const { api } = request
-  await requireSsh(deps)
   return await runVm(vmDeps(deps), {
     ...request,
     fillIn: (proposal) => fillInRequired(deps, proposal),
-    confirm: (plan) => confirmPlan(deps, plan, request),
+    async confirm(plan) {
+      await requireSsh(deps)
+      await confirmPlan(deps, plan, request)
+    },
     account: api && {
       server: api.baseUrl,
       openClient: () => openOwnerClient(deps, api),

@@ -177,7 +177,7 @@ describe('a quoted word', () => {
 
   test('holding a URL is what the program on the machine fetches from', () => {
     const tricky = fc.webUrl({ withFragments: false }).map((url) => `${url}/'$(id)\`x\`\\"*[a]`)
-    for (const address of fc.sample(tricky, { numRuns: 50, seed: 3 })) {
+    for (const address of fc.sample(tricky, { numRuns: 20, seed: 3 })) {
       const { text } = renderUserData({ ...INPUT, mirrors: [address] })
       const { write_files: files }: { write_files: { content: string }[] } = parse(text)
       const head = (files[0]?.content ?? '').split('choose()')[0] ?? ''

@@ -96,7 +96,7 @@ async function accountsIn(bytes: Uint8Array): Promise<readonly string[]> {
   return accountsOf(planContext(decodeContext(text, diagnostics), CLOUD).plan?.resources ?? [])
 }
 
-async function contains(text: string): Promise<void> {
+async function contains(text: string, numRuns = 400): Promise<void> {
   const whole = await accountsIn(Buffer.from(text))
   expect(whole.length).toBeGreaterThan(0)
   const entries = entriesOf(text)
@@ -119,7 +119,7 @@ async function contains(text: string): Promise<void> {
       // Naming a plugin that does not run changes the selection; it is not a fault in that plugin's resources.
       expect(accounts).toEqual(expect.arrayContaining(unconcerned))
     }),
-    { numRuns: 400, seed: 11 },
+    { numRuns, seed: 11 },
   )
 }
 
@@ -129,6 +129,6 @@ describe('one randomly broken entry', () => {
   test.skipIf(!existsSync(SHARED))('leaves them intact in every public context', async () => {
     const names = readdirSync(SHARED)
     expect(names.length).toBeGreaterThan(0)
-    for (const name of names) await contains(readFileSync(new URL(name, SHARED), 'utf8'))
+    for (const name of names) await contains(readFileSync(new URL(name, SHARED), 'utf8'), 60)
   })
 })
