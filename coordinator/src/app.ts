@@ -235,7 +235,7 @@ async function createParts(
     limits,
     rateLimits: createRateLimits({ clock, ids, store, stopping: stopping.signal }),
     traffic: createTraffic({ clock, limits, metrics }),
-    guards: createGuards({ store, clock, limits }),
+    guards: createGuards({ store, clock, limits, isMarketPublic: options.isMarketPublic ?? false }),
     hasherFor: createPasswordQueue(deps.passwordHasher, clock),
     paginate: createPaginate(await store.write((tx) => tx.settings.getOrCreate('cursor-key', cursorKey))),
     metrics,

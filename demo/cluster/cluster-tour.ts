@@ -183,7 +183,7 @@ async function shrink({ running, check, write, signal }: TourState): Promise<voi
 async function checkReasons({ api, running, check, write, signal }: TourState): Promise<void> {
   write('\nCluster: restart the coordinator, which catches up on the events it missed')
   const learn = async () => {
-    const entries = await api.clusters.log(running.cluster.id, 0, { signal })
+    const entries = await api.clusters.log(running.cluster.id, { after: 0, signal })
     const reasons = entries.filter(({ text }) => /^(opened|closed|Scaling )/.test(text))
     // Each agent reports its own events.
     const isWhole = ['opened harbor', 'closed harbor'].every((start) =>

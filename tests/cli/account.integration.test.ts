@@ -54,7 +54,7 @@ describe('muster login', () => {
     const code = await until('a one-time code', () => /"userCode":"([A-Z]{4}-[A-Z]{4})"/.exec(login.stderr())?.[1])
     expect(login.stderr()).toContain(coordinator.url)
     expect((await browser.api.accounts.pendingDevice(code)).clientName).toMatch(/^muster on /)
-    await browser.api.accounts.approveDevice(code)
+    await browser.api.accounts.approveDevice({ userCode: code })
     const ended = await login.ended
     expect(ended.code).toBe(0)
     expect(JSON.parse(ended.stdout)).toMatchObject({ server: coordinator.url, login: 'bob' })

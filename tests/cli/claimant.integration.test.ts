@@ -142,7 +142,7 @@ describe('a claimant', () => {
     const claimed = await claim(machine)
     const bob = await signUp(coordinator.url, 'bob')
     const body = { claimId: claimed.claim.claimId, body: 'AA' }
-    const posting = bob.api.pairings.post(claimed.claim.pairingId, body, { claim: claimed.claim.claimId })
+    const posting = bob.api.pairings.post(claimed.claim.pairingId, body)
     expect(await failureCode(posting)).toBe('not-found')
   })
 })

@@ -141,7 +141,7 @@ async function sharePlaceholders(commandName: string): Promise<Readonly<Record<s
   if (commandName === 'group remove') {
     const own = (await person.api.groups.list()).items.find(({ name }) => name === GROUP)
     const { token: invitation } = await person.api.groups.invite(own?.id ?? '', { uses: 1, expiresInDays: 1 })
-    await bob.api.groups.join(invitation)
+    await bob.api.groups.join({ token: invitation })
   }
   if (commandName === 'group join') {
     const team = `team-${copies}`

@@ -113,10 +113,10 @@ test.each([
 })
 
 test('another CLI client is approved by its code', async () => {
-  const code = await alice.api.accounts.startDevice('program', 'muster on laptop')
+  const code = await alice.api.accounts.startDevice({ kind: 'program', clientName: 'muster on laptop' })
   const approved = await withPassword('device', 'link', code.userCode, '--yes')
   expect(approved).toMatchObject({ code: 0, stderr: expect.stringContaining('muster on laptop') })
-  const { token } = await alice.api.accounts.deviceToken(code.deviceCode)
+  const { token } = await alice.api.accounts.deviceToken({ deviceCode: code.deviceCode })
   expect((await cli.run(['whoami'], { env: { MUSTER_TOKEN: token } })).stdout).toContain(alice.login)
   expect(await withPassword('device', 'link', 'BBBB-BBBB', '--yes')).toMatchObject({ code: 1 })
 })
@@ -135,8 +135,8 @@ describe('confirmed in the browser', () => {
       clock: {
         ...systemClock,
         async sleep() {
-          await person.api.accounts.confirm(person.password)
-          await person.api.accounts.approveDevice(userCode)
+          await person.api.accounts.confirm({ password: person.password })
+          await person.api.accounts.approveDevice({ userCode })
         },
       },
     }

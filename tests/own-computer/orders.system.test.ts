@@ -92,7 +92,7 @@ describe.runIf(HAS_PROGRAMS)('a registered computer', () => {
     const { orderId } = await orders.send({ machines: [keys.machineId], body, delivery: 'now' })
     const response = await until(
       'a response',
-      async () => (await orders.responses(orderId, keys.machineId)).responses[0],
+      async () => (await orders.responses(orderId, { machine: keys.machineId })).responses[0],
     )
     return response.body === UNKNOWN_CLIENT_RESPONSE ? 'ignored' : await openReply(response.body)
   }

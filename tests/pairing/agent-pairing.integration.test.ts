@@ -122,7 +122,7 @@ test('a non-handshake message ends the claim and keeps the PIN', async () => {
   const pin = await nextPin(agent)
   const { claim: made } = await claim(alice, pin)
   const body = 'A'.repeat(1000)
-  await alice.pairings.post(made.pairingId, { claimId: made.claimId, body }, { claim: made.claimId })
+  await alice.pairings.post(made.pairingId, { claimId: made.claimId, body })
   await world.until('the end of the claim', async () => {
     const mailbox = await alice.pairings.messages(made.pairingId, { claim: made.claimId })
     return mailbox.claimEnd === 'protocol' ? true : undefined
@@ -152,7 +152,7 @@ test('garbage after the handshake ends the claim, and the PIN stays', async () =
   await during('the handshake', claimed.connect())
   const { claim: made } = claimed
   const body = 'A'.repeat(1000)
-  await alice.pairings.post(made.pairingId, { claimId: made.claimId, body }, { claim: made.claimId })
+  await alice.pairings.post(made.pairingId, { claimId: made.claimId, body })
   await world.until('the end of the talk', () =>
     agent.log().includes('invalid message from the claimant') ? true : undefined,
   )

@@ -60,7 +60,7 @@ describe('a reply is refused, and nobody is signed in,', () => {
   const refusal = async (change: (query: URLSearchParams) => void, browser = visitor()) => {
     const query = new URLSearchParams(await browser.visit('lab', 'ivan'))
     change(query)
-    const refused = browser.api.providers.accept('lab', query.toString())
+    const refused = browser.api.providers.accept('lab', { query: query.toString() })
     await expect(refused).rejects.toMatchObject({ hint: expect.stringMatching(/^Start the sign-in again/) })
     expect(await failureCode(browser.api.accounts.session())).toBe('not-signed-in')
     return await failureCode(refused)
@@ -76,7 +76,7 @@ describe('a reply is refused, and nobody is signed in,', () => {
   test('when the ID token was issued for another request', async () => {
     const browser = visitor()
     const query = await browser.visit('lab', 'ivan', 'sign-in', (url) => url.searchParams.set('nonce', 'another'))
-    expect(await failureCode(browser.api.providers.accept('lab', query))).toBe('foreign-reply')
+    expect(await failureCode(browser.api.providers.accept('lab', { query }))).toBe('foreign-reply')
     expect(await failureCode(browser.api.accounts.session())).toBe('not-signed-in')
   })
 
@@ -89,16 +89,16 @@ describe('a reply is refused, and nobody is signed in,', () => {
   test('when it was used before', async () => {
     const browser = visitor()
     const query = await browser.visit('lab', 'bob')
-    await browser.api.providers.accept('lab', query)
-    expect(await failureCode(browser.api.providers.accept('lab', query))).toBe('used-reply')
+    await browser.api.providers.accept('lab', { query })
+    expect(await failureCode(browser.api.providers.accept('lab', { query }))).toBe('used-reply')
   })
 
   test('when the sign-in was started in another browser', async () => {
     const query = await visitor().visit('lab', 'ivan')
     const other = visitor()
-    expect(await failureCode(other.api.providers.accept('lab', query))).toBe('foreign-reply')
-    await other.api.providers.begin('lab', 'sign-in')
-    expect(await failureCode(other.api.providers.accept('lab', query))).toBe('foreign-reply')
+    expect(await failureCode(other.api.providers.accept('lab', { query }))).toBe('foreign-reply')
+    await other.api.providers.begin('lab', { purpose: 'sign-in' })
+    expect(await failureCode(other.api.providers.accept('lab', { query }))).toBe('foreign-reply')
     expect(await failureCode(other.api.accounts.session())).toBe('not-signed-in')
   })
 
@@ -162,7 +162,7 @@ test("a provider can be linked only by the account's owner, and only to one acco
   const browser = visitor()
   await browser.api.accounts.signIn({ login: 'erin', password: erin.password })
   expect(await failureCode(browser.signIn('lab', 'erin-at-work', 'link'))).toBe('confirmation-needed')
-  await browser.api.accounts.confirm(erin.password)
+  await browser.api.accounts.confirm({ password: erin.password })
   expect(await failureCode(browser.signIn('lab', 'alice', 'link'))).toBe('identity-taken')
   expect(await browser.signIn('lab', 'erin-at-work', 'link')).toMatchObject({ purpose: 'link' })
   expect((await visitor().signIn('lab', 'erin-at-work')).session.account.login).toBe('erin')

@@ -26,7 +26,7 @@ export function createVisitor(coordinatorUrl: string): Visitor {
   const api = createApiClient({ baseUrl: coordinatorUrl, random: systemRandom, fetch: browse })
 
   const visit: Visitor['visit'] = async (provider, login, purpose = 'sign-in', change) => {
-    const start = new URL(await api.providers.begin(provider, purpose))
+    const start = new URL(await api.providers.begin(provider, { purpose }))
     change?.(start)
     return passForms(start.href, `${coordinatorUrl}/signin/with/${provider}?`, login)
   }
@@ -35,7 +35,7 @@ export function createVisitor(coordinatorUrl: string): Visitor {
     api,
     visit,
     async signIn(provider, login, purpose) {
-      return await api.providers.accept(provider, await visit(provider, login, purpose))
+      return await api.providers.accept(provider, { query: await visit(provider, login, purpose) })
     },
   }
 }

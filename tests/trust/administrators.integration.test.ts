@@ -127,7 +127,9 @@ describe('a co-administrator', () => {
     expect((await bob.api.clusters.clouds(id)).map(({ name }) => name)).toEqual(['north'])
     const south = (await alice.api.clouds.list()).items.find(({ name }) => name === 'south')?.id ?? ''
     await expect(bob.api.clouds.catalog(south, { cluster: id })).rejects.toMatchObject({ code: 'not-found' })
-    await expect(bob.api.clusters.writeOff(id, ['north'])).rejects.toMatchObject({ code: 'not-found' })
+    await expect(bob.api.clusters.writeOff(id, { forget: ['north'].join(',') })).rejects.toMatchObject({
+      code: 'not-found',
+    })
   })
 
   test('loses access when he is removed, and the owner is advised to rotate the secrets', async () => {

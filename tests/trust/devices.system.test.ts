@@ -244,7 +244,7 @@ test('the keyring is reset only in a session that has just signed in again, and 
   await expect(second.reset(bob.api.withToken(new Secret(issued.token)))).rejects.toMatchObject({
     code: 'confirmation-needed',
   })
-  await bob.api.accounts.confirm(bob.password)
+  await bob.api.accounts.confirm({ password: bob.password })
   await second.reset(bob.api)
   expect([await second.synchronize(), second.keyring().clients.length]).toEqual([true, 1])
 })
@@ -257,7 +257,7 @@ test('a CLI that signs in with a link is linked in the same step, and one that s
     const login = cli.start(['login', '--server', coordinator.url, '--json'])
     const link = new URL(await until('the link', () => /"link":"([^"]+)"/.exec(login.stderr())?.[1]))
     if (opensLink) await browser.admit(decodeLink(link.hash.slice('#client='.length)))
-    await carol.api.accounts.approveDevice(link.searchParams.get('code') ?? '')
+    await carol.api.accounts.approveDevice({ userCode: link.searchParams.get('code') ?? '' })
     expect((await login.ended).code).toBe(0)
     expect(JSON.parse((await cli.run(['device', 'link', '--json'])).stdout)).toMatchObject({ isKnown: opensLink })
   }

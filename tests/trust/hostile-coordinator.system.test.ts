@@ -163,7 +163,7 @@ test('the agent refuses every altered, forged, replayed or misdirected deploymen
   await cloud.agent().stop()
   cloud.start()
   const texts = await until('the reasons in the log of the cluster', async () => {
-    const entries = (await api.clusters.log(cluster.id, 0)).map(({ text }) => text).join('\n')
+    const entries = (await api.clusters.log(cluster.id, { after: 0 })).map(({ text }) => text).join('\n')
     return entries.includes('current client of the owner') ? entries : undefined
   })
   expect(texts).toContain('Revision 1 was rejected: It is not newer than revision 2')

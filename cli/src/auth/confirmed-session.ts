@@ -47,7 +47,7 @@ export async function inConfirmedSession<T>(
   const enter = async (api: ApiClient) => {
     if (password !== undefined)
       return await signInWithPassword(deps, api, { login: account.login, password: password.reveal() })
-    const redeem = (code: string) => api.accounts.deviceSession(code, { signal })
+    const redeem = (code: string) => api.accounts.deviceSession({ deviceCode: code }, { signal })
     const gateway = browser ? undefined : await findCoordinatorGateway(deps, api.baseUrl)
     if (gateway === undefined) return await runDeviceFlow(deps, api, { kind: 'command', purpose }, redeem)
     const computer = { ...deps, findProgram: programFinder(deps) }
@@ -60,7 +60,7 @@ export async function inConfirmedSession<T>(
         hint: `Nothing was changed. Approve the request in a browser that is signed in as ${here}.`,
       })
     }
-    if (password !== undefined) await api.accounts.confirm(password.reveal(), { signal })
+    if (password !== undefined) await api.accounts.confirm({ password: password.reveal() }, { signal })
     return await work(api)
   })
 }

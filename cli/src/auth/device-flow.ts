@@ -22,7 +22,10 @@ export async function runDeviceFlow<T>(
   fetch: (deviceCode: string) => Promise<T>,
 ): Promise<T> {
   const name = purpose === undefined ? clientName(deps) : `${clientName(deps).slice(0, 60)}, to ${purpose}`
-  const device = await api.accounts.startDevice(kind, name.slice(0, MAX_NAME_LENGTH), { signal: deps.signal })
+  const device = await api.accounts.startDevice(
+    { kind, clientName: name.slice(0, MAX_NAME_LENGTH) },
+    { signal: deps.signal },
+  )
   const { terminal } = deps
   const userCode = printable(device.userCode)
   const page = printable(device.verificationUri)

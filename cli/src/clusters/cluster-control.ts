@@ -170,7 +170,7 @@ export async function openCluster(deps: CliDeps, reference: string): Promise<Clu
 
     async costs(since) {
       const definition = runningDefinition(await verify(true))
-      return { budget: definition?.budget, days: await api.clusters.costs(id, since, call) }
+      return { budget: definition?.budget, days: await api.clusters.costs(id, { since, signal: call.signal }) }
     },
 
     async console(machine) {

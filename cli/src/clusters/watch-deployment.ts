@@ -48,7 +48,7 @@ export async function readLog(
   const entries: ClusterLogEntry[] = []
   for (;;) {
     const last = entries.at(-1)?.number ?? after
-    const more = await api.clusters.log(clusterId, last, { signal: deps.signal })
+    const more = await api.clusters.log(clusterId, { after: last, signal: deps.signal })
     if (more.length === 0) return entries
     entries.push(...more)
   }

@@ -52,7 +52,7 @@ export async function approveSignIn(
       throw new CliError('declined', 'Nothing was approved')
     }
     if (client && newcomer) reportSync(deps, await admitClient(client, newcomer, signingOptions(deps)))
-    await api.accounts.approveDevice(code, { signal })
+    await api.accounts.approveDevice({ userCode: code }, { signal })
     return pending
   })
   terminal.print('Approved. The device will be signed in within a few seconds.')

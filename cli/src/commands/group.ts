@@ -171,11 +171,11 @@ async function joinWith(deps: CliDeps, link: string, isSure: boolean): Promise<E
     throw new CliError('usage', 'This is not a valid invitation link', { hint: 'Pass the full link, in quotes.' })
   const api = await openServer(deps)
   const { terminal, signal } = deps
-  const name = printable(referenceOf(await api.groups.previewInvitation(token, { signal })))
+  const name = printable(referenceOf(await api.groups.previewInvitation({ token }, { signal })))
   if (!isSure && !(await terminal.confirm(`Join ${name}? Its members will see your username.`, signal))) {
     throw new CliError('declined', 'You did not join the group')
   }
-  const group = await api.groups.join(token, { signal })
+  const group = await api.groups.join({ token }, { signal })
   terminal.print(`Joined ${name}.`)
   terminal.printJson({ group })
   return EXIT.done

@@ -67,7 +67,7 @@ async function obtainToken(
   if (options.passwordStdin === true) return await tokenByPassword(deps, server, options.login)
   if (options.login !== undefined) throw new CliError('usage', '--login requires --password-stdin')
   const api = connect(deps, server)
-  const fetch = (code: string) => api.accounts.deviceToken(code, { signal: deps.signal })
+  const fetch = (code: string) => api.accounts.deviceToken({ deviceCode: code }, { signal: deps.signal })
   return new Secret((await runDeviceFlow(deps, api, { kind: 'program', keys }, fetch)).token)
 }
 

@@ -118,7 +118,7 @@ async function readTarget(deps: CliDeps, kind: ChannelKind, address: string | un
 
 async function confirmChannel(deps: CliDeps, reference: string, code: string): Promise<ExitCode> {
   const { notifications, id } = await openChannel(deps, reference)
-  const channel = await notifications.confirm(id, code, { signal: deps.signal })
+  const channel = await notifications.confirm(id, { code }, { signal: deps.signal })
   deps.terminal.print(`Notifications now go to ${printable(channel.label)}.`)
   deps.terminal.printJson({ channel })
   return EXIT.done

@@ -1,4 +1,4 @@
-import type { SharesApi } from '@muster/protocol/api/shares-api.ts'
+import type { SharesApi } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { includesRight, type Right, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { ContextFormat } from '@muster/protocol/wire/contexts/contexts.ts'

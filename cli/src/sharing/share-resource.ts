@@ -1,5 +1,4 @@
-import type { ApiClient } from '@muster/protocol/api/client.ts'
-import type { SharesApi } from '@muster/protocol/api/shares-api.ts'
+import type { ApiClient, SharesApi } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { RIGHTS, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
@@ -82,7 +81,7 @@ export async function unshareResource(
   const wasSigned = (await noun.signedRight?.revoke(deps, api, resource, target)) === true
   const hasShare =
     !wasSigned || (await noun.sharesOf(api).list(resource.id, call)).some((share) => share.with === target)
-  if (hasShare) await noun.sharesOf(api).end(resource.id, target, call)
+  if (hasShare) await noun.sharesOf(api).end(resource.id, { with: target, ...call })
   deps.terminal.print(`${printable(referenceOf(resource))} is no longer shared with ${printable(target)}.`)
   deps.terminal.printJson({ [`${noun.noun}Id`]: resource.id, with: target })
   return EXIT.done

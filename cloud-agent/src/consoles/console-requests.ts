@@ -1,5 +1,5 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
-import type { CloudsApi } from '@muster/protocol/api/clouds-api.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
 import type { PendingConsoleRequest } from '@muster/protocol/wire/clusters/consoles.ts'
 import { aborted } from '@muster/runtime/async/aborted.ts'
 import { createTaskGroup, type TaskGroup } from '@muster/runtime/async/task-group.ts'
@@ -20,7 +20,7 @@ export interface ConsoleRequests {
 export interface ConsoleRequestsDeps {
   readonly log: Log
   /** Returns a client authenticated as this agent. */
-  api(): Pick<CloudsApi, 'sendConsoleResponse'>
+  api(): Pick<ApiClient['clouds'], 'sendConsoleResponse'>
   /** @returns the sealed response, or undefined if the request is malformed */
   handle(request: string, signal: AbortSignal): Promise<string | undefined>
 }

@@ -1,5 +1,5 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
-import type { CloudsApi } from '@muster/protocol/api/clouds-api.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { AGENT_HEARTBEAT_MS, type AgentExchangeResponse } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { runUnless } from '@muster/runtime/async/run-unless.ts'
@@ -23,7 +23,7 @@ export interface SyncDeps {
   readonly random: Random
   readonly log: Log
   /** Returns a client with the agent's current token, which changes on re-enrollment. */
-  readonly api: () => Pick<CloudsApi, 'exchange'>
+  readonly api: () => Pick<ApiClient['clouds'], 'exchange'>
   readonly status: () => AgentStatus
   /** Fires when the status may have changed. */
   readonly changeNotifier: Notifier

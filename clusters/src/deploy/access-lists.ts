@@ -127,7 +127,7 @@ async function formatUser(
   { account, id, allowance }: SignedUser,
   { signal }: CallOptions,
 ): Promise<string> {
-  const stored = await api.clouds.access(cloudId, account, { signal }).catch((error: unknown) => {
+  const stored = await api.clouds.access(cloudId, { with: account, signal }).catch((error: unknown) => {
     if (error instanceof ApiError) return undefined
     throw error
   })

@@ -31,10 +31,12 @@ export async function listAdministrators(
 ): Promise<readonly AdministratorSummary[]> {
   const listed = administratorsOf(await readCluster(client, cluster, options))
   const describe = async ({ login, clients }: Administrator) => {
-    const found = await client.api.clusters.userKeys(cluster.id, login, options).catch((error: unknown) => {
-      if (error instanceof ApiError && error.code === 'unknown-person') return undefined
-      throw error
-    })
+    const found = await client.api.clusters
+      .userKeys(cluster.id, { with: login, signal: options.signal })
+      .catch((error: unknown) => {
+        if (error instanceof ApiError && error.code === 'unknown-person') return undefined
+        throw error
+      })
     const fingerprint = keysFingerprint(clients)
     return { login, fingerprint, isOutdated: keysFingerprint(found?.clients ?? []) !== fingerprint }
   }
@@ -57,7 +59,10 @@ export async function findAdministrator(
   if (/[/:]/.test(login)) {
     throw new DeployError('no-keys', 'A group cannot be a co-administrator', { hint: 'Name each of its members.' })
   }
-  const { id: accountId, clients = [] } = await client.api.clusters.userKeys(cluster.id, login, options)
+  const { id: accountId, clients = [] } = await client.api.clusters.userKeys(cluster.id, {
+    with: login,
+    signal: options.signal,
+  })
   if (accountId !== undefined && clients.length > 0) return { accountId, login, clients }
   throw new DeployError('no-keys', `${login} has no keys yet`, {
     hint: `Ask ${login} to run "muster device list", or to open Settings in a browser.`,

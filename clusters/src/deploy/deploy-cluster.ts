@@ -1,7 +1,6 @@
 import { renderAdmission } from '@muster/contexts/join/join-section.ts'
 import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
-import type { CloudsApi } from '@muster/protocol/api/clouds-api.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import type { CallOptions } from '@muster/protocol/api/requester.ts'
 import type { OwnerClient } from '@muster/protocol/orders/client.ts'
@@ -286,7 +285,10 @@ async function findUsableClouds(
   )
 }
 
-function catalogsFor({ clouds }: ApiClient, current: VerifiedCluster | undefined): Pick<CloudsApi, 'catalog'> {
+function catalogsFor(
+  { clouds }: ApiClient,
+  current: VerifiedCluster | undefined,
+): Pick<ApiClient['clouds'], 'catalog'> {
   if (current?.owner === undefined) return clouds
   return { catalog: (cloudId, options) => clouds.catalog(cloudId, { ...options, cluster: current.id }) }
 }

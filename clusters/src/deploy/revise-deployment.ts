@@ -137,7 +137,7 @@ export async function endDeployment(
     if (!isWrittenOff || error instanceof ApiError || options.signal?.aborted === true) throw error
   }
   return await (forgotten.length > 0
-    ? clusters.writeOff(cluster.id, forgotten, call)
+    ? clusters.writeOff(cluster.id, { forget: forgotten.join(','), signal: call.signal })
     : clusters.deployment(cluster.id, call))
 }
 

@@ -1,5 +1,5 @@
 import { ApiError } from '@muster/protocol/api/api-error.ts'
-import type { CloudsApi } from '@muster/protocol/api/clouds-api.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
@@ -30,7 +30,7 @@ export interface FetchCatalogsOptions {
  * @param availableClouds - the clouds that the account may use
  */
 export async function fetchCatalogs(
-  api: Pick<CloudsApi, 'catalog'>,
+  api: Pick<ApiClient['clouds'], 'catalog'>,
   clouds: readonly ClusterCloud[],
   availableClouds: readonly Cloud[],
   { signal, timeoutMs = CATALOG_TIMEOUT_MS, userDataBytes }: FetchCatalogsOptions,

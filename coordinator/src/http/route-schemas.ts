@@ -54,22 +54,6 @@ export function needsAccount(scope?: Scope, ...alternatives: readonly Scope[]) {
   return { security: [{ session: [] }, { token: scope === undefined ? [] : [scope] }, ...others] }
 }
 
-/** Documents that a browser session is required. */
-export const needsSession = { security: [{ session: [] }] }
-/** Documents that the pairing's agent token is required. */
-export const needsAgent = { security: [{ agent: [] }] }
-/** Documents that a cloud agent's token is required. */
-export const needsCloudAgent = { security: [{ cloudAgent: [] }] }
-/** Documents that an enrollment token is required. */
-export const needsEnrollment = { security: [{ enrollment: [] }] }
-/** Documents that a machine token is required. */
-export const needsMachine = { security: [{ machine: [] }] }
-
-/** Returns a collection's noun for operation ids: `Context` for `/contexts`. */
-export function nounOf(path: string): string {
-  return path.charAt(1).toUpperCase() + path.slice(2, -1)
-}
-
 /** The header of conditional writes. It is optional here, so that its absence gets an error code of its own. */
 export const IfMatch = Type.Object({
   'if-match': Type.Optional(

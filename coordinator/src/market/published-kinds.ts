@@ -18,7 +18,7 @@ const MAX_SCANNED_BYTES = 65_536
 const TOO_LONG = 'Texts larger than 64 KiB are not scanned by the coordinator.'
 
 /** A kind of resource that can be published. */
-export interface PublishedKind extends Pick<SharedKind<Resource>, 'path' | 'idSchema' | 'scopes' | 'find'> {
+export interface PublishedKind extends Pick<SharedKind<Resource>, 'collection' | 'find'> {
   /** @throws {ApiError} not-found, or the reason why others could not use the version */
   requirePublishable(read: Repositories, by: AccountPrincipal, resource: Resource, version: number): Promise<void>
   /** Describes the passwords, keys and private addresses in a version; empty if it is missing or sealed. */

@@ -1,5 +1,4 @@
-import type { Scope } from '@muster/protocol/wire/accounts/accounts.ts'
-import type { TString } from 'typebox'
+import type { SharedCollection } from '@muster/protocol/api/endpoints/sharing.ts'
 import type { Access } from '../access.ts'
 import type { Repositories } from '../store/repositories.ts'
 
@@ -12,9 +11,6 @@ export interface Resource {
 
 /** A kind of resource that can be shared, such as contexts. */
 export interface SharedKind<T extends Resource = Resource> {
-  /** The path prefix of its routes. */
-  readonly path: string
-  readonly idSchema: TString
-  readonly scopes: { readonly read: Scope; readonly write: Scope }
+  readonly collection: SharedCollection
   find(read: Repositories, access: Access, id: string): Promise<T | undefined>
 }

@@ -31,7 +31,10 @@ export async function approveOnGateway(
   login: string,
 ): Promise<Secret> {
   const name = `muster, approved ${'local' in gateway ? 'on this computer' : 'over ssh'}`
-  const { userCode, deviceCode } = await api.accounts.startDevice('command', name, { signal: deps.signal })
+  const { userCode, deviceCode } = await api.accounts.startDevice(
+    { kind: 'command', clientName: name },
+    { signal: deps.signal },
+  )
   const approve = ['user', 'approve', login, userCode]
   if ('local' in gateway) await runLocally(deps, 'muster-coordinator', approve)
   else requireSuccess(await runOnGateway(deps, gateway, exclusively(gatewayCoordinatorCommand(approve))))

@@ -1,5 +1,5 @@
 import { availableParallelism, machine, totalmem, uptime } from 'node:os'
-import type { PairingsApi } from '@muster/protocol/api/pairings-api.ts'
+import type { MachineClient } from '@muster/protocol/api/machine-client.ts'
 import { withRetries } from '@muster/protocol/api/with-retries.ts'
 import { PairingError } from '@muster/protocol/errors/coded-error.ts'
 import { generateParty, openParty } from '@muster/protocol/orders/party.ts'
@@ -19,7 +19,7 @@ const BURN_TIMEOUT_MS = 3000
 const SYSTEM_NAMES = { linux: 'Linux', wsl: 'Windows (WSL)', macos: 'macOS', windows: 'Windows' }
 
 interface OpenPairing {
-  readonly pairings: PairingsApi
+  readonly pairings: MachineClient['pairings']
   readonly pairingId: string
   readonly agentPublicKey: string
   readonly secret: Secret
@@ -50,7 +50,7 @@ export async function pairComputer(
   try {
     const { session, keyring } = await awaitIntroduction(deps, { pairings, pairingId, agentPublicKey, secret })
     const { claimId } = session
-    const complete = () => pairings.complete(pairingId, claimId, { signal })
+    const complete = () => pairings.complete(pairingId, { claimId }, { signal })
     const { machineId, machineToken = '', owner } = await withRetries(complete, clock, signal)
     const registration: Registration = {
       server,

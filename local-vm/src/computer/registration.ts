@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { MachinesApi } from '@muster/protocol/api/machines-api.ts'
+import type { MachineClient } from '@muster/protocol/api/machine-client.ts'
 import { ClientRecord } from '@muster/protocol/orders/client.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
@@ -51,6 +51,6 @@ export function readPolicy(deps: VmDeps): Promise<ComputerPolicy | undefined> {
 }
 
 /** The API that this computer's token gives access to. */
-export function machinesApiOf(deps: VmDeps, { server, token }: Registration): MachinesApi {
+export function machinesApiOf(deps: VmDeps, { server, token }: Registration): MachineClient['machines'] {
   return deps.connect(server, new Secret(token)).machines
 }

@@ -1,18 +1,21 @@
 import type { Secret } from '../secret.ts'
+import { isCluster } from '../wire/contexts/market.ts'
 import { Meta } from '../wire/coordinator/meta.ts'
-import { type AccountsApi, createAccountsApi } from './accounts-api.ts'
-import { type AdministrationApi, createAdministrationApi } from './administration-api.ts'
-import { type CloudsApi, createCloudsApi } from './clouds-api.ts'
-import { type ClustersApi, createClustersApi } from './clusters-api.ts'
-import { type ContextsApi, createContextsApi } from './contexts-api.ts'
-import { createGroupsApi, type GroupsApi } from './groups-api.ts'
-import { createMachinesApi, type MachinesApi } from './machines-api.ts'
-import { createMarketApi, type MarketApi } from './market-api.ts'
-import { createNotificationsApi, type NotificationsApi } from './notifications-api.ts'
-import { createOrdersApi, type OrdersApi } from './orders-api.ts'
-import { createPairingsApi, type PairingsApi } from './pairings-api.ts'
-import { createProvidersApi, type ProvidersApi } from './providers-api.ts'
-import { createReleasesApi, type ReleasesApi } from './releases-api.ts'
+import { createEndpointClient, type EndpointClient } from './endpoint.ts'
+import { ACCOUNT_ENDPOINTS } from './endpoints/accounts.ts'
+import { ADMINISTRATION_ENDPOINTS } from './endpoints/administration.ts'
+import { CLOUD_ENDPOINTS } from './endpoints/clouds.ts'
+import { CLUSTER_ENDPOINTS } from './endpoints/clusters.ts'
+import { CONTEXT_ENDPOINTS } from './endpoints/contexts.ts'
+import { GROUP_ENDPOINTS } from './endpoints/groups.ts'
+import { MACHINE_ENDPOINTS } from './endpoints/machines.ts'
+import { MARKET_ENDPOINTS } from './endpoints/market.ts'
+import { NOTIFICATION_ENDPOINTS } from './endpoints/notifications.ts'
+import { ORDER_ENDPOINTS } from './endpoints/orders.ts'
+import { PAIRING_ENDPOINTS } from './endpoints/pairings.ts'
+import { PROVIDER_ENDPOINTS } from './endpoints/providers.ts'
+import { RELEASE_ENDPOINTS } from './endpoints/releases.ts'
+import { publicationEndpoints, shareEndpoints } from './endpoints/sharing.ts'
 import { type CallOptions, createRequester, type Requester, type RequesterOptions } from './requester.ts'
 
 /**
@@ -21,19 +24,19 @@ import { type CallOptions, createRequester, type Requester, type RequesterOption
  */
 export interface ApiClient {
   readonly baseUrl: string
-  readonly accounts: AccountsApi
-  readonly providers: ProvidersApi
-  readonly contexts: ContextsApi
-  readonly market: MarketApi
-  readonly groups: GroupsApi
-  readonly pairings: PairingsApi
-  readonly machines: MachinesApi
-  readonly orders: OrdersApi
-  readonly clusters: ClustersApi
-  readonly clouds: CloudsApi
-  readonly notifications: NotificationsApi
-  readonly releases: ReleasesApi
-  readonly administration: AdministrationApi
+  readonly accounts: EndpointClient<typeof ACCOUNT_ENDPOINTS>
+  readonly providers: EndpointClient<typeof PROVIDER_ENDPOINTS>
+  readonly contexts: EndpointClient<typeof CONTEXT_ENDPOINTS> & { readonly shares: SharesApi }
+  readonly market: EndpointClient<typeof MARKET_ENDPOINTS> & PublicationsApi
+  readonly groups: EndpointClient<typeof GROUP_ENDPOINTS>
+  readonly pairings: EndpointClient<typeof PAIRING_ENDPOINTS>
+  readonly machines: EndpointClient<typeof MACHINE_ENDPOINTS>
+  readonly orders: EndpointClient<typeof ORDER_ENDPOINTS>
+  readonly clusters: EndpointClient<typeof CLUSTER_ENDPOINTS> & { readonly shares: SharesApi }
+  readonly clouds: EndpointClient<typeof CLOUD_ENDPOINTS>
+  readonly notifications: EndpointClient<typeof NOTIFICATION_ENDPOINTS>
+  readonly releases: EndpointClient<typeof RELEASE_ENDPOINTS>
+  readonly administration: EndpointClient<typeof ADMINISTRATION_ENDPOINTS>
   /** Low-level access, for streamed responses. */
   readonly requester: Requester
   /** Fetches the coordinator's version and keys. Requires no sign-in. */
@@ -47,23 +50,44 @@ export function createApiClient(options: RequesterOptions): ApiClient {
   const requester = createRequester(options)
   return {
     baseUrl: options.baseUrl,
-    accounts: createAccountsApi(requester),
-    providers: createProvidersApi(requester),
-    contexts: createContextsApi(requester),
-    market: createMarketApi(requester),
-    groups: createGroupsApi(requester),
-    pairings: createPairingsApi(requester),
-    machines: createMachinesApi(requester),
-    orders: createOrdersApi(requester),
-    clusters: createClustersApi(requester),
-    clouds: createCloudsApi(requester),
-    notifications: createNotificationsApi(requester),
-    releases: createReleasesApi(requester),
-    administration: createAdministrationApi(requester),
+    accounts: createEndpointClient(requester, ACCOUNT_ENDPOINTS),
+    providers: createEndpointClient(requester, PROVIDER_ENDPOINTS),
+    contexts: {
+      ...createEndpointClient(requester, CONTEXT_ENDPOINTS),
+      shares: createEndpointClient(requester, shareEndpoints('contexts')),
+    },
+    market: { ...createEndpointClient(requester, MARKET_ENDPOINTS), ...createPublicationsApi(requester) },
+    groups: createEndpointClient(requester, GROUP_ENDPOINTS),
+    pairings: createEndpointClient(requester, PAIRING_ENDPOINTS),
+    machines: createEndpointClient(requester, MACHINE_ENDPOINTS),
+    orders: createEndpointClient(requester, ORDER_ENDPOINTS),
+    clusters: {
+      ...createEndpointClient(requester, CLUSTER_ENDPOINTS),
+      shares: createEndpointClient(requester, shareEndpoints('clusters')),
+    },
+    clouds: createEndpointClient(requester, CLOUD_ENDPOINTS),
+    notifications: createEndpointClient(requester, NOTIFICATION_ENDPOINTS),
+    releases: createEndpointClient(requester, RELEASE_ENDPOINTS),
+    administration: createEndpointClient(requester, ADMINISTRATION_ENDPOINTS),
     requester,
     async meta(call) {
       return (await requester.send({ ...call, method: 'GET', path: '/.well-known/muster.json', response: Meta })).value
     },
     withToken: (token) => createApiClient({ ...options, token }),
+  }
+}
+
+/** Sharing for one kind of resource. */
+export type SharesApi = EndpointClient<ReturnType<typeof shareEndpoints>>
+
+type PublicationsApi = EndpointClient<ReturnType<typeof publicationEndpoints>>
+
+/** Publishes contexts and clusters alike: the ID determines the collection. */
+function createPublicationsApi(requester: Requester): PublicationsApi {
+  const apiFor = (id: string) =>
+    createEndpointClient(requester, publicationEndpoints(isCluster({ id }) ? 'clusters' : 'contexts'))
+  return {
+    publish: (id, ...rest) => apiFor(id).publish(id, ...rest),
+    withdraw: (id, ...rest) => apiFor(id).withdraw(id, ...rest),
   }
 }

@@ -267,12 +267,12 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
       // Re-sign the machine keys that the removed client signed, because its signatures become invalid.
       for (const machine of machines) {
         if (machine.keys === undefined || signerOf(machine.keys) !== signingKey) continue
-        await api.machines.setKeys(machine.id, signKeys(keysOf(machine)), { signal })
+        await api.machines.setKeys(machine.id, { statement: signKeys(keysOf(machine)) }, { signal })
       }
       await publish(keyring, keyring.version - 1, signal)
     },
     async reset(session, signal) {
-      const { version: after } = await api.orders.keyring({ after: record.keyring.version }, { signal })
+      const { version: after } = await api.orders.keyring({ after: record.keyring.version, signal })
       const clients = record.keyring.version > 0 && isListed(record, party) ? record.keyring.clients : [self]
       const keyring = { accountId, version: Math.max(after, record.keyring.version) + 1, clients }
       const statement = signKeyring(keyring, party.signer)
@@ -280,7 +280,7 @@ export async function openClient(options: ClientOptions): Promise<OwnerClient> {
       await keep({ keyring })
     },
     async publishMachine(keys, signal) {
-      await api.machines.setKeys(keys.machineId, signKeys(keys), { signal })
+      await api.machines.setKeys(keys.machineId, { statement: signKeys(keys) }, { signal })
     },
     keysOf,
     async seenList(id) {

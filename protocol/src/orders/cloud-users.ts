@@ -113,7 +113,7 @@ async function readList(
   signal: AbortSignal | undefined,
 ): Promise<CloudUsers & { readonly found: FoundUser | undefined }> {
   const seen = await client.seenList(cloudId)
-  const stored = await client.api.clouds.access(cloudId, account, { signal })
+  const stored = await client.api.clouds.access(cloudId, { with: account, signal })
   const own = stored.statement === undefined ? undefined : ownList(client, cloudId, stored.statement)
   const position = await locateList(client, cloudId, seen, stored, own)
   const { users = [] } = own?.value ?? {}

@@ -59,7 +59,7 @@ export async function fetchKeyrings(
 ): Promise<StoredKeyring> {
   const statements: string[] = []
   for (let pages = 1, after = query.after; ; pages += 1) {
-    const page = await orders.keyring({ ...query, after }, options)
+    const page = await orders.keyring({ ...query, after, ...options })
     statements.push(...page.statements)
     const last = page.statements[MAX_KEYRING_VERSIONS - 1]
     after = last === undefined ? page.version : readCheckedStatement('keyring', Keyring, decodeBase64url(last)).version

@@ -58,7 +58,7 @@ export const DEFAULT_SILENCE_MS = 60_000
  */
 export async function claimMachine(options: ClaimOptions): Promise<ClaimedMachine> {
   const { api, pin, signal, clock } = options
-  const claim = await api.pairings.claim(pin.locator, { signal })
+  const claim = await api.pairings.claim({ locator: pin.locator }, { signal })
   const mailbox = createClaimantMailbox({ pairings: api.pairings, claim, clock })
   const silenceMs = options.silenceMs ?? DEFAULT_SILENCE_MS
   let connection: PairingConnection | undefined
@@ -88,7 +88,7 @@ export async function claimMachine(options: ClaimOptions): Promise<ClaimedMachin
     },
     async close() {
       if (isIntroduced || mailbox.isCompleted()) return
-      await api.pairings.unclaim(claim.pairingId, claim.claimId).catch(() => undefined)
+      await api.pairings.unclaim(claim.pairingId, { claim: claim.claimId }).catch(() => undefined)
     },
   }
 }

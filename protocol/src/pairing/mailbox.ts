@@ -1,5 +1,6 @@
 import { ApiError } from '../api/api-error.ts'
-import type { MailboxOptions, PairingsApi } from '../api/pairings-api.ts'
+import type { MachineClient } from '../api/machine-client.ts'
+import type { CallOptions } from '../api/requester.ts'
 import { withRetries } from '../api/with-retries.ts'
 import { decodeBase64url, encodeBase64url } from '../encoding/bytes.ts'
 import { PairingError } from '../errors/coded-error.ts'
@@ -23,7 +24,7 @@ export interface ClaimantMailbox {
 
 /** Dependencies of the mailbox. */
 export interface ClaimantMailboxOptions {
-  readonly pairings: PairingsApi
+  readonly pairings: MachineClient['pairings']
   readonly claim: Claim
   readonly clock: PollClock
 }
@@ -55,14 +56,14 @@ export function createClaimantMailbox(options: ClaimantMailboxOptions): Claimant
     if (waiting.length === 0) refuseEnd(mailbox)
   }
 
-  function poll(options: MailboxOptions): Promise<Mailbox> {
+  function poll(options: CallOptions & { readonly waitMs?: number; readonly state?: PairingState }): Promise<Mailbox> {
     return pairings.messages(claim.pairingId, { claim: claim.claimId, after, ...options })
   }
 
   return {
     async send(message, signal) {
       const body = { claimId: claim.claimId, body: encodeBase64url(message) }
-      const post = () => pairings.post(claim.pairingId, body, { claim: claim.claimId, signal })
+      const post = () => pairings.post(claim.pairingId, body, { signal })
       try {
         await withRetries(post, clock, signal)
       } catch (error) {

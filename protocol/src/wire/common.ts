@@ -73,3 +73,6 @@ export const MAX_MESSAGE_LENGTH = 1000
 
 /** Maximum length of one reason for a scaling decision, in characters. Senders truncate longer ones. */
 export const MAX_REASON_LENGTH = 300
+
+/** Pattern that rejects NUL in query strings that reach the store. */
+export const NO_NUL = '^[^\\u0000]*$'

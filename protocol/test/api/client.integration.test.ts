@@ -59,12 +59,12 @@ describe('a request', () => {
     ['DELETE /api/v2/sessions/ses_1', (api) => api.accounts.endSession('ses_1')],
     ['DELETE /api/v2/account', (api) => api.accounts.deleteAccount({ password: 'old password' })],
     ['DELETE /api/v2/tokens/tok_1', (api) => api.accounts.revokeToken('tok_1')],
-    ['POST /api/v2/device-authorizations/approve', (api) => api.accounts.approveDevice('WDJB-MJHT')],
+    ['POST /api/v2/device-authorizations/approve', (api) => api.accounts.approveDevice({ userCode: 'WDJB-MJHT' })],
     [`DELETE /api/v2/contexts/${CONTEXT_ID}`, (api) => api.contexts.remove(CONTEXT_ID, '"x"')],
     [`DELETE /api/v2/pairings/${PAIRING_ID}`, (api) => api.pairings.burn(PAIRING_ID)],
     [
       `DELETE /api/v2/pairings/${PAIRING_ID}/claim?claim=${CLAIM_ID}`,
-      (api) => api.pairings.unclaim(PAIRING_ID, CLAIM_ID),
+      (api) => api.pairings.unclaim(PAIRING_ID, { claim: CLAIM_ID }),
     ],
     [
       `POST /api/v2/pairings/${PAIRING_ID}/reject-claim`,

@@ -62,7 +62,7 @@ describe.runIf(hasChromium())('sharing', () => {
     await alice.api.contexts.shares.set(id, { with: 'bob', right: 'use' })
     const there = await open(bob, `/contexts/${id}`)
     await there.getByRole('heading', { name: 'cms' }).waitFor()
-    await alice.api.contexts.shares.end(id, 'bob')
+    await alice.api.contexts.shares.end(id, { with: 'bob' })
     await there.getByText('This context is no longer available').waitFor()
     expect(await there.getByRole('main').textContent()).not.toContain('cms')
   })

@@ -268,7 +268,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     await playCloud('south')
     await muster('cluster', 'deploy', cli.file('batch.yaml', ON_TWO_CLOUDS), '--yes')
     const id = (await api.clusters.list()).items[0]?.id ?? ''
-    await until('both clouds to report', async () => (await api.clusters.history(id, 1))[1])
+    await until('both clouds to report', async () => (await api.clusters.history(id, { hours: 1 }))[1])
     const { page } = await openPageOf({ login: 'dora', password: 'a long enough password' }, browser, coordinator.url)
     stack.defer(() => page.close())
     await page.goto(`/clusters/${id}`)

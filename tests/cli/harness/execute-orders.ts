@@ -1,4 +1,4 @@
-import type { MachinesApi } from '@muster/protocol/api/machines-api.ts'
+import type { MachineClient } from '@muster/protocol/api/machine-client.ts'
 import type { Party } from '@muster/protocol/orders/party.ts'
 import { openSealed, sealFor } from '@muster/protocol/orders/sealed.ts'
 import { readStatement, signStatement } from '@muster/protocol/orders/statement.ts'
@@ -17,7 +17,7 @@ import { finished, type Script, TICKET } from './scripted-machine.ts'
 /** A test machine after pairing. */
 export interface ObeyingMachine {
   /** Authenticated with the machine's own token. */
-  readonly machines: MachinesApi
+  readonly machines: MachineClient['machines']
   readonly party: Party
   readonly machineId: string
   readonly keyring: Keyring

@@ -121,7 +121,7 @@ export async function issueMachine(url: string, secretHalf = 'MJHT'): Promise<Sc
       const keys = await finish()
       const channel = createMachineChannel(keys)
       const { keyring } = channel.open(decodeBase64url(await nextBody()))
-      const { machineId, machineToken } = await api.pairings.complete(pairingId, claimId)
+      const { machineId, machineToken } = await api.pairings.complete(pairingId, { claimId })
       await post(claimId, channel.seal({ type: 'introduced', machineId, keys: party.keys }))
       const { machines } = api.withToken(new Secret(machineToken ?? ''))
       const obeying = { machines, party, machineId, keyring }
@@ -132,7 +132,7 @@ export async function issueMachine(url: string, secretHalf = 'MJHT'): Promise<Sc
       const { claimId, finish } = await shakeHands()
       const channel = createMachineChannel(await finish())
       channel.open(decodeBase64url(await nextBody()))
-      await api.pairings.complete(pairingId, claimId)
+      await api.pairings.complete(pairingId, { claimId })
       await post(claimId, channel.seal(response))
     },
   }

@@ -105,7 +105,7 @@ export function createCoordinatorCalls(deps: CoordinatorCallsDeps): CoordinatorC
     },
     complete: (client, pairingId, claimId, signal) =>
       toResult(async () => {
-        const { machineId, machineToken, owner } = await client.pairings.complete(pairingId, claimId, { signal })
+        const { machineId, machineToken, owner } = await client.pairings.complete(pairingId, { claimId }, { signal })
         // The coordinator omits the token only for a machine that already has one.
         const token = machineToken === undefined ? deps.machineToken : new Secret(machineToken)
         if (token === undefined) throw new ApiError('bad-response', 'The coordinator did not return a machine token')

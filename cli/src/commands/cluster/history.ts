@@ -33,7 +33,7 @@ async function showHistory(deps: CliDeps, desired: string, hours: number): Promi
   const { terminal, signal, clock } = deps
   const api = await openServer(deps)
   const { id } = await findCluster(deps, api, desired)
-  const clouds = await api.clusters.history(id, hours, { signal })
+  const clouds = await api.clusters.history(id, { hours, signal })
   const rows = rowsOf(usageSeries(clouds, clock.now() - hours * HOUR_MS))
   const head = ['FROM', 'RUNNING', 'DESIRED', 'DRAINING', 'NEEDED', 'REASON']
   terminal.print(rows.length === 0 ? 'No data for this period.' : formatTable(terminal, head, rows))

@@ -1,4 +1,4 @@
-import type { MarketListOptions } from '@muster/protocol/api/market-api.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import { Category, ENTRY_KINDS, isCluster, MARKET_SORTS } from '@muster/protocol/wire/contexts/market.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
@@ -12,7 +12,10 @@ import { formatTable } from '../../terminal/table.ts'
 /** Maximum number of search results to print. */
 const MAX_RESULTS = 50
 
-type SearchOptions = Pick<MarketListOptions, 'tag' | 'owner' | 'kind' | 'category' | 'sort'>
+type SearchOptions = Pick<
+  NonNullable<Parameters<ApiClient['market']['list']>[0]>,
+  'tag' | 'owner' | 'kind' | 'category' | 'sort'
+>
 
 /** `muster market search` */
 export function addMarketSearch(parent: Command, host: CommandHost): void {

@@ -27,7 +27,7 @@ async function withdrawVersion(deps: CliDeps, input: string, isOfCluster: boolea
     throw new CliError('usage', 'A version is required', { hint: `Use ${reference.name}@VERSION.` })
   const api = await openServer(deps)
   const { id, name } = await findPublishable(deps, api, reference, isOfCluster)
-  await api.market.withdraw(id, version, { signal: deps.signal })
+  await api.market.withdraw(id, { version, signal: deps.signal })
   deps.terminal.print(`Withdrew ${printable(name)}@${version} from the market. Existing users keep access.`)
   deps.terminal.printJson({ id, version })
   return EXIT.done

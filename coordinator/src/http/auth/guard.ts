@@ -6,6 +6,7 @@ import type { Store } from '../../store/store.ts'
 import { hashToken, type TokenKind, tokenKind } from '../../token.ts'
 import { ApiError } from '../errors/api-error.ts'
 import { readSessionCookie, SESSION_MAX_MS } from './cookie.ts'
+import { createReaderGuard } from './market-reader.ts'
 import type { AccountPrincipal } from './principal.ts'
 import { requireSameOrigin } from './same-origin.ts'
 
@@ -45,13 +46,16 @@ export interface Guards {
   agent: Guard
   /** The agent of the pairing in the path, or a user who can claim machines. */
   mailboxParty: Guard
+  /** A user who can read contexts, or anybody if the market is public. */
+  marketReader: Guard
 }
 
 /** The guards' dependencies. */
 export interface GuardDeps {
   readonly store: Store
   readonly clock: Clock
-  readonly limits: Pick<Limits, 'tokenProofMs'>
+  readonly limits: Pick<Limits, 'tokenProofMs' | 'marketReadsPerHost'>
+  readonly isMarketPublic: boolean
 }
 
 /** Creates the guards. */
@@ -101,6 +105,7 @@ export function createGuards(deps: GuardDeps): Guards {
       request.principal = await signedIn(request)
     },
     session,
+    marketReader: createReaderGuard(account('contexts:read'), deps),
     operatorSession: operator(session),
     async isStillSignedIn({ kind, credential }) {
       const now = deps.clock.now()

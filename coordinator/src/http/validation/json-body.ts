@@ -7,9 +7,6 @@ const MAX_DEPTH = 64
 /** An escaped NUL: an odd number of backslashes before `u0000`. */
 const ESCAPED_NUL = /(?<!\\)(?:\\\\)*\\u0000/
 
-/** Pattern that rejects NUL in query strings that reach the store. */
-export const NO_NUL = '^[^\\u0000]*$'
-
 /**
  * Installs a strict JSON parser. It rejects `__proto__`, `constructor.prototype`, excessive nesting, and NUL, which not
  * every database can store.

@@ -1,15 +1,6 @@
 import { Readable } from 'node:stream'
-import { Login } from '@muster/protocol/wire/accounts/accounts.ts'
-import { Group } from '@muster/protocol/wire/accounts/groups.ts'
-import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
-import {
-  AdministeredAccount,
-  AdministeredCloud,
-  AdministeredMachine,
-  AdministeredProviderList,
-  AuditLogQuery,
-  SystemStatus,
-} from '@muster/protocol/wire/coordinator/administration.ts'
+import { ADMINISTRATION_ENDPOINTS } from '@muster/protocol/api/endpoints/administration.ts'
+import { AuditLogQuery } from '@muster/protocol/wire/coordinator/administration.ts'
 import type { FastifyRequest } from 'fastify'
 import { Type } from 'typebox'
 import { deleteAccount } from '../../accounts/own-account.ts'
@@ -26,20 +17,13 @@ import {
 import { resumeAccount, suspendAccount } from '../../administration/suspension.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { ApiError } from '../../http/errors/api-error.ts'
-import { needsAccount, needsSession, noContent, problems, success } from '../../http/route-schemas.ts'
+import { needsAccount, problems } from '../../http/route-schemas.ts'
+import { createRouter } from '../../http/router.ts'
 import { readSystemStatus } from '../../operator/system-status.ts'
 import type { App, Parts } from '../../parts.ts'
 import type { Repositories } from '../../store/repositories.ts'
 
 const tags = ['administration']
-const AccountQuery = Type.Object({
-  ...PageQuery.properties,
-  login: Type.Optional(Type.String({ maxLength: 40, description: 'Substring of the sign-in name' })),
-})
-const MachineQuery = Type.Object({
-  ...PageQuery.properties,
-  hasFailed: Type.Optional(Type.Boolean({ description: 'Only machines whose last apply failed' })),
-})
 const MACHINES_RUNNING_HINT =
   'Only their owners can delete these machines. Suspend the account until they have done so.'
 const AUDIT_TYPES = { csv: 'text/csv', jsonl: 'application/jsonl' } as const
@@ -50,37 +34,21 @@ const refusals = ['not-signed-in', 'scope-missing', 'not-operator', 'cross-site'
 export function registerAdministrationRoutes(app: App, parts: Parts): void {
   const { read } = parts.store
   const { administration } = parts.store.read
-  const ByLogin = Type.Object({ login: Login })
   const change = (request: FastifyRequest): Change => {
     const { accountId: actor, requestedAt: at } = accountOf(request)
     return { actor, at }
   }
 
-  app.get('/administration/status', {
-    onRequest: parts.guards.operator('administration:read'),
-    schema: {
-      tags,
-      operationId: 'getSystemStatus',
-      summary: 'Get the coordinator’s health and the versions in use',
-      ...needsAccount('administration:read'),
-      response: { 200: success(SystemStatus, 'The checks run during the request.'), ...problems(...refusals) },
-    },
+  const route = createRouter(app, parts, 'administration')
+
+  route(ADMINISTRATION_ENDPOINTS.status, {
+    response: 'The checks run during the request.',
     handler: () => readSystemStatus(parts),
   })
 
-  app.get('/administration/clouds', {
-    onRequest: parts.guards.operator('administration:read'),
-    schema: {
-      tags,
-      operationId: 'listAllClouds',
-      summary: 'List the status of all clouds',
-      ...needsAccount('administration:read'),
-      querystring: PageQuery,
-      response: {
-        200: success(pageOf(AdministeredCloud), 'Newest first.'),
-        ...problems(...refusals, 'invalid-cursor'),
-      },
-    },
+  route(ADMINISTRATION_ENDPOINTS.clouds, {
+    response: 'Newest first.',
+    errors: ['invalid-cursor'],
     handler: (request, reply) =>
       parts.paginate(request, reply, {
         scope: ['administration', 'clouds'],
@@ -121,19 +89,9 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.get('/administration/accounts', {
-    onRequest: parts.guards.operator('administration:read'),
-    schema: {
-      tags,
-      operationId: 'listAllAccounts',
-      summary: 'List all accounts',
-      ...needsAccount('administration:read'),
-      querystring: AccountQuery,
-      response: {
-        200: success(pageOf(AdministeredAccount), 'Newest first.'),
-        ...problems(...refusals, 'invalid-cursor'),
-      },
-    },
+  route(ADMINISTRATION_ENDPOINTS.accounts, {
+    response: 'Newest first.',
+    errors: ['invalid-cursor'],
     handler: async (request, reply) => {
       const login = (request.query.login ?? '').toLowerCase()
       return parts.paginate(request, reply, {
@@ -146,19 +104,9 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.get('/administration/machines', {
-    onRequest: parts.guards.operator('administration:read'),
-    schema: {
-      tags,
-      operationId: 'listAllMachines',
-      summary: 'List the status of all machines',
-      ...needsAccount('administration:read'),
-      querystring: MachineQuery,
-      response: {
-        200: success(pageOf(AdministeredMachine), 'Newest first.'),
-        ...problems(...refusals, 'invalid-cursor'),
-      },
-    },
+  route(ADMINISTRATION_ENDPOINTS.machines, {
+    response: 'Newest first.',
+    errors: ['invalid-cursor'],
     handler: async (request, reply) => {
       const { hasFailed = false } = request.query
       return parts.paginate(request, reply, {
@@ -171,16 +119,9 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.get('/administration/groups', {
-    onRequest: parts.guards.operator('administration:read'),
-    schema: {
-      tags,
-      operationId: 'listAllGroups',
-      summary: 'List all groups',
-      ...needsAccount('administration:read'),
-      querystring: PageQuery,
-      response: { 200: success(pageOf(Group), 'Newest first.'), ...problems(...refusals, 'invalid-cursor') },
-    },
+  route(ADMINISTRATION_ENDPOINTS.groups, {
+    response: 'Newest first.',
+    errors: ['invalid-cursor'],
     handler: async (request, reply) => {
       return parts.paginate(request, reply, {
         scope: ['administration', 'groups'],
@@ -192,102 +133,45 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.get('/administration/providers', {
-    onRequest: parts.guards.operator('administration:read'),
-    schema: {
-      tags,
-      operationId: 'listIdentityProviders',
-      summary: 'List identity providers and their problems',
-      ...needsAccount('administration:read'),
-      response: {
-        200: success(AdministeredProviderList, 'Each provider is checked during the request.'),
-        ...problems(...refusals),
-      },
-    },
+  route(ADMINISTRATION_ENDPOINTS.providers, {
+    response: 'Each provider is checked during the request.',
     handler: async () => ({ items: await presentProviders(parts) }),
   })
 
   // Session only: otherwise a stolen API token could grant a permanent operator role.
-  app.put('/administration/operators/:login', {
-    onRequest: parts.guards.operatorSession,
-    schema: {
-      tags,
-      operationId: 'grantOperatorRole',
-      summary: 'Grant the operator role',
-      ...needsSession,
-      params: ByLogin,
-      response: { 204: noContent, ...problems(...refusals, 'not-found', 'account-suspended') },
-    },
-    handler: async (request, reply) => {
+  route(ADMINISTRATION_ENDPOINTS.appoint, {
+    errors: ['not-found', 'account-suspended'],
+    handler: async (request) => {
       await parts.store.write(async (tx) => {
         await appointOperator(tx, await idOf(tx, request.params.login), change(request))
       })
-      return reply.code(204).send(null)
     },
   })
 
-  app.delete('/administration/operators/:login', {
-    onRequest: parts.guards.operatorSession,
-    schema: {
-      tags,
-      operationId: 'revokeOperatorRole',
-      summary: 'Revoke the operator role',
-      ...needsSession,
-      params: ByLogin,
-      response: { 204: noContent, ...problems(...refusals, 'not-found', 'last-operator') },
-    },
-    handler: async (request, reply) => {
+  route(ADMINISTRATION_ENDPOINTS.dismiss, {
+    errors: ['not-found', 'last-operator'],
+    handler: async (request) => {
       await parts.store.write(async (tx) => {
         await dismissOperator(tx, await idOf(tx, request.params.login), change(request))
       })
-      return reply.code(204).send(null)
     },
   })
 
-  for (const [method, operationId, summary, apply] of [
-    ['PUT', 'suspendAccount', 'Suspend an account', suspendAccount],
-    ['DELETE', 'resumeAccount', 'Resume a suspended account', resumeAccount],
+  for (const [endpoint, apply] of [
+    [ADMINISTRATION_ENDPOINTS.suspend, suspendAccount],
+    [ADMINISTRATION_ENDPOINTS.resume, resumeAccount],
   ] as const) {
-    app.route({
-      method,
-      url: '/administration/accounts/:login/suspension',
-      onRequest: parts.guards.operatorSession,
-      schema: {
-        tags,
-        operationId,
-        summary,
-        ...needsSession,
-        params: ByLogin,
-        response: { 204: noContent, ...problems(...refusals, 'not-found', 'last-operator') },
-      },
-      handler: async (request, reply) => {
+    route(endpoint, {
+      errors: ['not-found', 'last-operator'],
+      handler: async (request) => {
         await parts.store.write(async (tx) => apply(tx, await idOf(tx, request.params.login), change(request)))
-        return reply.code(204).send(null)
       },
     })
   }
 
-  app.delete('/administration/accounts/:login', {
-    onRequest: parts.guards.operatorSession,
-    schema: {
-      tags,
-      operationId: 'deleteAccount',
-      summary: 'Delete an account and everything it owns',
-      ...needsSession,
-      params: ByLogin,
-      response: {
-        204: noContent,
-        ...problems(
-          ...refusals,
-          'not-found',
-          'confirmation-needed',
-          'last-operator',
-          'cluster-deployed',
-          'cloud-in-use',
-        ),
-      },
-    },
-    handler: async (request, reply) => {
+  route(ADMINISTRATION_ENDPOINTS.deleteAccount, {
+    errors: ['not-found', 'confirmation-needed', 'last-operator', 'cluster-deployed', 'cloud-in-use'],
+    handler: async (request) => {
       const { login } = request.params
       await parts.store.write(async (tx) => {
         await requireConfirmed(parts, tx.sessions, accountOf(request))
@@ -296,7 +180,6 @@ export function registerAdministrationRoutes(app: App, parts: Parts): void {
           throw new ApiError(error.code, error.message, { hint: MACHINES_RUNNING_HINT })
         })
       })
-      return reply.code(204).send(null)
     },
   })
 }

@@ -1,18 +1,11 @@
-import {
-  AcceptedReply,
-  IdentityId,
-  IdentityList,
-  NewProviderReply,
-  NewProviderRequest,
-  ProviderName,
-  ProviderRequest,
-} from '@muster/protocol/wire/accounts/providers.ts'
+import { PROVIDER_ENDPOINTS } from '@muster/protocol/api/endpoints/providers.ts'
+import { ProviderName } from '@muster/protocol/wire/accounts/providers.ts'
 import { Type } from 'typebox'
 import { requireConfirmed } from '../../accounts/sessions.ts'
 import { readBrowserCookie, setBrowserCookie, setSessionCookie } from '../../http/auth/cookie.ts'
 import { accountOf } from '../../http/auth/guard.ts'
-import { refuseCrossSite } from '../../http/auth/same-origin.ts'
-import { needsAccount, needsSession, noContent, problems, success } from '../../http/route-schemas.ts'
+import { problems, success } from '../../http/route-schemas.ts'
+import { createRouter } from '../../http/router.ts'
 import type { App, Parts } from '../../parts.ts'
 import { listIdentities, removeIdentity } from '../../providers/identities.ts'
 import { createProviderSignIn } from '../../providers/sign-in.ts'
@@ -27,23 +20,12 @@ const params = Type.Object({ provider: ProviderName })
 export function registerProviderRoutes(app: App, parts: Parts): void {
   const signIn = createProviderSignIn(parts)
 
-  app.post('/providers/:provider/requests', {
+  const route = createRouter(app, parts, 'accounts')
+
+  route(PROVIDER_ENDPOINTS.begin, {
     bodyLimit: 4096,
-    onRequest: async (request) => refuseCrossSite(request),
-    schema: {
-      tags,
-      operationId: 'startProviderSignIn',
-      summary: 'Start a sign-in with an identity provider',
-      params,
-      body: NewProviderRequest,
-      response: {
-        201: success(
-          ProviderRequest,
-          'Open the URL in the same browser. Linking an identity or reauthenticating requires a session.',
-        ),
-        ...problems('cross-site', 'unknown-provider', 'not-signed-in', 'confirmation-needed', 'provider-unavailable'),
-      },
-    },
+    response: 'Open the URL in the same browser. Linking an identity or reauthenticating requires a session.',
+    errors: ['unknown-provider', 'not-signed-in', 'confirmation-needed', 'provider-unavailable'],
     handler: async (request, reply) => {
       const { purpose } = request.body
       if (purpose !== 'sign-in') await parts.guards.session(request)
@@ -52,40 +34,25 @@ export function registerProviderRoutes(app: App, parts: Parts): void {
       const browserToken = tokenKind(known) === 'msb' ? known : issueToken('msb', parts.random)
       const url = await signIn.begin(request.params.provider, purpose, browserToken)
       if (browserToken !== known) setBrowserCookie(request, reply, browserToken)
-      return reply.code(201).send({ url })
+      return { url }
     },
   })
 
-  app.post('/providers/:provider/replies', {
+  route(PROVIDER_ENDPOINTS.accept, {
     bodyLimit: 16_384,
-    onRequest: async (request) => refuseCrossSite(request),
-    schema: {
-      tags,
-      operationId: 'completeProviderSignIn',
-      summary: 'Complete a sign-in with the identity provider’s response',
-      params,
-      body: NewProviderReply,
-      response: {
-        200: success(AcceptedReply, 'Signed in (the cookie is set), linked or confirmed.'),
-        ...problems(
-          ...([
-            'cross-site',
-            'foreign-reply',
-            'used-reply',
-            'provider-denied',
-            'registration-closed',
-            'account-suspended',
-          ] as const),
-          ...([
-            'unknown-provider',
-            'not-signed-in',
-            'identity-taken',
-            'other-identity',
-            'provider-unavailable',
-          ] as const),
-        ),
-      },
-    },
+    response: 'Signed in (the cookie is set), linked or confirmed.',
+    errors: [
+      'foreign-reply',
+      'used-reply',
+      'provider-denied',
+      'registration-closed',
+      'account-suspended',
+      'unknown-provider',
+      'not-signed-in',
+      'identity-taken',
+      'other-identity',
+      'provider-unavailable',
+    ],
     handler: async (request, reply) => {
       const { provider } = request.params
       const accepted = await signIn.accept(provider, request.body.query, visitorOf(request), async () => {
@@ -101,35 +68,16 @@ export function registerProviderRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.get('/identities', {
-    onRequest: parts.guards.account('account:read'),
-    schema: {
-      tags,
-      operationId: 'listIdentities',
-      summary: 'List the account’s sign-in methods',
-      ...needsAccount('account:read'),
-      response: { 200: success(IdentityList, 'Oldest first.'), ...problems('not-signed-in', 'scope-missing') },
-    },
+  route(PROVIDER_ENDPOINTS.identities, {
+    response: 'Oldest first.',
     handler: async (request) => listIdentities(parts, accountOf(request)),
   })
 
-  app.delete('/identities/:id', {
-    onRequest: parts.guards.session,
-    schema: {
-      tags,
-      operationId: 'unlinkIdentity',
-      summary: 'Unlink an identity from the account',
-      ...needsSession,
-      params: Type.Object({ id: IdentityId }),
-      response: {
-        204: noContent,
-        ...problems('not-signed-in', 'scope-missing', 'cross-site', 'not-found', 'last-identity'),
-      },
-    },
-    handler: async (request, reply) => {
+  route(PROVIDER_ENDPOINTS.removeIdentity, {
+    errors: ['not-found', 'last-identity'],
+    handler: async (request) => {
       const { accountId } = accountOf(request)
       await parts.store.write((tx) => removeIdentity(parts, tx, accountId, request.params.id))
-      return reply.code(204).send(null)
     },
   })
   void app.register((scope, _options, done) => {

@@ -26,13 +26,13 @@ export async function presentSession(parts: Parts, principal: AccountPrincipal):
   }
 }
 
-/** Responds to a successful sign-in and sets the session cookie. */
+/** Sets the session cookie after a successful sign-in, and returns the response. */
 export async function sendNewSession(
   parts: Parts,
   request: FastifyRequest,
   reply: FastifyReply,
   { token, principal }: StartedSession,
-): Promise<FastifyReply> {
+): Promise<Session> {
   setSessionCookie(request, reply, token)
-  return reply.code(201).send(await presentSession(parts, principal))
+  return await presentSession(parts, principal)
 }

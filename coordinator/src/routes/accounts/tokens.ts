@@ -1,55 +1,31 @@
-import { ApiToken, IssuedToken, NewToken, TokenId } from '@muster/protocol/wire/accounts/accounts.ts'
-import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
-import { Type } from 'typebox'
+import { ACCOUNT_ENDPOINTS } from '@muster/protocol/api/endpoints/accounts.ts'
 import { issueApiToken, presentToken, revokeApiToken } from '../../accounts/tokens.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { notFound } from '../../http/errors/api-error.ts'
-import { needsAccount, needsSession, noContent, problems, success } from '../../http/route-schemas.ts'
+import { createRouter } from '../../http/router.ts'
 import type { App, Parts } from '../../parts.ts'
-
-const tags = ['tokens']
 
 /**
  * Registers the routes for API tokens. Creating and revoking require a session, so that a token cannot extend its own
  * scope or lifetime.
  */
 export function registerTokenRoutes(app: App, parts: Parts): void {
-  const onRequest = parts.guards.session
+  const route = createRouter(app, parts, 'tokens')
 
-  app.post('/tokens', {
+  route(ACCOUNT_ENDPOINTS.createToken, {
     bodyLimit: 4096,
-    onRequest,
-    schema: {
-      tags,
-      operationId: 'createToken',
-      summary: 'Create an API token',
-      ...needsSession,
-      body: NewToken,
-      response: {
-        201: success(IssuedToken, 'The token is shown only once.'),
-        ...problems('not-signed-in', 'scope-missing', 'cross-site', 'too-many'),
-      },
-    },
-    handler: async (request, reply) => {
+    response: 'The token is shown only once.',
+    errors: ['too-many'],
+    handler: async (request) => {
       const { accountId } = accountOf(request)
       const issued = await parts.store.write((tx) => issueApiToken(parts, tx, accountId, request.body))
-      return reply.code(201).send(issued)
+      return issued
     },
   })
 
-  app.get('/tokens', {
-    onRequest: parts.guards.account('account:read'),
-    schema: {
-      tags,
-      operationId: 'listTokens',
-      summary: 'List API tokens',
-      ...needsAccount('account:read'),
-      querystring: PageQuery,
-      response: {
-        200: success(pageOf(ApiToken), 'Newest first.'),
-        ...problems('not-signed-in', 'scope-missing', 'invalid-cursor'),
-      },
-    },
+  route(ACCOUNT_ENDPOINTS.listTokens, {
+    response: 'Newest first.',
+    errors: ['invalid-cursor'],
     handler: async (request, reply) => {
       const by = accountOf(request)
       const { accountId } = by
@@ -63,21 +39,12 @@ export function registerTokenRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.delete('/tokens/:id', {
-    onRequest,
-    schema: {
-      tags,
-      operationId: 'revokeToken',
-      summary: 'Revoke an API token',
-      ...needsSession,
-      params: Type.Object({ id: TokenId }),
-      response: { 204: noContent, ...problems('not-signed-in', 'scope-missing', 'cross-site', 'not-found') },
-    },
-    handler: async (request, reply) => {
+  route(ACCOUNT_ENDPOINTS.revokeToken, {
+    errors: ['not-found'],
+    handler: async (request) => {
       const { accountId } = accountOf(request)
       const done = await parts.store.write((tx) => revokeApiToken(parts, tx, accountId, request.params.id))
       if (!done) throw notFound()
-      return reply.code(204).send(null)
     },
   })
 }

@@ -1,35 +1,24 @@
 import { summarizeStatus } from '@muster/clusters/status/cluster-status.ts'
+import { CLUSTER_ENDPOINTS } from '@muster/protocol/api/endpoints/clusters.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
-import { ClusterMachines, ClusterStatus } from '@muster/protocol/wire/clusters/cluster-status.ts'
-import { ClusterId } from '@muster/protocol/wire/clusters/clusters.ts'
-import { ClusterOverview } from '@muster/protocol/wire/clusters/overview.ts'
-import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
-import { Type } from 'typebox'
+import type { ClusterMachines } from '@muster/protocol/wire/clusters/cluster-status.ts'
 import { findAdministered } from '../../clusters/administrators.ts'
 import { readOverview } from '../../clusters/read-overview.ts'
 import { readStatus } from '../../clusters/read-status.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { notFound } from '../../http/errors/api-error.ts'
-import { needsAccount, problems, success } from '../../http/route-schemas.ts'
+import { createRouter } from '../../http/router.ts'
 import type { App, Parts } from '../../parts.ts'
 import type { StoredCluster } from '../../store/clusters/clusters.ts'
 
 /** Registers the routes for the status, the overview and the machines of clusters. */
 export function registerClusterMachineRoutes(app: App, parts: Parts): void {
   const { read } = parts.store
-  app.get('/clusters/:id/status', {
-    onRequest: parts.guards.account('clusters:read'),
-    schema: {
-      tags: ['clusters'],
-      operationId: 'getClusterStatus',
-      summary: 'Get the status of a cluster and of each of its machines',
-      ...needsAccount('clusters:read'),
-      params: Type.Object({ id: ClusterId }),
-      response: {
-        200: success(ClusterStatus, 'Each status has a state, a reason, a start time and the next steps.'),
-        ...problems('not-signed-in', 'scope-missing', 'cross-site', 'not-found'),
-      },
-    },
+  const route = createRouter(app, parts, 'clusters')
+
+  route(CLUSTER_ENDPOINTS.status, {
+    response: 'Each status has a state, a reason, a start time and the next steps.',
+    errors: ['not-found'],
     handler: async (request) => {
       const by = accountOf(request)
       const status = await readStatus(parts, await findAdministered(read, by, request.params.id), by)
@@ -38,19 +27,9 @@ export function registerClusterMachineRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.get('/clusters/:id/overview', {
-    onRequest: parts.guards.account('clusters:read'),
-    schema: {
-      tags: ['clusters'],
-      operationId: 'getClusterOverview',
-      summary: 'Get a cluster’s health, ssh command, jobs, costs and machines',
-      ...needsAccount('clusters:read'),
-      params: Type.Object({ id: ClusterId }),
-      response: {
-        200: success(ClusterOverview, 'A part that is no longer updated has `staleSince`.'),
-        ...problems('not-signed-in', 'scope-missing', 'cross-site', 'not-found'),
-      },
-    },
+  route(CLUSTER_ENDPOINTS.overview, {
+    response: 'A part that is no longer updated has `staleSince`.',
+    errors: ['not-found'],
     handler: async (request) => {
       const by = accountOf(request)
       const overview = await readOverview(parts, await findAdministered(read, by, request.params.id), by)
@@ -59,19 +38,9 @@ export function registerClusterMachineRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.get('/cluster-overviews', {
-    onRequest: parts.guards.account('clusters:read'),
-    schema: {
-      tags: ['clusters'],
-      operationId: 'listClusterOverviews',
-      summary: 'List the overviews of all clusters',
-      ...needsAccount('clusters:read'),
-      querystring: PageQuery,
-      response: {
-        200: success(pageOf(ClusterOverview), 'One item per cluster that you own or co-administer, newest first.'),
-        ...problems('not-signed-in', 'scope-missing', 'cross-site', 'invalid-cursor'),
-      },
-    },
+  route(CLUSTER_ENDPOINTS.overviews, {
+    response: 'One item per cluster that you own or co-administer, newest first.',
+    errors: ['invalid-cursor'],
     handler: async (request, reply) => {
       const by = accountOf(request)
       return parts.paginate(request, reply, {
@@ -87,19 +56,9 @@ export function registerClusterMachineRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.get('/cluster-machines', {
-    onRequest: parts.guards.account('clusters:read'),
-    schema: {
-      tags: ['clusters'],
-      operationId: 'listClusterMachines',
-      summary: 'List the machines of all clusters, whether launched in a cloud or joined manually',
-      ...needsAccount('clusters:read'),
-      querystring: PageQuery,
-      response: {
-        200: success(pageOf(ClusterMachines), 'One item per cluster that you own or co-administer, newest first.'),
-        ...problems('not-signed-in', 'scope-missing', 'cross-site', 'invalid-cursor'),
-      },
-    },
+  route(CLUSTER_ENDPOINTS.machines, {
+    response: 'One item per cluster that you own or co-administer, newest first.',
+    errors: ['invalid-cursor'],
     handler: async (request, reply) => {
       const { accountId } = accountOf(request)
       return parts.paginate(request, reply, {

@@ -1,41 +1,22 @@
-import { ClusterId, ClusterVersion, ClusterVersionInfo } from '@muster/protocol/wire/clusters/clusters.ts'
-import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
-import { VersionNumber } from '@muster/protocol/wire/contexts/contexts.ts'
-import { Type } from 'typebox'
+import { CLUSTER_ENDPOINTS } from '@muster/protocol/api/endpoints/clusters.ts'
 import { findReadableCluster } from '../../clusters/readable-cluster.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { notFound } from '../../http/errors/api-error.ts'
-import { needsAccount, problems, success } from '../../http/route-schemas.ts'
+import { createRouter } from '../../http/router.ts'
 import type { App, Parts } from '../../parts.ts'
 import { wireTime } from '../../wire-time.ts'
 
-const tags = ['clusters']
-const ById = Type.Object({ id: ClusterId })
-const ByVersion = Type.Object({ id: ClusterId, version: VersionNumber })
-const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
-
 /** Registers the routes for the version history of cluster definitions. */
-export function registerClusterVersionRoutes(app: App, { guards, store, paginate }: Parts): void {
-  const onRequest = guards.account('clusters:read')
+export function registerClusterVersionRoutes(app: App, parts: Parts): void {
+  const { store, paginate } = parts
   const { read } = store
 
-  app.get('/clusters/:id/versions', {
-    onRequest,
-    schema: {
-      tags,
-      operationId: 'listClusterVersions',
-      summary: 'List the versions of a definition',
-      ...needsAccount('clusters:read'),
-      params: ById,
-      querystring: PageQuery,
-      response: {
-        200: success(
-          pageOf(ClusterVersionInfo),
-          'Newest first. For another user’s cluster: the latest version, published versions, and versions that you copied.',
-        ),
-        ...problems(...account, 'invalid-cursor'),
-      },
-    },
+  const route = createRouter(app, parts, 'clusters')
+
+  route(CLUSTER_ENDPOINTS.listVersions, {
+    response:
+      'Newest first. For another user’s cluster: the latest version, published versions, and versions that you copied.',
+    errors: ['not-found', 'invalid-cursor'],
     handler: async (request, reply) => {
       const { id } = request.params
       const { versions } = await findReadableCluster(read, accountOf(request), id)
@@ -49,16 +30,9 @@ export function registerClusterVersionRoutes(app: App, { guards, store, paginate
     },
   })
 
-  app.get('/clusters/:id/versions/:version', {
-    onRequest,
-    schema: {
-      tags,
-      operationId: 'getClusterVersion',
-      summary: 'Get a version of a definition',
-      ...needsAccount('clusters:read'),
-      params: ByVersion,
-      response: { 200: success(ClusterVersion, 'Versions are immutable.'), ...problems(...account) },
-    },
+  route(CLUSTER_ENDPOINTS.version, {
+    response: 'Versions are immutable.',
+    errors: ['not-found'],
     handler: async (request) => {
       const { id, version } = request.params
       const { versions, show } = await findReadableCluster(read, accountOf(request), id)

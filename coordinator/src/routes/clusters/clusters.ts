@@ -1,19 +1,8 @@
 import { summarizeStatus } from '@muster/clusters/status/cluster-status.ts'
 import { isPeerId } from '@muster/mesh/trust/peer-id.ts'
-import { ClusterMesh } from '@muster/protocol/wire/clusters/cluster-mesh.ts'
-import {
-  Cluster,
-  ClusterDefinition,
-  ClusterId,
-  JoinToken,
-  NewCluster,
-  NewClusterMachine,
-  PeerId,
-} from '@muster/protocol/wire/clusters/clusters.ts'
-import { MemberNetworks } from '@muster/protocol/wire/clusters/member-networks.ts'
-import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
+import { CLUSTER_ENDPOINTS } from '@muster/protocol/api/endpoints/clusters.ts'
+import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { FastifyRequest } from 'fastify'
-import { Type } from 'typebox'
 import { accessOf, type Caller, decideAccess, type Permission } from '../../access.ts'
 import { findAdministered } from '../../clusters/administrators.ts'
 import { createAuthorizeMachine } from '../../clusters/authorize.ts'
@@ -28,11 +17,10 @@ import { accountOf } from '../../http/auth/guard.ts'
 import { ApiError, notFound } from '../../http/errors/api-error.ts'
 import { etagOf, requireMatch } from '../../http/etag.ts'
 import { createIdempotencyGuard } from '../../http/idempotency.ts'
-import { IdempotencyKey, IfMatch, needsAccount, noContent, problems, success } from '../../http/route-schemas.ts'
-import { NO_NUL } from '../../http/validation/json-body.ts'
+import { createRouter } from '../../http/router.ts'
 import { readPublishedCluster } from '../../market/published-cluster.ts'
 import type { App, Parts } from '../../parts.ts'
-import { OwnerQuery, ownerFilterOf } from '../../sharing/owner-filter.ts'
+import { ownerFilterOf } from '../../sharing/owner-filter.ts'
 import { readPerson } from '../../sharing/person.ts'
 import { requireRight } from '../../sharing/require-right.ts'
 import type { StoredCluster } from '../../store/clusters/clusters.ts'
@@ -41,18 +29,6 @@ import type { Repositories } from '../../store/repositories.ts'
 /** Body limit for a definition with the maximum number of services and clouds, and long commands and addresses. */
 const BODY_LIMIT = 1_000_000
 const SMALL_BODY = 16_384
-const tags = ['clusters']
-const ById = Type.Object({ id: ClusterId })
-const ByMember = Type.Object({ id: ClusterId, peer: PeerId })
-const ListQuery = Type.Object({
-  ...PageQuery.properties,
-  name: Type.Optional(Type.String({ maxLength: 63, pattern: NO_NUL, description: 'Exact name' })),
-  ...OwnerQuery.properties,
-})
-const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
-const keyed = ['idempotency-key-missing', 'idempotency-key-reused', 'request-in-flight'] as const
-const matched = ['precondition-required', 'precondition-failed'] as const
-const saved = ['mesh-off', 'invalid-cluster', 'too-large', 'quota-exceeded'] as const
 
 /** Registers the routes for clusters: their definitions, which can be shared, and their members, which cannot. */
 export function registerClusterRoutes(app: App, parts: Parts): void {
@@ -61,16 +37,11 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
   const runIdempotent = createIdempotencyGuard(parts)
   const authorize = createAuthorizeMachine(parts)
 
-  app.get('/clusters', {
-    onRequest: parts.guards.account('clusters:read'),
-    schema: {
-      tags,
-      operationId: 'listClusters',
-      summary: 'List clusters',
-      ...needsAccount('clusters:read'),
-      querystring: ListQuery,
-      response: { 200: success(pageOf(Cluster), 'Newest first.'), ...problems(...account, 'invalid-cursor') },
-    },
+  const route = createRouter(app, parts, 'clusters')
+
+  route(CLUSTER_ENDPOINTS.list, {
+    response: 'Newest first.',
+    errors: ['not-found', 'invalid-cursor'],
     handler: async (request, reply) => {
       const by = accountOf(request)
       const access = decideAccess(await readPerson(read, by), 'read')
@@ -90,16 +61,9 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.get('/clusters/:id', {
-    onRequest: parts.guards.account('clusters:read'),
-    schema: {
-      tags,
-      operationId: 'getCluster',
-      summary: 'Get a cluster and its definition',
-      ...needsAccount('clusters:read'),
-      params: ById,
-      response: { 200: success(Cluster, 'With its ETag.'), ...problems(...account) },
-    },
+  route(CLUSTER_ENDPOINTS.get, {
+    response: 'With its ETag.',
+    errors: ['not-found'],
     handler: async (request, reply) => {
       const by = accountOf(request)
       const { id } = request.params
@@ -112,19 +76,9 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.get('/clusters/:id/mesh', {
-    onRequest: parts.guards.account('clusters:read'),
-    schema: {
-      tags,
-      operationId: 'getClusterMesh',
-      summary: 'Get the coordinator’s view of a cluster’s members, services and connections',
-      ...needsAccount('clusters:read'),
-      params: ById,
-      response: {
-        200: success(ClusterMesh, 'The current state; ages are in milliseconds.'),
-        ...problems(...account, 'mesh-off', 'key-changed'),
-      },
-    },
+  route(CLUSTER_ENDPOINTS.mesh, {
+    response: 'The current state; ages are in milliseconds.',
+    errors: ['not-found', 'mesh-off', 'key-changed'],
     handler: async (request) => {
       const cluster = await findAdministered(read, accountOf(request), request.params.id)
       const meshes = requireMeshes(parts)
@@ -142,16 +96,9 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.get('/clusters/:id/network', {
-    onRequest: parts.guards.account('clusters:read'),
-    schema: {
-      tags,
-      operationId: 'getClusterNetwork',
-      summary: 'Query the network paths of the machines that were joined by hand',
-      ...needsAccount('clusters:read'),
-      params: ById,
-      response: { 200: success(MemberNetworks, 'Their reports. It takes up to 5 seconds.'), ...problems(...account) },
-    },
+  route(CLUSTER_ENDPOINTS.network, {
+    response: 'Their reports. It takes up to 5 seconds.',
+    errors: ['not-found'],
     handler: async (request) => {
       const cluster = await findAdministered(read, accountOf(request), request.params.id)
       const node = parts.meshes?.node(cluster.id)
@@ -159,46 +106,32 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.post('/clusters', {
+  route(CLUSTER_ENDPOINTS.create, {
     bodyLimit: BODY_LIMIT,
-    onRequest: parts.guards.account('clusters:write'),
-    schema: {
-      tags,
-      operationId: 'createCluster',
-      summary: 'Create a cluster with version 1 of its definition',
-      ...needsAccount('clusters:write'),
-      headers: IdempotencyKey,
-      body: NewCluster,
-      response: {
-        201: success(Cluster, 'With its ETag.'),
-        ...problems(...account, ...saved, ...keyed, 'cluster-name-taken', 'too-many'),
-      },
-    },
+    response: 'With its ETag.',
+    errors: [
+      'not-found',
+      'mesh-off',
+      'invalid-cluster',
+      'too-large',
+      'quota-exceeded',
+      'request-in-flight',
+      'cluster-name-taken',
+      'too-many',
+    ],
     handler: async (request, reply) => {
       const { accountId } = accountOf(request)
       const made = await runIdempotent(request, reply, accountId, (tx) =>
         createCluster(parts, tx, accountId, request.body),
       )
-      return reply.send(made)
+      return made
     },
   })
 
-  app.put('/clusters/:id/definition', {
+  route(CLUSTER_ENDPOINTS.define, {
     bodyLimit: BODY_LIMIT,
-    onRequest: parts.guards.account('clusters:write'),
-    schema: {
-      tags,
-      operationId: 'updateClusterDefinition',
-      summary: 'Save a new version of the definition; it takes effect once a client signs it',
-      ...needsAccount('clusters:write'),
-      params: ById,
-      headers: IfMatch,
-      body: ClusterDefinition,
-      response: {
-        200: success(Cluster, 'With the new ETag.'),
-        ...problems(...account, 'right-missing', ...matched, ...saved),
-      },
-    },
+    response: 'With the new ETag.',
+    errors: ['not-found', 'right-missing', 'mesh-off', 'invalid-cluster', 'too-large', 'quota-exceeded'],
     handler: async (request, reply) => {
       const by = accountOf(request)
       const presented = await store.write(async (tx) => {
@@ -213,60 +146,29 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.delete('/clusters/:id', {
-    onRequest: parts.guards.account('clusters:write'),
-    schema: {
-      tags,
-      operationId: 'deleteCluster',
-      summary: 'Delete a cluster; manually joined members keep running',
-      ...needsAccount('clusters:write'),
-      params: ById,
-      headers: IfMatch,
-      response: { 204: noContent, ...problems(...account, ...matched, 'cluster-deployed') },
-    },
-    handler: async (request, reply) => {
+  route(CLUSTER_ENDPOINTS.remove, {
+    errors: ['not-found', 'cluster-deployed'],
+    handler: async (request) => {
       await store.write(async (tx) => deleteCluster(parts, tx, await matchedCluster(tx, request, request.params.id)))
       await parts.meshes?.refresh()
-      return reply.code(204).send(null)
     },
   })
 
-  app.post('/clusters/:id/machines', {
+  route(CLUSTER_ENDPOINTS.authorize, {
     bodyLimit: SMALL_BODY,
-    onRequest: parts.guards.account('clusters:write'),
-    schema: {
-      tags,
-      operationId: 'createJoinToken',
-      summary: 'Create a join token for one machine',
-      ...needsAccount('clusters:write'),
-      params: ById,
-      body: NewClusterMachine,
-      response: {
-        201: success(JoinToken, 'The token is shown only once, admits one machine and expires after an hour.'),
-        ...problems(...account, 'mesh-off', 'not-signed', 'key-changed', 'no-such-slot', 'no-free-slot', 'too-many'),
-      },
-    },
+    response: 'The token is shown only once, admits one machine and expires after an hour.',
+    errors: ['not-found', 'mesh-off', 'not-signed', 'key-changed', 'no-such-slot', 'no-free-slot', 'too-many'],
     handler: async (request, reply) => {
       const cluster = await findCluster(parts.store.read, request, request.params.id)
       const authorized = await authorize(cluster, request.body)
-      return reply.code(201).header('cache-control', 'no-store').send(authorized)
+      reply.header('cache-control', 'no-store')
+      return authorized
     },
   })
 
-  app.delete('/clusters/:id/members/:peer', {
-    onRequest: parts.guards.account('clusters:write'),
-    schema: {
-      tags,
-      operationId: 'revokeClusterMember',
-      summary: 'Revoke a member permanently',
-      ...needsAccount('clusters:write'),
-      params: ByMember,
-      response: {
-        204: noContent,
-        ...problems(...account, 'mesh-off', 'key-changed', 'not-hand-joined', 'too-many-revoked'),
-      },
-    },
-    handler: async (request, reply) => {
+  route(CLUSTER_ENDPOINTS.revoke, {
+    errors: ['not-found', 'mesh-off', 'key-changed', 'not-hand-joined', 'too-many-revoked'],
+    handler: async (request) => {
       const { id, peer } = request.params
       await parts.store.write(async (tx) => {
         const cluster = await findCluster(tx, request, id)
@@ -274,7 +176,6 @@ export function registerClusterRoutes(app: App, parts: Parts): void {
         await revokeMember(parts, tx, cluster, peer)
       })
       await parts.meshes?.refresh()
-      return reply.code(204).send(null)
     },
   })
 }

@@ -1,14 +1,12 @@
-import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
-import { Machine, MachineChange, MachineId } from '@muster/protocol/wire/machines/machines.ts'
-import { ExchangeResponse, MAX_EXCHANGED_CHARS, MachineExchange } from '@muster/protocol/wire/machines/orders.ts'
+import { MACHINE_ENDPOINTS } from '@muster/protocol/api/endpoints/machines.ts'
+import { MAX_EXCHANGED_CHARS } from '@muster/protocol/wire/machines/orders.ts'
 import type { FastifyRequest } from 'fastify'
-import { Type } from 'typebox'
 import { accessOf } from '../../access.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { closedSignal } from '../../http/closed-signal.ts'
 import { notFound } from '../../http/errors/api-error.ts'
 import { allowMatch, etagOf, requireMatch } from '../../http/etag.ts'
-import { IfMatch, needsAccount, needsMachine, noContent, problems, success } from '../../http/route-schemas.ts'
+import { createRouter } from '../../http/router.ts'
 import { presentMachine } from '../../machines/present.ts'
 import { createExchange } from '../../orders/exchange.ts'
 import type { App, Parts } from '../../parts.ts'
@@ -21,10 +19,6 @@ import { machineTopic } from '../../topics.ts'
 const SMALL_BODY = 16_384
 /** Body limit for the largest batch of order responses, plus the status. */
 const EXCHANGE_BODY = MAX_EXCHANGED_CHARS + 32_768
-const tags = ['machines']
-const ById = Type.Object({ id: MachineId })
-const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found'] as const
-const matched = ['precondition-required', 'precondition-failed'] as const
 
 /** Registers the routes for paired machines. */
 export function registerMachineRoutes(app: App, parts: Parts): void {
@@ -43,16 +37,11 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
     tx.notify(machineTopic(machine.id))
   }
 
-  app.get('/machines', {
-    onRequest: parts.guards.account('machines:read'),
-    schema: {
-      tags,
-      operationId: 'listMachines',
-      summary: 'List machines',
-      ...needsAccount('machines:read'),
-      querystring: PageQuery,
-      response: { 200: success(pageOf(Machine), 'Newest first.'), ...problems(...account, 'invalid-cursor') },
-    },
+  const route = createRouter(app, parts, 'machines')
+
+  route(MACHINE_ENDPOINTS.list, {
+    response: 'Newest first.',
+    errors: ['not-found', 'invalid-cursor'],
     handler: async (request, reply) => {
       const by = accountOf(request)
       return parts.paginate(request, reply, {
@@ -65,16 +54,9 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.get('/machines/:id', {
-    onRequest: parts.guards.account('machines:read'),
-    schema: {
-      tags,
-      operationId: 'getMachine',
-      summary: 'Get a machine',
-      ...needsAccount('machines:read'),
-      params: ById,
-      response: { 200: success(Machine, 'With the ETag of its name.'), ...problems(...account) },
-    },
+  route(MACHINE_ENDPOINTS.get, {
+    response: 'With the ETag of its name.',
+    errors: ['not-found'],
     handler: async (request, reply) => {
       const machine = await findMachine(read, request, request.params.id)
       reply.header('etag', etagOf(machine.id, machine.revision))
@@ -82,19 +64,10 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.patch('/machines/:id', {
+  route(MACHINE_ENDPOINTS.change, {
     bodyLimit: SMALL_BODY,
-    onRequest: parts.guards.account('machines:write'),
-    schema: {
-      tags,
-      operationId: 'renameMachine',
-      summary: 'Rename a machine',
-      ...needsAccount('machines:write'),
-      params: ById,
-      headers: IfMatch,
-      body: MachineChange,
-      response: { 200: success(Machine, 'With its new ETag.'), ...problems(...account, ...matched) },
-    },
+    response: 'With its new ETag.',
+    errors: ['not-found'],
     handler: async (request, reply) => {
       const machine = await store.write(async (tx) => {
         const found = await findMachine(tx, request, request.params.id)
@@ -114,59 +87,30 @@ export function registerMachineRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.delete('/machines/:id', {
-    onRequest: parts.guards.account('machines:write'),
-    schema: {
-      tags,
-      operationId: 'forgetMachine',
-      summary: 'Forget a machine and revoke its token',
-      ...needsAccount('machines:write'),
-      params: ById,
-      headers: IfMatch,
-      response: { 204: noContent, ...problems(...account, 'precondition-failed') },
-    },
-    handler: async (request, reply) => {
+  route(MACHINE_ENDPOINTS.forget, {
+    errors: ['not-found'],
+    handler: async (request) => {
       await store.write(async (tx) => {
         const found = await findMachine(tx, request, request.params.id)
         allowMatch(request, etagOf(found.id, found.revision))
         await forget(tx, found, accountOf(request).accountId)
       })
-      return reply.code(204).send(null)
     },
   })
 
-  app.delete('/machines/self', {
-    onRequest: parts.guards.machine,
-    schema: {
-      tags,
-      operationId: 'forgetOwnMachine',
-      summary: 'Forget the calling machine and revoke its token',
-      ...needsMachine,
-      response: { 204: noContent, ...problems('not-signed-in') },
-    },
-    handler: async (request, reply) => {
+  route(MACHINE_ENDPOINTS.forgetSelf, {
+    handler: async (request) => {
       await store.write(async (tx) => {
         const machine = await tx.machines.byToken(callingMachine(request).tokenHash)
         if (machine !== undefined) await forget(tx, machine, machine.id)
       })
-      return reply.code(204).send(null)
     },
   })
 
-  app.post('/machines/self/exchange', {
+  route(MACHINE_ENDPOINTS.exchange, {
     bodyLimit: EXCHANGE_BODY,
-    onRequest: parts.guards.machine,
-    schema: {
-      tags,
-      operationId: 'exchangeMachineStatus',
-      summary: 'Report machine status and order responses, and long-poll for orders',
-      ...needsMachine,
-      body: MachineExchange,
-      response: {
-        200: success(ExchangeResponse, 'Pending work; empty if the poll timed out.'),
-        ...problems('not-signed-in', 'too-large', 'too-many-streams'),
-      },
-    },
+    response: 'Pending work; empty if the poll timed out.',
+    errors: ['too-large', 'too-many-streams'],
     handler: (request, reply) => {
       const reserve = (bytes: number) => parts.traffic.send(request, reply, bytes)
       const release = () => parts.traffic.release(request)

@@ -1,64 +1,25 @@
-import { Login } from '@muster/protocol/wire/accounts/accounts.ts'
-import { PageQuery, pageOf } from '@muster/protocol/wire/common.ts'
-import {
-  Category,
-  ENTRY_KINDS,
-  EntryId,
-  MARKET_SORTS,
-  MarketEntry,
-  MarketEntryDetails,
-  Tag,
-} from '@muster/protocol/wire/contexts/market.ts'
+import { MARKET_ENDPOINTS } from '@muster/protocol/api/endpoints/market.ts'
+import type { MarketEntryDetails } from '@muster/protocol/wire/contexts/market.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
-import { Type } from 'typebox'
 import type { Caller } from '../../access.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { notFound } from '../../http/errors/api-error.ts'
-import { needsAccount, problems, success } from '../../http/route-schemas.ts'
-import { NO_NUL } from '../../http/validation/json-body.ts'
+import { createRouter } from '../../http/router.ts'
 import { presentEntries } from '../../market/present.ts'
-import { createReaderGuard } from '../../market/reader-guard.ts'
 import { searchTerms } from '../../market/search-terms.ts'
 import type { App, Parts } from '../../parts.ts'
 import { isListed } from '../../store/market/market.ts'
 import type { Repositories } from '../../store/repositories.ts'
 
-const tags = ['market']
-const ById = Type.Object({ id: EntryId })
-const account = ['not-signed-in', 'scope-missing', 'cross-site'] as const
-const ListQuery = Type.Object({
-  ...PageQuery.properties,
-  query: Type.Optional(
-    Type.String({ description: 'Words or prefixes to match in the name, title, summary, tags or owner' }),
-  ),
-  kind: Type.Optional(Type.Enum(ENTRY_KINDS)),
-  category: Type.Optional(Category),
-  sort: Type.Optional(Type.Enum(MARKET_SORTS)),
-  tag: Type.Optional(Tag),
-  owner: Type.Optional(Login),
-  name: Type.Optional(Type.String({ maxLength: 100, pattern: NO_NUL, description: 'Exact name' })),
-})
-
 /** Registers the routes for browsing and searching the market. */
 export function registerMarketRoutes(app: App, parts: Parts): void {
   const { read } = parts.store
-  const reader = createReaderGuard(parts)
-  // In OpenAPI, an empty requirement makes authentication optional.
-  const security = [...needsAccount('contexts:read').security, ...(parts.isMarketPublic ? [{}] : [])]
 
-  app.get('/market', {
-    onRequest: reader,
-    schema: {
-      tags,
-      operationId: 'searchMarket',
-      summary: 'Search the market',
-      security,
-      querystring: ListQuery,
-      response: {
-        200: success(pageOf(MarketEntry), 'In the requested order.'),
-        ...problems(...account, 'invalid-cursor'),
-      },
-    },
+  const route = createRouter(app, parts, 'market')
+
+  route(MARKET_ENDPOINTS.list, {
+    response: 'In the requested order.',
+    errors: ['invalid-cursor'],
     handler: async (request, reply) => {
       const { query = '', tag, owner, name, kind, category, sort } = request.query
       const requested = searchTerms(query, tag)
@@ -74,19 +35,9 @@ export function registerMarketRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.get('/market/:id', {
-    onRequest: reader,
-    schema: {
-      tags,
-      operationId: 'getMarketEntry',
-      summary: 'Get a market entry',
-      security,
-      params: ById,
-      response: {
-        200: success(MarketEntryDetails, 'Its versions are at /contexts/{id}/versions, or at /clusters/{id}/versions.'),
-        ...problems(...account, 'not-found'),
-      },
-    },
+  route(MARKET_ENDPOINTS.get, {
+    response: 'Its versions are at /contexts/{id}/versions, or at /clusters/{id}/versions.',
+    errors: ['not-found'],
     handler: (request) => entryDetails(read, request.principal ? accountOf(request) : undefined, request.params.id),
   })
 }

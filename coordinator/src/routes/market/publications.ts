@@ -1,9 +1,7 @@
-import { VersionNumber } from '@muster/protocol/wire/contexts/contexts.ts'
-import { MarketEntryDetails, Publication } from '@muster/protocol/wire/contexts/market.ts'
+import { publicationEndpoints } from '@muster/protocol/api/endpoints/sharing.ts'
 import type { FastifyRequest } from 'fastify'
-import { Type } from 'typebox'
 import { accountOf } from '../../http/auth/guard.ts'
-import { needsAccount, noContent, nounOf, problems, success } from '../../http/route-schemas.ts'
+import { createRouter } from '../../http/router.ts'
 import { publishToMarket, requireNothingPrivate, withdrawFromMarket } from '../../market/publish.ts'
 import { PUBLISHED_CLUSTERS, PUBLISHED_CONTEXTS, type PublishedKind } from '../../market/published-kinds.ts'
 import type { App, Parts } from '../../parts.ts'
@@ -14,8 +12,6 @@ import { entryDetails } from './market.ts'
 
 /** Body limit for a listing with every character escaped. */
 const BODY_LIMIT = 250_000
-const tags = ['market']
-const account = ['not-signed-in', 'scope-missing', 'cross-site'] as const
 
 /** Registers the routes for publishing and withdrawing contexts and clusters. */
 export function registerPublicationRoutes(app: App, parts: Parts): void {
@@ -24,34 +20,22 @@ export function registerPublicationRoutes(app: App, parts: Parts): void {
 
 function registerKind(app: App, parts: Parts, kind: PublishedKind): void {
   const { store } = parts
-  const { path, scopes } = kind
-  const noun = nounOf(path)
-  const ById = Type.Object({ id: kind.idSchema })
+  const endpoints = publicationEndpoints(kind.collection)
 
-  app.put(`${path}/:id/publication`, {
+  const route = createRouter(app, parts, 'market')
+
+  route(endpoints.publish, {
     bodyLimit: BODY_LIMIT,
-    onRequest: parts.guards.account(scopes.write),
-    schema: {
-      tags,
-      operationId: `publish${noun}`,
-      summary: 'Publish a version in the market, or update the listing',
-      ...needsAccount(scopes.write),
-      params: ById,
-      body: Publication,
-      response: {
-        200: success(MarketEntryDetails, 'The public listing.'),
-        ...problems(
-          ...account,
-          'not-found',
-          'right-missing',
-          'sealed-context',
-          'private-values',
-          'entry-hidden',
-          'quota-exceeded',
-          'too-large',
-        ),
-      },
-    },
+    response: 'The public listing.',
+    errors: [
+      'not-found',
+      'right-missing',
+      'sealed-context',
+      'private-values',
+      'entry-hidden',
+      'quota-exceeded',
+      'too-large',
+    ],
     handler: async (request) => {
       const { id } = request.params
       // Scan outside the transaction, which would block other writes. Versions are immutable, so this is safe.
@@ -68,23 +52,13 @@ function registerKind(app: App, parts: Parts, kind: PublishedKind): void {
     },
   })
 
-  app.delete(`${path}/:id/publication`, {
-    onRequest: parts.guards.account(scopes.write),
-    schema: {
-      tags,
-      operationId: `withdraw${noun}`,
-      summary: 'Withdraw a version from the market; existing users keep it',
-      ...needsAccount(scopes.write),
-      params: ById,
-      querystring: Type.Object({ version: VersionNumber }),
-      response: { 204: noContent, ...problems(...account, 'not-found', 'right-missing') },
-    },
-    handler: async (request, reply) => {
+  route(endpoints.withdraw, {
+    errors: ['not-found', 'right-missing'],
+    handler: async (request) => {
       await store.write(async (tx) => {
         const resource = await findOwn(tx, request, kind, request.params.id)
         await withdrawFromMarket(parts, tx, accountOf(request), resource, request.query.version)
       })
-      return reply.code(204).send(null)
     },
   })
 }

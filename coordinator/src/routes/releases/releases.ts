@@ -5,42 +5,32 @@ import {
   type UserData,
   type UserDataInput,
 } from '@muster/contexts/bootstrap/user-data.ts'
+import { RELEASE_ENDPOINTS } from '@muster/protocol/api/endpoints/releases.ts'
 import { DEFAULT_CHANNEL } from '@muster/protocol/wire/releases/release-manifest.ts'
-import { IssuedUserData, NewUserData, ReleaseList } from '@muster/protocol/wire/releases/releases.ts'
+import type { NewUserData } from '@muster/protocol/wire/releases/releases.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { Type } from 'typebox'
 import type { Caller } from '../../access.ts'
 import { accountOf } from '../../http/auth/guard.ts'
 import { ApiError, notFound } from '../../http/errors/api-error.ts'
 import type { ApiErrorCode } from '../../http/errors/error-table.ts'
-import { needsAccount, problems, success } from '../../http/route-schemas.ts'
+import { problems } from '../../http/route-schemas.ts'
+import { createRouter } from '../../http/router.ts'
 import { findReadable } from '../../market/readable-context.ts'
 import type { App, Parts } from '../../parts.ts'
 import { renderInstallScript } from '../../releases/install-script.ts'
 import type { Channel } from '../../releases/release-folder.ts'
 
 const tags = ['releases']
-const account = [
-  'not-signed-in',
-  'scope-missing',
-  'cross-site',
-  'not-found',
-  'too-large',
-  'unsupported-media-type',
-] as const
-const unusable = ['no-release', 'release-broken', 'sealed-context', 'user-data-too-large', 'invalid-user-data'] as const
 /** Body limit for the join section with every character escaped, plus addresses. */
 const BODY_LIMIT = 131_072
 
 /** Registers the routes that list releases and generate user-data. */
 export function registerReleaseRoutes(app: App, parts: Parts): void {
-  app.get('/releases', {
-    schema: {
-      tags,
-      operationId: 'listReleases',
-      summary: 'List the installable releases, one per channel',
-      response: { 200: success(ReleaseList, 'Empty if this coordinator serves no releases.'), ...problems() },
-    },
+  const route = createRouter(app, parts, 'releases')
+
+  route(RELEASE_ENDPOINTS.list, {
+    response: 'Empty if this coordinator serves no releases.',
     handler: async () => {
       const channels = (await parts.releases?.channels()) ?? []
       return {
@@ -52,20 +42,20 @@ export function registerReleaseRoutes(app: App, parts: Parts): void {
     },
   })
 
-  app.post('/user-data', {
+  route(RELEASE_ENDPOINTS.userData, {
     bodyLimit: BODY_LIMIT,
-    onRequest: parts.guards.account('contexts:read'),
-    schema: {
-      tags,
-      operationId: 'generateUserData',
-      summary: 'Generate user-data that installs the agent on a stock image; nothing is stored',
-      ...needsAccount('contexts:read'),
-      body: NewUserData,
-      response: {
-        200: success(IssuedUserData, 'Anyone with access to the machine or its cloud account can read it.'),
-        ...problems(...account, 'right-missing', ...unusable),
-      },
-    },
+    response: 'Anyone with access to the machine or its cloud account can read it.',
+    errors: [
+      'not-found',
+      'too-large',
+      'unsupported-media-type',
+      'right-missing',
+      'no-release',
+      'release-broken',
+      'sealed-context',
+      'user-data-too-large',
+      'invalid-user-data',
+    ],
     handler: async (request) => {
       const { format, context, join, mirrors } = request.body
       const { release, keys } = await usableChannel(parts, request.body.channel ?? DEFAULT_CHANNEL)

@@ -1,16 +1,13 @@
-import { Audience, NewShare, ShareList } from '@muster/protocol/wire/accounts/sharing.ts'
-import { Type } from 'typebox'
+import { shareEndpoints } from '@muster/protocol/api/endpoints/sharing.ts'
 import { SHARED_CLUSTERS } from '../../clusters/shared-clusters.ts'
 import { SHARED_CONTEXTS } from '../../contexts/shared-contexts.ts'
 import { accountOf } from '../../http/auth/guard.ts'
-import { needsAccount, noContent, nounOf, problems, success } from '../../http/route-schemas.ts'
+import { createRouter } from '../../http/router.ts'
 import type { App, Parts } from '../../parts.ts'
 import type { Resource, SharedKind } from '../../sharing/kind.ts'
 import { createShares } from '../../sharing/shares.ts'
 
 const SMALL_BODY = 16_384
-const tags = ['sharing']
-const account = ['not-signed-in', 'scope-missing', 'cross-site', 'not-found', 'right-missing'] as const
 
 /** Registers the routes for shares, for each kind of resource. */
 export function registerShareRoutes(app: App, parts: Parts): void {
@@ -20,55 +17,28 @@ export function registerShareRoutes(app: App, parts: Parts): void {
 
 function registerKind<T extends Resource>(app: App, parts: Parts, kind: SharedKind<T>): void {
   const shares = createShares(parts, kind)
-  const { path, idSchema, scopes } = kind
-  const noun = nounOf(path)
-  const params = Type.Object({ id: idSchema })
+  const endpoints = shareEndpoints(kind.collection)
 
-  app.get(`${path}/:id/shares`, {
-    onRequest: parts.guards.account(scopes.read),
-    schema: {
-      tags,
-      operationId: `list${noun}Shares`,
-      summary: 'List shares',
-      ...needsAccount(scopes.read),
-      params: Type.Object({ id: idSchema }),
-      response: { 200: success(ShareList, 'Oldest first; owner only.'), ...problems(...account) },
-    },
+  const route = createRouter(app, parts, 'sharing')
+
+  route(endpoints.list, {
+    response: 'Oldest first; owner only.',
+    errors: ['not-found', 'right-missing'],
     handler: async (request) => ({ items: [...(await shares.list(accountOf(request), request.params.id))] }),
   })
 
-  app.put(`${path}/:id/shares`, {
+  route(endpoints.set, {
     bodyLimit: SMALL_BODY,
-    onRequest: parts.guards.account(scopes.write),
-    schema: {
-      tags,
-      operationId: `share${noun}`,
-      summary: 'Share with a user or group, or change their right',
-      ...needsAccount(scopes.write),
-      params,
-      body: NewShare,
-      response: { 204: noContent, ...problems(...account, 'unknown-person', 'too-many') },
-    },
-    handler: async (request, reply) => {
+    errors: ['not-found', 'right-missing', 'unknown-person', 'too-many'],
+    handler: async (request) => {
       await shares.set(accountOf(request), request.params.id, request.body)
-      return reply.code(204).send(null)
     },
   })
 
-  app.delete(`${path}/:id/shares`, {
-    onRequest: parts.guards.account(scopes.write),
-    schema: {
-      tags,
-      operationId: `unshare${noun}`,
-      summary: 'Remove a share, or leave something that is shared with you',
-      ...needsAccount(scopes.write),
-      params,
-      querystring: Type.Object({ with: Audience }),
-      response: { 204: noContent, ...problems(...account) },
-    },
-    handler: async (request, reply) => {
+  route(endpoints.end, {
+    errors: ['not-found', 'right-missing'],
+    handler: async (request) => {
       await shares.end(accountOf(request), request.params.id, request.query.with)
-      return reply.code(204).send(null)
     },
   })
 }

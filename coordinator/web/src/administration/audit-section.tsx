@@ -1,5 +1,5 @@
 import { Button, Group, NativeSelect, Stack, Text, TextInput, Title } from '@mantine/core'
-import { AUDIT_LOG_PATH } from '@muster/protocol/api/administration-api.ts'
+import { AUDIT_LOG_PATH } from '@muster/protocol/api/endpoints/administration.ts'
 import { IconDownload } from '@tabler/icons-react'
 import { useState } from 'react'
 import { HelpLink } from '../shell/help-link.tsx'

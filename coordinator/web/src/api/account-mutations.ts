@@ -26,7 +26,7 @@ export function useSignInByCode() {
   const client = useQueryClient()
   return useMutation({
     mutationFn: ({ authorization, signal }: { authorization: DeviceAuthorization; signal: AbortSignal }) =>
-      untilApproved(authorization, (code) => api.accounts.deviceSession(code, { signal }), {
+      untilApproved(authorization, (code) => api.accounts.deviceSession({ deviceCode: code }, { signal }), {
         clock: browserClock,
         signal,
       }),
@@ -90,7 +90,7 @@ export function useRevokeToken() {
 export function useApproveDevice() {
   const client = useQueryClient()
   return useMutation({
-    mutationFn: (userCode: string) => api.accounts.approveDevice(userCode),
+    mutationFn: (userCode: string) => api.accounts.approveDevice({ userCode }),
     onSuccess: () => client.invalidateQueries({ queryKey: ['tokens'] }),
   })
 }

@@ -76,7 +76,7 @@ export function clusterLogQuery(clusterId: string) {
     queryFn: async ({ client, signal }) => {
       const entries = [...(client.getQueryData<readonly ClusterLogEntry[]>(queryKey) ?? [])]
       for (;;) {
-        const more = await api.clusters.log(clusterId, entries.at(-1)?.number ?? 0, { signal })
+        const more = await api.clusters.log(clusterId, { after: entries.at(-1)?.number ?? 0, signal })
         if (more.length === 0) return entries
         entries.push(...more)
       }
@@ -90,7 +90,7 @@ export function clusterCostsQuery(clusterId: string, days: number) {
     queryKey: ['clusters', 'costs', clusterId, days],
     queryFn: ({ signal }) => {
       const since = new Date(Date.now() - (days - 1) * DAY_MS).toISOString().slice(0, 10)
-      return api.clusters.costs(clusterId, since, { signal })
+      return api.clusters.costs(clusterId, { since, signal })
     },
     refetchInterval: 600_000,
   })
@@ -100,7 +100,7 @@ export function clusterCostsQuery(clusterId: string, days: number) {
 export function clusterHistoryQuery(clusterId: string, hours: number) {
   return queryOptions({
     queryKey: ['clusters', 'history', clusterId, hours],
-    queryFn: ({ signal }) => api.clusters.history(clusterId, hours, { signal }),
+    queryFn: ({ signal }) => api.clusters.history(clusterId, { hours, signal }),
     refetchInterval: 60_000,
   })
 }

@@ -15,8 +15,8 @@ interface ProviderRedirect {
 /** Redirects to an identity provider, which sends the browser back to `/signin/with/PROVIDER`. */
 export function useRedirectToProvider() {
   return useMutation({
-    mutationFn: ({ provider, purpose }: ProviderRedirect) => api.providers.begin(provider, purpose),
-    onSuccess: (url, { next }) => {
+    mutationFn: ({ provider, purpose }: ProviderRedirect) => api.providers.begin(provider, { purpose }),
+    onSuccess: ({ url }, { next }) => {
       rememberNext(next)
       window.location.assign(url)
     },
@@ -28,7 +28,7 @@ export function useAcceptReply() {
   const client = useQueryClient()
   return useMutation({
     mutationFn: ({ provider, query }: { readonly provider: string; readonly query: string }) =>
-      api.providers.accept(provider, query),
+      api.providers.accept(provider, { query }),
     onSuccess: ({ purpose, session }: AcceptedReply) => {
       if (purpose === 'sign-in') startSession(client, session)
     },
@@ -46,5 +46,5 @@ export function useRemoveIdentity() {
 
 /** Reauthenticates the user with their password. */
 export function useConfirm() {
-  return useMutation({ mutationFn: (password: string) => api.accounts.confirm(password) })
+  return useMutation({ mutationFn: (password: string) => api.accounts.confirm({ password }) })
 }

@@ -214,7 +214,10 @@ export function pendingDeviceQuery(userCode: string) {
 export const signInCodeQuery = queryOptions({
   queryKey: ['sign-in-code'],
   queryFn: ({ signal }) => {
-    return api.accounts.startDevice('browser', browserName(navigator.userAgent).slice(0, 100), { signal })
+    return api.accounts.startDevice(
+      { kind: 'browser', clientName: browserName(navigator.userAgent).slice(0, 100) },
+      { signal },
+    )
   },
   staleTime: Number.POSITIVE_INFINITY,
   gcTime: 0,

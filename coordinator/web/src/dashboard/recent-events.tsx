@@ -12,7 +12,7 @@ export function RecentEvents({ clusters }: { readonly clusters: readonly Cluster
     queryKey: ['clusters', 'recent-events', clusters.map(({ clusterId }) => clusterId).toSorted()],
     queryFn: async ({ signal }) => {
       const logs = clusters.map(async ({ clusterId, name }) => {
-        const entries = await api.clusters.log(clusterId, 0, { last: EVENTS_PER_CLUSTER, signal })
+        const entries = await api.clusters.log(clusterId, { after: 0, last: EVENTS_PER_CLUSTER, signal })
         return entries.map((entry) => ({ ...entry, cluster: name }))
       })
       return (await Promise.all(logs)).flat()

@@ -28,7 +28,7 @@ export function invitationsQuery(id: string) {
 export function invitedQuery(token: string) {
   return queryOptions({
     queryKey: ['invited', token],
-    queryFn: ({ signal }) => api.groups.previewInvitation(token, { signal }),
+    queryFn: ({ signal }) => api.groups.previewInvitation({ token }, { signal }),
     retry: false,
     gcTime: 0,
   })

@@ -16,7 +16,7 @@ export function ListingActions({ entry }: { readonly entry: MarketEntryDetails }
   const { data: session } = useQuery(sessionQuery)
   const client = useQueryClient()
   const onSuccess = () => client.invalidateQueries({ queryKey: ['market'] })
-  const star = useMutation({ mutationFn: () => api.market.setStar(id, !isStarred), onSuccess })
+  const star = useMutation({ mutationFn: () => (!isStarred ? api.market.star(id) : api.market.unstar(id)), onSuccess })
   const setOfficial = useMutation({
     mutationFn: () => api.administration.moderate(id, { isOfficial: !isOfficial }),
     onSuccess,
@@ -57,7 +57,10 @@ export function ListingActions({ entry }: { readonly entry: MarketEntryDetails }
 function Report({ id }: { readonly id: string }) {
   const [isOpen, dialog] = useDisclosure(false)
   const [reason, setReason] = useState('')
-  const report = useMutation({ mutationFn: () => api.market.report(id, reason.trim()), onSuccess: dialog.close })
+  const report = useMutation({
+    mutationFn: () => api.market.report(id, { reason: reason.trim() }),
+    onSuccess: dialog.close,
+  })
   const submit = (event: FormEvent) => {
     event.preventDefault()
     if (reason.trim() !== '') report.mutate()

@@ -48,7 +48,7 @@ export function usePublish(id: string) {
 export function useWithdraw(id: string) {
   const client = useQueryClient()
   return useMutation({
-    mutationFn: (version: number) => api.market.withdraw(id, version),
+    mutationFn: (version: number) => api.market.withdraw(id, { version }),
     onSuccess: () => client.invalidateQueries({ queryKey: ['market'] }),
   })
 }

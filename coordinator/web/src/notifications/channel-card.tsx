@@ -81,7 +81,7 @@ export function ChannelCard({ channel }: { readonly channel: NotificationChannel
 
 function CodeForm({ id }: { readonly id: string }) {
   const [code, setCode] = useState('')
-  const confirm = useChannelChange(() => api.notifications.confirm(id, code))
+  const confirm = useChannelChange(() => api.notifications.confirm(id, { code }))
   const submit = (event: FormEvent) => {
     event.preventDefault()
     confirm.mutate()

@@ -1,4 +1,4 @@
-import type { SharesApi } from '@muster/protocol/api/shares-api.ts'
+import type { SharesApi } from '@muster/protocol/api/client.ts'
 import type { Right } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { QuerySubject } from '../api/affected-queries.ts'
 

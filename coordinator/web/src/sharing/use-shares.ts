@@ -20,7 +20,7 @@ export function useShare({ api, subject }: SharedKind, id: string) {
 export function useUnshare({ api, subject }: SharedKind, id: string) {
   const client = useQueryClient()
   return useMutation({
-    mutationFn: (name: string) => api.end(id, name),
+    mutationFn: (name: string) => api.end(id, { with: name }),
     onSuccess: () => client.invalidateQueries({ queryKey: [subject] }),
   })
 }

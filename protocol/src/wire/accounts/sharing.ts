@@ -59,3 +59,9 @@ export type Share = Static<typeof Share>
 /** `GET …/shares`, oldest first. */
 export const ShareList = Type.Object({ items: Type.Array(Share) })
 export type ShareList = Static<typeof ShareList>
+
+/** The query parameters that filter a list by owner. The default is the caller's own resources. */
+export const OwnerQuery = Type.Object({
+  owner: Type.Optional({ ...Login, description: 'Only resources of this user that you can read' }),
+  isShared: Type.Optional(Type.Boolean({ description: 'List what is shared with you instead of what you own' })),
+})

@@ -36,7 +36,7 @@ async function signIn(queries: QueryClient): Promise<void> {
   const [, code, port] = /^#code=([\w-]+)&port=(\d{1,5})$/.exec(hash) ?? []
   // At a public address, anyone could send a link that signs its recipient in to the sender's account.
   if (code === undefined || hostname !== 'localhost') throw new Error('This link is not valid')
-  startSession(queries, await api.accounts.deviceSession(code))
+  startSession(queries, await api.accounts.deviceSession({ deviceCode: code }))
   const { client, isKnown } = await ensureOwner(queries)
   window.location.replace(
     `http://127.0.0.1:${port}/?${new URLSearchParams({ code, client: isKnown ? '' : client.link() })}`,

@@ -36,7 +36,7 @@ function Invited({ token }: { readonly token: string }) {
 
 function JoinForm({ group, token }: { readonly group: Group; readonly token: string }) {
   const navigate = useNavigate()
-  const join = useGroupChange(() => api.groups.join(token))
+  const join = useGroupChange(() => api.groups.join({ token }))
   const done = ({ id }: Group) => {
     forgetLinkedInvitation()
     void navigate({ to: '/groups/$id', params: { id } })

@@ -1,15 +1,23 @@
 import type { Clock } from '@muster/runtime/time/clock.ts'
-import { hostOf } from '../address.ts'
-import type { Guard } from '../http/auth/guard.ts'
-import { ApiError, slowDown } from '../http/errors/api-error.ts'
-import type { Limit } from '../limits.ts'
-import type { Parts } from '../parts.ts'
+import type { FastifyRequest } from 'fastify'
+import { hostOf } from '../../address.ts'
+import type { Limit, Limits } from '../../limits.ts'
+import { ApiError, slowDown } from '../errors/api-error.ts'
 
 const TOO_MANY = 'Too many market requests from this address. Sign in to continue without waiting.'
 
+/** What the guard of the market needs. */
+export interface MarketReaderDeps {
+  readonly clock: Clock
+  readonly isMarketPublic: boolean
+  readonly limits: Pick<Limits, 'marketReadsPerHost'>
+}
+
 /** Admits users who can read contexts. A public market also admits anonymous visitors, with a rate limit per host. */
-export function createReaderGuard({ guards, isMarketPublic, limits, clock }: Parts): Guard {
-  const account = guards.account('contexts:read')
+export function createReaderGuard(
+  account: (request: FastifyRequest) => Promise<void>,
+  { isMarketPublic, limits, clock }: MarketReaderDeps,
+): typeof account {
   if (!isMarketPublic) return account
   const countVisit = createVisitLimit(clock, limits.marketReadsPerHost)
   return async (request) => {

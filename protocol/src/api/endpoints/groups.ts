@@ -1,0 +1,113 @@
+import { Type } from 'typebox'
+import { Login } from '../../wire/accounts/accounts.ts'
+import {
+  Group,
+  GroupId,
+  GroupList,
+  GroupMemberList,
+  InvitationId,
+  InvitationList,
+  IssuedInvitation,
+  NewGroup,
+  NewInvitation,
+  PresentedInvitation,
+} from '../../wire/accounts/groups.ts'
+import type { Endpoints } from '../endpoint.ts'
+
+const ById = Type.Object({ id: GroupId })
+
+/** Groups of users to share resources with. */
+export const GROUP_ENDPOINTS = {
+  list: {
+    id: 'listGroups',
+    route: 'GET /groups',
+    summary: 'List the account’s groups',
+    auth: 'account',
+    scopes: ['groups:read'],
+    response: GroupList,
+  },
+  members: {
+    id: 'listGroupMembers',
+    route: 'GET /groups/:id/members',
+    summary: 'List the members of a group',
+    auth: 'account',
+    scopes: ['groups:read'],
+    params: ById,
+    response: GroupMemberList,
+    returns: 'items',
+  },
+  create: {
+    id: 'createGroup',
+    route: 'POST /groups',
+    summary: 'Create a group',
+    auth: 'account',
+    scopes: ['groups:write'],
+    body: NewGroup,
+    isIdempotent: true,
+    status: 201,
+    response: Group,
+  },
+  remove: {
+    id: 'deleteGroup',
+    route: 'DELETE /groups/:id',
+    summary: 'Delete a group and all shares with it',
+    auth: 'account',
+    scopes: ['groups:write'],
+    params: ById,
+  },
+  removeMember: {
+    id: 'removeGroupMember',
+    route: 'DELETE /groups/:id/members/:login',
+    summary: 'Remove a member from a group, or leave it',
+    auth: 'account',
+    scopes: ['groups:write'],
+    params: Type.Object({ id: GroupId, login: Login }),
+  },
+  invitations: {
+    id: 'listGroupInvitations',
+    route: 'GET /groups/:id/invitations',
+    summary: 'List a group’s invitation links',
+    auth: 'account',
+    scopes: ['groups:read'],
+    params: ById,
+    response: InvitationList,
+    returns: 'items',
+  },
+  invite: {
+    id: 'createGroupInvitation',
+    route: 'POST /groups/:id/invitations',
+    summary: 'Create an invitation link',
+    auth: 'account',
+    scopes: ['groups:write'],
+    params: ById,
+    body: NewInvitation,
+    status: 201,
+    response: IssuedInvitation,
+  },
+  revokeInvitation: {
+    id: 'revokeGroupInvitation',
+    route: 'DELETE /groups/:id/invitations/:invitation',
+    summary: 'Revoke an invitation link; existing members stay',
+    auth: 'account',
+    scopes: ['groups:write'],
+    params: Type.Object({ id: GroupId, invitation: InvitationId }),
+  },
+  previewInvitation: {
+    id: 'previewGroupInvitation',
+    route: 'POST /group-invitations/preview',
+    summary: 'Preview the group of an invitation',
+    auth: 'account',
+    scopes: ['groups:write'],
+    body: PresentedInvitation,
+    response: Group,
+  },
+  join: {
+    id: 'acceptGroupInvitation',
+    route: 'POST /group-invitations/accept',
+    summary: 'Join a group',
+    auth: 'account',
+    scopes: ['groups:write'],
+    body: PresentedInvitation,
+    response: Group,
+  },
+} as const satisfies Endpoints

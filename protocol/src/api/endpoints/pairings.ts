@@ -1,0 +1,95 @@
+import { Type } from 'typebox'
+import {
+  Claim,
+  ClaimId,
+  CompletedPairing,
+  CompletePairing,
+  IssuedPairing,
+  Mailbox,
+  MailboxQuery,
+  NewClaim,
+  NewMessage,
+  NewPairing,
+  PairingId,
+  PostedMessage,
+  RejectClaim,
+} from '../../wire/machines/pairings.ts'
+import type { Endpoints } from '../endpoint.ts'
+
+const ById = Type.Object({ id: PairingId })
+
+/** Both sides of pairing. */
+export const PAIRING_ENDPOINTS = {
+  issue: {
+    id: 'createPairing',
+    route: 'POST /pairings',
+    summary: 'Request a PIN; for a paired machine, only its owner can claim it',
+    auth: 'machineIfAny',
+    body: NewPairing,
+    status: 201,
+    response: IssuedPairing,
+  },
+  burn: {
+    id: 'cancelPairing',
+    route: 'DELETE /pairings/:id',
+    summary: 'Invalidate the PIN',
+    auth: 'agent',
+    params: ById,
+  },
+  rejectClaim: {
+    id: 'rejectClaim',
+    route: 'POST /pairings/:id/reject-claim',
+    summary: 'Reject a claim',
+    auth: 'agent',
+    params: ById,
+    body: RejectClaim,
+  },
+  complete: {
+    id: 'completePairing',
+    route: 'POST /pairings/:id/complete',
+    summary: 'Accept a claim after key confirmation',
+    auth: 'agent',
+    params: ById,
+    body: CompletePairing,
+    status: 201,
+    response: CompletedPairing,
+  },
+  claim: {
+    id: 'claimPairing',
+    route: 'POST /pairings/claim',
+    summary: 'Claim a machine by the first half of its PIN',
+    auth: 'account',
+    scopes: ['pairings:claim'],
+    body: NewClaim,
+    status: 201,
+    response: Claim,
+  },
+  unclaim: {
+    id: 'cancelClaim',
+    route: 'DELETE /pairings/:id/claim',
+    summary: 'Cancel a claim',
+    auth: 'account',
+    scopes: ['pairings:claim'],
+    params: ById,
+    query: Type.Object({ claim: Type.Optional(ClaimId) }),
+  },
+  post: {
+    id: 'sendPairingMessage',
+    route: 'POST /pairings/:id/messages',
+    summary: 'Post a message to the mailbox',
+    auth: 'mailboxParty',
+    params: ById,
+    body: NewMessage,
+    status: 201,
+    response: PostedMessage,
+  },
+  messages: {
+    id: 'pollPairingMessages',
+    route: 'GET /pairings/:id/messages',
+    summary: 'Long-poll the mailbox',
+    auth: 'mailboxParty',
+    params: ById,
+    query: MailboxQuery,
+    response: Mailbox,
+  },
+} as const satisfies Endpoints
