@@ -2,7 +2,29 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { Command } from 'commander'
 import { expect, test } from 'vitest'
-import { commandPath, leafCommands, PROGRAM, subcommands } from './command-tree.ts'
+import { createProgram } from '../src/program.ts'
+
+/** The command tree, without anything to run. */
+const PROGRAM = createProgram({ run: async () => undefined })
+
+/** The subcommands that `--help` lists. */
+function subcommands(command: Command): readonly Command[] {
+  return command
+    .createHelp()
+    .visibleCommands(command)
+    .filter((child) => child.name() !== 'help')
+}
+
+/** The commands at or below this one that have no subcommands. */
+function leafCommands(command: Command = PROGRAM): readonly Command[] {
+  const below = subcommands(command)
+  return below.length === 0 ? [command] : below.flatMap((child) => leafCommands(child))
+}
+
+/** Such as `muster cluster list`. */
+function commandPath(command: Command): string {
+  return command.parent === null ? command.name() : `${commandPath(command.parent)} ${command.name()}`
+}
 
 const REFERENCE = fileURLToPath(new URL('../../docs/reference/cli.md', import.meta.url))
 /** Everything after this heading is generated. */

@@ -1,10 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { PROJECT_ROOT } from '../program.ts'
 import { findUnknownCommands } from './named-commands.ts'
 import { listFiles } from './source.ts'
 
+const PROJECT_ROOT = join(import.meta.dirname, '../..')
+/** `main.ts` starts it without loading the command tree. */
+const LISTENER = 'muster vm listen'
 /** Tests name wrong commands on purpose, and the changelog names former ones. */
 const EXEMPT = /(^|\/)tests?\/.*\.tsx?$|^CHANGELOG\.md$|\.(png|gz)$/
 /** Text in which "muster" is not a command, but a word in a sentence or the argument of another program. */
@@ -28,7 +30,7 @@ test('every command and flag that a message, a page or a document names exists',
   expect(paths).toEqual(expect.arrayContaining(['README.md', 'coordinator/web/src/router.tsx']))
   const unknown = paths.flatMap((path) =>
     findUnknownCommands(readFileSync(join(PROJECT_ROOT, path), 'utf8'))
-      .filter((command) => !PROSE.test(command))
+      .filter((command) => command !== LISTENER && !PROSE.test(command))
       .map((command) => `${path}: ${command}`),
   )
   expect([...new Set(unknown)]).toEqual([])

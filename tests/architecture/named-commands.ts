@@ -1,5 +1,7 @@
+import { createProgram } from '@muster/cli/program.ts'
 import type { Command } from 'commander'
-import { commandPath, PROGRAM } from '../../cli/test/command-tree.ts'
+
+const PROGRAM = createProgram({ run: async () => undefined })
 
 /** `muster` as a program, and not as part of a longer name, a path or an assignment. */
 const INVOCATION = /(?<![\w./@=-])(?:bin\/)?muster (?=[a-z-])/g
@@ -30,20 +32,22 @@ function joinWrappedLines(text: string): string {
 
 function checkLine(line: readonly string[]): readonly string[] {
   let command = PROGRAM
+  let path = 'muster'
   const unknown: string[] = []
   const remaining = line.values()
   for (const argument of remaining) {
     const [, flag] = /^\[?(--?[a-zA-Z][\w-]*)/.exec(argument) ?? []
     if (flag !== undefined) {
       const option = findOption(command, flag)
-      if (option === undefined) unknown.push(`${commandPath(command)} ${flag}`)
+      if (option === undefined) unknown.push(`${path} ${flag}`)
       if (option?.required === true && !argument.includes('=')) remaining.next()
     } else if (command.commands.length > 0) {
       // After a placeholder, the command is unknown.
       if (!/^[a-z][a-z-]*$/.test(argument) || argument === 'help') break
       const child = command.commands.find((one) => one.name() === argument)
-      if (child === undefined) return [`${commandPath(command)} ${argument}`]
+      if (child === undefined) return [`${path} ${argument}`]
       command = child
+      path += ` ${argument}`
     }
   }
   return unknown

@@ -1,11 +1,11 @@
 import { RIGHTS } from '@muster/protocol/wire/accounts/sharing.ts'
 import { Argument, type Command, Option } from 'commander'
 import { CliError } from '../cli-error.ts'
+import { type CloudShareOptions, shareOrListCloud, unshareOrLeaveCloud } from '../clouds/share-cloud.ts'
 import { ADMINISTER } from '../clusters/administrators.ts'
 import { findCluster } from '../clusters/find-cluster.ts'
 import type { CommandHost } from '../command-host.ts'
 import { findContext, parseContextName } from '../contexts/stored-context.ts'
-import { type CloudShareOptions, shareOrListCloud, unshareOrLeaveCloud } from '../sharing/share-cloud.ts'
 import { type ShareableKind, shareResource, unshareResource } from '../sharing/share-resource.ts'
 
 type Kind = 'context' | 'cluster' | 'cloud'

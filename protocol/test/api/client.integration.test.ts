@@ -100,7 +100,7 @@ describe('a request', () => {
     const api = createApiClient(server.options())
     await api.pairings.messages(PAIRING_ID, { after: 3, waitMs: 25_000, state: 'claimed', claim: CLAIM_ID })
     expect(server.seen[0]?.url).toBe(
-      `/api/v2/pairings/${PAIRING_ID}/messages?after=3&waitMs=25000&state=claimed&claim=${CLAIM_ID}`,
+      `/api/v2/pairings/${PAIRING_ID}/messages?claim=${CLAIM_ID}&after=3&waitMs=25000&state=claimed`,
     )
   })
 

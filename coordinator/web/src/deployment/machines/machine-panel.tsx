@@ -2,7 +2,6 @@ import { Group, Stack, Text } from '@mantine/core'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { useQuery } from '@tanstack/react-query'
 import { statusQuery } from '../../api/deployment-queries.ts'
-import { RevokeMember } from '../../clusters/members/revoke-member.tsx'
 import { Dialog } from '../../shell/dialog.tsx'
 import { FactList } from '../../shell/fact-list.tsx'
 import { QueryView } from '../../shell/query-view.tsx'
@@ -13,6 +12,7 @@ import { useDeployment } from '../use-deployment.ts'
 import { describeContext } from './format-machine.ts'
 import { MachineActions } from './machine-actions.tsx'
 import { machineRows } from './machine-rows.ts'
+import { RevokeMember } from './revoke-member.tsx'
 
 interface MachinePanelProps {
   readonly cluster: Cluster

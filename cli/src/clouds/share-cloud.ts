@@ -10,10 +10,10 @@ import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { openServer } from '../auth/server.ts'
 import { CliError } from '../cli-error.ts'
-import { findCloud, openOwnCloud } from '../clouds/cloud.ts'
-import { guestTable } from '../clouds/format-guests.ts'
-import { type LimitOptions, readLimits } from '../clouds/parse-limits.ts'
 import type { CliDeps } from '../deps.ts'
+import { findCloud, openOwnCloud } from './cloud.ts'
+import { guestTable } from './format-guests.ts'
+import { type LimitOptions, readLimits } from './parse-limits.ts'
 
 /** The flags of `muster share` that apply only to clouds. */
 export interface CloudShareOptions extends LimitOptions {

@@ -1,0 +1,43 @@
+import { createProgram } from '@muster/cli/program.ts'
+import { clusterFileJsonSchema } from '@muster/clusters/definition/file-schema.ts'
+import type { Command } from 'commander'
+import { expect, onTestFinished, test } from 'vitest'
+import { startCoordinatorHere } from './cli/harness/in-process-coordinator.ts'
+
+/** What users have to learn. Before you raise a limit, look for something to merge or remove: see docs/scope.md. */
+const LIMITS = { commands: 125, apiOperations: 145, definitionKeys: 110 }
+
+function countCommands(command: Command): number {
+  const children = command
+    .createHelp()
+    .visibleCommands(command)
+    .filter((child) => child.name() !== 'help')
+  return children.length === 0 ? 1 : children.reduce((sum, child) => sum + countCommands(child), 0)
+}
+
+/** The paths of all keys in a JSON Schema, such as `.services.name`. A key can occur more than once. */
+function keyPaths(schema: unknown, path = ''): readonly string[] {
+  if (typeof schema !== 'object' || schema === null) return []
+  return Object.entries(schema).flatMap(([keyword, value]) =>
+    keyword === 'properties'
+      ? Object.entries(value).flatMap(([key, child]) => [`${path}.${key}`, ...keyPaths(child, `${path}.${key}`)])
+      : keyPaths(value, path),
+  )
+}
+
+test('the number of commands stays within its limit', () => {
+  expect(countCommands(createProgram({ run: async () => undefined }))).toBeLessThanOrEqual(LIMITS.commands)
+})
+
+test('the number of API operations stays within its limit', async () => {
+  const coordinator = await startCoordinatorHere()
+  onTestFinished(() => coordinator.stop())
+  const { paths } = (await (await fetch(`${coordinator.url}/openapi.json`)).json()) as { paths: Record<string, object> }
+  expect(Object.values(paths).flatMap(Object.keys).length).toBeLessThanOrEqual(LIMITS.apiOperations)
+})
+
+test('the number of definition keys stays within its limit', () => {
+  const keys = new Set(keyPaths(clusterFileJsonSchema()))
+  expect(keys).toContain('.services.name')
+  expect(keys.size).toBeLessThanOrEqual(LIMITS.definitionKeys)
+})
