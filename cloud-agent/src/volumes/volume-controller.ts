@@ -2,6 +2,7 @@ import type { Cloud } from '@muster/clouds/cloud/cloud.ts'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import { withAccountCheck } from '@muster/clouds/cloud/credential-reload.ts'
 import type { InstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
+import { formatVolumeLabel } from '@muster/clouds/cloud/volume-label.ts'
 import type { VolumeCatalog } from '@muster/clouds/cloud/volumes.ts'
 import { CloudOrderError } from '@muster/clusters/operations/cloud-machines.ts'
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
@@ -38,7 +39,7 @@ import {
 } from './next-volumes.ts'
 import type { CallError, CallResult, VolumeCall } from './volume-calls.ts'
 import { storageByUser, type VolumeLimits } from './volume-limits.ts'
-import { countedGiB, labelOf, type VolumeRecord } from './volume-record.ts'
+import { countedGiB, type VolumeRecord } from './volume-record.ts'
 import { describeVolumeChange, problemOfDesired, volumeReport } from './volume-status.ts'
 
 /** Reconciles the volumes of one cloud account with its deployments. */
@@ -357,7 +358,7 @@ async function callDriver(
   switch (call.type) {
     case 'create': {
       if (record.request === undefined) throw new Error(`volume ${record.id} has no create request`)
-      const tags = { name: record.id, agent, label: labelOf(record) }
+      const tags = { name: record.id, agent, label: formatVolumeLabel({ ...record.account, name: record.name }) }
       return { type: 'created', id: await volumes.create({ ...record.request, tags }, signal) }
     }
     case 'refresh':
