@@ -20,10 +20,19 @@ export interface LocalAccount {
   readonly source: string
   /** Settings that open the driver with these credentials, given the same environment. */
   readonly settings: DriverSettings
+  /** Where the credentials are sent, if `settings` do not say so in `endpoint`, `certificates` and `fingerprint`. */
+  readonly endpoint?: AccountEndpoint | undefined
   /** A secret that the official client would prompt for. The driver reads it from this environment variable. */
   readonly secret?: { readonly variable: string; readonly prompt: string } | undefined
   /** Why these credentials cannot be used, such as an unsupported way of signing in. */
   readonly problem?: { readonly message: string; readonly hint: string } | undefined
+}
+
+/** Where an account's credentials are sent. */
+export interface AccountEndpoint {
+  readonly url: string
+  /** Whatever else decides who receives them, as JSON values: further URLs, and how the server is verified. */
+  readonly trust: readonly unknown[]
 }
 
 /** The result of a search for one kind of cloud. */

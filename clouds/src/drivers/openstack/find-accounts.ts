@@ -142,11 +142,15 @@ async function accountOf(
     const decoded = decodeSettings(OPENSTACK_FIELDS, settings)
     const variables = await readVariables(decoded, environment)
     const { target, variable, label } = secretOf(variables, environment, source)
-    const { authUrl } = await loadCredentials(decoded, { ...environment, [variable]: 'placeholder' })
-    if (variables[target] || environment[variable]) return { name, source, settings }
+    const { authUrl, endpointOverrides, tls } = await loadCredentials(decoded, {
+      ...environment,
+      [variable]: 'placeholder',
+    })
+    const endpoint = { url: authUrl, trust: [endpointOverrides, tls?.ca, tls?.isInsecure === true] }
+    if (variables[target] || environment[variable]) return { name, source, settings, endpoint }
     const user = variables['OS_USERNAME'] ? `${variables['OS_USERNAME']} at ` : ''
     const prompt = `OpenStack ${label} for ${user}${new URL(authUrl).hostname}`
-    return { name, source, settings, secret: { variable, prompt } }
+    return { name, source, settings, endpoint, secret: { variable, prompt } }
   } catch (error) {
     return unusableAccount(name, source, error)
   }
