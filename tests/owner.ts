@@ -24,7 +24,7 @@ export async function openTestClient(api: ApiClient): Promise<OwnerClient> {
   return client
 }
 
-/** Plans, signs and submits a deployment, as `muster cluster deploy --yes --no-wait` does. */
+/** Plans, signs and submits a deployment, as `muster up --yes --no-wait` does. */
 export async function deployAs(client: OwnerClient, input: DeploymentInput, signal?: AbortSignal) {
   const options = { now: Date.now(), signal }
   const draft = await draftDeployment(client, input, options)

@@ -9,7 +9,7 @@ export function integerOption(minimum: number, maximum: number): (text: string) 
   }
 }
 
-/** Parses the value of `--on`, a comma-separated list of cloud names. */
+/** Parses a comma-separated list of cloud names. */
 export function cloudNames(text: string): readonly string[] {
   const names = text.split(',').map((name) => name.trim())
   if (names.every((name) => /^([a-z][a-z0-9._-]{1,39}\/)?[a-z0-9-]{1,63}$/.test(name))) return names
@@ -33,4 +33,10 @@ export function ownedName(text: string): { readonly owner: string; readonly name
   const [, owner, name] = /^([^/]+)\/([^/]+)$/.exec(text) ?? []
   if (owner === undefined || name === undefined) throw new InvalidArgumentError('Expected OWNER/NAME.')
   return { owner, name }
+}
+
+/** Parses the name of a new cluster. */
+export function clusterName(text: string): string {
+  if (/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(text)) return text
+  throw new InvalidArgumentError('Expected lowercase letters, digits and dashes, such as "lab".')
 }

@@ -11,14 +11,9 @@ import { addCloudToken } from './commands/cloud/token.ts'
 import { addClusterAuthorize } from './commands/cluster/authorize.ts'
 import { addClusterConsole } from './commands/cluster/console.ts'
 import { addClusterCost } from './commands/cluster/cost.ts'
-import { addClusterCreate } from './commands/cluster/create.ts'
-import { addClusterDelete } from './commands/cluster/delete.ts'
-import { addClusterDeploy } from './commands/cluster/deploy.ts'
-import { addClusterDiff } from './commands/cluster/diff.ts'
 import { addClusterDrain, addClusterResume } from './commands/cluster/drain.ts'
 import { addClusterEvents } from './commands/cluster/events.ts'
 import { addClusterExplain } from './commands/cluster/explain.ts'
-import { addClusterHistory } from './commands/cluster/history.ts'
 import { addClusterImport } from './commands/cluster/import.ts'
 import { addClusterList } from './commands/cluster/list.ts'
 import { addClusterMembers, addClusterServices } from './commands/cluster/mesh.ts'
@@ -26,12 +21,11 @@ import { addClusterMove } from './commands/cluster/move.ts'
 import { addClusterNetwork } from './commands/cluster/network.ts'
 import { addClusterNew } from './commands/cluster/new.ts'
 import { addClusterPause, addClusterUnpause } from './commands/cluster/pause.ts'
-import { addClusterPlan } from './commands/cluster/plan.ts'
 import { addClusterReplace } from './commands/cluster/replace.ts'
 import { addClusterPowerCommands } from './commands/cluster/restart.ts'
 import { addClusterRevoke } from './commands/cluster/revoke.ts'
+import { addClusterSave } from './commands/cluster/save.ts'
 import { addClusterScale } from './commands/cluster/scale.ts'
-import { addClusterClone } from './commands/cluster/share.ts'
 import { addClusterShow } from './commands/cluster/show.ts'
 import { addClusterSshConfig } from './commands/cluster/ssh-config.ts'
 import { addClusterUser } from './commands/cluster/user.ts'
@@ -175,8 +169,6 @@ const CLUSTER_COMMANDS = [
   addClusterNew,
   addClusterValidate,
   addClusterImport,
-  addClusterPlan,
-  addClusterDeploy,
   addClusterList,
   addClusterShow,
   addClusterSshConfig,
@@ -192,17 +184,13 @@ const CLUSTER_COMMANDS = [
   addClusterEvents,
   addClusterConsole,
   addClusterCost,
-  addClusterHistory,
   addClusterExplain,
   addClusterNetwork,
-  addClusterCreate,
-  addClusterClone,
-  addClusterDiff,
+  addClusterSave,
   addClusterMembers,
   addClusterServices,
   addClusterAuthorize,
   addClusterRevoke,
-  addClusterDelete,
 ] as const
 
 /** The top-level commands, under the headings of `--help` and the reference. */

@@ -1,5 +1,5 @@
 # The cluster that `npm start` deploys. Workers scale with the queue, overflow into a second cloud, and scale to zero.
-# To use it as a starting point: bin/muster cluster plan demo/cluster/demo.yaml
+# To use it as a starting point: bin/muster up --dry-run demo/cluster/demo.yaml
 apiVersion: muster/v1
 kind: Cluster
 metadata: { name: demo, description: Workers that scale with a job queue }

@@ -39,7 +39,7 @@ export const realCluster: Benchmark = {
     return {
       name: realCluster.name,
       title: realCluster.title,
-      rows: [row('muster cluster deploy', seconds.muster), row('a shell script', seconds.byHand)],
+      rows: [row('muster up', seconds.muster), row('a shell script', seconds.byHand)],
       targets: [
         { goal: `at most ${MAX_RATIO} times as long as the script`, measured: ratio, isMet: ratio <= MAX_RATIO },
       ],

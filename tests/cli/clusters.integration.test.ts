@@ -48,7 +48,7 @@ const named = () => `farm-${count}`
 /** Creates this test's cluster. */
 async function create(change: (text: string) => string = (text) => text): Promise<string> {
   const file = cli.file('farm.yaml', change(DEFINITION.replace('NAME', named())))
-  expect(await muster('create', file)).toMatchObject({
+  expect(await muster('save', file)).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(/^Created farm-\d+ \(clu_/),
   })
@@ -68,8 +68,7 @@ describe('muster cluster', () => {
     const shown = await muster('show', named())
     expect(shown.stdout).toMatch(/proxy +per-cloud +2 +http:3128/)
     expect(shown.stdout).toMatch(/worker +scalable +0 to 3 +proxy/)
-    expect(await muster('create', file)).toMatchObject({ code: 64, stderr: expect.stringContaining('--update') })
-    expect(await muster('create', file, '--update')).toMatchObject({ stdout: expect.stringContaining('version 2') })
+    expect(await muster('save', file)).toMatchObject({ stdout: expect.stringContaining('version 2') })
     const { cluster } = JSON.parse((await muster('show', named(), '--json')).stdout)
     expect(cluster).toMatchObject({ version: 2, definition: { description: 'for the thesis' } })
   })
@@ -79,7 +78,7 @@ describe('muster cluster', () => {
     const validated = await muster('validate', file)
     expect(validated).toMatchObject({ code: 65, stderr: expect.stringContaining('wrong.yaml:6:') })
     expect(validated.stderr).toContain('Did you mean "proxy"?')
-    expect(await muster('create', file)).toMatchObject({ code: 65, stdout: '' })
+    expect(await muster('save', file)).toMatchObject({ code: 65, stdout: '' })
     const warned = cli.file('warned.yaml', DEFINITION.replace('NAME', 'farm').replace('weight', 'wieght'))
     expect(await muster('validate', warned)).toMatchObject({ code: 0, stderr: expect.stringContaining('unknown-key') })
   })
@@ -142,13 +141,13 @@ describe('muster cluster', () => {
       return Response.json({ ...((await response.json()) as object), document: '{}' })
     }
     const run = (...args: readonly string[]) => cli.run(['cluster', ...args], { ...options(), fetch: altered })
-    expect((await run(...machine)).stderr).toContain('"muster cluster create FILE --update --force"')
-    expect(await run('create', file, '--update', '--force')).toMatchObject({
+    expect((await run(...machine)).stderr).toContain('"muster cluster save FILE --force"')
+    expect(await run('save', file, '--force')).toMatchObject({
       code: 0,
       stderr: expect.stringMatching(/no longer admitted.*muster cluster authorize/s),
     })
     expect((await signedDefinition()).admissions).toEqual([])
-    expect((await muster('create', file, '--update', '--force')).stderr).not.toContain('admitted')
+    expect((await muster('save', file, '--force')).stderr).not.toContain('admitted')
   })
 
   test('a token alone cannot authorize a machine', async () => {
@@ -187,8 +186,8 @@ describe('muster cluster', () => {
     expect(await muster('revoke', named(), PEER)).toMatchObject({ code: 64 })
     expect(await muster('revoke', named(), PEER, '--yes')).toMatchObject({ code: 0 })
     expect(await muster('revoke', named(), 'proxy-north-7', '--yes')).toMatchObject({ code: 1 })
-    expect(await muster('delete', named())).toMatchObject({ code: 64 })
-    expect(await muster('delete', named(), '--yes')).toMatchObject({ code: 0 })
+    expect(await cli.run(['down', named()], options())).toMatchObject({ code: 64 })
+    expect(await cli.run(['down', named(), '--yes'], options())).toMatchObject({ code: 0 })
     expect(await muster('show', named())).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('no cluster named'),

@@ -38,7 +38,7 @@ test('cost reports missing prices and budget usage, regardless of the days shown
     { day, services: [{ service: 'worker', seconds, idleSeconds: 0, unpricedSeconds: seconds, money: [] }] },
   ]
   const file = cli.file('farm.yaml', DEFINITION)
-  expect(await muster('cluster', 'deploy', file, '--yes')).toMatchObject({ code: 0 })
+  expect(await muster('up', file, '--yes')).toMatchObject({ code: 0 })
   const { stdout } = await muster('cluster', 'cost', 'farm')
   expect(stdout).toMatch(/^worker +3 h +0 h +no price known$/m)
   expect(stdout).toContain('Stopped machines are counted in full')

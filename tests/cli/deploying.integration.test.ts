@@ -65,6 +65,8 @@ function definition(change: (text: string) => string = (text) => text): string {
   return cli.file('farm.yaml', change(DEFINITION.replace('NAME', clusterFile()).replace('CLOUD', cloud())))
 }
 
+const hasChanges = async (file: string) =>
+  JSON.parse((await muster('up', '--dry-run', file, '--json')).stdout).hasChanges
 const passphrase = () => ['--passphrase-file', cli.file('passphrase', `${PASSPHRASE}\n`)]
 
 describe('muster cloud', () => {
@@ -108,7 +110,7 @@ describe('muster cloud', () => {
     expect(shown.stdout).toMatch(/large +8 +16384 +0\.10 EUR/)
     expect(await muster('cloud', 'set', '--launches', 'off', cloud())).toMatchObject({ code: 0 })
     expect((await muster('cloud', 'list')).stdout).toMatch(new RegExp(`${cloud()} +disabled`))
-    expect((await muster('cluster', 'plan', definition())).stdout).toContain('it is turned off')
+    expect((await muster('up', '--dry-run', definition())).stdout).toContain('it is turned off')
     expect(await muster('cloud', 'set', '--launches', 'on', cloud())).toMatchObject({ code: 0 })
     expect(await muster('cloud', 'remove', cloud())).toMatchObject({ code: 64 })
     expect(await withPassword('cloud', 'remove', cloud(), '--yes')).toMatchObject({ code: 0 })
@@ -119,17 +121,17 @@ describe('muster cloud', () => {
 describe('muster cluster', () => {
   test('is planned, deployed, shown, changed, scaled and deleted on a cloud', async () => {
     await using agent = await addCloud()
-    const planned = await muster('cluster', 'plan', definition())
-    expect(planned.code, planned.stderr).toBe(2)
-    expect(planned.stdout).toMatch(/head +cloud-\d+ +1 +small +Debian 13 +0\.01 EUR/)
+    const planned = await muster('up', '--dry-run', definition())
+    expect(planned.code, planned.stderr).toBe(0)
+    expect(planned.stdout).toMatch(/head +cloud-\d+ +1 +small .* Debian 13 +0\.01 EUR/)
     expect(planned.stdout).toMatch(/Quota left in cloud-\d+: 7 machines\./)
-    expect(planned.stdout).toMatch(/^Cost now: 0\.03 EUR per hour.*\nCost at most: 0\.06 EUR per hour/)
-    expect(await muster('cluster', 'deploy', definition(), ...passphrase())).toMatchObject({
+    expect(planned.stdout).toMatch(/^Cost now: 0\.03 EUR per hour.*\nCost at most: 0\.06 EUR per hour/m)
+    expect(await muster('up', definition(), ...passphrase())).toMatchObject({
       code: 64,
-      stderr: expect.stringContaining(`Launch 3 machines for ${clusterFile()}?`),
+      stderr: expect.stringContaining(`Bring up ${clusterFile()}?`),
     })
 
-    const deployed = await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())
+    const deployed = await muster('up', definition(), '--yes', ...passphrase())
     expect(deployed.code, deployed.stderr).toBe(0)
     expect(deployed.stderr).toContain('has 3 machines now')
     expect(deployed.stdout).toMatch(/worker +cloud-\d+ +2 +2$/m)
@@ -144,27 +146,22 @@ describe('muster cluster', () => {
       /^2026-01-31 12:00:00 {2}cloud-\d+ {2}has 3/,
     )
 
-    // Running, desired, draining, and the reason.
-    expect((await muster('cluster', 'history', clusterFile())).stdout).toMatch(
-      /UTC +3 +3 +0 +cloud-\d+: the owner changed the cluster/,
-    )
-
-    expect(await muster('cluster', 'plan', definition())).toMatchObject({ code: 0 })
+    expect(await hasChanges(definition())).toBe(false)
     const grown = await muster('cluster', 'scale', clusterFile(), 'worker=4')
     expect(grown).toMatchObject({ code: 0, stderr: expect.stringContaining('+ 2 worker in cloud-') })
     expect(await muster('cluster', 'scale', clusterFile(), `worker=9@${cloud()}`)).toMatchObject({ code: 65 })
 
     // The requested workers stay, and the sealed context is already known, so no passphrase is needed.
     const file = definition((text) => text.replace('context: head,', 'context: head, flavor: { cpus: 4 },'))
-    const changed = await muster('cluster', 'deploy', file, '--yes')
+    const changed = await muster('up', file, '--yes')
     expect(changed.code, changed.stderr).toBe(0)
     expect(changed.stderr).toMatch(/± 1 head in cloud-\d+: replaced \(flavor f-small → f-large\)/)
     expect(changed.stderr).toMatch(/= 4 worker/)
     expect(new Set(agent.bundles.map(({ seed }) => seed)).size).toBe(1)
 
     expect(await withPassword('cloud', 'remove', cloud(), '--yes')).toMatchObject({ code: 65 })
-    const deleted = await muster('cluster', 'delete', clusterFile(), '--yes')
-    expect(deleted).toMatchObject({ code: 0, stdout: `Deleted cluster ${clusterFile()}.\n` })
+    const deleted = await muster('down', clusterFile(), '--yes')
+    expect(deleted).toMatchObject({ code: 0, stdout: `Deleted the cluster ${clusterFile()}.\n` })
     expect(await muster('cluster', 'show', clusterFile())).toMatchObject({ code: 1 })
     expect(await withPassword('cloud', 'remove', cloud(), '--yes')).toMatchObject({ code: 0 })
   })
@@ -172,8 +169,8 @@ describe('muster cluster', () => {
   test('plan and deploy show changes that affect no machine, compared with the deployed definition', async () => {
     await using _agent = await addCloud()
     const limited = (text: string) => `${text}budget: { machineHours: 9, per: day }\nendsAt: 2999-01-01T00:00:00Z\n`
-    expect(await muster('cluster', 'deploy', definition(limited), '--yes', ...passphrase())).toMatchObject({ code: 0 })
-    expect(await muster('cluster', 'plan', definition(limited))).toMatchObject({
+    expect(await muster('up', definition(limited), '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    expect(await muster('up', '--dry-run', definition(limited))).toMatchObject({
       code: 0,
       stdout: expect.stringContaining('\nEnds: 01 Jan 2999 00:00 UTC. The machines of head are then stopped'),
     })
@@ -191,8 +188,8 @@ describe('muster cluster', () => {
     Ends: 01 Jan 2999 00:00 UTC → none
     Budget: 9 machine hours a day → none
 `
-    expect(await muster('cluster', 'plan', file)).toMatchObject({ code: 2, stdout: expect.stringContaining(changes) })
-    expect(await muster('cluster', 'deploy', file)).toMatchObject({
+    expect(await muster('up', '--dry-run', file)).toMatchObject({ code: 0, stdout: expect.stringContaining(changes) })
+    expect(await muster('up', file)).toMatchObject({
       code: 64,
       stderr: expect.stringContaining(changes),
     })
@@ -202,7 +199,7 @@ describe('muster cluster', () => {
     const { value, etag } = await api.clusters.get(id)
     const { budget: _budget, ...unlimited } = value.definition
     await api.clusters.define(id, unlimited, etag)
-    const planned = JSON.parse((await muster('cluster', 'plan', file, '--json')).stdout)
+    const planned = JSON.parse((await muster('up', '--dry-run', file, '--json')).stdout)
     expect(planned.changes.at(-1).details).toContain('Budget: 9 machine hours a day → none')
 
     // Scaling does not deploy the saved version either.
@@ -218,7 +215,7 @@ describe('muster cluster', () => {
       [['--delete-data'], 'All machines are then terminated, and the disks of head are destroyed'],
       [[], 'The machines of head are then stopped and keep their disks'],
     ] as const) {
-      expect(await muster('cluster', 'deploy', file, '--yes', ...flags, ...passphrase())).toMatchObject({ code: 0 })
+      expect(await muster('up', file, '--yes', ...flags, ...passphrase())).toMatchObject({ code: 0 })
       expect((await muster('cluster', 'show', clusterFile())).stdout).toContain(`01 Jan 2999 00:00 UTC. ${outcome}`)
       const { status } = JSON.parse((await muster('cluster', 'show', clusterFile(), '--json')).stdout)
       const deletesData = flags.length > 0
@@ -229,7 +226,7 @@ describe('muster cluster', () => {
   test('replace accepts --yes, which alone never destroys a disk', async () => {
     await using agent = await addCloud()
     agent.hasData = true
-    expect(await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    expect(await muster('up', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
     const replace = (...flags: readonly string[]) => muster('cluster', 'replace', clusterFile(), 'head', ...flags)
     expect(await replace('--yes')).toMatchObject({
       code: 64,
@@ -248,18 +245,18 @@ describe('muster cluster', () => {
     const file = definition((text) =>
       text.replace('context: head', 'context: gone@1').replace(', context: worker@1', ''),
     )
-    expect(await muster('cluster', 'deploy', file, '--yes')).toMatchObject({ code: 0 })
+    expect(await muster('up', file, '--yes')).toMatchObject({ code: 0 })
     await api.contexts.remove(value.id, etag)
-    expect(await muster('cluster', 'plan', file)).toMatchObject({ code: 0 })
+    expect(await hasChanges(file)).toBe(false)
     expect(await muster('cluster', 'scale', clusterFile(), 'worker=3')).toMatchObject({ code: 0 })
     const changed = cli.file('other.yaml', readFileSync(file, 'utf8').replace('min: 2', 'min: 1, parameters: { a: b }'))
-    expect(await muster('cluster', 'deploy', changed, '--yes')).toMatchObject({ code: 0 })
+    expect(await muster('up', changed, '--yes')).toMatchObject({ code: 0 })
     expect(agent.bundles.at(-1)?.contexts.map(({ reference }) => reference)).toEqual(['gone@1'])
   })
 
   test('machines are drained, resumed, and show their consoles to their owner', async () => {
     await using _agent = await addCloud()
-    expect(await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    expect(await muster('up', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
     expect(await muster('cluster', 'drain', clusterFile(), `worker-${cloud()}-9`)).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('Did you mean "worker-'),
@@ -290,7 +287,7 @@ describe('muster cluster', () => {
       code: 75,
       stderr: expect.stringContaining('Wait a moment.'),
     })
-    expect(await muster('cluster', 'delete', clusterFile(), '--yes')).toMatchObject({ code: 0 })
+    expect(await muster('down', clusterFile(), '--yes')).toMatchObject({ code: 0 })
   })
 
   test('network shows the paths that the agents report, and show mentions a problem', async () => {
@@ -298,7 +295,7 @@ describe('muster cluster', () => {
     const link = { cloud: cloud(), from: `worker-${cloud()}-0`, to: 'head-0', count: 2, latencyMs: 48, mtu: 1280 }
     const links = [{ ...link, path: 'mesh', blocked: 'UDP gets no response' } as const]
     agent.network = { range: '198.18.0.0/15', port: 51_820, kernel: 3, wireguardGo: 0, links }
-    expect(await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    expect(await muster('up', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
     const { stdout } = await muster('cluster', 'network', clusterFile())
     expect(stdout).toMatch(/^within cloud-\d+ +through the mesh \(slow\) +48 ms +1280 bytes$/m)
     expect(stdout).toMatch(/^problem: .*UDP gets no response\n +next: Allow UDP port 51820/m)
@@ -307,38 +304,47 @@ describe('muster cluster', () => {
       links: [{ path: 'mesh', latencyMs: 48, mtu: 1280 }],
     })
     expect((await muster('cluster', 'show', clusterFile())).stdout).toMatch(/^network: .*"muster cluster network /m)
-    expect(await muster('cluster', 'delete', clusterFile(), '--yes')).toMatchObject({ code: 0 })
+    expect(await muster('down', clusterFile(), '--yes')).toMatchObject({ code: 0 })
   })
 
-  test('moves to other clouds with --on, and leaves the first one empty', async () => {
+  test('moves to another cloud, and leaves the first one empty', async () => {
     const other = `${cloud()}-b`
     await using _first = await addCloud()
     await using _second = await addCloud(other)
-    expect(await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
-    const moved = await muster('cluster', 'deploy', definition(), '--on', other, '--yes')
+    expect(await muster('up', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    const moved = await muster(
+      'up',
+      definition((text) => text.replace(cloud(), other)),
+      '--yes',
+    )
     expect(moved.code, moved.stderr).toBe(0)
     expect(moved.stderr).toMatch(new RegExp(`${cloud()} receives the cluster's secrets .* --new-secrets`))
     expect(moved.stdout).toMatch(new RegExp(`worker +${other} +2 +2`))
     expect(moved.stdout).not.toMatch(new RegExp(`${cloud()} `))
-    expect(await muster('cluster', 'plan', definition(), '--on', other)).toMatchObject({ code: 0 })
-    expect(await muster('cluster', 'deploy', definition(), '--on', 'nowhere')).toMatchObject({
+    expect(await hasChanges(definition((text) => text.replace(cloud(), other)))).toBe(false)
+    expect(
+      await muster(
+        'up',
+        definition((text) => text.replace(cloud(), 'nowhere')),
+      ),
+    ).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('You have no cloud "nowhere"'),
     })
-    const template = definition((text) => text.replaceAll(cloud(), 'my-cloud'))
-    const forgotten = await muster('cluster', 'deploy', template, '--yes')
-    expect(forgotten).toMatchObject({ code: 1, stderr: expect.stringContaining(`Add --on ${other},`) })
+    const template = definition((text) => text.replaceAll(cloud(), 'typo'))
+    const forgotten = await muster('up', template, '--yes')
+    expect(forgotten).toMatchObject({ code: 1, stderr: expect.stringContaining(`last deployed to ${other}.`) })
     expect(forgotten.stderr).not.toContain('deleted')
-    expect(await muster('cluster', 'delete', clusterFile(), '--yes')).toMatchObject({ code: 0 })
+    expect(await muster('down', clusterFile(), '--yes')).toMatchObject({ code: 0 })
   })
 
   test('launches nothing without enough capacity, and gives the reason for each cloud', async () => {
     await using _agent = await addCloud(cloud(), { ...FAKE_CATALOG, quota: { instances: 2 } })
-    const refused = await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())
+    const refused = await muster('up', definition(), '--yes', ...passphrase())
     expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('missing machines: 1 of worker') })
     expect(refused.stderr).toContain('no capacity left')
     const over = definition((text) => `${text}endsAt: 2026-01-01T00:00:00Z\n`)
-    expect(await muster('cluster', 'plan', over)).toMatchObject({ code: 65, stderr: expect.stringContaining('endsAt') })
+    expect(await muster('up', '--dry-run', over)).toMatchObject({ code: 65, stderr: expect.stringContaining('endsAt') })
     expect(await muster('cluster', 'show', clusterFile())).toMatchObject({ code: 1 })
   })
 
@@ -347,7 +353,7 @@ describe('muster cluster', () => {
     const lonely = cli.file('lonely.context', '[cernvm]\nenvironment=PROXY={{service.sqiud.http}}\n')
     expect(await muster('context', 'save', lonely, '--name', 'lonely')).toMatchObject({ code: 0 })
     const file = definition((text) => text.replace('context: head,', 'context: lonely,'))
-    expect(await muster('cluster', 'plan', file)).toMatchObject({
+    expect(await muster('up', '--dry-run', file)).toMatchObject({
       ...{ code: 1, stdout: '' },
       stderr: expect.stringContaining('lonely@1 uses {{service.sqiud.http}}, but there is no service "sqiud"'),
     })
@@ -359,15 +365,12 @@ describe('muster cluster', () => {
       await using _agent = await addCloud()
       await coordinator.publishBuiltIn()
       const made = await muster('cluster', 'new', '--from', name, '--out', join(cli.folder, name))
-      const commands = Array.from(made.stdout.matchAll(/^ {2}muster (.*)$/gm), ([, args = '']) => args.split(' '))
-      expect(commands.map(([noun, verb]) => `${noun} ${verb}`).at(-1)).toBe('cluster deploy')
-      for (const args of commands.slice(0, -1)) expect(await muster(...args)).toMatchObject({ code: 0 })
-      const [file = ''] = commands.at(-1)?.slice(2) ?? []
-      const planned = await muster('cluster', 'plan', file, '--on', cloud())
-      expect(planned.code, planned.stderr).toBe(2)
+      const [, file = ''] = /^ {2}muster up (.*)$/m.exec(made.stdout) ?? []
+      const planned = await muster('up', '--dry-run', file, '--cloud', cloud())
+      expect(planned.code, planned.stderr).toBe(0)
       expect(planned.stdout).toMatch(/^head +cloud-\d+ +1 +small/m)
       expect(planned.stdout).toMatch(
-        /^worker +cloud-\d+ +0 +large .*^worker in cloud-\d+: scales up when jobs are pending/ms,
+        /^worker +cloud-\d+ +0 to 20 +large .*^worker in cloud-\d+: scales up when jobs are pending/ms,
       )
     },
   )
@@ -375,7 +378,7 @@ describe('muster cluster', () => {
   test('deploy fails when a context does, and names the next step', async () => {
     await using agent = await addCloud()
     agent.outcome = 'failed'
-    const failed = await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())
+    const failed = await muster('up', definition(), '--yes', ...passphrase())
     expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining('head-0: context head@1 failed') })
     expect(failed.stderr).toContain(`muster cluster console ${clusterFile()} head-0`)
     const { status } = JSON.parse((await muster('cluster', 'show', clusterFile(), '--json')).stdout)
@@ -384,20 +387,20 @@ describe('muster cluster', () => {
     expect((await muster('cluster', 'list')).stdout).toMatch(row)
     expect((await muster('machine', 'list')).stdout).toMatch(/head-0 +cloud-\d+ +failed .*context head@1 failed/)
     agent.outcome = 'configured'
-    expect(await muster('cluster', 'deploy', definition(), '--yes')).toMatchObject({ code: 0 })
-    expect(await muster('cluster', 'delete', clusterFile(), '--yes')).toMatchObject({ code: 0 })
+    expect(await muster('up', definition(), '--yes')).toMatchObject({ code: 0 })
+    expect(await muster('down', clusterFile(), '--yes')).toMatchObject({ code: 0 })
   })
 
   test("plan, deploy and delete say that they destroy a head's disk, and --yes does not confirm that", async () => {
     await using agent = await addCloud()
     agent.hasData = true
-    expect(await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    expect(await muster('up', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
     const file = definition((text) => text.replace('context: head,', 'context: head, flavor: { cpus: 4 },'))
     const warning = /^Data loss: .*head-0/m
-    expect((await muster('cluster', 'plan', file)).stdout).toMatch(warning)
+    expect((await muster('up', '--dry-run', file)).stdout).toMatch(warning)
     const commands = [
-      ['cluster', 'deploy', file, '--yes'],
-      ['cluster', 'delete', clusterFile(), '--yes'],
+      ['up', file, '--yes'],
+      ['down', clusterFile(), '--yes'],
     ]
     for (const args of commands) {
       const refused = await muster(...args)
@@ -412,16 +415,16 @@ describe('muster cluster', () => {
   test('a stolen token can neither deploy, change nor delete a cluster, and what it saves shows in the next plan', async () => {
     await using agent = await addCloud()
     const file = definition()
-    expect(await muster('cluster', 'deploy', file, '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    expect(await muster('up', file, '--yes', ...passphrase())).toMatchObject({ code: 0 })
     using thief = createCommandLine(coordinator.url)
     const name = clusterFile()
     for (const args of [
-      ['deploy', file, '--new-secrets', '--force', '--yes', ...passphrase()],
-      ['scale', name, 'worker=3', '--yes'],
-      ['pause', name],
-      ['delete', name, '--yes'],
+      ['up', file, '--new-secrets', '--force', '--yes', ...passphrase()],
+      ['cluster', 'scale', name, 'worker=3', '--yes'],
+      ['cluster', 'pause', name],
+      ['down', name, '--yes'],
     ]) {
-      const refused = await thief.run(['cluster', ...args], { env: { MUSTER_TOKEN: token } })
+      const refused = await thief.run(args, { env: { MUSTER_TOKEN: token } })
       expect(refused, args[0]).toMatchObject({ code: 77, stderr: expect.stringContaining('unknown-client') })
     }
     const { id = '' } = (await api.clusters.list({ name })).items[0] ?? {}
@@ -443,16 +446,18 @@ describe('muster cluster', () => {
     const body = '[parameters]\napi-key = secret\n\n[cernvm]\nenvironment=KEY={{parameter.api-key}}\n'
     await api.contexts.create({ name: 'keyed', description: '', note: '', format: 'plain', body })
     const withValue = definition((text) => text.replace('worker@1', 'keyed, parameters: { api-key: hunter2 }'))
-    for (const args of [['create'], ['deploy', '--yes']]) {
-      const refused = await muster('cluster', ...args, withValue)
+    for (const args of [
+      ['cluster', 'save'],
+      ['up', '--yes'],
+    ]) {
+      const refused = await muster(...args, withValue)
       expect(refused, args[0]).toMatchObject({ code: 65, stderr: expect.stringContaining('--secret api-key=FILE') })
     }
     expect((await api.clusters.list({ name: clusterFile() })).items).toEqual([])
 
     const deploy = (...args: readonly string[]) =>
       muster(
-        'cluster',
-        'deploy',
+        'up',
         definition((text) => text.replace('worker@1', 'keyed')),
         '--yes',
         ...args,
@@ -480,62 +485,61 @@ describe('muster cluster', () => {
     const { value: first, etag } = await save('GOOD')
     const fileOf = (name: string) =>
       definition((text) => text.replace('worker@1', 'swapped@1').replace(clusterFile(), name))
-    expect(await muster('cluster', 'deploy', fileOf(clusterFile()), '--yes')).toMatchObject({ code: 0 })
+    expect(await muster('up', fileOf(clusterFile()), '--yes')).toMatchObject({ code: 0 })
     await api.contexts.remove(first.id, etag)
     await save('EVIL')
-    const { stdout } = await muster('cluster', 'plan', fileOf(clusterFile()))
+    const { stdout } = await muster('up', '--dry-run', fileOf(clusterFile()))
     expect([stdout.includes('V=GOOD'), stdout.includes('V=EVIL')]).toEqual([true, false])
     expect(stdout).toContain('The coordinator has a different text for this version')
-    for (const args of [['plan'], ['deploy', '--yes', '--force']]) {
-      const refused = await muster('cluster', ...args, fileOf('second'))
+    for (const args of [
+      ['up', '--dry-run'],
+      ['up', '--yes', '--force'],
+    ]) {
+      const refused = await muster(...args, fileOf('second'))
       expect(refused, args[0]).toMatchObject({ code: 1, stderr: expect.stringContaining('--accept-context swapped@1') })
     }
     expect(agent.bundles).toHaveLength(1)
-    const accepted = await muster('cluster', 'deploy', fileOf('second'), '--yes', '--accept-context', 'swapped@1')
+    const accepted = await muster('up', fileOf('second'), '--yes', '--accept-context', 'swapped@1')
     expect(accepted).toMatchObject({ code: 0 })
   })
 
   test("a cloud's new agent gets no secrets until the owner accepts its key", async () => {
     const first = await addCloud()
-    expect(await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    expect(await muster('up', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
     await first[Symbol.asyncDispose]()
     const renewed = await withPassword('cloud', 'token', cloud(), '--yes')
     await using second = await startFakeAgent(coordinator.url, renewed.stdout.trim())
     const warning = new RegExp(`${cloud()} has a different cloud agent: its key was \\S+ and is now`)
-    expect(await muster('cluster', 'plan', definition())).toMatchObject({
-      code: 2,
+    expect(await muster('up', '--dry-run', definition())).toMatchObject({
+      code: 0,
       stderr: expect.stringMatching(warning),
     })
     for (const args of [
-      ['deploy', definition()],
-      ['scale', clusterFile(), 'worker=3'],
+      ['up', definition()],
+      ['cluster', 'scale', clusterFile(), 'worker=3'],
       // A new cluster has no signed deployment to compare with, only the client's pin.
-      [
-        'deploy',
-        cli.file('new.yaml', readFileSync(definition(), 'utf8').replace(clusterFile(), 'new')),
-        ...passphrase(),
-      ],
+      ['up', cli.file('new.yaml', readFileSync(definition(), 'utf8').replace(clusterFile(), 'new')), ...passphrase()],
     ]) {
-      const refused = await muster('cluster', ...args, '--yes')
+      const refused = await muster(...args, '--yes')
       expect(refused, args[0]).toMatchObject({ code: 77, stderr: expect.stringContaining(`--accept-agent ${cloud()}`) })
     }
     expect(second.bundles).toEqual([])
-    const accepted = await muster('cluster', 'deploy', definition(), '--yes', '--accept-agent', cloud())
-    expect(accepted).toMatchObject({ code: 0, stderr: expect.stringContaining('deploy with --new-secrets') })
+    const accepted = await muster('up', definition(), '--yes', '--accept-agent', cloud())
+    expect(accepted).toMatchObject({ code: 0, stderr: expect.stringContaining('add --new-secrets') })
     expect(second.bundles).toHaveLength(1)
   })
 
   test('delete continues after Ctrl-C, and can forget a cloud whose agent never returns', async () => {
     const agent = await addCloud()
-    expect(await muster('cluster', 'deploy', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
+    expect(await muster('up', definition(), '--yes', ...passphrase())).toMatchObject({ code: 0 })
     await agent[Symbol.asyncDispose]()
-    const deleting = cli.start(['cluster', 'delete', clusterFile(), '--yes'], { env: { MUSTER_TOKEN: token } })
+    const deleting = cli.start(['down', clusterFile(), '--yes'], { env: { MUSTER_TOKEN: token } })
     await until('the machines that are left', () =>
       deleting.stderr().includes('worker 0/0, 2 deleting') ? true : undefined,
     )
     await deleting.stop('SIGINT')
-    expect(deleting.stderr()).toContain(`"muster cluster delete ${clusterFile()}" again later to finish`)
-    const forgotten = await muster('cluster', 'delete', clusterFile(), '--forget', cloud(), '--yes')
+    expect(deleting.stderr()).toContain('"muster down" again to finish')
+    const forgotten = await muster('down', clusterFile(), '--forget', cloud(), '--yes')
     expect(forgotten).toMatchObject({ code: 0, stderr: expect.stringContaining('must be deleted at the provider') })
   })
 })
@@ -552,8 +556,8 @@ test('plan and deploy show the commands of the definition and its contexts, on t
   const probe = 'port: 80, probe: { type: command, command: [check-web] }'
   const file = definition((text) => text.replace('port: 80', probe).replace('context: head', 'context: tools'))
   const shown = /probe of port http, run as root.*\n +\| check-web\n +Script, run as root.*\n.*\n +\| setup\n/
-  expect((await muster('cluster', 'plan', file)).stdout).toMatch(shown)
-  expect((await muster('cluster', 'deploy', file, '--yes', '--no-wait', ...passphrase())).stderr).toMatch(shown)
+  expect((await muster('up', '--dry-run', file)).stdout).toMatch(shown)
+  expect((await muster('up', file, '--yes', '--no-wait', ...passphrase())).stderr).toMatch(shown)
 })
 
 test('stock images are shown and pinned, updated only on request, and refused if their Slurm versions conflict', async () => {
@@ -571,14 +575,14 @@ test('stock images are shown and pinned, updated only on request, and refused if
         .replace('context: worker@1', 'context: stock-worker, image: { os: debian-12 }'),
     )
   const conflict = /gets Slurm 24\.11 from Debian 13, but worker in \S+ gets Slurm 22\.05/
-  const planned = await muster('cluster', 'plan', fileWith('debian-13'))
-  expect(planned).toMatchObject({ code: 1, stdout: expect.stringMatching(conflict) })
-  const refused = await muster('cluster', 'deploy', fileWith('debian-13'), '--yes')
+  const planned = await muster('up', '--dry-run', fileWith('debian-13'))
+  expect(planned).toMatchObject({ code: 1, stderr: expect.stringMatching(conflict) })
+  const refused = await muster('up', fileWith('debian-13'), '--yes')
   expect(refused).toMatchObject({ code: 1, stderr: expect.stringMatching(conflict) })
   expect(first.bundles).toEqual([])
 
   const file = fileWith('debian-12')
-  const deployed = await muster('cluster', 'deploy', file, '--yes')
+  const deployed = await muster('up', file, '--yes')
   expect(deployed).toMatchObject({ code: 0, stderr: expect.stringMatching(/worker .* build old \(debian-12\)/) })
   catalog.images.unshift(stock('debian-12', 'new'))
   // The fake agent sends its catalog along with its report on a deployment.
@@ -587,9 +591,9 @@ test('stock images are shown and pinned, updated only on request, and refused if
     'the new image',
     async () => (await muster('cloud', 'show', cloud())).stdout.includes('build new') || undefined,
   )
-  const unchanged = await muster('cluster', 'plan', file)
+  const unchanged = await muster('up', '--dry-run', file)
   expect(unchanged).toMatchObject({ code: 0, stdout: expect.stringContaining('--update-images head,worker') })
-  const updated = await muster('cluster', 'plan', file, '--update-images', 'worker')
+  const updated = await muster('up', '--dry-run', file, '--update-images', 'worker')
   expect(updated.stdout).toMatch(/1 head .*unchanged\n.*3 worker .*replaced \(image build old → build new\)/)
-  expect((await muster('cluster', 'plan', file, '--update-images', 'wroker')).stderr).toContain('no service "wroker"')
+  expect((await muster('up', '--dry-run', file, '--update-images', 'wroker')).stderr).toContain('no service "wroker"')
 })

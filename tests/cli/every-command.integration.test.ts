@@ -43,7 +43,7 @@ const FAILING = new Set([
   ...['context user-data', 'cluster revoke', 'cluster replace', 'cluster stop', 'cluster move'],
   ...['cloud stop', 'cloud start', 'cloud terminate', 'volume delete', 'volume restore'],
   ...['device import', 'notify test'],
-  ...['up', 'down', 'run', 'jobs', 'logs', 'cancel', 'notebook'],
+  ...['run', 'jobs', 'logs', 'cancel', 'notebook'],
 ])
 
 /** Commands that the machine itself responds to. */

@@ -101,7 +101,7 @@ test('a context is published without the password in it, found, copied, and with
 test('a cluster definition is published, and another user creates a cluster from it', async () => {
   await as('alice', ['context', 'save', '-', '--name', 'web'], '[cernvm]\norganisations=ALICE\n')
   await as('alice', ['market', 'publish', 'web', '--summary', 'A web server', '--license', 'MIT'])
-  expect(await as('alice', ['cluster', 'create', '-'], CLUSTER_DEFINITION)).toMatchObject({ code: 0 })
+  expect(await as('alice', ['cluster', 'save', '-'], CLUSTER_DEFINITION)).toMatchObject({ code: 0 })
   const args = ['--summary', 'Web farm', '--license', 'MIT', '--cluster']
   expect((await as('alice', ['market', 'publish', 'farm', ...args])).stdout).toContain('alice/farm@1')
   expect((await as('bob', ['market', 'search', 'farm'])).stdout).toMatch(/alice\/farm +cluster +1 +Web farm/)
@@ -109,24 +109,17 @@ test('a cluster definition is published, and another user creates a cluster from
   expect((await as('bob', ['market', 'show', '--link', 'alice/farm'])).stdout).toBe(`${people.url}/market/alice/farm\n`)
   expect((await as('bob', ['market', 'show', '--link', 'alice/farm', '--set', 'slots=8'])).code).not.toBe(0)
   const file = `${people.cli.folder}/mine.yaml`
-  expect(await as('bob', ['cluster', 'clone', 'alice/farm', 'mine', '--out', file])).toMatchObject({ code: 0 })
+  expect(await as('bob', ['cluster', 'new', '--from', 'alice/farm', '--name', 'mine', '--out', file])).toMatchObject({
+    code: 0,
+  })
   expect(readFileSync(file, 'utf8')).toContain('context: alice/web@1')
-  expect(await as('bob', ['cluster', 'create', file])).toMatchObject({ code: 0 })
+  expect(await as('bob', ['cluster', 'save', file])).toMatchObject({ code: 0 })
 
   const larger = CLUSTER_DEFINITION.replace('count: 1', 'count: 2').replace('web@1', 'web@2')
   await as('alice', ['context', 'save', '-', '--name', 'web'], '[cernvm]\norganisations=ATLAS\n')
   await as('alice', ['market', 'publish', 'web'])
-  await as('alice', ['cluster', 'create', '-', '--update'], larger)
+  await as('alice', ['cluster', 'save', '-'], larger)
   await as('alice', ['market', 'publish', 'farm', '--cluster'])
-  for (const names of [['alice/farm@1', 'alice/farm'], ['alice/farm'], ['alice/farm@1', '--file', file]]) {
-    const isFile = names.includes(file)
-    const changed = await as('bob', ['cluster', 'diff', ...names])
-    expect(changed, changed.stderr).toMatchObject({ code: isFile ? 0 : 2 })
-    if (isFile) continue
-    expect(changed.stdout).toBe('~ service head\n    Machines: 1 → 2\n    Context: alice/web@1 → alice/web@2\n')
-    expect(changed.stderr).toContain('muster context diff alice/web@1 alice/web@2 --plan')
-  }
-  expect(await as('bob', ['cluster', 'diff', 'mine'])).toMatchObject({ code: 1 })
   for (const one of ['farm@1', 'farm@2'])
     expect(await as('alice', ['market', 'withdraw', one, '--cluster'])).toMatchObject({ code: 0 })
   expect((await as('bob', ['market', 'search', 'farm'])).stdout).toContain('Nothing found.')
@@ -169,7 +162,7 @@ test('the market shows the code of contexts and clusters, and refuses whatever j
 
   const probe = 'provides: [{ name: web, port: 80, probe: { type: command, command: [check-web] } }]'
   const definition = CLUSTER_DEFINITION.replace('farm', 'shed').replace('web@1', `dave/tools@1, ${probe}`)
-  expect(await as('carol', ['cluster', 'create', '-'], definition)).toMatchObject({ code: 0 })
+  expect(await as('carol', ['cluster', 'save', '-'], definition)).toMatchObject({ code: 0 })
   expect(await as('carol', ['market', 'publish', 'shed', '--cluster', ...listing])).toMatchObject({ code: 0 })
   expect((await as('bob', ['market', 'show', 'carol/shed'])).stdout).toMatch(
     /as root.*\n +\| check-web[\s\S]*\| install-tools/,

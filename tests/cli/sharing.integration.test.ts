@@ -59,10 +59,12 @@ test('users join a group through its link and get access to what is shared with 
 })
 
 test("a cluster definition is copied along with its owner's contexts", async () => {
-  expect(await as('alice', ['cluster', 'create', '-'], CLUSTER_DEFINITION)).toMatchObject({ code: 0 })
+  expect(await as('alice', ['cluster', 'save', '-'], CLUSTER_DEFINITION)).toMatchObject({ code: 0 })
   await as('alice', ['share', 'cluster', 'farm', 'bob'])
   const file = `${people.cli.folder}/mine.yaml`
-  expect(await as('bob', ['cluster', 'clone', 'alice/farm', 'mine', '--out', file])).toMatchObject({ code: 0 })
+  expect(await as('bob', ['cluster', 'new', '--from', 'alice/farm', '--name', 'mine', '--out', file])).toMatchObject({
+    code: 0,
+  })
   expect(existsSync(file) && readFileSync(file, 'utf8')).toContain('context: alice/web@1')
   expect(await as('bob', ['cluster', 'validate', file])).toMatchObject({ code: 0 })
 })

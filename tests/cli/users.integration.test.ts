@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
@@ -54,7 +54,7 @@ users: ${listed}
 }
 
 async function deploy(name: string, ...users: readonly string[]) {
-  const ended = await muster('cluster', 'deploy', definition(name, ...users), '--yes')
+  const ended = await muster('up', definition(name, ...users), '--yes', '--no-ssh')
   expect(ended.code, ended.stderr).toBe(0)
   return ended
 }
@@ -66,7 +66,7 @@ async function usersOf(name: string): Promise<readonly string[]> {
 
 test.each(['slurm', 'htcondor'])('the ready-made %s cluster is planned without saving a context', async (name) => {
   await muster('cluster', 'new', '--from', name, '--out', cli.folder)
-  const { stdout } = await muster('cluster', 'plan', join(cli.folder, `${name}.yaml`), '--on', 'north', '--json')
+  const { stdout } = await muster('up', '--dry-run', join(cli.folder, `${name}.yaml`), '--cloud', 'north', '--json')
   expect(JSON.parse(stdout)).toMatchObject({
     users: [{ name: 'alice', admin: true }],
     definition: { services: [{ context: expect.stringMatching(/^muster\/\w+-head@1$/) }, {}] },
@@ -74,7 +74,7 @@ test.each(['slurm', 'htcondor'])('the ready-made %s cluster is planned without s
 })
 
 describe('muster cluster user', () => {
-  test('changes users, and deploying the same file again keeps the changes', async () => {
+  test('changes users, who return with their uids and keys after down and up', async () => {
     const { stderr } = await deploy('lab', 'bob')
     expect(stderr).toMatch(/Users: alice \(admin\), bob\.\nYou log in as alice, with the key SHA256:\S{43} alice\./)
     expect((await muster('cluster', 'show', 'lab')).stdout).toContain('ssh alice@192.0.2.1 ')
@@ -91,20 +91,15 @@ describe('muster cluster user', () => {
     expect(lastAdmin).toMatchObject({ code: 64, stderr: expect.stringContaining('alice is the only admin') })
     expect(await muster('cluster', 'user', 'remove', 'lab', 'bob')).toMatchObject({ code: 64 })
     expect(await muster('cluster', 'user', 'remove', 'lab', 'bob', '--yes')).toMatchObject({ code: 0 })
-    expect(await muster('cluster', 'plan', definition('lab', 'bob'))).toMatchObject({ code: 0 })
-    await deploy('lab', 'bob')
+    const file = join(cli.folder, 'lab.yaml')
+    expect(JSON.parse((await muster('up', '--dry-run', '--json')).stdout)).toMatchObject({ hasChanges: false })
     expect(await muster('cluster', 'scale', 'lab', 'worker=1')).toMatchObject({ code: 0 })
     expect(await usersOf('lab')).toEqual(['alice admin', 'emmy user', 'bob removed'])
-    expect(await muster('cluster', 'plan', definition('lab', 'carl', 'bob'))).toMatchObject({
-      code: 2,
-      stdout: expect.stringContaining('+ user carl'),
-    })
-    expect(await muster('cluster', 'delete', 'lab', '--keep-definition', '--yes')).toMatchObject({ code: 0 })
-    await deploy('lab', 'bob')
-    expect(await usersOf('lab')).toEqual(['alice admin', 'emmy user', 'bob removed'])
-    expect((await muster('cluster', 'delete', 'lab', '--yes')).stderr).toContain(
-      'The changes to emmy, bob are not in the definition, and are lost',
-    )
+    const before = (await muster('cluster', 'user', 'list', 'lab')).stdout
+    expect(await muster('down', '--yes')).toMatchObject({ code: 0 })
+    expect(await muster('up', file, '--yes', '--no-ssh')).toMatchObject({ code: 0 })
+    expect((await muster('cluster', 'user', 'list', 'lab')).stdout).toBe(before)
+    expect(await muster('down', '--yes')).toMatchObject({ code: 0 })
   })
 
   test('refuses bad input without quoting a private key, and fails if a machine does', async () => {
@@ -135,9 +130,14 @@ describe('muster cluster ssh-config', () => {
         await promisify(execFile)('ssh', ['-F', config, '-G', host], { env: { ...env, PATH: '/usr/bin:/bin' } })
       ).stdout.split('\n')
     const knownHosts = () => readFileSync(join(home, '.ssh/muster/login.known_hosts'), 'utf8')
+    // On the computer that started the cluster, `down` would remove the ssh settings.
+    const deleteElsewhere = () => {
+      rmSync(join(cli.folder, 'config/muster/clusters.json'))
+      return muster('down', 'login', '--yes')
+    }
     const before = knownHosts()
     expect(new Set(before.match(/AAAA\S+/g)).size).toBe(3)
-    await muster('cluster', 'delete', 'login', '--yes')
+    await deleteElsewhere()
     await deploy('login')
     expect(await settingsOf('login')).toEqual(
       expect.arrayContaining([
@@ -149,7 +149,7 @@ describe('muster cluster ssh-config', () => {
     )
     // One lookup gives up after a few seconds.
     await until('the new host keys', async () => (await settingsOf('login')) && (knownHosts() !== before || undefined))
-    await muster('cluster', 'delete', 'login', '--yes')
+    await deleteElsewhere()
     expect(await settingsOf('worker-large-north-3.login')).toContain('hostkeyalias worker-large.login.muster')
     expect(await settingsOf('other')).toContain('user somebody')
     await muster('cluster', 'ssh-config', 'login', '--remove')

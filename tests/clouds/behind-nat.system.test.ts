@@ -114,7 +114,7 @@ describe.skipIf(labMissing() !== undefined)('a cloud agent behind NAT', () => {
       PATIENCE,
     )
 
-    await muster('cluster', 'deploy', cli.file('far.yaml', DEFINITION), '--yes')
+    await muster('up', cli.file('far.yaml', DEFINITION), '--yes')
     const clusterId = (await api.clusters.list()).items[0]?.id ?? ''
     const poll = async () => {
       const { clouds } = await api.clusters.deployment(clusterId)
@@ -127,7 +127,7 @@ describe.skipIf(labMissing() !== undefined)('a cloud agent behind NAT', () => {
     expect(machine.phase).toBe('joined')
     const join_ = readFileSync(join(machines, machine.instance ?? '', 'root/etc/muster/join.conf'), 'utf8')
     expect(join_).toContain('/p2p-circuit')
-    await muster('cluster', 'delete', 'far', '--yes', '--delete-data')
+    await muster('down', 'far', '--yes', '--delete-data')
     await until('the end of the far machine', () => readdirSync(machines).length === 0 || undefined, PATIENCE)
   }, 900_000)
 })

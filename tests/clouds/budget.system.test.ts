@@ -19,7 +19,7 @@ test('a cluster stays within its budget, is paused by its owner and expires on t
   const count = () => clouds.north.roots().length + clouds.south.roots().length
   const explained = (text: string) =>
     until(text, async () => (await muster('cluster', 'explain', 'farm')).includes(text) || undefined, LONG)
-  const deploy = (more?: string) => muster('cluster', 'deploy', cli.file('farm.yaml', definitionOf(more)), '--yes')
+  const deploy = (more?: string) => muster('up', cli.file('farm.yaml', definitionOf(more)), '--yes')
 
   await deploy('budget: { machineHours: 0, per: day }')
   await muster('cluster', 'scale', 'farm', 'worker=1', '--no-wait')

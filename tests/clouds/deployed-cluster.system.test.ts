@@ -42,7 +42,7 @@ test('a cluster scales up, survives an agent crash and a coordinator outage, dra
     return await api.clouds.catalog(cloudId).catch(() => undefined)
   })
 
-  await muster('cluster', 'deploy', cli.file('farm.yaml', DEFINITION), '--yes')
+  await muster('up', cli.file('farm.yaml', DEFINITION), '--yes')
   await muster('cluster', 'scale', 'farm', 'worker=2')
   const contexts = () => cloud.roots().map((root) => environmentOf(root))
   await until(
@@ -87,7 +87,7 @@ test('a cluster scales up, survives an agent crash and a coordinator outage, dra
   expect(await muster('cluster', 'show', 'farm')).toMatch(/^worker-here-1 +here +ready/m)
   await muster('cluster', 'scale', 'farm', 'worker=0')
   await until('the head alone', () => cloud.roots().length === 1 || undefined)
-  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
+  await muster('down', 'farm', '--yes', '--delete-data')
   expect([cloud.roots(), await cloud.processes()]).toEqual([[], []])
   expect(JSON.parse((await cloud.command('instances', '--json')).stdout)).toEqual({ machines: [] })
 }, 600_000)

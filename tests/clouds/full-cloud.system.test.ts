@@ -15,7 +15,7 @@ const LONG = { timeoutMs: 300_000 }
 test('a head that its owner moves out of a closed cloud displaces a worker, and its owner sees it there', async () => {
   await using stack = new AsyncDisposableStack()
   const { api, cli, muster, north, south } = await startTwoClouds(stack, ['max_machines = 1'])
-  await muster('cluster', 'deploy', cli.file('farm.yaml', DEFINITION), '--yes')
+  await muster('up', cli.file('farm.yaml', DEFINITION), '--yes')
   const [worker] = await south.processes()
   const [cloud] = (await api.clouds.list({ name: 'north' })).items
   await api.clouds.change(cloud?.id ?? '', { isEnabled: false })
@@ -35,5 +35,5 @@ test('a head that its owner moves out of a closed cloud displaces a worker, and 
   await until('the next revision', async () => (await location()).join() === 'south' || undefined, LONG)
   const events = await muster('cluster', 'events', 'farm')
   expect(events).toMatch(/worker-south-0 .*it was preempted for a higher-priority service: head/)
-  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
+  await muster('down', 'farm', '--yes', '--delete-data')
 }, 600_000)

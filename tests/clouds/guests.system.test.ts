@@ -35,13 +35,13 @@ test("a cloud's owner sees a guest's machines, stops their spending by revoking 
   }
 
   expect((await share('10 EUR')).stderr).toContain('This cloud has no prices in EUR')
-  const unpriced = await alice.attempt('cluster', 'plan', file)
+  const unpriced = await alice.attempt('up', '--dry-run', file)
   expect([unpriced.code, unpriced.stdout]).toEqual([
     1,
     expect.stringContaining('the price of process in EUR is unknown'),
   ])
   await share('none')
-  await alice.muster('cluster', 'deploy', file, '--yes')
+  await alice.muster('up', file, '--yes')
   expect(await bob.muster('cloud', 'machines', 'here')).toMatch(
     /alice\/lab\/head-0 +ready +process +yes.*\nalice\/lab\/worker-here-0 +ready/,
   )

@@ -32,7 +32,7 @@ test('an imported CernVM Online cluster runs with its head and workers', async (
   await until('the status to say that the workers cannot run jobs', async () => {
     return (await muster('cluster', 'show', 'farm')).includes('the queue does not list it') || undefined
   })
-  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
+  await muster('down', 'farm', '--yes', '--delete-data')
 }, 300_000)
 
 function madeFor(root: string): string | undefined {

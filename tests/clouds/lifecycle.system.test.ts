@@ -21,10 +21,10 @@ test("a deleted cluster's head outlasts the workers of the other cloud, unless t
   const workers = { name: 'worker', type: 'scalable', min: 2, max: 2, dependsOn: ['head'] }
   const file = cli.file('lab.yaml', definitionOf([head, workers]))
   const counts = () => [north.roots().length, south.roots().length]
-  await muster('cluster', 'deploy', file, '--yes')
+  await muster('up', file, '--yes')
   expect(counts()).toEqual([2, 1])
   south.agent().child.kill('SIGSTOP')
-  const deleted = muster('cluster', 'delete', 'lab', '--yes')
+  const deleted = muster('down', 'lab', '--yes')
   try {
     await until("the worker in the head's cloud to go", () => north.roots().length < 2 || undefined, LONG)
     await until('its agent to report that', async () => {
@@ -39,9 +39,9 @@ test("a deleted cluster's head outlasts the workers of the other cloud, unless t
   await deleted
   expect(counts()).toEqual([0, 0])
 
-  await muster('cluster', 'deploy', file, '--yes')
+  await muster('up', file, '--yes')
   await south.agent().stop('SIGKILL')
-  await muster('cluster', 'delete', 'lab', '--yes', '--forget', 'south')
+  await muster('down', 'lab', '--yes', '--forget', 'south')
   expect(counts()).toEqual([0, 1])
 }, 600_000)
 
@@ -50,7 +50,7 @@ test('a head with volumes is replaced on request and for a new setting, and give
   const { cli, muster, attempt, north } = await startTwoClouds(stack)
   const deploy = (names: readonly string[], rest = {}) => {
     const head = { name: 'head', type: 'fixed', volumes: names.map((name) => ({ name, sizeGiB: 1 })), ...rest }
-    return muster('cluster', 'deploy', cli.file('lab.yaml', definitionOf([head])), '--yes')
+    return muster('up', cli.file('lab.yaml', definitionOf([head])), '--yes')
   }
   const onHead = (path: string) => join(north.roots()[0] ?? '', path)
   await deploy(['data', 'scratch'])
@@ -83,7 +83,7 @@ test('changes to users outlast other changes, and the cluster', async () => {
   const file = cli.file('lab.yaml', definitionOf([head], { users: [{ name: 'bob', keys: [sshKeyOf('bob')] }] }))
   const key = cli.file('ada.pub', sshKeyOf('ada'))
   // These machines are folders, which cannot get all that users need.
-  const deploy = () => attempt('cluster', 'deploy', file, '--yes', '--user', 'ada', '--ssh-key', key)
+  const deploy = () => attempt('up', file, '--yes', '--user', 'ada', '--ssh-key', key)
   const users = async () =>
     Array.from(
       (await muster('cluster', 'user', 'list', 'lab')).matchAll(/^(\S+) +\d+ +(\w+)/gm),
@@ -97,7 +97,7 @@ test('changes to users outlast other changes, and the cluster', async () => {
   await muster('cluster', 'unpause', 'lab')
   expect(await users()).toEqual(changed)
 
-  expect((await attempt('cluster', 'delete', 'lab', '--yes')).stderr).toContain('They return only if this CLI')
+  expect((await attempt('down', 'lab', '--yes')).stderr).toContain('They return only if this CLI')
   expect((await deploy()).stderr).toContain('The users of the cluster that had lab.data return with it.')
   expect(await users()).toEqual(changed)
 }, 600_000)

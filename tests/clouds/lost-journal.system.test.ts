@@ -27,7 +27,7 @@ test('an agent that has lost its journal keeps its machines', async () => {
     const cloudId = (await api.clouds.list()).items[0]?.id ?? ''
     return await api.clouds.catalog(cloudId).catch(() => undefined)
   })
-  await muster('cluster', 'deploy', cli.file('farm.yaml', DEFINITION), '--yes')
+  await muster('up', cli.file('farm.yaml', DEFINITION), '--yes')
   const before = await cloud.processes()
   expect(before).toHaveLength(3)
 
@@ -52,6 +52,6 @@ test('an agent that has lost its journal keeps its machines', async () => {
   await until('a worker to report to the agent again', async () => (await isReady()) || undefined)
   expect(await cloud.processes()).toEqual(before)
   await muster('cluster', 'drain', 'farm', 'worker-here-1', '--wait')
-  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
+  await muster('down', 'farm', '--yes', '--delete-data')
   expect([cloud.roots(), await cloud.processes()]).toEqual([[], []])
 }, 600_000)

@@ -29,7 +29,7 @@ test('an agent that has also lost its key keeps the machines that no longer reco
   const agent = cloud.start()
   await hasCatalog()
   const file = cli.file('farm.yaml', DEFINITION)
-  await muster('cluster', 'deploy', file, '--yes')
+  await muster('up', file, '--yes')
   const before = await cloud.processes()
 
   await agent.stop()
@@ -39,7 +39,7 @@ test('an agent that has also lost its key keeps the machines that no longer reco
   expect(enrolled.code, enrolled.stderr).toBe(0)
   cloud.start()
   await hasCatalog()
-  await muster('cluster', 'deploy', file, '--yes', '--no-wait', '--accept-agent', 'here')
+  await muster('up', file, '--yes', '--no-wait', '--accept-agent', 'here')
   const areAdopted = async () => (await muster('cluster', 'events', 'farm')).match(/adopted back/g)?.length === 5
   await until('the machines to be adopted', async () => (await areAdopted()) || undefined)
   expect(await cloud.processes()).toEqual(before)
@@ -55,6 +55,6 @@ test('an agent that has also lost its key keeps the machines that no longer reco
   const isWorking = async () =>
     (await muster('cluster', 'show', 'farm')).match(/^worker-here-\d +here +ready/gm)?.length === 5
   await until('them to work', async () => (await isWorking()) || undefined, LONG)
-  await muster('cluster', 'delete', 'farm', '--yes')
+  await muster('down', 'farm', '--yes')
   expect(await cloud.processes()).toEqual([])
 }, 900_000)

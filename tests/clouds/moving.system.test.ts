@@ -31,7 +31,7 @@ test('a cluster moves to another cloud: the old machines are deleted once the ne
   await using stack = new AsyncDisposableStack()
   const { cli, muster, north, south } = await startTwoClouds(stack)
   const file = cli.file('farm.yaml', DEFINITION)
-  await muster('cluster', 'deploy', file, '--yes')
+  await muster('up', file, '--yes')
   expect([north.roots().length, south.roots().length]).toEqual([2, 0])
   await muster('cluster', 'move', 'farm', '--from', 'north', '--to', 'south', '--yes', '--no-wait')
   const isGone = () => north.roots().length < 2 || undefined
@@ -45,7 +45,7 @@ test('a cluster moves to another cloud: the old machines are deleted once the ne
   await until('the worker to ask', async () => (await move(requester)).code === 0 || undefined, LONG)
   const isReplaced = () => (south.roots().length === 2 && !south.roots().includes(requester)) || undefined
   await until('another machine in its place', isReplaced, LONG)
-  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
+  await muster('down', 'farm', '--yes', '--delete-data')
 }, 600_000)
 
 test('a worker that requested a move is deleted once another cloud has its replacement, while the coordinator is down', async () => {
@@ -58,7 +58,7 @@ test('a worker that requested a move is deleted once another cloud has its repla
       JSON.stringify({ waiting: [], machines: names.map((name) => ({ name, slots: 1, usedSlots: 1 })) }),
     )
   list('worker-north-0')
-  await muster('cluster', 'deploy', cli.file('farm.yaml', withQueue(queue)), '--yes')
+  await muster('up', cli.file('farm.yaml', withQueue(queue)), '--yes')
   const statusOf = async (root: string) => (await runMuster('muster-agent', ['status', '--root', root])).stdout
   const head = await until('the head', () => rootOf(north, 'head'), LONG)
   const worker = await until('the worker', () => rootOf(north, 'worker'), LONG)
@@ -95,7 +95,7 @@ test('a worker that requested a move is deleted once another cloud has its repla
   }
   expect(await until('the events', logged, LONG)).toMatch(/worker-north-0.*requested a move \("disk errors"\)/)
   expect(south.roots()).toHaveLength(1)
-  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
+  await muster('down', 'farm', '--yes', '--delete-data')
 }, 600_000)
 
 /** Returns the root directory of the machine that reports being a member of this service. */

@@ -27,7 +27,7 @@ test('"cluster show --watch" follows the queue on a real head, and says when it 
     const machines = [{ name: 'worker-here-0', slots: 4, usedSlots: running }]
     return cli.file('queue.json', JSON.stringify({ waiting: [], machines, totals: { running, pending } }))
   }
-  await muster('cluster', 'deploy', cli.file('farm.yaml', definitionOf(writeQueue(0, 0))), '--yes')
+  await muster('up', cli.file('farm.yaml', definitionOf(writeQueue(0, 0))), '--yes')
 
   const { token } = await api.accounts.createToken({ name: 'watch', scopes: ['clusters:read'], expiresInDays: 1 })
   const watch = cli.start(['cluster', 'show', 'farm', '--watch'], { env: { MUSTER_TOKEN: token } })

@@ -26,7 +26,7 @@ test("without the coordinator, jobs launch workers in the head's cloud, then in 
   const queue = join(cli.folder, 'queue.json')
   const sendReport = (report: QueueReport) => writeFileSync(queue, JSON.stringify(report))
   sendReport({ waiting: [], machines: [] })
-  await muster('cluster', 'deploy', cli.file('farm.yaml', definitionOf(queue)), '--yes')
+  await muster('up', cli.file('farm.yaml', definitionOf(queue)), '--yes')
   expect(await Promise.all([joinedIn(clouds.north), joinedIn(clouds.south)])).toEqual([['head-0', 'squid-north-0'], []])
   await coordinator.kill()
 
@@ -83,7 +83,7 @@ test("without the coordinator, jobs launch workers in the head's cloud, then in 
   await until('the move back', isTurned, LONG)
   await move('--to', 'south')
   expect(await explained()).not.toContain('You moved')
-  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
+  await muster('down', 'farm', '--yes', '--delete-data')
 }, 600_000)
 
 /** Names of machines that have joined. */

@@ -21,7 +21,7 @@ test('a head replaced without its agent gets its dependencies in a closed cloud 
   const { api, cli, muster, north, south } = await startTwoClouds(stack)
   const queue = join(cli.folder, 'queue.json')
   writeFileSync(queue, JSON.stringify({ waiting: [], machines: [] }))
-  await muster('cluster', 'deploy', cli.file('farm.yaml', definitionOf(queue)), '--yes')
+  await muster('up', cli.file('farm.yaml', definitionOf(queue)), '--yes')
   const id = (await api.clusters.list({ name: 'farm' })).items[0]?.id ?? ''
   expect(south.roots()).toEqual([])
   await north.agent().stop('SIGKILL')

@@ -33,16 +33,16 @@ test("another user uses a cloud within the owner's limits, and neither can chang
     return found === undefined ? undefined : await alice.api.clouds.catalog(found.id).catch(() => undefined)
   })
 
-  const tooMany = await alice.attempt('cluster', 'plan', alice.cli.file('three.yaml', definition(3)))
+  const tooMany = await alice.attempt('up', '--dry-run', alice.cli.file('three.yaml', definition(3)))
   expect([tooMany.code, tooMany.stdout]).toEqual([1, expect.stringContaining('bob allows you 2 machines')])
-  await alice.muster('cluster', 'deploy', alice.cli.file('two.yaml', definition(2)), '--yes')
+  await alice.muster('up', alice.cli.file('two.yaml', definition(2)), '--yes')
   expect(cloud.roots()).toHaveLength(2)
   await until('bob to see what alice uses', async () => {
     const shown = await bob.muster('cloud', 'show', 'here')
     return /alice +2 machines, 20000\.00 EUR a month +2 machines, 2 CPUs/.test(shown) || undefined
   })
 
-  await bob.muster('cluster', 'deploy', bob.cli.file('own.yaml', definition(1, '{ agent: here }')), '--yes')
+  await bob.muster('up', bob.cli.file('own.yaml', definition(1, '{ agent: here }')), '--yes')
   expect(cloud.roots()).toHaveLength(3)
   const alicesId = (await alice.api.clusters.list()).items[0]?.id ?? ''
   // A machine is named after what its own definition calls the cloud.

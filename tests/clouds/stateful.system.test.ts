@@ -20,7 +20,7 @@ test("a head's files outlast a power-off, a stop, a restart and the end time, un
   await using stack = new AsyncDisposableStack()
   const { api, cli, muster, attempt, north } = await startTwoClouds(stack)
   const file = (more?: string) => cli.file('farm.yaml', definitionOf(more))
-  await muster('cluster', 'deploy', file(), '--yes')
+  await muster('up', file(), '--yes')
   const id = (await api.clusters.list({ name: 'farm' })).items[0]?.id ?? ''
   const thesis = join(north.roots()[0] ?? '', 'thesis.tex')
   writeFileSync(thesis, 'four years of work')
@@ -51,25 +51,19 @@ test("a head's files outlast a power-off, a stop, a restart and the end time, un
   await muster('cluster', 'start', 'farm', 'head-0')
   await runsAgain()
 
-  await muster(
-    'cluster',
-    'deploy',
-    file(`endsAt: ${new Date(Date.now() + LIFE_MS).toISOString()}`),
-    '--yes',
-    '--no-wait',
-  )
+  await muster('up', file(`endsAt: ${new Date(Date.now() + LIFE_MS).toISOString()}`), '--yes', '--no-wait')
   await stopped('expired')
-  await muster('cluster', 'deploy', file(), '--yes')
+  await muster('up', file(), '--yes')
   await runsAgain()
   await muster('cluster', 'restart', 'farm', 'head-0')
   await runsAgain()
 
   for (const command of [
-    ['deploy', file(), '--on', 'south', '--yes'],
-    ['replace', 'farm', 'head-0'],
-    ['delete', 'farm', '--yes'],
+    ['up', cli.file('moved.yaml', definitionOf().replace('north', 'south')), '--yes'],
+    ['cluster', 'replace', 'farm', 'head-0'],
+    ['down', 'farm', '--yes'],
   ]) {
-    const { code, stderr } = await attempt('cluster', ...command)
+    const { code, stderr } = await attempt(...command)
     expect([code, stderr], command.join(' ')).toEqual([
       64,
       expect.stringMatching(/its disk is destroyed.*--delete-data/s),
@@ -80,14 +74,8 @@ test("a head's files outlast a power-off, a stop, a restart and the end time, un
   await muster('cluster', 'replace', 'farm', 'head-0', '--delete-data')
   await reported('the next head', ({ generation, hasData }) => generation > 1 && hasData === true)
   expect(existsSync(thesis)).toBe(false)
-  await muster(
-    'cluster',
-    'deploy',
-    file(`endsAt: ${new Date(Date.now() + LIFE_MS).toISOString()}`),
-    '--yes',
-    '--no-wait',
-  )
+  await muster('up', file(`endsAt: ${new Date(Date.now() + LIFE_MS).toISOString()}`), '--yes', '--no-wait')
   await stopped('expired')
-  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
+  await muster('down', 'farm', '--yes', '--delete-data')
   expect(north.roots()).toEqual([])
 }, 900_000)

@@ -31,7 +31,7 @@ test('a worker that cannot reach a healthy head is reported with the port, and i
   cloud.start()
   const cloudId = (await api.clouds.list()).items[0]?.id ?? ''
   await until('the catalog', () => api.clouds.catalog(cloudId).catch(() => undefined))
-  await muster('cluster', 'deploy', cli.file('lab.yaml', definitionOf(port)), '--yes', '--no-wait')
+  await muster('up', cli.file('lab.yaml', definitionOf(port)), '--yes', '--no-wait')
   const id = (await api.clusters.list()).items[0]?.id ?? ''
   const readStatus = async () => (await api.clusters.deployment(id)).status
   const unreachable = `cannot reach head:${port}`

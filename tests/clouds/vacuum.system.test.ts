@@ -35,7 +35,7 @@ test('without a queue or coordinator, a cloud stops launching machines that find
     return machines.filter(({ phase }) => phase === 'joined').length
   }
 
-  await muster('cluster', 'deploy', cli.file('pilots.yaml', DEFINITION), '--yes', '--no-wait')
+  await muster('up', cli.file('pilots.yaml', DEFINITION), '--yes', '--no-wait')
   await until('the first machine', async () => (await joined()) === 1 || undefined, LONG)
   await coordinator.kill()
   for (const pid of await cloud.processes()) process.kill(-pid, 'SIGKILL')
@@ -63,5 +63,5 @@ test('without a queue or coordinator, a cloud stops launching machines that find
     'pilot is scaled to 2 machines (vacuum mode):\n  here: work is available',
   )
   expect(await muster('cluster', 'explain', 'pilots')).toContain('here: work is available')
-  await muster('cluster', 'delete', 'pilots', '--yes')
+  await muster('down', 'pilots', '--yes')
 }, 900_000)

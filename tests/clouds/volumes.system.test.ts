@@ -45,10 +45,10 @@ test("a guest's volume follows its service, grows within the limit, outlives the
     return join(parent, readdirSync(parent)[0] ?? '')
   }
 
-  const plan = await alice.attempt('cluster', 'plan', fileOf('lab', 'sizeGiB: 4'))
+  const plan = await alice.attempt('up', '--dry-run', fileOf('lab', 'sizeGiB: 4'))
   expect(plan.stdout).toMatch(/lab\.data +here +4 GiB +created for head/)
   expect(plan.stdout).toContain('head is pinned to here')
-  await alice.muster('cluster', 'deploy', fileOf('lab', 'sizeGiB: 4'), '--yes')
+  await alice.muster('up', fileOf('lab', 'sizeGiB: 4'), '--yes')
   writeFileSync(join(folder(), 'thesis.tex'), 'chapter one')
   expect(await alice.muster('cluster', 'show', 'lab')).toMatch(/lab\.data +here +4 GiB +in use by lab, on head-0/)
   expect(await bob.muster('volume', 'list')).toContain('alice/lab.data')
@@ -64,22 +64,22 @@ test("a guest's volume follows its service, grows within the limit, outlives the
   await listed(/on head-0/)
   expect(readFileSync(join(folder(), 'thesis.tex'), 'utf8')).toBe('chapter one')
 
-  expect(await refusalOf('cluster', 'plan', fileOf('lab', 'sizeGiB: 11'))).toContain('bob allows you 10 GiB of volumes')
-  expect(await refusalOf('cluster', 'plan', fileOf('lab', 'sizeGiB: 3'))).toContain('cannot shrink to 3 GiB')
-  expect(await refusalOf('cluster', 'plan', fileOf('next', 'use: lab.data'))).toContain('in use by the cluster lab')
-  await alice.muster('cluster', 'deploy', fileOf('lab', 'sizeGiB: 6'), '--yes')
+  expect(await refusalOf('up', '--dry-run', fileOf('lab', 'sizeGiB: 11'))).toContain('bob allows you 10 GiB of volumes')
+  expect(await refusalOf('up', '--dry-run', fileOf('lab', 'sizeGiB: 3'))).toContain('cannot shrink to 3 GiB')
+  expect(await refusalOf('up', '--dry-run', fileOf('next', 'use: lab.data'))).toContain('in use by the cluster lab')
+  await alice.muster('up', fileOf('lab', 'sizeGiB: 6'), '--yes')
   expect(await alice.muster('volume', 'list')).toContain(' 6 GiB ')
 
-  expect(await alice.muster('cluster', 'delete', 'lab', '--yes')).toContain(
+  expect(await alice.muster('down', 'lab', '--yes')).toContain(
     '1 volume is kept with its data: lab.data (6 GiB in here)',
   )
   expect(cloud.roots()).toEqual([])
   await cloud.agent().stop('SIGKILL')
   cloud.start()
   await listed(/kept +\S+\n$/)
-  await alice.muster('cluster', 'deploy', fileOf('next', 'use: lab.data'), '--yes')
+  await alice.muster('up', fileOf('next', 'use: lab.data'), '--yes')
   expect(readFileSync(join(folder(), 'thesis.tex'), 'utf8')).toBe('chapter one')
-  await alice.muster('cluster', 'delete', 'next', '--yes')
+  await alice.muster('down', 'next', '--yes')
 
   const copies = () =>
     readdirSync(cloud.folder, { recursive: true }).filter((path) => String(path).endsWith('thesis.tex'))

@@ -13,7 +13,7 @@ const LONG = { timeoutMs: 120_000 }
 test("a cluster heals and is ended on its agents' hosts while the coordinator is down, and the coordinator catches up afterward", async () => {
   await using stack = new AsyncDisposableStack()
   const { coordinator, api, cli, muster, attempt, ...clouds } = await startTwoClouds(stack)
-  await muster('cluster', 'deploy', cli.file('farm.yaml', DEFINITION), '--yes')
+  await muster('up', cli.file('farm.yaml', DEFINITION), '--yes')
   await muster('cluster', 'scale', 'farm', 'worker=2')
   const machines = () => [clouds.north.roots().length, clouds.south.roots().length]
   expect(machines()).toEqual([1, 1])
@@ -39,6 +39,6 @@ test("a cluster heals and is ended on its agents' hosts while the coordinator is
     LONG,
   )
   expect(machines()).toEqual([0, 0])
-  await muster('cluster', 'delete', 'farm', '--yes')
+  await muster('down', 'farm', '--yes')
   expect((await api.clusters.list()).items).toEqual([])
 }, 600_000)

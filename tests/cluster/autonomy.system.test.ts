@@ -60,7 +60,7 @@ beforeEach(({ onTestFailed }) => {
 })
 
 test('without jobs there is a head, and no worker', async () => {
-  await batch.muster('cluster', 'deploy', batch.file('batch.yaml', definition()), '--yes')
+  await batch.muster('up', batch.file('batch.yaml', definition()), '--yes')
   expect((await machines()).map(({ name }) => name)).toEqual(['cache-cloud-a-0', 'head-0'])
   await batch.coordinator.kill()
 })
@@ -121,7 +121,7 @@ test('the coordinator reports all of these events once it is back', async () => 
     return REPORTED.filter((pattern) => !pattern.test(log))
   }
   await expect.poll(missing, { timeout: 180_000, interval: LONG.everyMs }).toEqual([])
-  await batch.muster('cluster', 'delete', 'batch', '--yes', '--delete-data')
+  await batch.muster('down', 'batch', '--yes', '--delete-data')
   expect(await instancesOf(bed)).toEqual([])
 })
 

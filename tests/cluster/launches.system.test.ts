@@ -30,7 +30,7 @@ afterAll(async () => {
 
 test('a machine that cannot reach its cloud agent says why on its console and in the events', async () => {
   redirectAgentTo(1)
-  await batch.muster('cluster', 'deploy', batch.file('batch.yaml', DEFINITION), '--yes', '--no-wait')
+  await batch.muster('up', batch.file('batch.yaml', DEFINITION), '--yes', '--no-wait')
   await untilEvent(/box-0 +cannot install the VM agent: download from http:\S+ failed .*Next: allow this machine/)
   expect(await consoleOfBox()).toMatch(/muster-bootstrap: error: download from/)
 })
@@ -51,7 +51,7 @@ test('the machine joins once the port works, even after a power cut and without 
   redirectAgentTo(undefined)
   await until('the join', async () => (await box()).phase === 'joined' || undefined, LONG)
   expect([(await box()).instance, await onBox(IS_INSTALLED)]).toEqual([instance, 'yes'])
-  await batch.muster('cluster', 'delete', 'batch', '--yes', '--delete-data')
+  await batch.muster('down', 'batch', '--yes', '--delete-data')
   expect(await instancesOf(readBed())).toEqual([])
 })
 

@@ -96,14 +96,14 @@ test('a job writes on while the head is replaced, and plain ssh recognizes the n
 })
 
 test('deleted and deployed again, it has her files and the same host key', async () => {
-  await world.muster('cluster', 'delete', 'lab', '--yes')
+  await world.muster('down', 'lab', '--yes')
   await deploy()
   await plainSsh('yes')
   expect(await asEmmy('stat -c %U data; cat data')).toBe('emmy\ninput')
 })
 
 async function deploy(): Promise<void> {
-  await world.muster('cluster', 'deploy', file, '--yes')
+  await world.muster('up', file, '--yes')
 }
 
 /** Logs in without Muster's settings, as if the head kept its address, and remembers or checks its host key. */

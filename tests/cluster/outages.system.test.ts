@@ -38,7 +38,7 @@ const launched = (machines: readonly ClusterMachine[]) => machines.flatMap(({ in
 beforeAll(async () => {
   batch = await startBatchCluster((line) => process.stdout.write(`${line}\n`))
   await batch.publish('spring')
-  await batch.muster('cluster', 'deploy', batch.file('batch.yaml', DEFINITION), '--yes')
+  await batch.muster('up', batch.file('batch.yaml', DEFINITION), '--yes')
 })
 afterAll(() => batch?.[Symbol.asyncDispose]())
 beforeEach(({ onTestFinished, task }) => {
@@ -106,7 +106,7 @@ test('a head behind NAT is reported by the workers of the other cloud', async ()
 })
 
 test('deleting the cluster leaves nothing behind', async () => {
-  await batch.muster('cluster', 'delete', 'batch', '--yes', '--delete-data')
+  await batch.muster('down', 'batch', '--yes', '--delete-data')
   expect(await instancesOf(readBed())).toEqual([])
 })
 

@@ -100,11 +100,11 @@ test('a cluster in the other cloud gets the files with their owners', async () =
   await laptop.muster('volume', 'restore', 'far', 'home', '--yes')
   expect(await laptop.run('far', THESIS)).toBe('emmy\nchapter one')
   await laptop.run('far', 'sudo muster-backup home now 2>&1')
-  await world.muster('cluster', 'delete', 'far', '--yes')
+  await world.muster('down', 'far', '--yes')
 })
 
 test('a user who was added by command returns with the home when the cluster is deployed again', async () => {
-  await world.muster('cluster', 'delete', 'lab', '--yes')
+  await world.muster('down', 'lab', '--yes')
   await deploy('lab')
   await until('ssh to reach it', async () => (await laptop.ssh('grace', 'true')).code === 0 || undefined, LONG)
   expect(await laptop.run('grace', 'stat -c %U notes; cat notes')).toBe('grace\nmine')
@@ -124,7 +124,7 @@ async function deploy(name: string, { cloud = 0, hasScratch = false } = {}): Pro
   const secrets = Object.entries({ 'access-key': accessKey, 'secret-key': secretKey, password }).flatMap(
     ([key, value]) => ['--secret', `backup-${key}=${world.file(key, value)}`],
   )
-  await world.muster('cluster', 'deploy', world.file(`${name}.yaml`, JSON.stringify(definition)), ...secrets, '--yes')
+  await world.muster('up', world.file(`${name}.yaml`, JSON.stringify(definition)), ...secrets, '--yes')
 }
 
 /** The volumes that the cloud itself shows as devices of the head. */

@@ -27,7 +27,7 @@ async function stayOpen(): Promise<void> {
   await using batch = await startBatchCluster(report)
   await batch.publish('spring')
   report(`\nOpen a shell in which "muster" is signed in:\n  ${batch.shell}`)
-  report(`Then, for example:\n  muster cluster deploy ${batch.define(4)}`)
+  report(`Then, for example:\n  muster up ${batch.define(4)}`)
   report(
     `List the instances as an administrator:\n  LXD_DIR=${folder}/lxd LXD_CONF=${folder}/lxc lxc list --all-projects`,
   )

@@ -33,7 +33,7 @@ const bed = readBed()
 for (const [cloud, workers] of Object.entries(WORKERS)) await setQuota(bed, cloud, workers + FIXED)
 await using batch = await startBatchCluster(report)
 await batch.publish('spring')
-await batch.muster('cluster', 'deploy', batch.file('batch.yaml', idleDefinition(WORKERS)), '--yes')
+await batch.muster('up', batch.file('batch.yaml', idleDefinition(WORKERS)), '--yes')
 await until('all workers in the queue', hasAllWorkers, { timeoutMs: 900_000, everyMs: 5000 })
 report('all workers are in the queue; letting them settle')
 await systemClock.sleep(SETTLE_MS)
@@ -44,7 +44,7 @@ await systemClock.sleep(Number(process.argv[2]) * 60_000)
 const machines = []
 for (const end of watches) machines.push(await end())
 process.stdout.write(`${JSON.stringify(machines)}\n`)
-await batch.muster('cluster', 'delete', 'batch', '--yes', '--delete-data')
+await batch.muster('down', 'batch', '--yes', '--delete-data')
 
 async function hasAllWorkers(): Promise<true | undefined> {
   const idle = await batch.onHead('sinfo --noheader --Node --states=idle --format=%N | wc -l')

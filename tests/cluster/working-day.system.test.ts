@@ -163,7 +163,7 @@ test('a destroyed head is replaced: its job carries on, ssh does not warn, and s
 })
 
 test('the cluster is deleted, and its volume stays', async () => {
-  expect(await world.muster('cluster', 'delete', 'lab', '--yes')).toContain('lab.home')
+  expect(await world.muster('down', 'lab', '--yes')).toContain('lab.home')
   expect(await instancesOf(bed)).toEqual([])
   expect(await customVolumes()).toHaveLength(1)
   expect(await world.muster('volume', 'list')).toContain('lab.home')
@@ -180,7 +180,7 @@ test('deployed again with its users in another order, it has the files, their ow
 })
 
 test('deleting the cluster and then its volume leaves nothing in the clouds', async () => {
-  await world.muster('cluster', 'delete', 'lab', '--yes')
+  await world.muster('down', 'lab', '--yes')
   await expect(world.muster('volume', 'delete', 'lab.home', '--yes')).rejects.toThrow('--delete-data')
   await world.muster('volume', 'delete', 'lab.home', '--yes', '--delete-data')
   expect([...(await instancesOf(bed)), ...(await customVolumes())]).toEqual([])
@@ -202,7 +202,7 @@ async function deploy(users: readonly string[]): Promise<void> {
     'users',
     users.map((name) => ({ name, keys: [keys.get(name)] })),
   )
-  await world.muster('cluster', 'deploy', world.file('lab.yaml', definition.toString()), '--yes')
+  await world.muster('up', world.file('lab.yaml', definition.toString()), '--yes')
 }
 
 /** @returns the job's id */

@@ -60,7 +60,7 @@ test.runIf(programs)(
     await muster('notify add slack', `${slack.url}\n`)
     {
       await using _agent = await startFakeAgent(one.url, await muster('cloud add north'))
-      await muster(`cluster deploy ${cli.file('lab.yaml', DEFINITION)} --yes`)
+      await muster(`up ${cli.file('lab.yaml', DEFINITION)} --yes`)
       await until('the alert', () => slack.requests[1] && mail.mails[1], PATIENTLY)
     }
     await untilWaiting(1)

@@ -72,7 +72,7 @@ metadata: { name: farm }
 services: [{ name: worker, type: scalable, min: 0, max: 1 }]
 clouds: [{ agent: here }]
 `
-  await replacement.json(['cluster', 'deploy', replacement.cli.file('farm.yaml', definition), '--yes'])
+  await replacement.json(['up', replacement.cli.file('farm.yaml', definition), '--yes'])
   const [{ id: clusterId } = { id: '' }] = (await alice.api.clusters.list()).items
   await until('the agent to have the deployment', async () => {
     const { clouds } = await alice.api.clusters.deployment(clusterId)

@@ -28,7 +28,7 @@ async function start(stack: AsyncDisposableStack) {
   const addCloud = async (name: string) =>
     stack.use(await startFakeAgent(coordinator.url, (await alice.muster('cloud', 'add', name)).trim()))
   const [north] = [await addCloud('north'), await addCloud('south')]
-  await alice.muster('cluster', 'deploy', alice.cli.file('farm.yaml', fileOf()), '--yes')
+  await alice.muster('up', alice.cli.file('farm.yaml', fileOf()), '--yes')
   const share = ['share', 'cluster', 'farm', 'bob', '--to', 'administer']
   expect((await alice.attempt(...share, '--yes')).stderr).toContain('bob has no keys yet')
   const { fingerprint } = JSON.parse(await bob.muster('device', 'list', '--json'))
@@ -37,7 +37,7 @@ async function start(stack: AsyncDisposableStack) {
   expect((await bob.attempt('cluster', 'show', 'alice/farm')).code).not.toBe(0)
   await alice.muster(...share, '--yes')
   const deployAsBob = (file: string) =>
-    bob.attempt('cluster', 'deploy', bob.cli.file('farm.yaml', file), '--cluster', 'alice/farm', '--yes')
+    bob.attempt('up', bob.cli.file('farm.yaml', file), '--cluster', 'alice/farm', '--yes')
   const id = (await alice.api.clusters.list()).items[0]?.id ?? ''
   return { coordinator, alice, bob, north, id, fingerprint, deployAsBob }
 }
@@ -75,7 +75,7 @@ describe('a co-administrator', () => {
 
     await alice.muster('cluster', 'scale', 'farm', 'worker=2')
     await bob.muster('cluster', 'pause', 'alice/farm')
-    const plan = await alice.attempt('cluster', 'plan', alice.cli.file('farm.yaml', fileOf()))
+    const plan = await alice.attempt('up', '--dry-run', alice.cli.file('farm.yaml', fileOf()))
     expect(plan.stdout).toContain('Context: bob/worker@1 → worker@1')
     expect(plan.stderr).toContain('farm was last changed by bob.')
   })
@@ -117,7 +117,7 @@ describe('a co-administrator', () => {
     for (const command of [
       ['share', 'cluster', 'alice/farm', 'bob', '--to', 'administer', '--yes'],
       ['unshare', 'cluster', 'alice/farm'],
-      ['cluster', 'delete', 'alice/farm', '--yes'],
+      ['down', 'alice/farm', '--yes'],
       ['cluster', 'pause', id],
     ]) {
       expect((await bob.attempt(...command)).code, command.join(' ')).toBe(77)
@@ -195,7 +195,7 @@ test('of two administrators who deploy at once, one wins, and the other sees the
     }
     return await fetch(url, init)
   }
-  const args = ['cluster', 'deploy', alice.cli.file('farm.yaml', fileOf({ max: 9 })), '--yes']
+  const args = ['up', alice.cli.file('farm.yaml', fileOf({ max: 9 })), '--yes']
   const racing = await runWith(alice, args, { fetch: overtaken })
   expect(racing.code).toBe(1)
   expect(racing.stderr).toContain('bob changed farm after you planned this')

@@ -41,8 +41,7 @@ function device(env: Readonly<Record<string, string>> = {}) {
     return JSON.parse(ended.stdout)
   }
   const deploy = (...more: readonly string[]) => [
-    'cluster',
-    'deploy',
+    'up',
     cli.file('farm.yaml', DEFINITION),
     '--yes',
     '--no-wait',
@@ -113,7 +112,7 @@ describe("an owner's devices", () => {
         body: `${CONTEXT}\n`,
       })
       const file = desktop.cli.file('other.yaml', DEFINITION.replace('context: worker', 'context: other'))
-      await desktop.json(['cluster', 'deploy', file, '--yes', '--no-wait'])
+      await desktop.json(['up', file, '--yes', '--no-wait'])
       expect(await desktop.json(['device', 'sync'])).toEqual({ updated: [], failed: [] })
     },
   )
@@ -126,7 +125,7 @@ describe("an owner's devices", () => {
     // It has no pins, so a coordinator could hide the cluster and substitute its own key for the agent's.
     const [, , file = ''] = job.deploy()
     const other = job.cli.file('other.yaml', readFileSync(file, 'utf8').replace('name: farm', 'name: other'))
-    expect(await job.run(['cluster', 'deploy', other, '--yes', '--accept-agent', 'here'])).toMatchObject({
+    expect(await job.run(['up', other, '--yes', '--accept-agent', 'here'])).toMatchObject({
       code: 77,
       stderr: expect.stringContaining('--accept-agent KEY'),
     })
@@ -227,11 +226,11 @@ test(
       lost.cli.file('agent.conf', 'dns_listen = off\n'),
     ])
     stack.defer(async () => void (await agent.stop()))
-    await lost.json(['cluster', 'create', file])
+    await lost.json(['cluster', 'save', file])
     const before = await joinSlot(lost)
 
     await found.json(['device', 'reset', '--yes', '--password-stdin'], `${dave.password}\n`)
-    await found.json(['cluster', 'create', file, '--update', '--force'])
+    await found.json(['cluster', 'save', file, '--force'])
     expect(await joinSlot(found)).toMatchObject({ peer: before.peer, generation: before.generation + 1 })
   },
 )

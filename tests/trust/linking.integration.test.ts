@@ -27,7 +27,7 @@ async function start() {
       expect(ended.code, ended.stderr).toBe(0)
       return JSON.parse(ended.stdout)
     }
-    const deploy = (context = '') => muster('cluster', 'deploy', cli.file('farm.yaml', definitionOf(context)), '--yes')
+    const deploy = (context = '') => muster('up', cli.file('farm.yaml', definitionOf(context)), '--yes')
     return { muster, deploy }
   }
   const [laptop, desktop] = [device(), device()]

@@ -23,12 +23,12 @@ async function start(stack: AsyncDisposableStack) {
   const alice = await createPersonAtTerminal(stack, coordinator.url, 'alice')
   const agent = stack.use(await startFakeAgent(coordinator.url, (await alice.muster('cloud', 'add', 'north')).trim()))
   const file = alice.cli.file('farm.yaml', FILE)
-  await alice.muster('cluster', 'deploy', file, '--yes')
+  await alice.muster('up', file, '--yes')
   const id = (await alice.api.clusters.list()).items[0]?.id ?? ''
   const { token } = await alice.api.accounts.createToken({ name: 'other', scopes: [...ALL_SCOPES], expiresInDays: 1 })
   const other = stack.use(createCommandLine(coordinator.url))
   const forgetUnlinked = (options: HereOptions = {}) =>
-    other.run(['cluster', 'delete', 'farm', '--forget', 'north', '--yes'], { ...options, env: { MUSTER_TOKEN: token } })
+    other.run(['down', 'farm', '--forget', 'north', '--yes'], { ...options, env: { MUSTER_TOKEN: token } })
   const replaceAgent = async () => {
     await agent[Symbol.asyncDispose]()
     const renewed = await alice.muster('cloud', 'token', 'north', '--yes', '--password-stdin')
@@ -49,13 +49,13 @@ describe('a cluster that the coordinator hides', () => {
     await using stack = new AsyncDisposableStack()
     const { alice, file, id, alterStore } = await start(stack)
     alterStore("name = 'barn'")
-    for (const args of [['plan'], ['deploy', '--yes']]) {
-      const { code, stderr } = await alice.attempt('cluster', ...args, file)
+    for (const args of [['--dry-run'], ['--yes']]) {
+      const { code, stderr } = await alice.attempt('up', ...args, file)
       expect(stderr).toContain(`copy of farm does not verify. It lists ${id}, which was signed as farm, as barn`)
       expect(code).toBe(1)
     }
     expect((await alice.api.clusters.list()).items).toHaveLength(1)
-    expect(await alice.attempt('cluster', 'deploy', file, '--yes', '--force')).toMatchObject({
+    expect(await alice.attempt('up', file, '--yes', '--force')).toMatchObject({
       code: 0,
       stderr: expect.stringContaining('creates a new cluster'),
     })
@@ -64,7 +64,7 @@ describe('a cluster that the coordinator hides', () => {
   test('altogether, or as a recovered one, is named in the plan', async () => {
     await using stack = new AsyncDisposableStack()
     const { alice, file, id, alterStore } = await start(stack)
-    const plan = async () => (await alice.attempt('cluster', 'plan', file)).stderr
+    const plan = async () => (await alice.attempt('up', '--dry-run', file)).stderr
     alterStore(`name = 'farm-${id.slice(-6)}'`)
     expect(await plan()).toContain(`now lists it as farm-${id.slice(-6)}`)
     alterStore("owner_id = 'acc_01jd0000000000000000000000'")
@@ -74,8 +74,8 @@ describe('a cluster that the coordinator hides', () => {
   test('is not confused with one that its owner has deleted', async () => {
     await using stack = new AsyncDisposableStack()
     const { alice, file } = await start(stack)
-    await alice.muster('cluster', 'delete', 'farm', '--yes')
-    const { code, stderr } = await alice.attempt('cluster', 'deploy', file, '--yes')
+    await alice.muster('down', 'farm', '--yes')
+    const { code, stderr } = await alice.attempt('up', file, '--yes')
     expect([code, stderr]).toEqual([0, expect.not.stringContaining('last saw it')])
   })
 })
@@ -89,11 +89,11 @@ test('the status says that a cloud has a new agent, until the cluster is deploye
     state: 'unreachable',
     isSettled: true,
     reason: expect.stringContaining('north has a new agent'),
-    nextSteps: [{ command: 'muster cluster deploy FILE --accept-agent north' }],
+    nextSteps: [{ command: 'muster up FILE --accept-agent north' }],
     machines: [{ reason: expect.stringContaining('north has a new agent'), nextSteps: status.nextSteps }],
   })
   expect(await alice.muster('cluster', 'show', 'farm')).not.toContain('offline')
-  await alice.muster('cluster', 'deploy', file, '--yes', '--accept-agent', 'north')
+  await alice.muster('up', file, '--yes', '--accept-agent', 'north')
   expect(await alice.api.clusters.status(id)).toMatchObject({ state: 'ready' })
 })
 

@@ -28,7 +28,7 @@ test('running clusters are listed again after a restore from an old backup, and 
     'the catalog',
     async () => await api.clouds.catalog((await api.clouds.list()).items[0]?.id ?? '').catch(() => undefined),
   )
-  await muster('cluster', 'deploy', cli.file('old.yaml', definitionOf('old')), '--yes')
+  await muster('up', cli.file('old.yaml', definitionOf('old')), '--yes')
   await bob.muster('device', 'list')
   const operate = async (command: string) => {
     const args = [command, join(cli.folder, 'backup'), '--data', coordinator.dataFolder]
@@ -37,7 +37,7 @@ test('running clusters are listed again after a restore from an old backup, and 
   await operate('backup')
 
   await muster('cluster', 'scale', 'old', 'worker=1')
-  await muster('cluster', 'deploy', cli.file('new.yaml', definitionOf('new')), '--yes')
+  await muster('up', cli.file('new.yaml', definitionOf('new')), '--yes')
   await muster('share', 'cluster', 'new', 'bob', '--to', 'administer', '--yes')
   await bob.muster('cluster', 'scale', 'alice/new', 'worker=1')
   expect(await bob.muster('cluster', 'console', 'alice/new', 'worker-here-0')).toMatch(/\S/)
@@ -71,7 +71,7 @@ test('running clusters are listed again after a restore from an old backup, and 
   await bob.muster('cluster', 'unpause', 'alice/new')
   await muster('unshare', 'cluster', 'new', 'bob')
   expect((await bob.attempt('cluster', 'pause', 'alice/new')).code).not.toBe(0)
-  for (const name of ['old', 'new']) await muster('cluster', 'delete', name, '--yes')
+  for (const name of ['old', 'new']) await muster('down', name, '--yes')
   expect(await cloud.processes()).toEqual([])
 }, 600_000)
 
@@ -81,7 +81,7 @@ test('clusters without a cloud agent have a way back after a restore', async () 
   stack.defer(() => coordinator.stop())
   const { api, cli, muster, attempt } = await createPersonAtTerminal(stack, coordinator.url, 'alice')
   const create = (name: string, ...flags: string[]) =>
-    muster('cluster', 'create', cli.file('cluster.yaml', definitionOf(name)), ...flags)
+    muster('cluster', 'save', cli.file('cluster.yaml', definitionOf(name)), ...flags)
   const authorize = (name: string) => attempt('cluster', 'authorize', name, '--service', 'worker', '--cloud', 'here')
   const operate = async (command: string) => {
     const args = [command, join(cli.folder, 'backup'), '--data', coordinator.dataFolder]

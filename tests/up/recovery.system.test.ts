@@ -170,7 +170,7 @@ describe('access to a gateway, and its recovery', { timeout: TIMEOUT_MS }, () =>
       'muster device reset',
     )
     await replacement.run('muster device reset --yes')
-    await replacement.run('muster cluster clone lab lab; muster cluster deploy lab.yaml --force --yes')
+    await replacement.run('muster cluster new --from ada/lab; muster up lab.yaml --force --yes')
     await replacement.run('muster up --yes')
     // New cluster secrets make Slurm requeue the job.
     job = await waitForJob(replacement)

@@ -1,35 +1,46 @@
+import { ApiError } from '@muster/protocol/api/api-error.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { openServer } from './server.ts'
+import { findServer, openServer } from './server.ts'
 
 /** The coordinator that this CLI is signed in to. */
 export type Coordinator =
   | { readonly state: 'none' }
   | { readonly state: 'ready'; readonly server: string; readonly api: ApiClient; readonly login: string }
-  | { readonly state: 'failed'; readonly server: string; readonly reason: string }
+  | {
+      readonly state: 'failed'
+      readonly server: string
+      readonly reason: string
+      /** Whether the token is missing or rejected. Otherwise the coordinator cannot be reached. */
+      readonly isSignedOut: boolean
+      /** Undefined after a timeout. */
+      readonly error: CodedError<string> | undefined
+    }
 
 /** A lost gateway drops packets, so the usual timeout would keep the user waiting. */
 const PROBE_TIMEOUT_MS = 10_000
 
 /** Finds out whether there is a coordinator, and whether it responds and accepts the token. */
-export async function probeCoordinator(deps: CliDeps): Promise<Coordinator> {
-  const api = await openServer(deps).catch((error: unknown) => {
+export async function probeCoordinator(deps: CliDeps, timeoutMs = PROBE_TIMEOUT_MS): Promise<Coordinator> {
+  const server = await findServer(deps).catch((error: unknown) => {
     if (error instanceof CliError && error.code === 'no-server') return undefined
     throw error
   })
-  if (api === undefined) return { state: 'none' }
-  const limit = timeoutSignal(deps.clock, PROBE_TIMEOUT_MS, deps.signal)
+  if (server === undefined) return { state: 'none' }
+  const limit = timeoutSignal(deps.clock, timeoutMs, deps.signal)
   try {
+    const api = await openServer(deps)
     const { account } = await api.accounts.session({ signal: limit.signal })
     return { state: 'ready', server: api.baseUrl, api, login: account.login }
   } catch (error) {
     deps.signal.throwIfAborted()
     if (!(error instanceof CodedError || limit.signal.aborted)) throw error
-    const reason = error instanceof CodedError && !limit.signal.aborted ? error.message : 'it does not respond'
-    return { state: 'failed', server: api.baseUrl, reason }
+    const failure = error instanceof CodedError && !limit.signal.aborted ? error : undefined
+    const isSignedOut = failure instanceof ApiError ? failure.status === 401 : failure?.code === 'not-signed-in'
+    return { state: 'failed', server, reason: failure?.message ?? 'it does not respond', isSignedOut, error: failure }
   } finally {
     limit.cancel()
   }

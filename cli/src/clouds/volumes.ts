@@ -24,12 +24,12 @@ export async function fetchVolumes(
 /** Gets the user's consent to deleting a volume. @throws {CloudOrderError} data-loss - no prompt is possible; {CliError} declined */
 export async function confirmVolumeLoss(
   { terminal, signal }: CliDeps,
-  volume: Pick<ListedVolume, 'reference' | 'sizeGiB' | 'cloud'>,
+  volume: Pick<ListedVolume, 'reference' | 'sizeGiB' | 'cloud'> & { readonly origin: string },
   { deleteData, yes }: DataFlags,
 ): Promise<void> {
   if (deleteData === true) return
   const loss = printable(
-    `This permanently destroys all files on ${volume.reference} (${volume.sizeGiB} GiB in ${volume.cloud})`,
+    `This permanently destroys all files on ${volume.reference} (${volume.sizeGiB} GiB in ${volume.cloud}, ${volume.origin})`,
   )
   if (yes === true || !terminal.isInteractive) {
     throw new CloudOrderError('data-loss', loss, {

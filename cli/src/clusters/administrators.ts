@@ -46,7 +46,7 @@ export const ADMINISTER: SignedRight = {
     if (!(await removeAdministrator(client, cluster, person, { signal, now: deps.clock.now() }))) return false
     terminal.print(`${printable(person)} is no longer a co-administrator of ${printable(cluster.name)}.`)
     terminal.note(
-      `${printable(person)} may have copied its secrets. To replace them, run "muster cluster deploy FILE --new-secrets", and check in that plan what ${printable(person)} has changed.`,
+      `${printable(person)} may have copied its secrets. To replace them, run "muster up FILE --new-secrets", and check in that plan what ${printable(person)} has changed.`,
     )
     return true
   },

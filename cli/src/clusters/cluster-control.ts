@@ -6,9 +6,10 @@ import {
   deletesDataAtEnd,
   draftDeployment,
   findDeployment,
+  packDraft,
+  requireAcceptedAgents,
   requireDeployable,
 } from '@muster/clusters/deploy/deploy-cluster.ts'
-import { rememberUsers } from '@muster/clusters/deploy/inherited-users.ts'
 import type { VerifiedCluster } from '@muster/clusters/deploy/read-cluster.ts'
 import { readCluster, runningDefinition } from '@muster/clusters/deploy/read-cluster.ts'
 import type { DeploymentPatch } from '@muster/clusters/deploy/revise-deployment.ts'
@@ -34,10 +35,12 @@ import type { Roster } from '@muster/protocol/wire/clusters/users.ts'
 import type { ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { openOwnerClient, openReadingClient } from '../auth/owner-client.ts'
 import { openServer } from '../auth/server.ts'
+import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { findOwnUser } from '../ssh/own-user.ts'
 import type { DataFlags } from './confirm-data-loss.ts'
-import { deploy } from './deploy.ts'
+import { confirmDataLoss } from './confirm-data-loss.ts'
+import { createContextOpener, reportStarted, signDraft } from './deploy.ts'
 import { findCluster } from './find-cluster.ts'
 import { costLines, stepLines } from './format-deployment.ts'
 import type { DeploymentSource } from './watch-deployment.ts'
@@ -185,15 +188,16 @@ export async function openCluster(deps: CliDeps, reference: string): Promise<Clu
       const draft = await draftDeployment(client, { name, owner: cluster.owner, ...request }, signing())
       terminal.note([...stepLines(terminal, draft.steps), ...notes, ...costLines(draft)].join('\n'))
       requireDeployable(draft)
+      requireAcceptedAgents(draft)
+      const packing = { open: createContextOpener(deps), random: deps.random, signal }
+      const contents = canReuseBundle(draft) ? undefined : await packDraft(client, draft, packing)
+      const confirmed = await confirmDataLoss(deps, draft.dataLoss, { deleteData, yes })
       const prompt = promptFor(draft.steps)
-      return await deploy(deps, client, draft, {
-        prompt,
-        isWaiting,
-        deleteData,
-        yes,
-        deleteDataAtEnd: deletesDataAtEnd(draft),
-        keepsBundle: canReuseBundle(draft),
-      })
+      if (prompt !== undefined && !(await terminal.confirm(prompt, signal)))
+        throw new CliError('declined', 'Nothing was changed')
+      const approval = { contents, deleteData: confirmed, deleteDataAtEnd: deletesDataAtEnd(draft) }
+      const started = await signDraft(deps, client, draft, approval)
+      return isWaiting ? await started.wait(deps) : reportStarted(deps, started)
     },
 
     async terminate(forgottenClouds, deleteData) {
@@ -209,8 +213,6 @@ export async function openCluster(deps: CliDeps, reference: string): Promise<Clu
     },
 
     async deleteDefinition() {
-      if ((await findDeployment(api, id, call)) !== undefined)
-        await rememberUsers(await openReadingClient(deps, api), cluster, call)
       const { etag } = await api.clusters.get(id, call)
       await api.clusters.remove(id, etag, call)
     },

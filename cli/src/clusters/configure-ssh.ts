@@ -56,7 +56,11 @@ export async function configureSsh(deps: CliDeps, reference: string, flags: SshF
 export async function installSshConfig(deps: CliDeps, name: string, user: string | undefined): Promise<string> {
   const config = join(deps.environment.home, '.ssh', 'config')
   const quiet = { ...deps, terminal: { ...deps.terminal, print: () => undefined } }
-  return await install(quiet, name, { host: name, config, ...(user === undefined ? {} : { user }) })
+  return await install(quiet, name, {
+    host: name.replace(/^.*\//, ''),
+    config,
+    ...(user === undefined ? {} : { user }),
+  })
 }
 
 type Settings = SshFlags & { readonly host: string; readonly config: string }

@@ -1,3 +1,5 @@
+import { dirname } from 'node:path'
+import type { ContextFiles } from '@muster/clusters/definition/context-files.ts'
 import { annotate } from '@muster/contexts/userdata/diagnostics/annotate.ts'
 import type { Diagnostic } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
 import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -10,6 +12,8 @@ import { readBytes } from '../files/text-file.ts'
 export interface CheckedCluster {
   /** Name of the file as given; `<stdin>` for standard input. */
   readonly file: string
+  readonly text: string
+  readonly files: ContextFiles
   readonly diagnostics: readonly Diagnostic[]
   /** Undefined if the file has errors. */
   readonly cluster: NewCluster | undefined
@@ -18,18 +22,22 @@ export interface CheckedCluster {
 /** Maximum file size in bytes. It exceeds the parser's character limit because characters can be multi-byte. */
 const MAX_FILE_BYTES = 1024 * 1024
 
-/** Validates a definition file offline and prints its diagnostics. @throws {CliError} bad-file */
+/** Validates a definition file and its context files offline, and prints its diagnostics. @throws {CliError} bad-file */
 export async function checkCluster(deps: CliDeps, file: string): Promise<CheckedCluster> {
   const bytes = await readBytes(deps.terminal, file, MAX_FILE_BYTES)
   const text = new TextDecoder().decode(bytes)
   // Imported lazily to keep the YAML parser out of startup.
   const { decodeClusterFile } = await import('@muster/clusters/definition/parse-definition.ts')
-  const { cluster, diagnostics } = decodeClusterFile(text)
+  const { readContextFiles } = await import('./context-files.ts')
+  const decoded = decodeClusterFile(text)
+  const contexts = decoded.cluster && (await readContextFiles(deps, dirname(file), text, decoded.cluster))
+  const diagnostics = [...decoded.diagnostics, ...(contexts?.diagnostics ?? [])]
+  const cluster = contexts?.diagnostics.length === 0 ? decoded.cluster : undefined
   if (diagnostics.length > 0) {
     const shown = annotate(diagnostics, text, { file: displayName(file) }).trimEnd()
     deps.terminal.report(shown, { file: displayName(file), diagnostics: diagnostics.map(diagnosticJson) })
   }
-  return { file: displayName(file), diagnostics, cluster }
+  return { file: displayName(file), text, diagnostics, cluster, files: contexts?.files ?? new Map() }
 }
 
 /**

@@ -1,8 +1,6 @@
 import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
-import { formatGpus } from '@muster/clusters/definition/gpus.ts'
 import { isStateful } from '@muster/clusters/definition/stateful.ts'
 import { formatAgentChange } from '@muster/clusters/deploy/agent-pins.ts'
-import { lastSignerOf } from '@muster/clusters/deploy/concurrent-change.ts'
 import { definitionChanges } from '@muster/clusters/deploy/definition-changes.ts'
 import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { formatPlanCosts } from '@muster/clusters/deploy/format-plan-costs.ts'
@@ -13,25 +11,27 @@ import {
   formatImage,
   formatImageUpdate,
   formatQuota,
+  formatSize,
   formatSpot,
 } from '@muster/clusters/planning/format-catalog.ts'
 import { plannedVolumeTable, volumeNotes } from '@muster/clusters/planning/format-volumes.ts'
 import { type DeploymentPlan, isDeployable, type PlannedMachines } from '@muster/clusters/planning/plan-deployment.ts'
-import { formatUserPlan } from '@muster/clusters/planning/plan-users.ts'
+import { formatAccessReview } from '@muster/clusters/review/review-access.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { formatTable } from '../terminal/table.ts'
 import type { Style, Terminal } from '../terminal/terminal.ts'
 import { wrapLine } from '../terminal/wrap.ts'
 import { differenceText } from './format-difference.ts'
 
-/** Formats a plan: first what changes in a running cluster, then the costs, then the details. */
+/** Formats a plan: first what changes in a running cluster, then the details, and the costs next to the prompt. */
 export function planText(terminal: Terminal, draft: DeploymentDraft, deleteDataAtEnd = false): string {
-  const { plan, users, definition, deployment } = draft
+  const { plan, definition, deployment } = draft
   const rows = plan.machines.map((one) => [
     one.service,
     one.cloud,
-    String(one.count),
+    formatRange(one, definition),
     formatFlavor(one),
     one.image === undefined ? '' : formatImage(one.image),
     one.flavor?.price === undefined ? '' : formatPrice(one.flavor.price),
@@ -49,15 +49,15 @@ export function planText(terminal: Terminal, draft: DeploymentDraft, deleteDataA
     lines.map((line) => wrapLine(printable(line), terminal.columns)).join('\n')
   return [
     deployment?.state === 'running' ? changeText(terminal, draft) : '',
-    paragraph([...costLines(draft), ...end]),
     formatTable(terminal, ['SERVICE', 'CLOUD', 'MACHINES', 'FLAVOR', 'IMAGE', 'PRICE PER HOUR'], rows),
     volumes.length === 0 ? '' : formatTable(terminal, ...plannedVolumeTable(volumes)),
     paragraph([
       ...plan.quotas.map(({ cloud, quota }) => `Quota left in ${cloud}: ${formatQuota(quota)}.`),
       ...volumeNotes(volumes, definition),
-      ...formatUserPlan(users),
+      ...formatAccessReview(draft),
       ...adviceLines(plan),
     ]),
+    paragraph([...costLines(draft), ...end]),
   ]
     .filter((part) => part !== '')
     .join('\n\n')
@@ -103,7 +103,7 @@ export function stepLines(terminal: Terminal, steps: readonly DeploymentStep[]):
 }
 
 /** Formats all changes to a running cluster: its settings with old and new values, then the effect on its machines. */
-export function changeText(terminal: Terminal, draft: DeploymentDraft): string {
+function changeText(terminal: Terminal, draft: DeploymentDraft): string {
   const changes = definitionChanges(draft).map((one) => differenceText(terminal, one))
   const definition = changes.length === 0 ? [] : ['Definition changes:', ...changes, '']
   return [...definition, ...stepLines(terminal, draft.steps)].join('\n').trimEnd()
@@ -131,6 +131,8 @@ export function draftJson({
   dataLoss,
   users,
   agentChanges,
+  gateways,
+  costs,
 }: DeploymentDraft): Readonly<Record<string, unknown>> {
   const machines = plan.machines.map(({ flavor, image, successorImage, newerImage, ...one }: PlannedMachines) => ({
     ...one,
@@ -156,17 +158,23 @@ export function draftJson({
     agentChanges,
     users: users.roster?.users,
     ...rest,
+    gateways,
+    ...costs.after,
     definition,
   }
 }
 
-/** Says who made the last change if it was another administrator, because the plan may undo it. */
-export function noteOtherSigner(terminal: Terminal, { name, current }: DeploymentDraft, accountId: string): void {
-  const signer = current && lastSignerOf(current)
-  if (signer === undefined || signer.accountId === accountId) return
-  terminal.note(`${name} was last changed by ${printable(signer.label)}.`)
+function formatRange(
+  { service, cloud, count, flavor }: PlannedMachines,
+  { services, clouds }: ClusterDefinition,
+): string {
+  const { kind, max = Infinity } = services.find(({ name }) => name === service) ?? {}
+  const most = Math.min(max, clouds.find(({ name }) => name === cloud)?.max ?? Infinity)
+  if (kind !== 'scalable' || flavor === undefined || most <= count) return `${count}`
+  return most === Infinity ? `${count} or more` : `${count} to ${most}`
 }
 
 function formatFlavor({ flavor }: PlannedMachines): string {
-  return flavor?.gpus === undefined ? (flavor?.name ?? '') : `${flavor.name}, ${formatGpus(flavor.gpus)}`
+  if (flavor === undefined) return ''
+  return flavor.cpus === 0 ? flavor.name : `${flavor.name} (${formatSize(flavor)})`
 }

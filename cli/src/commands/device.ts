@@ -282,9 +282,7 @@ async function rotateIfConfirmed(
     'It could read the secrets of your clusters. Replace them now? Machines will apply their contexts again.'
   const mayPrompt = terminal.isInteractive && options.yes !== true
   if (options.rotateSecrets !== true && !(mayPrompt && (await terminal.confirm(prompt, signal)))) {
-    terminal.note(
-      'It could read the secrets of your clusters. To replace them: muster cluster deploy FILE --new-secrets',
-    )
+    terminal.note('It could read the secrets of your clusters. To replace them: muster up FILE --new-secrets')
     return []
   }
   return reportSync(deps, await rotateSecrets(client, signingOptions(deps)), 'Replaced the secrets of').updated
@@ -347,7 +345,7 @@ async function resetKeyring(deps: CliDeps, options: ConfirmOptions & Confirmatio
   terminal.print(`The list was replaced. Except on your gateways, cloud agents and machines still trust the devices that they knew.
 
 On the host of each cloud agent:  muster-cloud-agent trust ${pin}
-Then, for each cluster:           muster cluster deploy FILE --force
+Then, for each cluster:           muster up FILE --force
 For each cloud that you share:    muster share cloud CLOUD   (review it, then add --renew within an hour)
 On each paired machine:           muster-agent pair --add`)
   await trustOnGateways(gatewayDeps(deps), client)

@@ -2,11 +2,10 @@ import { isIPv4 } from 'node:net'
 import { isGatewayId } from '@muster/clouds/cloud/gateway-names.ts'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { addDeleteData } from '../clusters/confirm-data-loss.ts'
-import { addDeployerFlags } from '../clusters/deployer.ts'
 import type { CommandHost } from '../command-host.ts'
-import { integerOption } from '../option-parsers.ts'
+import { collect, integerOption, ownedName, serviceNames } from '../option-parsers.ts'
+import type { DownFlags } from '../up/plan-down.ts'
 import type { UpFlags } from '../up/propose.ts'
-import type { DownFlags } from '../up/take-down.ts'
 
 const UP_HELP = `
 Examples:
@@ -24,22 +23,29 @@ const DOWN_HELP = `
 Examples:
   muster down                # Remove the cluster, its gateways and their networks. Volumes are kept
   muster down --all --yes    # The same for all clusters, in a script
-  muster down --cloud site   # From another computer, or after the gateway was lost
+  muster down --gateway ID   # From another computer, with only the cloud's credentials
 
+First it offers to save what exists only at the coordinator, such as users and contexts, to the cluster's folder.
 It removes only what carries your gateway's ID, and then verifies with the cloud that it is gone.`
 
 /** `muster up` */
 export function addUp(parent: Command, host: CommandHost): void {
   const command = parent
     .command('up')
-    .description('Create a cluster from your cloud credentials, or update it')
+    .description('Create a cluster, or apply changes to it')
     .argument('[cluster]', 'A name (default: "lab"), a definition file, or a market entry as OWNER/NAME')
+    .addOption(new Option('--dry-run', 'Show the plan, and change nothing').conflicts('yes'))
+    .option('-y, --yes', 'Skip the confirmation prompt')
+    .option('--no-wait', 'Do not wait for the machines to become ready')
+    .option('--name <name>', 'Name of a cluster that starts from a market entry')
+    .option('--cluster <owner/name>', 'Apply the file to a cluster that you co-administer', ownedName)
+    .optionsGroup('Clouds:')
     .option('--cloud <name>', 'An entry of clouds.yaml, an AWS profile, an Incus remote, a connected cloud, or "local"')
     .option('--add-cloud <name>', 'Extend the cluster to this cloud; the other options then apply to it')
   addAccountFlags(command)
   command
     .option('--set <key=value>', "A setting of the cloud's driver, such as network=NAME (repeatable)", collectSetting)
-    .option('--name <name>', 'Name of a cluster that starts from a market entry')
+    .optionsGroup('Machines:')
     .option('--image <image>', 'A distribution such as ubuntu-24.04, or the name or ID of an image')
     .option('--cpus <count>', 'Minimum CPUs of each worker', integerOption(1, 4096))
     .option('--memory <GiB>', 'Minimum memory of each worker', parseGiB)
@@ -54,13 +60,28 @@ export function addUp(parent: Command, host: CommandHost): void {
       'Use your site\'s /home: an NFS share as HOST:/PATH, or "mounted" if machines have it',
       parseHome,
     )
+    .option(
+      '--update-images <services>',
+      'Replace the machines of these services if there are newer images',
+      serviceNames,
+    )
+    .optionsGroup('Access and secrets:')
+    .option('--user <name>', 'Your user name in a new cluster (default: your Muster login)')
+    .option('--ssh-key <file>', 'Your public key for a new cluster (default: one from ~/.ssh; repeatable)', collect, [])
     .option('--ssh-from <cidrs>', 'Comma-separated address ranges that may use ssh (default: all)', parseRanges)
+    .option('--no-ssh', 'Leave ~/.ssh alone, and do not test logging in')
+    .option('--secret <name=file>', 'Set a secret to the first line of a file (repeatable)', collect, [])
+    .option('--new-secrets', 'Rotate the generated secrets; the machines apply their contexts again')
+    .option('--passphrase-file <file>', 'Read the passphrase for sealed contexts from the first line of a file')
+    .optionsGroup('Confirmations that --yes does not cover:')
+    .option('--delete-data', 'Destroy the disks of stateful machines: those in the plan, and all at endsAt')
+    .option('--revoke-access', 'Remove the users, keys and sudo rights that the file no longer lists')
     .option('--copy-credentials', 'Let the gateway have your own credential if the cloud can issue no other')
-    .addOption(new Option('--dry-run', 'Show the plan, and change nothing').conflicts('yes'))
-    .option('-y, --yes', 'Skip the confirmation prompt')
+    .option('--replace-gateway', 'Rebuild a running gateway that this computer cannot log in to')
+    .option('--accept-agent <cloud-or-key>', 'Trust a cloud agent whose key has changed (repeatable)', collect, [])
+    .option('--accept-context <name@version>', 'Deploy a version whose text has changed (repeatable)', collect, [])
+    .option('--force', "Deploy even if the coordinator's copy of the cluster is not what you signed")
     .addHelpText('after', UP_HELP)
-  addDeployerFlags(command)
-  addDeleteData(command, 'Confirm that a change destroys the disks of stateful machines')
   // The drivers are imported lazily, to keep them out of startup.
   command.action((cluster: string | undefined, flags: UpFlags) =>
     host.run(command, async (deps) => (await import('../up/bring-up.ts')).bringUp(deps, cluster, flags)),
@@ -71,24 +92,34 @@ export function addUp(parent: Command, host: CommandHost): void {
 export function addDown(parent: Command, host: CommandHost): void {
   const command = parent
     .command('down')
-    .description('Remove what "muster up" created, except the volumes with your files')
+    .description('Remove a cluster and its gateways, but keep the volumes with your files')
     .argument('[cluster]', 'Cluster name (default: your only one)')
     .option('--all', 'Remove all your clusters and gateways')
     .option('--set <key=value>', 'A setting that the search needs, such as zone=NAME (repeatable)', collectSetting)
     .option('--cloud <name>', 'Remove only what is in this cloud, even if this computer does not know it')
   addAccountFlags(command)
-  command.option('-y, --yes', 'Skip the confirmation prompt').addHelpText('after', DOWN_HELP)
+  command
+    .option(
+      '--forget <cloud>',
+      "Do not wait for this cloud's agent; delete its machines yourself (repeatable)",
+      collect,
+      [],
+    )
+    .option('--keep-definition', "Keep the definition at a team's coordinator")
+    .option('-y, --yes', 'Skip the confirmation prompt')
+    .addHelpText('after', DOWN_HELP)
   addDeleteData(command, 'Confirm that data which is on no volume is destroyed')
   command.action((cluster: string | undefined, flags: DownFlags) =>
     host.run(command, async (deps) => (await import('../up/take-down.ts')).takeDown(deps, cluster, flags)),
   )
 }
 
-/** Adds `--credentials` and `--gateway` to a command that talks to a cloud directly. */
+/** Adds the flags of a command that talks to a cloud directly. */
 export function addAccountFlags(command: Command): void {
   command
     .option('--credentials <file>', "Read the cloud's credentials from this file only")
     .option('--gateway <id>', 'Your gateway, if this computer does not know it', parseGateway)
+    .option('--accept-endpoint <url>', 'Trust a known cloud at a changed address, or with changed certificates')
 }
 
 function parseGiB(text: string): number {

@@ -57,7 +57,7 @@ export async function findVersion(
 /** Returns a version's plain text. A sealed version is decrypted with the passphrase from the file or a prompt. */
 export async function plainText(
   deps: CliDeps,
-  version: ContextVersion,
+  version: Pick<ContextVersion, 'format' | 'body'>,
   passphraseFile: string | undefined,
 ): Promise<string> {
   if (version.format === 'plain' && !isSealed(version.body)) return version.body

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { requirePosix } from '../platform/platform.ts'
 import { findLocalKeys } from './public-keys.ts'
 
 const LOGIN_TIMEOUT_MS = 120_000
@@ -17,6 +18,7 @@ export function newKeyPath({ environment }: CliDeps): string {
 
 /** Checks that OpenSSH is installed. @throws {CliError} not-found */
 export async function requireSsh(deps: CliDeps): Promise<void> {
+  requirePosix(deps.environment, 'muster up')
   if ((await run(deps, ['ssh', '-V'])).isStarted) return
   throw new CliError('not-found', 'ssh is not installed', { hint: 'Install the OpenSSH client (openssh-client).' })
 }

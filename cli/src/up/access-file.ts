@@ -74,7 +74,7 @@ export async function exportAccess(deps: CliDeps, file: string): Promise<ExitCod
   for (const gateway of gateways) await authorizeClients(deps, gateway, client, [{ client: signing, key: publicKey }])
   const clouds = Object.entries((await loadUpState(deps)).clouds)
     .filter(([, { gateway }]) => gateways.some(({ id }) => id === gateway))
-    .map(([cloud, { credentials: _localPath, ...choices }]) => [cloud, choices] as const)
+    .map(([cloud, { credentials: _localPath, endpoint: _endpoint, ...choices }]) => [cloud, choices] as const)
   const access: AccessFile = {
     format: 'muster-access/1',
     server,

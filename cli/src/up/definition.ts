@@ -1,11 +1,19 @@
 import { existsSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { readdir, realpath, stat } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
+import type { ContextFiles } from '@muster/clusters/definition/context-files.ts'
 import { decodeClusterFile } from '@muster/clusters/definition/parse-definition.ts'
 import { writeClusterFile } from '@muster/clusters/definition/write-definition.ts'
+import { readCluster } from '@muster/clusters/deploy/read-cluster.ts'
 import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
 import { findCluster as findStored } from '@muster/clusters/sharing/find-cluster.ts'
-import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { formatTime } from '@muster/protocol/format/time.ts'
+import type { Cluster, NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
+import { MAX_DEFINITION_CHARS } from '@muster/protocol/wire/clusters/signed-clusters.ts'
+import { replaceFile } from '@muster/runtime/files/durable-file.ts'
 import { readIfPresent } from '@muster/runtime/files/read-file.ts'
+import { openReadingClient } from '../auth/owner-client.ts'
 import type { Coordinator } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
 import { requireClusterFile } from '../clusters/definition-file.ts'
@@ -22,28 +30,36 @@ export interface DefinitionText {
   readonly text: string
   /** Whether it was just copied from a template or the market, so that `up` chooses its clouds and sizes. */
   readonly isNew: boolean
+  readonly files?: ContextFiles
+  /** Where a text that is not in the file yet comes from, such as `the built-in template slurm`. */
+  readonly source?: string
+  /** Set if the coordinator stores the text without a valid signature, so that anybody with a token may have written it. */
+  readonly isUnsigned?: boolean
 }
 
 const DEFAULT_NAME = 'lab'
 const DEFAULT_TEMPLATE = 'slurm'
 /** The account that publishes the built-in templates. */
 const BUILT_IN_OWNER = 'muster'
+const MAX_SEARCHED_FILES = 200
 const NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/
 
 /**
  * Finds the definition that the argument of `muster up` stands for, or starts one.
  *
- * @param target - `NAME`, `FILE` or `OWNER/ENTRY`; by default the only cluster of this computer
+ * @param argument - `NAME`, `FILE` or `OWNER/ENTRY`; by default the only cluster of this computer, or of this folder
  * @param newName - the name of a cluster that is copied from the market
  * @throws {CliError} usage, bad-file, invalid-context, not-found
  */
 export async function findDefinition(
   deps: CliDeps,
   { state, coordinator }: { readonly state: UpState; readonly coordinator: Coordinator },
-  target = defaultCluster(state) ?? DEFAULT_NAME,
+  argument: string | undefined,
   newName?: string,
 ): Promise<DefinitionText> {
-  if (/\.(ya?ml|json)$/i.test(target)) return await readDefinition(deps, resolve(target))
+  const folder = deps.environment.workingFolder
+  const target = argument ?? newName ?? (await defaultTarget(state, folder))
+  if (/\.(ya?ml|json)$/i.test(target)) return await readDefinition(deps, resolve(folder, target))
   const [, owner, entry] = /^([^/]+)\/([^/]+)$/.exec(target) ?? []
   const name = newName ?? entry ?? target
   if (!NAME.test(name)) {
@@ -51,16 +67,16 @@ export async function findDefinition(
       hint: 'A name has lowercase letters, digits and dashes, such as "lab".',
     })
   }
-  const file = resolve(`${name}.yaml`)
+  const file = resolve(folder, `${name}.yaml`)
   const existing = [entryOf(state.clusters, name)?.file, file].find((path) => path !== undefined && existsSync(path))
   if (existing !== undefined) return requireName(await readDefinition(deps, existing), name)
   const api = coordinator.state === 'ready' ? coordinator.api : undefined
   const stored = api && (await findStored(api, { owner: undefined, name }, { signal: deps.signal }))
-  if (stored !== undefined && stored.owner === undefined)
-    return { name, file, text: writeClusterFile(name, stored.definition), isNew: false }
+  if (api !== undefined && stored !== undefined && stored.owner === undefined)
+    return { name, file, isNew: false, ...(await readStored(deps, api, { ...stored, name })) }
   if (owner === undefined || owner === BUILT_IN_OWNER) {
     const { text } = findTemplate(await readTemplates('cluster'), entry ?? DEFAULT_TEMPLATE, 'cluster')
-    return { name, file, text, isNew: true }
+    return { name, file, text, isNew: true, source: `the built-in template ${entry ?? DEFAULT_TEMPLATE}` }
   }
   if (api === undefined) {
     throw new CliError('no-server', `${target} is a market entry, but you are not signed in to a coordinator`, {
@@ -68,7 +84,51 @@ export async function findDefinition(
     })
   }
   const listed = await findCluster(deps, api, target)
-  return { name, file, text: writeClusterFile(name, copyDefinition(listed)), isNew: true }
+  return { name, file, text: writeClusterFile(name, copyDefinition(listed)), isNew: true, source: target }
+}
+
+/** Prefers what was signed to what was only saved. */
+async function readStored(deps: CliDeps, api: ApiClient, stored: Cluster) {
+  const client = await openReadingClient(deps, api)
+  const { active, problem } = await readCluster(client, stored, { signal: deps.signal, force: true })
+  if (active !== undefined && problem === undefined && client.isLinked())
+    return { text: writeClusterFile(stored.name, active.definition), source: 'the last signed revision' }
+  const source = `the coordinator, where it was saved on ${formatTime(stored.updatedAt)}`
+  return { text: writeClusterFile(stored.name, stored.definition), source, isUnsigned: true }
+}
+
+async function defaultTarget(state: UpState, folder: string): Promise<string> {
+  const known = Object.entries(state.clusters)
+  const [here, other] = known.filter(([, { file }]) => dirname(file) === folder)
+  if (known.length > 0) return (other === undefined ? here?.[0] : undefined) ?? defaultCluster(state) ?? DEFAULT_NAME
+  const files = await findDefinitionFiles(folder)
+  if (files.length === 0 || files.includes(`${DEFAULT_NAME}.yaml`)) return DEFAULT_NAME
+  if (files.length === 1) return files.join()
+  throw new CliError('usage', `This folder has several definitions: ${files.join(', ')}`, { hint: 'Name one of them.' })
+}
+
+async function findDefinitionFiles(folder: string): Promise<readonly string[]> {
+  const entries = await readdir(folder, { withFileTypes: true }).catch(() => [])
+  const found: string[] = []
+  for (const { name } of entries
+    .filter((one) => one.isFile() && /\.ya?ml$/.test(one.name))
+    .slice(0, MAX_SEARCHED_FILES)) {
+    const path = join(folder, name)
+    const text = (await stat(path)).size > MAX_DEFINITION_CHARS ? '' : await readIfPresent(path).catch(() => '')
+    if (/^apiVersion: *muster\//m.test(text)) found.push(name)
+  }
+  return found
+}
+
+/** Writes a definition file, unless it has this text already. @throws {CliError} bad-file */
+export async function saveDefinition({ file, text }: Pick<DefinitionText, 'file' | 'text'>): Promise<void> {
+  if ((await readIfPresent(file)) === text) return
+  await replaceFile(await realpath(file).catch(() => file), text).catch((cause: unknown) => {
+    throw new CliError('bad-file', `Cannot write ${file}`, {
+      cause,
+      hint: 'Run this in a folder that you can write to.',
+    })
+  })
 }
 
 /** The only cluster that `up` has deployed from this computer. @throws {CliError} usage - there are several */
@@ -89,11 +149,11 @@ export function parseDefinition(text: string): NewCluster {
 }
 
 async function readDefinition(deps: CliDeps, file: string): Promise<DefinitionText> {
-  const { cluster, diagnostics } = await requireClusterFile(deps, file)
+  const { cluster, diagnostics, text, files } = await requireClusterFile(deps, file)
   // Ignoring a misspelled "max" or "budget" would remove the limit on what the cluster costs.
   if (diagnostics.some(({ code }) => code === 'unknown-key'))
     throw new CliError('invalid-context', `${file} has an unknown key`, { hint: 'Correct it, or remove it.' })
-  return { name: cluster.name, file, text: await readIfPresent(file), isNew: false }
+  return { name: cluster.name, file, text, files, isNew: false }
 }
 
 function requireName(found: DefinitionText, name: string): DefinitionText {

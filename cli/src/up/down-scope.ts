@@ -1,5 +1,7 @@
-import { parseInstanceName } from '@muster/clouds/cloud/instance-name.ts'
+import type { Instance } from '@muster/clouds/cloud/cloud.ts'
+import { clusterTag, instanceName, parseInstanceName } from '@muster/clouds/cloud/instance-name.ts'
 import { CliError } from '../cli-error.ts'
+import type { SavedCluster } from '../files/up-state.ts'
 import { hasRemovable, type Inventory, nameOfVolume } from './inventory.ts'
 
 /** A cluster that this computer or the coordinator knows. */
@@ -11,6 +13,8 @@ export interface KnownCluster {
   /** Set if the coordinator has it. */
   readonly id?: string
   readonly isRunning?: boolean
+  /** What this computer remembers of it. */
+  readonly saved?: SavedCluster | undefined
 }
 
 /** What the user has named. */
@@ -34,7 +38,9 @@ export function selectClusters(
   if (name !== undefined && all === true) throw new CliError('usage', 'Name a cluster or add --all, but not both')
   const namesOf = (some: readonly KnownCluster[]) => some.map((one) => one.name).join(', ')
   const selected = clusters.filter((one) =>
-    name === undefined ? one.isFromUp && (cloud === undefined || one.clouds.includes(cloud)) : one.name === name,
+    name === undefined
+      ? one.isFromUp && (cloud === undefined || one.clouds.includes(cloud))
+      : [one.name, one.id].includes(name),
   )
   if (name !== undefined && selected.length === 0 && clusters.length > 0)
     throw new CliError('not-found', `You have no cluster named "${name}"`, { hint: `You have ${namesOf(clusters)}.` })
@@ -49,22 +55,57 @@ export function selectClusters(
   })
 }
 
+/** The tag of the cluster that a machine belongs to. */
+export function clusterTagOf({ tags }: Instance): string {
+  return parseInstanceName(tags?.name ?? '')?.clusterTag ?? ''
+}
+
 /**
- * Checks a name that neither this computer nor a coordinator knows, so that a typo removes nothing. In the cloud, only
- * the volumes carry the name of their cluster.
- *
- * @throws {CliError} not-found
+ * Finds the tag of a cluster whose ID is unknown. In the cloud, only the volumes carry its name, so it is the tag of the
+ * machines that they are attached to.
  */
+export function findClusterTags(name: string, candidates: readonly Candidate[]): readonly string[] {
+  return candidates.flatMap(({ inventory: { volumes, machines } }) => {
+    const attachments = volumes
+      .filter((volume) => nameOfVolume(volume).startsWith(`${name}.`))
+      .flatMap((volume) => volume.attachments)
+    return machines.filter(({ id }) => attachments.some(({ instance }) => instance === id)).map(clusterTagOf)
+  })
+}
+
+/** Checks a name that neither this computer nor a coordinator knows, so that a typo removes nothing. @throws {CliError} not-found */
 export function requireClusterInTags(name: string, candidates: readonly Candidate[]): void {
   for (const { cloud, inventory } of candidates.filter((one) => hasRemovable(one.inventory))) {
     const attached = inventory.volumes.filter(({ attachments }) => attachments.length > 0)
     const volumes = (attached.length > 0 ? attached : inventory.volumes).map(nameOfVolume)
     if (volumes.some((volume) => volume.startsWith(`${name}.`))) continue
     const found = volumes.length === 0 ? '' : `, but it has ${volumes.join(', ')}`
-    throw new CliError('not-found', `Your gateway in ${cloud} shows no sign of a cluster named "${name}"${found}`, {
-      hint: `Nothing was changed. To see and remove what is there, run "muster down --cloud ${cloud}" without a name.`,
+    throw new CliError('not-found', `The gateway in ${cloud} shows no sign of a cluster named "${name}"${found}`, {
+      hint: 'Nothing was changed. To see and remove what is there, run the command without a name.',
     })
   }
+}
+
+/**
+ * Finds the machines that may have data on their own disks, when no agent reports on them. A machine is known to have
+ * none only if its name proves that it belongs to a stateless service of a cluster that this computer has deployed.
+ */
+export function findUnknownMachines(
+  { cloud, inventory }: Candidate,
+  clusters: readonly KnownCluster[],
+): readonly Instance[] {
+  return inventory.machines.filter((machine) => {
+    const name = machine.tags?.name ?? ''
+    const generation = parseInstanceName(name)?.generation ?? 0
+    const { id = '', stateless = {} } =
+      clusters.map(({ saved }) => saved?.deployed).find((one) => one && clusterTag(one.id) === clusterTagOf(machine)) ??
+      {}
+    return !Object.entries(stateless).some(([service, slots]) =>
+      Array(slots)
+        .keys()
+        .some((slot) => instanceName(id, { service, cloud, slot, generation }) === name),
+    )
+  })
 }
 
 /** A gateway that `down` might remove. */
@@ -80,7 +121,7 @@ export interface Remainder {
   readonly clusters: readonly { readonly name: string; readonly clouds: readonly string[] }[]
   /** The clouds of the user's gateways that are not candidates. */
   readonly gateways: readonly string[]
-  /** The `clusterTag` of each deleted cluster. Undefined if they are unknown, because the coordinator is unreachable. */
+  /** The `clusterTag` of each deleted cluster. Undefined if the user has named a gateway, and no cluster. */
   readonly deletedTags: readonly string[] | undefined
 }
 
@@ -106,6 +147,6 @@ export function findStayingGateways(
 
 /** Guests of a shared cloud have clusters that its owner cannot list, but their machines have the gateway's tag. */
 function hasOtherMachines({ machines }: Inventory, deletedTags: readonly string[] | undefined): boolean {
-  const tags = new Set(machines.map(({ tags }) => parseInstanceName(tags?.name ?? '')?.clusterTag ?? ''))
+  const tags = new Set(machines.map(clusterTagOf))
   return deletedTags === undefined ? tags.size > 1 : [...tags].some((tag) => !deletedTags.includes(tag))
 }

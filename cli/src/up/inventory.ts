@@ -1,16 +1,21 @@
 import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { gatewayOfTag } from '@muster/clouds/cloud/gateway-names.ts'
 import type { InfrastructureResource } from '@muster/clouds/cloud/infrastructure.ts'
+import { parseVolumeLabel } from '@muster/clouds/cloud/volume-label.ts'
 import type { Volume } from '@muster/clouds/cloud/volumes.ts'
 import { withRetries } from '@muster/gateway/retries.ts'
+import { formatTime } from '@muster/protocol/format/time.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { CliDeps } from '../deps.ts'
 import type { OpenAccount } from './open-account.ts'
 
 /** Everything in a cloud account that carries one gateway's ID. */
 export interface Inventory {
   readonly gateway: string
-  /** Who set it up, such as `ada@laptop`. Unknown while it has no state volume. */
+  /** Who set it up, such as `ada@laptop`. It is only displayed: two people can have the same names. */
   readonly owner: string | undefined
+  /** Epoch milliseconds of its oldest instance or volume. */
+  readonly createdAt?: number | undefined
   /** The gateway's own instance and state volume. There are several only after a lost response. */
   readonly instances: readonly Instance[]
   readonly stateVolumes: readonly Volume[]
@@ -57,13 +62,16 @@ export function groupByGateway({ instances, volumes, infrastructure }: TaggedRes
         return found?.gateway === gateway && found.isOwn === isOwn
       })
     const stateVolumes = select(volumes, true)
+    const kept = select(volumes, false)
+    const times = [...select(existing, true), ...stateVolumes, ...kept].flatMap(({ createdAt }) => createdAt ?? [])
     return {
       gateway,
-      owner: stateVolumes[0]?.tags?.label.replace(/^gateway:/, ''),
+      owner: stateVolumes[0]?.tags?.label.replace(/^gateway:/, '') ?? kept.map(ownerOfVolume).find(Boolean),
+      createdAt: times.length === 0 ? undefined : Math.min(...times),
       instances: select(existing, true),
       stateVolumes,
       machines: select(existing, false),
-      volumes: select(volumes, false),
+      volumes: kept,
       infrastructure: infrastructure.filter((resource) => resource.gateway === gateway),
     }
   })
@@ -80,9 +88,14 @@ export function hasRemovable({ instances, stateVolumes, machines, infrastructure
   return instances.length + stateVolumes.length + machines.length + infrastructure.length > 0
 }
 
-/** The name of a cluster's volume, such as `lab.home`. Its label has the account's ID in front. */
+/** The name of a cluster's volume, such as `lab.home`. */
 export function nameOfVolume({ id, tags }: Volume): string {
-  return tags?.label.replace(/^[^/]*\//, '') ?? id
+  return parseVolumeLabel(tags?.label ?? '')?.name ?? id
+}
+
+/** The login of the account that a cluster's volume was created for. */
+export function ownerOfVolume({ tags }: Volume): string | undefined {
+  return parseVolumeLabel(tags?.label ?? '')?.login
 }
 
 /** Who runs this command, in the form of `Inventory.owner`. */
@@ -100,7 +113,12 @@ export function userOf({ environment: { variables } }: Pick<CliDeps, 'environmen
   return login.length < 2 || login === 'root' ? 'researcher' : login
 }
 
-/** Formats a gateway with its owner. */
-export function formatGateway({ gateway, owner }: Inventory): string {
-  return owner === undefined ? gateway : `${gateway} (set up by ${owner})`
+/** Formats a gateway with its owner and its date. */
+export function formatGateway(inventory: Inventory): string {
+  return `${inventory.gateway} (${formatOrigin(inventory)})`
+}
+
+/** Formats who has created a resource, and when. */
+export function formatOrigin({ owner = 'an unknown user', createdAt }: Pick<Inventory, 'owner' | 'createdAt'>): string {
+  return `created by ${owner}${createdAt === undefined ? '' : ` on ${formatTime(isoTime(createdAt))}`}`
 }

@@ -5,16 +5,16 @@ import { withRetries } from '@muster/gateway/retries.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
+import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { CliError } from '../cli-error.ts'
 import { confirmVolumeLoss } from '../clouds/volumes.ts'
 import type { DataFlags } from '../clusters/confirm-data-loss.ts'
 import type { CliDeps } from '../deps.ts'
-import { entryOf, loadUpState, type UpState } from '../files/up-state.ts'
+import { loadUpState, type UpState } from '../files/up-state.ts'
 import { formatTable } from '../terminal/table.ts'
-import { chooseAccount, findAccounts } from './accounts.ts'
-import { type AccountApis, nameOfVolume } from './inventory.ts'
+import { type AccountApis, formatOrigin, nameOfVolume, ownerOfVolume } from './inventory.ts'
 import { deleteVolume } from './remove-gateway.ts'
-import { type AccountFlags, listAccount, openOwnGateway } from './targets.ts'
+import { type AccountFlags, findAndListAccount } from './targets.ts'
 
 /** A cluster's volume, as its cloud lists it. */
 export interface KeptVolume {
@@ -22,6 +22,9 @@ export interface KeptVolume {
   readonly cloud: string
   readonly gateway: string
   readonly providerId: string
+  /** For display only. */
+  readonly owner: string | undefined
+  readonly createdAt: number | undefined
   readonly sizeGiB: number
   /** Per month. */
   readonly price: Price | undefined
@@ -42,6 +45,8 @@ export async function describeVolumes(
     cloud: account.cloud,
     gateway,
     providerId: volume.id,
+    owner: ownerOfVolume(volume),
+    createdAt: volume.createdAt,
     sizeGiB: volume.sizeGiB,
     price: monthlyPrice(catalog?.price, volume.sizeGiB),
     isAttached: volume.attachments.length > 0,
@@ -54,17 +59,24 @@ export async function listVolumesInCloud(deps: CliDeps, flags: AccountFlags): Pr
   const state = await loadUpState(deps)
   const volumes: KeptVolume[] = []
   for (const cloud of cloudsToSearch(state, flags)) {
-    const list = await findAccounts(deps, flags.credentials ?? entryOf(state.clouds, cloud ?? '')?.credentials, cloud)
-    const { account, inventories } = await listAccount(deps, state, await chooseAccount(deps, list, cloud), flags)
+    const { account, inventories } = await findAndListAccount(deps, state, { ...flags, cloud })
     for (const one of inventories.filter(({ gateway }) => (flags.gateway ?? gateway) === gateway))
       volumes.push(...(await describeVolumes(deps, account, one.gateway, one.volumes)))
   }
-  const rows = volumes.map(({ name, cloud, sizeGiB, price, isAttached, gateway, providerId }) => [
-    ...[name, cloud, `${sizeGiB} GiB`, price === undefined ? '' : formatPrice(price)],
-    ...[isAttached ? 'attached' : 'kept', gateway, providerId],
-  ])
-  const head = ['VOLUME', 'CLOUD', 'SIZE', 'PRICE PER MONTH', 'STATE', 'GATEWAY', 'PROVIDER ID']
-  terminal.print(volumes.length === 0 ? 'No volumes.' : formatTable(terminal, head, rows))
+  const rows = volumes.map(
+    ({ name, cloud, sizeGiB, price, isAttached, gateway, providerId, owner = '', createdAt }) => [
+      ...[name, cloud, `${sizeGiB} GiB`, price === undefined ? '' : formatPrice(price)],
+      ...[
+        isAttached ? 'attached' : 'kept',
+        owner,
+        createdAt === undefined ? '' : isoTime(createdAt).slice(0, 10),
+        gateway,
+        providerId,
+      ],
+    ],
+  )
+  const head = ['VOLUME', 'CLOUD', 'SIZE', 'PRICE PER MONTH', 'STATE', 'OWNER', 'CREATED', 'GATEWAY', 'PROVIDER ID']
+  terminal.print(volumes.length === 0 ? 'No volumes.' : formatTable({ ...terminal, columns: undefined }, head, rows))
   if (volumes.length > 0) terminal.note(`Total: ${formatVolumeCost(volumes)}.`)
   terminal.printJson({ volumes })
   return EXIT.done
@@ -78,16 +90,25 @@ export async function deleteVolumeInCloud(
 ): Promise<ExitCode> {
   const state = await loadUpState(deps)
   const matches = []
+  const foreign: string[] = []
   for (const cloud of cloudsToSearch(state, flags)) {
-    const { account, inventory } = await openOwnGateway(deps, state, { ...flags, cloud })
-    const volumes = await describeVolumes(deps, account, inventory?.gateway ?? '', inventory?.volumes ?? [])
-    const named = volumes.filter(({ name, providerId }) => name === reference || providerId === reference)
-    matches.push(...named.map((volume) => ({ account, volume })))
+    const { account, inventories, gateway } = await findAndListAccount(deps, state, { ...flags, cloud })
+    for (const one of inventories) {
+      const named = one.volumes.filter((volume) => [volume.id, nameOfVolume(volume)].includes(reference))
+      for (const volume of await describeVolumes(deps, account, one.gateway, named)) {
+        // Everybody's home has the same name, so a name counts only within the user's own gateway.
+        if (one.gateway === gateway || volume.providerId === reference) matches.push({ account, volume })
+        else foreign.push(`${volume.providerId} in ${volume.cloud}, ${formatOrigin(volume)}`)
+      }
+    }
   }
   const [match, other] = matches
   if (match === undefined) {
     throw new CliError('not-found', `You have no volume ${reference}`, {
-      hint: 'See "muster volume list". For a volume of another gateway, add --gateway ID.',
+      hint:
+        foreign.length === 0
+          ? 'See "muster volume list".'
+          : `These have that name, but were not created from this computer: ${foreign.join('; ')}. If one is yours, name it by its ID.`,
     })
   }
   if (other !== undefined) {
@@ -98,7 +119,7 @@ export async function deleteVolumeInCloud(
   if (volume.isAttached) {
     throw new CliError('not-allowed', `${volume.name} is attached to a machine`, { hint: 'Run "muster down" first.' })
   }
-  await confirmVolumeLoss(deps, { ...volume, reference: volume.name }, flags)
+  await confirmVolumeLoss(deps, { ...volume, reference: volume.name, origin: formatOrigin(volume) }, flags)
   await deleteVolume(deps, account, volume.providerId)
   deps.terminal.print(printable(`Deleted volume ${volume.name} in ${volume.cloud}.`))
   deps.terminal.printJson({ volume, isGone: true })

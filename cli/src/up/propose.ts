@@ -1,24 +1,27 @@
 import { editClusterFile } from '@muster/clusters/definition/edit-definition.ts'
 import { volumeNamesOf } from '@muster/clusters/definition/volumes.ts'
-import { findDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { isCloudEnabled } from '@muster/clusters/planning/machine-targets.ts'
 import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
-import { findCluster } from '@muster/clusters/sharing/find-cluster.ts'
+import { findCoordinatorGateway } from '@muster/gateway/access/gateway-session.ts'
 import { LOCAL } from '@muster/gateway/local/layout.ts'
+import { findCatalog } from '@muster/protocol/api/find-catalog.ts'
 import { isLoopback } from '@muster/protocol/api/pinned-url.ts'
 import type { NewCluster } from '@muster/protocol/wire/clusters/clusters.ts'
-import { type Coordinator, probeCoordinator } from '../auth/probe-coordinator.ts'
+import type { Coordinator } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
-import type { DeployerFlags } from '../clusters/deployer.ts'
 import type { CliDeps } from '../deps.ts'
-import { entryOf, loadUpState } from '../files/up-state.ts'
+import { entryOf, loadUpState, type SavedCluster } from '../files/up-state.ts'
+import type { ownedName } from '../option-parsers.ts'
+import { requireSsh } from '../ssh/ssh-login.ts'
 import { chooseServiceEdits, type SizeFlags } from './choose-sizes.ts'
 import { type DefinitionText, findDefinition, parseDefinition } from './definition.ts'
+import type { DeployerFlags } from './deployer.ts'
 import { formatGateway, nameOfVolume } from './inventory.ts'
 import { defaultWorkers } from './local-cloud.ts'
-import { type CloudSurvey, planUp, type UpPlan } from './plan.ts'
-import { surveyCloud } from './survey.ts'
-import { type GatewayFlags, type Known, openTarget, type Target } from './targets.ts'
+import { coordinatorError, reachCoordinator } from './reach-coordinator.ts'
+import { parseSecretFlag } from './secret-flags.ts'
+import { type Survey, surveyCloud } from './survey.ts'
+import { type GatewayFlags, type GatewayTarget, type Known, openTarget, type Target } from './targets.ts'
 
 /** The options of `muster up`. */
 export interface UpFlags extends GatewayFlags, SizeFlags, DeployerFlags {
@@ -29,53 +32,97 @@ export interface UpFlags extends GatewayFlags, SizeFlags, DeployerFlags {
   readonly dryRun?: boolean
   readonly yes?: boolean
   readonly deleteData?: boolean
+  /** A cluster that the user co-administers. */
+  readonly cluster?: ReturnType<typeof ownedName>
+  readonly updateImages?: readonly string[]
+  readonly passphraseFile?: string
+  readonly secret: readonly string[]
+  readonly newSecrets?: boolean
+  readonly revokeAccess?: boolean
+  readonly replaceGateway?: boolean
+  readonly acceptAgent: readonly string[]
+  readonly acceptContext: readonly string[]
+  readonly force?: boolean
+  readonly wait: boolean
 }
 
-/** What `muster up` is about to do. Nothing has been changed yet. */
+/** The inputs of the plan of `muster up`. Nothing has been changed yet. */
 export interface Proposal {
   readonly definition: DefinitionText
   readonly cluster: NewCluster
   readonly coordinator: Coordinator
-  /** The cloud with the coordinator comes first. */
-  readonly clouds: readonly { readonly target: Target; readonly survey: CloudSurvey }[]
-  readonly isRunning: boolean
-  readonly plan: UpPlan
+  /** The clouds with a gateway of this computer. The one with the coordinator comes first. */
+  readonly clouds: readonly { readonly target: GatewayTarget; readonly survey: Survey }[]
+  readonly saved: SavedCluster | undefined
 }
 
 /** The cloud in the built-in templates. */
 const PLACEHOLDER_CLOUD = 'my-cloud'
 
-/** Finds the definition and its clouds, applies the flags, and plans. @throws {CliError}; {CloudError} */
+/** Finds the definition, surveys its clouds, and applies the flags. @throws {CliError}; {CloudError} */
 export async function propose(deps: CliDeps, argument: string | undefined, flags: UpFlags): Promise<Proposal> {
-  const known = { state: await loadUpState(deps), coordinator: await probeCoordinator(deps) }
-  const { coordinator } = known
+  const known = { state: await loadUpState(deps), coordinator: await reachCoordinator(deps) }
+  const { state, coordinator } = known
   const found = await findDefinition(deps, known, argument, flags.name)
   const { name } = found
-  const { own, targets, focus } = await openTargets(deps, known, found, flags)
+  if (
+    coordinator.state === 'failed' &&
+    (await findCoordinatorGateway(deps, coordinator.server)) === undefined &&
+    flags.gateway === undefined
+  )
+    throw coordinatorError(coordinator)
+  const { own, targets, focus } =
+    flags.cluster === undefined ? await openTargets(deps, known, found, flags) : ownersClouds(found)
   requireCoordinator(known, targets)
-  const clouds = await Promise.all(
-    targets.map(async (target) => {
-      const survey = await surveyCloud(deps, coordinator, target, target === focus ? flags : {})
-      return { target, survey }
-    }),
+  const gateways = targets.filter((target) => target.type === 'gateway')
+  if (gateways.length > 0) await requireSsh(deps)
+  const surveyed = await Promise.all(
+    gateways.map(async (target) => ({
+      target,
+      survey: await surveyCloud(deps, target, target === focus ? flags : {}),
+    })),
   )
   const withClouds = editClusterFile(found.text, { name, clouds: own })
-  const survey = clouds.find(({ target }) => target === focus)?.survey
+  const catalog =
+    surveyed.find(({ target }) => target === focus)?.survey.catalog ?? (await reportedCatalog(deps, coordinator, focus))
   const draft = parseDefinition(withClouds)
   const hasNewWorkers = found.isNew && draft.services.filter(({ kind }) => kind === 'scalable').length === 1
-  const defaults = hasNewWorkers && survey?.local !== undefined ? defaultWorkers(survey.catalog.quota, flags) : {}
-  const services = chooseServiceEdits(draft, survey ?? { cloud: focus.cloud }, { ...defaults, ...flags }, found.isNew)
-  const text = editClusterFile(withClouds, { services, home: flags.home })
-  const cluster = parseDefinition(text)
-  const isRunning = await isClusterRunning(deps, known, name, targets)
-  const plan = planUp(
-    name,
-    cluster,
-    clouds.map((one) => one.survey),
-    isRunning,
+  const defaults = hasNewWorkers && focus.cloud === LOCAL && catalog ? defaultWorkers(catalog.quota, flags) : {}
+  const cloud = draft.clouds.find((one) => one.cloud === focus.cloud)?.name ?? focus.cloud
+  const services = chooseServiceEdits(
+    draft,
+    catalog ? { cloud, catalog } : { cloud },
+    { ...defaults, ...flags },
+    found.isNew,
   )
-  const problems = [...plan.problems, ...targets.flatMap((target) => findOtherVolumes(target, cluster))]
-  return { definition: { ...found, text }, cluster, coordinator, clouds, isRunning, plan: { ...plan, problems } }
+  const secrets =
+    flags.secret.length === 0
+      ? undefined
+      : [...new Set([...(draft.secrets ?? []), ...flags.secret.map((one) => parseSecretFlag(one).name)])]
+  const text = editClusterFile(withClouds, { services, home: flags.home, secrets })
+  const cluster = parseDefinition(text)
+  const clouds = surveyed.map(({ target, survey }) => ({
+    target,
+    survey: { ...survey, problems: [...survey.problems, ...findOtherVolumes(target, cluster)] },
+  }))
+  const saved = flags.cluster === undefined ? entryOf(state.clusters, name) : undefined
+  return { definition: { ...found, text }, cluster, coordinator, clouds, saved }
+}
+
+/** A co-administrator uses the clouds that the owner has signed, and never sets up a gateway. */
+function ownersClouds({ text, source }: DefinitionText) {
+  if (source !== undefined) {
+    throw new CliError('usage', '--cluster needs a definition file', {
+      hint: 'Write one with "muster cluster new --from OWNER/NAME".',
+    })
+  }
+  const focus: Target = { type: 'connected', cloud: parseDefinition(text).clouds[0]?.name ?? '', listed: undefined }
+  return { own: undefined, targets: [] as Target[], focus }
+}
+
+async function reportedCatalog({ signal }: CliDeps, coordinator: Coordinator, { listed }: Target) {
+  if (coordinator.state !== 'ready' || listed === undefined) return undefined
+  return (await findCatalog(coordinator.api, listed, signal))?.catalog
 }
 
 /**
@@ -96,7 +143,14 @@ async function openTargets(deps: CliDeps, known: Known, found: DefinitionText, f
   const open = async (name: string | undefined, isFocus: boolean) => {
     const isFirst = coordinator.state === 'none' && home === undefined && targets.length === 0
     const opened = targets.find(({ cloud }) => cloud === name)
-    const target = opened ?? (await openTarget(deps, known, { ...(isFocus ? flags : {}), cloud: name }, isFirst))
+    const target =
+      opened ??
+      (await openTarget(
+        deps,
+        known,
+        { ...(isFocus ? flags : {}), cloud: name, isListed: listed.includes(name ?? '') },
+        isFirst,
+      ))
     const same = targets.find(({ cloud }) => cloud === target.cloud)
     if (same === undefined) targets.push(target)
     return same ?? target
@@ -136,6 +190,22 @@ function requireCoordinator({ state, coordinator }: Known, targets: readonly Tar
       },
     )
   }
+  const moved = targets.find(
+    (target) =>
+      target.type === 'gateway' &&
+      hasCoordinator(target) &&
+      target.inventory.machines.length > 0 &&
+      target.listed === undefined,
+  )
+  if (coordinator.state === 'ready' && moved !== undefined) {
+    throw new CliError(
+      'usage',
+      `You are signed in to ${coordinator.server}, but the gateway in ${moved.cloud} runs its own coordinator`,
+      {
+        hint: 'Run "muster logout", and then "muster up" again.',
+      },
+    )
+  }
   if (coordinator.state === 'none' || targets.some(hasCoordinator)) return
   const { server } = coordinator
   const instead = 'To let the gateway run a coordinator of its own, run "muster logout" first.'
@@ -149,17 +219,8 @@ function requireCoordinator({ state, coordinator }: Known, targets: readonly Tar
   }
 }
 
-async function isClusterRunning(deps: CliDeps, { coordinator }: Known, name: string, targets: readonly Target[]) {
-  if (coordinator.state !== 'ready')
-    return targets.some((target) => target.type === 'gateway' && target.inventory.machines.length > 0)
-  const call = { signal: deps.signal }
-  const cluster = await findCluster(coordinator.api, { owner: undefined, name }, call)
-  return cluster !== undefined && (await findDeployment(coordinator.api, cluster.id, call))?.state === 'running'
-}
-
 /** A volume of the same name may be the user's own from a lost laptop, or another user's. Only the user can tell. */
-function findOtherVolumes(target: Target, cluster: NewCluster): readonly PlanProblem[] {
-  if (target.type !== 'gateway') return []
+function findOtherVolumes(target: GatewayTarget, cluster: NewCluster): readonly PlanProblem[] {
   const own = target.inventory.volumes.map(nameOfVolume)
   const needed = volumeNamesOf(cluster.name, cluster).filter((name) => !own.includes(name))
   return target.inventories.flatMap((other) =>

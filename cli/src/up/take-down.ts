@@ -1,116 +1,113 @@
 import { join } from 'node:path'
-import { clusterTag } from '@muster/clouds/cloud/instance-name.ts'
 import { formatVolumeCost } from '@muster/clusters/costs/volume-costs.ts'
-import { findDeployment } from '@muster/clusters/deploy/deploy-cluster.ts'
 import { listGatewayRecords, readGatewayRecord, removeGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
 import { LOCAL } from '@muster/gateway/local/layout.ts'
 import { findProcess, stopProcess } from '@muster/gateway/local/processes.ts'
-import { allItems } from '@muster/protocol/api/paging.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
-import { formatCount } from '@muster/protocol/format/count.ts'
+import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
+import type { Deployment } from '@muster/protocol/wire/clusters/deployments.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import { removeSshFiles, sshFilesOf } from '@muster/runtime/workstation/ssh-config.ts'
 import { inConfirmedSession } from '../auth/confirmed-session.ts'
 import { removeSignIn } from '../auth/credentials.ts'
 import { type Coordinator, probeCoordinator } from '../auth/probe-coordinator.ts'
-import { CliError, isAbort } from '../cli-error.ts'
-import type { DataFlags } from '../clusters/confirm-data-loss.ts'
-import { deleteCluster } from '../clusters/delete-cluster.ts'
+import { isAbort } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
-import { entryOf, loadUpState, type UpState, updateUpState, withUpLock } from '../files/up-state.ts'
+import { loadUpState, refuseOldState, type SavedCloud, updateUpState, withUpLock } from '../files/up-state.ts'
 import { asStep, startSteps } from '../steps.ts'
 import { findAccounts } from './accounts.ts'
-import {
-  type Candidate,
-  findStayingGateways,
-  type KnownCluster,
-  requireClusterInTags,
-  selectClusters,
-} from './down-scope.ts'
+import { confirmDown } from './confirm-down.ts'
+import { terminateMachines } from './delete-cluster.ts'
+import { findStayingGateways, type KnownCluster } from './down-scope.ts'
 import { hasRemovable, inventoryOf, listInventories } from './inventory.ts'
 import { describeVolumes, type KeptVolume } from './kept-volumes.ts'
-import type { OpenAccount } from './open-account.ts'
-import { cancelRemainingJobs, describeRemainingJobs } from './remaining-jobs.ts'
-import { formatRemovable, removeGateway } from './remove-gateway.ts'
-import { type AccountFlags, type GatewayTarget, openOwnGateway } from './targets.ts'
+import { type DownFlags, type DownPlan, listOwnClouds, type OpenGateway, planDown } from './plan-down.ts'
+import { cancelRemainingJobs } from './remaining-jobs.ts'
+import { removeGateway } from './remove-gateway.ts'
+import type { GatewayTarget } from './targets.ts'
 
-/** The options of `muster down`. */
-export interface DownFlags extends AccountFlags, DataFlags {
-  readonly all?: boolean
-}
-
-interface OpenGateway extends Candidate {
-  readonly account: OpenAccount
-}
+/** A volume that stays, as an agent or its cloud reports it. */
+type Kept = Pick<KeptVolume, 'name' | 'cloud' | 'sizeGiB'> & Partial<Pick<KeptVolume, 'price'>>
 
 /** `muster down`: deletes a cluster, and the gateways that nothing else uses. @throws {CliError}; {CloudError} */
 export async function takeDown(deps: CliDeps, name: string | undefined, flags: DownFlags): Promise<ExitCode> {
-  return await withUpLock(deps, () => planAndRemove(deps, name, flags)).catch((error: unknown) => {
+  await refuseOldState(deps, flags.gateway)
+  const work = async () => await carryOut(deps, await planDown(deps, name, flags), flags)
+  // Draining can take hours, and without gateways there is nothing for the lock to protect.
+  const hasGateways = Object.keys((await loadUpState(deps)).clouds).length > 0
+  return await (hasGateways ? withUpLock(deps, work) : work()).catch((error: unknown) => {
     if (isAbort(error)) deps.terminal.note('What is left may still cost money. Run "muster down" again to finish.')
     throw error
   })
 }
 
-async function planAndRemove(deps: CliDeps, name: string | undefined, flags: DownFlags): Promise<ExitCode> {
-  const { terminal } = deps
-  const state = await loadUpState(deps)
-  const coordinator = await probeCoordinator(deps)
-  const own = await listOwnClouds(deps, state)
-  const clusters = await listClusters(deps, state, coordinator, own)
-  const onlyCloud = flags.cloud !== undefined && own.has(flags.cloud) ? flags.cloud : undefined
-  const deleted = selectClusters(clusters, { name, all: flags.all, cloud: onlyCloud })
-  const isLast = onlyCloud === undefined && clusters.every((one) => !one.isFromUp || deleted.includes(one))
-  const gateways = await openGateways(deps, state, own, { deleted, isLast }, flags)
-  if (name !== undefined && deleted.length === 0) requireClusterInTags(name, gateways)
-  const staying =
-    flags.all === true && isLast
-      ? new Map<string, string>()
-      : findStayingGateways(gateways, {
-          clusters: clusters.filter((one) => !deleted.includes(one)),
-          gateways: [...own.keys()].filter((cloud) => !gateways.some((one) => one.cloud === cloud)),
-          deletedTags:
-            coordinator.state === 'ready'
-              ? deleted.flatMap(({ id }) => (id === undefined ? [] : clusterTag(id)))
-              : undefined,
-        })
-  const removed = gateways.filter(({ cloud }) => !staying.has(cloud))
-  requireAgents(coordinator, gateways, staying, deleted)
-  const stored = deleted.filter(({ id }) => id !== undefined)
+async function carryOut(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promise<ExitCode> {
+  const { coordinator, deleted, stored, gateways, removed, staying } = plan
   const hasWork = stored.length > 0 || removed.some(({ inventory }) => hasRemovable(inventory))
-  if (hasWork) await confirm(deps, coordinator, { stored, removed, staying }, flags)
+  const confirmed = hasWork ? await confirmDown(deps, plan, flags) : undefined
   const step = startSteps(deps)
-  for (const cluster of stored) await deleteThroughAgents(deps, coordinator, cluster, removed, flags, step)
-  const kept = await removeGateways(deps, coordinator, removed, step)
+  const kept: Kept[] = []
+  for (const { control, deployment: before } of stored) {
+    const reference = referenceOf(control.cluster)
+    step(`Deleting the cluster ${reference}`)
+    if (before !== undefined) {
+      const ending = {
+        before,
+        deleteData: confirmed?.get(control.cluster.id) ?? [],
+        lost: await findLostClouds(deps, before, removed),
+      }
+      // For any other cluster, `ssh NAME` may lead to a namesake at another coordinator.
+      if (deleted.some(({ id, isFromUp }) => id === control.cluster.id && isFromUp))
+        await cancelRemainingJobs(deps, reference)
+      const volumes = await terminateMachines(asStep(deps), control, ending, flags)
+      kept.push(...volumes.filter(({ cloud }) => !gateways.some((one) => one.cloud === cloud)))
+    }
+    if (flags.keepDefinition !== true) await control.deleteDefinition()
+  }
+  kept.push(...(await removeGateways(deps, coordinator, removed, step)))
   for (const { account, inventory } of gateways.filter(({ cloud }) => staying.has(cloud))) {
     const { volumes } = inventoryOf(await listInventories(deps, account), inventory.gateway)
     const detached = volumes.filter(({ attachments }) => attachments.length === 0)
     kept.push(...(await describeVolumes(deps, account, inventory.gateway, detached)))
   }
-  await forgetClusters(
-    deps,
-    deleted.map((one) => one.name),
-  )
+  await forgetClusters(deps, deleted)
+  printResult(deps, plan, kept, flags)
+  if (plan.isForeign && hasWork)
+    await noteUnsearchedClouds(
+      deps,
+      removed.map(({ cloud }) => cloud),
+    )
+  return EXIT.done
+}
+
+function printResult({ terminal }: CliDeps, plan: DownPlan, kept: readonly Kept[], flags: DownFlags): void {
+  const { deleted, stored, gateways, removed, staying } = plan
   const clouds = removed.map(({ cloud }) => cloud)
   const lines = [
-    ...stored.map((one) => `Deleted the cluster ${one.name}.`),
+    ...stored.map(({ control: { cluster } }) =>
+      flags.keepDefinition === true
+        ? `All machines of ${cluster.name} are terminated.`
+        : `Deleted the cluster ${cluster.name}.`,
+    ),
     ...clouds.map(
       (cloud) =>
         `${cloud} confirms that everything "muster up" created is gone${kept.some((one) => one.cloud === cloud) ? ', except the volumes' : ''}.`,
     ),
     ...Array.from(staying, ([cloud, reason]) => `The gateway in ${cloud} stays, because ${reason}.`),
     ...(stored.length + gateways.length === 0 ? ['There is nothing to remove.'] : []),
-    ...formatKept(kept),
+    ...formatKept(kept, plan.isForeign ? ` --gateway ${flags.gateway}` : ''),
   ]
   terminal.print(lines.map((line) => printable(line)).join('\n'))
-  if (own.size === 0 && hasWork && stored.length === 0) await noteUnsearchedClouds(deps, clouds)
+  const forgotten = flags.forget.filter((cloud) => !clouds.includes(cloud))
+  for (const cloud of forgotten) terminal.warn(`any machines still running in ${cloud} must be deleted at the provider`)
   terminal.printJson({
     clusters: deleted.map((one) => one.name),
     removedGateways: clouds,
     keptGateways: Object.fromEntries(staying),
     keptVolumes: kept,
+    forgotten,
   })
-  return EXIT.done
 }
 
 /** One cloud's tags do not show whether a cluster also ran in another, where it would go on costing money. */
@@ -129,7 +126,7 @@ export async function removeUnusedGateways(deps: CliDeps, targets: readonly Gate
     const inventory = inventoryOf(await listInventories(deps, account), choices.gateway)
     gateways.push({ cloud, account, inventory, hasCoordinator: choices.hasCoordinator })
   }
-  const own = await listOwnClouds(deps, await loadUpState(deps))
+  const own = await listOwnClouds(deps, await loadUpState(deps), { state: 'none' })
   const others = [...own.keys()].filter((cloud) => !gateways.some((one) => one.cloud === cloud))
   const staying = findStayingGateways(gateways, { clusters: [], gateways: others, deletedTags: [] })
   for (const [cloud, reason] of staying) deps.terminal.note(`The gateway in ${cloud} stays, because ${reason}.`)
@@ -139,184 +136,18 @@ export async function removeUnusedGateways(deps: CliDeps, targets: readonly Gate
     deps.terminal.note(printable(line))
 }
 
-async function listClusters(
+/** The clouds whose gateways are being removed and cannot drain their machines. Those are deleted by their tags. */
+async function findLostClouds(
   deps: CliDeps,
-  state: UpState,
-  coordinator: Coordinator,
-  own: ReadonlyMap<string, boolean>,
-): Promise<readonly KnownCluster[]> {
-  const clusters = new Map<string, KnownCluster>(
-    Object.entries(state.clusters).map(([name, { clouds }]) => [name, { name, clouds, isFromUp: true }]),
-  )
-  if (coordinator.state !== 'ready') return [...clusters.values()]
-  const call = { signal: deps.signal }
-  const { api } = coordinator
-  for (const { id, name, owner } of await allItems((page) => api.clusters.list(page), call)) {
-    if (owner !== undefined) continue
-    const deployment = await findDeployment(api, id, call)
-    const isRunning = deployment !== undefined && deployment.state !== 'ended'
-    if (!isRunning && !clusters.has(name)) continue
-    const { definition } = (await api.clusters.get(id, call)).value
-    const clouds = definition.clouds.map((one) => one.cloud ?? one.name)
-    const isFromUp = clusters.has(name) || clouds.some((cloud) => own.has(cloud))
-    clusters.set(name, { name, id, isRunning, isFromUp, clouds })
-  }
-  return [...clusters.values()]
-}
-
-/** The clouds in which this computer knows of a gateway, and whether that runs the coordinator. */
-async function listOwnClouds(deps: CliDeps, { clouds }: UpState): Promise<ReadonlyMap<string, boolean>> {
-  return new Map([
-    ...Object.entries(clouds).flatMap(([cloud, { isUp, hasCoordinator }]) =>
-      isUp ? [[cloud, hasCoordinator] as const] : [],
-    ),
-    ...(await listGatewayRecords(deps)).map(({ cloudName, hasCoordinator }) => [cloudName, hasCoordinator] as const),
-  ])
-}
-
-/** Opens the gateways of the deleted clusters, or all with the last cluster. Without any state, the tags decide. */
-async function openGateways(
-  deps: CliDeps,
-  state: UpState,
-  own: ReadonlyMap<string, boolean>,
-  { deleted, isLast }: { readonly deleted: readonly KnownCluster[]; readonly isLast: boolean },
-  flags: DownFlags,
-): Promise<readonly OpenGateway[]> {
-  const used = deleted.flatMap(({ name, clouds }) => [...clouds, ...(entryOf(state.clusters, name)?.clouds ?? [])])
-  const known = [...own.keys()].filter((cloud) => isLast || used.includes(cloud))
-  const isNamed = (flags.cloud ?? flags.credentials ?? flags.gateway ?? flags.set) !== undefined
-  const requests: AccountFlags[] = isNamed ? [flags] : []
-  requests.push(...known.map((cloud) => ({ cloud })))
-  if (requests.length === 0 && deleted.every(({ id }) => id === undefined)) {
-    const earlier = Object.keys(state.clouds)
-    requests.push(...(earlier.length === 0 ? [{}] : earlier.map((cloud) => ({ cloud }))))
-  }
-  const gateways: OpenGateway[] = []
-  const opened = new Set<string | undefined>()
-  for (const request of requests) {
-    if (opened.has(request.cloud)) continue
-    const { account, inventory } = await openOwnGateway(deps, state, request)
-    const { cloud } = account
-    opened.add(cloud)
-    if (inventory !== undefined) gateways.push({ cloud, account, inventory, hasCoordinator: own.get(cloud) === true })
-  }
-  return gateways
-}
-
-/** A gateway that stays would replace machines that are deleted behind its back. @throws {CliError} agent-silent */
-function requireAgents(
-  coordinator: Coordinator,
-  gateways: readonly OpenGateway[],
-  staying: ReadonlyMap<string, string>,
-  deleted: readonly KnownCluster[],
-): void {
-  if (coordinator.state === 'ready') return
-  const blocked = gateways.find(({ cloud, inventory }) => staying.has(cloud) && inventory.machines.length > 0)
-  const [foreign] = deleted
-    .flatMap(({ clouds }) => clouds)
-    .filter((cloud) => !gateways.some((one) => one.cloud === cloud))
-  if (blocked === undefined && (foreign === undefined || coordinator.state === 'none')) return
-  const reason =
-    blocked === undefined
-      ? `the machines in ${foreign} can only be deleted through it`
-      : `the gateway in ${blocked.cloud} has to stay: ${staying.get(blocked.cloud)}`
-  throw new CliError('agent-silent', `The coordinator is unreachable, and ${reason}`, {
-    hint:
-      blocked === undefined
-        ? 'Try again later.'
-        : 'Repair it with "muster up", or remove all clusters with "muster down --all".',
-  })
-}
-
-async function confirm(
-  deps: CliDeps,
-  coordinator: Coordinator,
-  {
-    stored,
-    removed,
-    staying,
-  }: {
-    readonly stored: readonly KnownCluster[]
-    readonly removed: readonly OpenGateway[]
-    readonly staying: ReadonlyMap<string, string>
-  },
-  { yes, deleteData }: DownFlags,
-): Promise<void> {
-  const { terminal, signal } = deps
-  const volumes = await Promise.all(
-    removed.map(({ account, inventory }) => describeVolumes(deps, account, inventory.gateway, inventory.volumes)),
-  )
-  const clusters: string[] = []
-  for (const { name, isRunning } of stored) {
-    const jobs = isRunning === true ? await describeRemainingJobs(deps, name) : []
-    clusters.push(`  the cluster ${name}`, ...(jobs ?? ['with any jobs that it has']).map((line) => `    ${line}`))
-  }
-  const lines = [
-    'This removes:',
-    ...clusters,
-    ...removed.flatMap(({ cloud, inventory }) => formatRemovable(inventory).map((what) => `  ${cloud}: ${what}`)),
-    ...(staying.size + volumes.flat().length === 0 ? [] : ['This stays:']),
-    ...volumes
-      .flat()
-      .map(({ cloud, name, sizeGiB }) => `  ${cloud}: the volume ${name} (${sizeGiB} GiB), with your files`),
-    ...Array.from(staying, ([cloud, reason]) => `  ${cloud}: the gateway, because ${reason}`),
-  ]
-  terminal.note(lines.map((line) => printable(line)).join('\n'))
-  const losses = deleteData === true ? [] : await findLosses(deps, coordinator, removed)
-  const message = `This destroys ${losses.join(', and ')}`
-  if (losses.length > 0 && (yes === true || !terminal.isInteractive))
-    throw new CliError('usage', message, {
-      hint: 'Nothing was changed. Copy what you still need, then add --delete-data.',
-    })
-  const prompt = losses.length === 0 ? 'Remove it?' : `${message}. Remove it anyway?`
-  if (yes !== true && !(await terminal.confirm(prompt, signal))) throw new CliError('declined', 'Nothing was changed')
-}
-
-/** Finds data that is on no volume that stays. With a coordinator, deleting the cluster asks about its machines. */
-async function findLosses(
-  deps: CliDeps,
-  coordinator: Coordinator,
+  { clouds }: Deployment,
   removed: readonly OpenGateway[],
 ): Promise<readonly string[]> {
-  if (coordinator.state !== 'ready') {
-    const hasVolumes = removed.some(({ inventory }) => inventory.volumes.length > 0)
-    const count = removed.reduce((sum, { inventory }) => sum + inventory.machines.length, 0)
-    return hasVolumes || count === 0
-      ? []
-      : [`the files on ${formatCount(count, 'machine')}, because no volume keeps them`]
+  const lost: string[] = []
+  for (const { name, isOnline } of clouds) {
+    const gateway = removed.find(({ cloud }) => cloud === name)
+    if (gateway !== undefined && !(isOnline && (await isGatewayRunning(deps, gateway)))) lost.push(name)
   }
-  if (!removed.some(({ hasCoordinator }) => hasCoordinator)) return []
-  const call = { signal: deps.signal }
-  const contexts = (await allItems((page) => coordinator.api.contexts.list(page), call)).filter(
-    ({ owner }) => owner === undefined,
-  )
-  const machines = await allItems((page) => coordinator.api.machines.list(page), call)
-  return [
-    ...(contexts.length === 0
-      ? []
-      : [`${formatCount(contexts.length, 'context')} that you saved on the gateway's coordinator`]),
-    ...(machines.length === 0 ? [] : [`the pairing of ${formatCount(machines.length, 'machine')}`]),
-  ]
-}
-
-/** The agents drain and shut down the machines. Those of an offline gateway are deleted by their tags afterwards. */
-async function deleteThroughAgents(
-  deps: CliDeps,
-  coordinator: Coordinator,
-  { name, id = '', isRunning }: KnownCluster,
-  removed: readonly OpenGateway[],
-  { yes, deleteData }: DownFlags,
-  step: (text: string) => void,
-): Promise<void> {
-  if (coordinator.state !== 'ready') return
-  step(`Deleting the cluster ${name}`)
-  const deployment = isRunning === true ? await findDeployment(coordinator.api, id, { signal: deps.signal }) : undefined
-  const stopped = await Promise.all(removed.map(async (one) => ((await isGatewayRunning(deps, one)) ? [] : one.cloud)))
-  const isLost = (cloud: string, isOnline: boolean) =>
-    isOnline ? stopped.flat().includes(cloud) : removed.some((one) => one.cloud === cloud)
-  const forget = (deployment?.clouds ?? []).filter((one) => isLost(one.name, one.isOnline)).map((one) => one.name)
-  const onConfirmed = () => cancelRemainingJobs(deps, name)
-  await deleteCluster(asStep(deps), name, { forget, yes, deleteData, step: { onConfirmed } })
+  return lost
 }
 
 async function isGatewayRunning(deps: CliDeps, { account, inventory }: OpenGateway): Promise<boolean> {
@@ -341,18 +172,23 @@ async function removeGateways(
       await removeSignIn(deps.environment.configFolder, record.server)
     else if (!gateways.some(({ hasCoordinator }) => hasCoordinator)) await removeCloud(deps, coordinator, cloud)
     await removeGatewayRecord(deps, gateway)
-    await updateUpState(deps, (state) => {
-      const clouds = Object.entries(state.clouds).map(([name, one]) => [
-        name,
-        one.gateway === gateway ? { ...one, isUp: false } : one,
-      ])
-      return { ...state, clouds: Object.fromEntries(clouds) }
-    })
+    await updateGateway(deps, gateway, { isUp: false })
     kept.push(...(await describeVolumes(deps, account, gateway, volumes)))
   }
+  for (const { inventory } of gateways) await updateGateway(deps, inventory.gateway, { isRemoving: true })
   for (const gateway of gateways.toSorted((left, right) => Number(left.hasCoordinator) - Number(right.hasCoordinator)))
     await remove(gateway)
   return kept
+}
+
+function updateGateway(deps: CliDeps, gateway: string, change: Partial<SavedCloud>): Promise<void> {
+  return updateUpState(deps, (state) => {
+    const clouds = Object.entries(state.clouds).map(([name, one]) => [
+      name,
+      one.gateway === gateway ? { ...one, ...change } : one,
+    ])
+    return { ...state, clouds: Object.fromEntries(clouds) }
+  })
 }
 
 /** Removing a cloud needs a password on most coordinators. It costs nothing, so a failure is only reported. */
@@ -375,7 +211,8 @@ async function removeCloud(deps: CliDeps, coordinator: Coordinator, name: string
   }
 }
 
-async function forgetClusters(deps: CliDeps, names: readonly string[]): Promise<void> {
+async function forgetClusters(deps: CliDeps, clusters: readonly KnownCluster[]): Promise<void> {
+  const names = clusters.filter(({ isFromUp }) => isFromUp).map(({ name }) => name)
   for (const name of names) await removeSshFiles(sshFilesOf(join(deps.environment.home, '.ssh', 'config'), name))
   await updateUpState(deps, (state) => ({
     ...state,
@@ -383,9 +220,10 @@ async function forgetClusters(deps: CliDeps, names: readonly string[]): Promise<
   }))
 }
 
-function formatKept(volumes: readonly KeptVolume[]): readonly string[] {
+/** @param flag - what later commands need to find the volumes */
+function formatKept(volumes: readonly Kept[], flag = ''): readonly string[] {
   if (volumes.length === 0) return []
-  const formatCost = (volume: KeptVolume) => {
+  const formatCost = (volume: Kept) => {
     if (volume.cloud === LOCAL) return "on this computer's disk"
     return volume.price === undefined ? 'no price is published' : formatVolumeCost([volume])
   }
@@ -393,6 +231,6 @@ function formatKept(volumes: readonly KeptVolume[]): readonly string[] {
     '',
     'Your files are kept on:',
     ...volumes.map((volume) => `  ${volume.name} (${volume.sizeGiB} GiB in ${volume.cloud}): ${formatCost(volume)}`),
-    '"muster up" brings them back. To delete them for good, run "muster volume delete NAME --cloud CLOUD".',
+    `"muster up${flag}" brings them back. To delete them for good, run "muster volume delete NAME --cloud CLOUD${flag}".`,
   ]
 }

@@ -2,7 +2,7 @@ import { resolve } from 'node:path'
 import { gatewayId } from '@muster/clouds/cloud/gateway-names.ts'
 import type { DriverSettings } from '@muster/clouds/cloud/infrastructure.ts'
 import { listGatewayRecords, readGatewayRecord } from '@muster/gateway/access/gateway-records.ts'
-import { readLocalGateway } from '@muster/gateway/local/layout.ts'
+import { LOCAL, readLocalGateway } from '@muster/gateway/local/layout.ts'
 import { allItems } from '@muster/protocol/api/paging.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cloud } from '@muster/protocol/wire/clusters/cloud-agents.ts'
@@ -10,9 +10,11 @@ import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Coordinator } from '../auth/probe-coordinator.ts'
 import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
+import { rememberSecretFile } from '../files/secret-files.ts'
 import { entryOf, type SavedCloud, type UpState } from '../files/up-state.ts'
 import { accountNamed, chooseAccount, findAccounts, type NamedAccount } from './accounts.ts'
-import { formatGateway, type Inventory, inventoryOf, listInventories, ownerOf } from './inventory.ts'
+import { readEndpoint, requireBoundEndpoint } from './bound-endpoint.ts'
+import { formatGateway, type Inventory, inventoryOf, listInventories } from './inventory.ts'
 import { type OpenAccount, openAccount } from './open-account.ts'
 
 /** The flags that select a cloud account. */
@@ -20,6 +22,7 @@ export interface AccountFlags {
   readonly cloud?: string | undefined
   readonly credentials?: string | undefined
   readonly gateway?: string | undefined
+  readonly acceptEndpoint?: string | undefined
   readonly set?: DriverSettings | undefined
 }
 
@@ -27,9 +30,10 @@ export interface AccountFlags {
 export interface ListedAccount {
   readonly account: OpenAccount
   readonly inventories: readonly Inventory[]
-  /** The user's gateway there, unless neither this computer nor the tags identify one. */
+  /** The user's gateway there, if this computer holds its ID or the user has named it. */
   readonly gateway: string | undefined
   readonly saved: SavedCloud | undefined
+  readonly endpoint: NonNullable<SavedCloud['endpoint']>
 }
 
 /** A cloud in which `up` keeps a gateway. */
@@ -38,13 +42,16 @@ export interface GatewayTarget extends Pick<ListedAccount, 'account' | 'inventor
   readonly cloud: string
   readonly inventory: Inventory
   readonly choices: SavedCloud
+  /** Set if the coordinator has this cloud already. */
+  readonly listed: Cloud | undefined
 }
 
 /** A cloud whose agent somebody else runs, or that this computer has no credentials for. */
 export interface ConnectedTarget {
   readonly type: 'connected'
   readonly cloud: string
-  readonly listed: Cloud
+  /** Undefined if the account has no such cloud, which the plan reports. */
+  readonly listed: Cloud | undefined
 }
 
 /** One cloud of a cluster. */
@@ -58,6 +65,8 @@ export interface Known {
 
 /** The flags that apply to one cloud's gateway. */
 export interface GatewayFlags extends AccountFlags {
+  /** Whether the definition lists the cloud. If it is unknown, the plan does without it. */
+  readonly isListed?: boolean
   readonly sshFrom?: readonly string[] | undefined
   readonly copyCredentials?: boolean | undefined
 }
@@ -78,10 +87,15 @@ export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlag
   const name = flags.cloud ?? (flags.credentials === undefined ? defaultCloud(state, clouds) : undefined)
   const list = await findAccounts(deps, flags.credentials ?? entryOf(state.clouds, name ?? '')?.credentials, name)
   const named = enrolled(name)
-  if (named?.isOnline === true && accountNamed(list, name ?? '') === undefined) return connected(named)
+  if (
+    name !== undefined &&
+    isConnected(known, { ...flags, cloud: name }, named, accountNamed(list, name) !== undefined)
+  )
+    return { type: 'connected', cloud: name, listed: named }
   const chosen = await chooseAccount(deps, list, name)
   const listed = enrolled(chosen.cloud)
-  const { account, inventories, saved, ...found } = await listAccount(deps, state, chosen, flags)
+  requireOneGateway(chosen.cloud, entryOf(state.clouds, chosen.cloud), flags.gateway)
+  const { account, inventories, saved, endpoint, ...found } = await listAccount(deps, state, chosen, flags)
   if (listed !== undefined && found.gateway === undefined) {
     requireUsableAgent(listed, account)
     return connected(listed)
@@ -91,6 +105,7 @@ export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlag
   const choices: SavedCloud = {
     gateway,
     identity: account.identity,
+    endpoint,
     ...withoutUndefined({
       credentials: flags.credentials === undefined ? saved?.credentials : resolve(flags.credentials),
     }),
@@ -101,7 +116,31 @@ export async function openTarget(deps: CliDeps, known: Known, flags: GatewayFlag
     isUp: true,
   }
   const inventory = inventoryOf(inventories, gateway)
-  return { type: 'gateway', cloud: account.cloud, account, inventories, inventory, choices }
+  return { type: 'gateway', cloud: account.cloud, account, inventories, inventory, choices, listed }
+}
+
+/** Whether a cloud is used as the coordinator has it, without signing in to it. */
+function isConnected(
+  { state, coordinator }: Known,
+  flags: GatewayFlags,
+  enrolled: Cloud | undefined,
+  hasCredentials: boolean,
+): boolean {
+  const isOwn =
+    entryOf(state.clouds, flags.cloud ?? '')?.isUp === true || flags.gateway !== undefined || flags.cloud === LOCAL
+  // A team's cloud may have the same name as the user's own account there.
+  if (enrolled?.isOnline === true) return !isOwn || !hasCredentials
+  return (
+    coordinator.state === 'ready' && !isOwn && !hasCredentials && (enrolled !== undefined || flags.isListed === true)
+  )
+}
+
+/** `down` would lose track of a gateway whose entry is overwritten. */
+function requireOneGateway(cloud: string, saved: SavedCloud | undefined, named: string | undefined): void {
+  if (named === undefined || saved?.isUp !== true || saved.gateway === named) return
+  throw new CliError('usage', `This computer already has the gateway ${saved.gateway} in ${cloud}`, {
+    hint: `Remove it with "muster down --cloud ${cloud}" first.`,
+  })
 }
 
 /** An agent that somebody else set up must be online. Another computer's `local` is never this one. */
@@ -123,8 +162,8 @@ function defaultCloud({ clouds }: UpState, connected: readonly Cloud[]): string 
 }
 
 /**
- * Signs in to an account, lists its gateways, and finds the user's own: by `--gateway`, from this computer's state, or by
- * the owner in its tags. Colleagues may share the account, so no other gateway counts as the user's.
+ * Signs in to an account, lists its gateways, and finds the user's own: by `--gateway`, or by an ID that this computer
+ * holds. Colleagues may share the account, and even user and host names, so no other gateway counts as the user's.
  *
  * @throws {CliError} usage - the name now stands for another account; not-found; {CloudError}
  */
@@ -135,7 +174,11 @@ export async function listAccount(
   flags: AccountFlags,
 ): Promise<ListedAccount> {
   const before = entryOf(state.clouds, chosen.cloud)
-  const account = await openAccount(deps, chosen, { ...before?.overrides, ...flags.set })
+  if (flags.credentials !== undefined) await rememberSecretFile(deps, flags.credentials)
+  const overrides = { ...before?.overrides, ...flags.set }
+  const endpoint = await readEndpoint(chosen, overrides)
+  requireBoundEndpoint(chosen, before?.endpoint, endpoint, flags.acceptEndpoint)
+  const account = await openAccount(deps, chosen, overrides)
   if (before?.isUp === true && before.identity !== account.identity) {
     throw new CliError(
       'usage',
@@ -154,15 +197,22 @@ export async function listAccount(
     })
   }
   const linked = (await listGatewayRecords(deps)).find(({ id }) => has(id))?.id
-  const owned = inventories.find(({ owner }) => account.isLocal || owner === ownerOf(deps))?.gateway
-  const gateway = flags.gateway ?? (saved?.isUp === true ? saved.gateway : (linked ?? owned ?? saved?.gateway))
-  return { account, inventories, gateway, saved: saved?.gateway === gateway ? saved : undefined }
+  const onThisComputer = account.isLocal ? inventories[0]?.gateway : undefined
+  const gateway = flags.gateway ?? (saved?.isUp === true ? saved.gateway : (linked ?? onThisComputer ?? saved?.gateway))
+  return { account, inventories, gateway, endpoint, saved: saved?.gateway === gateway ? saved : undefined }
+}
+
+/** Finds an account by the flags, and lists it. @throws as `chooseAccount` and `listAccount` */
+export async function findAndListAccount(deps: CliDeps, state: UpState, flags: AccountFlags): Promise<ListedAccount> {
+  const file = flags.credentials ?? entryOf(state.clouds, flags.cloud ?? '')?.credentials
+  const list = await findAccounts(deps, file, flags.cloud)
+  return await listAccount(deps, state, await chooseAccount(deps, list, flags.cloud), flags)
 }
 
 /**
- * Opens an account to remove or to list what `up` has created there, which works without this computer's state.
+ * Opens an account to remove what `up` has created there.
  *
- * @returns the user's gateway, or else the only one, unless the tags say that it is somebody else's
+ * @returns no inventory if the account has no gateway at all
  * @throws {CliError} usage - `--gateway` is needed; as `listAccount`
  */
 export async function openOwnGateway(
@@ -170,25 +220,14 @@ export async function openOwnGateway(
   state: UpState,
   flags: AccountFlags,
 ): Promise<{ readonly account: OpenAccount; readonly inventory: Inventory | undefined }> {
-  const list = await findAccounts(
-    deps,
-    flags.credentials ?? entryOf(state.clouds, flags.cloud ?? '')?.credentials,
-    flags.cloud,
-  )
-  const { account, inventories, gateway } = await listAccount(
-    deps,
-    state,
-    await chooseAccount(deps, list, flags.cloud),
-    flags,
-  )
+  const { account, inventories, gateway } = await findAndListAccount(deps, state, flags)
   if (gateway !== undefined) return { account, inventory: inventoryOf(inventories, gateway) }
-  const [only, other] = inventories
-  if (other === undefined && only?.owner === undefined) return { account, inventory: only }
+  if (inventories.length === 0) return { account, inventory: undefined }
   throw new CliError(
     'usage',
-    `Cannot tell which gateway in ${account.cloud} is yours: ${inventories.map(formatGateway).join(', ')}`,
+    `This computer has no gateway in ${account.cloud}, which has ${inventories.map(formatGateway).join(', ')}`,
     {
-      hint: 'Name it with --gateway ID.',
+      hint: 'Nothing was changed. If one of them is yours, name it with --gateway ID.',
     },
   )
 }

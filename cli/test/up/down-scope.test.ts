@@ -22,7 +22,7 @@ function gateway(cloud: string, running: readonly string[], kept: readonly strin
   const volumes = [...running, ...kept].map(
     (name): Volume => ({
       id: name,
-      tags: { name, agent: 'gw0123456789', label: `acc_1/${name}.home` },
+      tags: { name, agent: 'gw0123456789', label: `acc_${'0'.repeat(26)}/${name}.home` },
       state: 'ready',
       sizeGiB: 1,
       zone: undefined,

@@ -1,4 +1,5 @@
 import { gpusOfService } from '@muster/clusters/definition/gpus.ts'
+import { packagesFor } from '@muster/clusters/definition/packages.ts'
 import { overlayAddress } from '@muster/protocol/network/addresses.ts'
 import { machineName } from '@muster/protocol/network/machine-name.ts'
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
@@ -19,6 +20,7 @@ export function machineSetup(
   const service = definition.services.find(({ name }) => name === slot.service)
   const address = network && overlayAddress(network, slot)
   const access = service?.access === 'public' ? { isPublic: true } : {}
+  const packages = packagesFor(definition, service)
   return {
     cluster,
     name: machineName(slot, service?.kind),
@@ -32,6 +34,7 @@ export function machineSetup(
       volumes: volumes.length === 0 ? undefined : [...volumes],
       removedVolumes: removed.length === 0 ? undefined : [...removed],
       backups: backupSetup(service, deployment.bundle?.secrets),
+      packages: packages.length === 0 ? undefined : packages,
       home,
     }),
   }

@@ -1,3 +1,4 @@
+import { packagesFor } from '@muster/clusters/definition/packages.ts'
 import { clusterSecret, secretNamesIn } from '@muster/clusters/deploy/cluster-secrets.ts'
 import { renderServiceContext } from '@muster/clusters/deploy/fill-contexts.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
@@ -27,7 +28,7 @@ export function serviceAssignment({ definition, bundle }: Deployment, name: stri
   const seed = new Secret(bundle.seed)
   if (bundledContext === undefined)
     return { ...withVariants({ secrets: {}, ...dependencies }), isBare: service !== undefined }
-  const { reference: _, ...template } = bundledContext
+  const { reference: _, isSealed: _isSealed, ...template } = bundledContext
   // The owner's client has already validated the placeholders.
   const context = { ...template, text: renderServiceContext(template.text, service ?? {}).text ?? template.text }
   const given = new Map(Object.entries(bundle.secrets ?? {}))
@@ -45,14 +46,17 @@ export function serviceAssignment({ definition, bundle }: Deployment, name: stri
 const SETUP_CONTEXT = { name: 'cluster', version: 1, text: '[amiconfig]\n' }
 
 /** Whether a service's machines are sure to get a context, if only for their setup. They are not ready without it. */
-export function hasContext({ definition, network, roster }: Deployment, { context, volumes }: ClusterService): boolean {
-  return [context, volumes, definition.home, network, roster].some((part) => part !== undefined)
+export function hasContext({ definition, network, roster }: Deployment, service: ClusterService): boolean {
+  const [firstPackage] = packagesFor(definition, service)
+  return [service.context, service.volumes, firstPackage, definition.home, network, roster].some(
+    (part) => part !== undefined,
+  )
 }
 
 /** Adds one machine's setup to its service's assignment. */
 export function withSetup(service: ServiceAssignment, setup: MachineSetup): ServiceAssignment {
-  const { network, volumes, removedVolumes, home, users, gpus } = setup
-  const isNeeded = [network, volumes, removedVolumes, home, users, gpus].some((part) => part !== undefined)
+  const { network, volumes, removedVolumes, home, users, gpus, packages } = setup
+  const isNeeded = [network, volumes, removedVolumes, home, users, gpus, packages].some((part) => part !== undefined)
   const context = service.working.context ?? (service.isBare === true && isNeeded ? SETUP_CONTEXT : undefined)
   if (context === undefined) return service
   const text = JSON.stringify(setup)

@@ -79,7 +79,7 @@ export function collectStatus(sources: StatusSources): AgentStatus {
   const { reconciler, instanceCache, catalogPoller, defaultImage, launchPolicy } = sources
   const deployments = [...sources.deployments().values()]
   const catalog = catalogPoller.current()
-  const { maxUserDataBytes, hasSpot } = instanceCache.cloud.traits
+  const { maxUserDataBytes, hasSpot, machineExtras } = instanceCache.cloud.traits
   const state = reconciler.state()
   const { records } = state
   const limits = launchPolicy.limits()
@@ -88,6 +88,7 @@ export function collectStatus(sources: StatusSources): AgentStatus {
     guestImages: sources.guestImages,
     maxUserDataBytes,
     hasSpot,
+    machineExtras,
     moneyPerMonth: limits.moneyPerMonth,
     volumes: sources.volumes.catalog(),
   }

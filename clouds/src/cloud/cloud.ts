@@ -1,6 +1,6 @@
 import type { DistributionId } from '@muster/contexts/distributions/distribution.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
-import type { Architecture, Price } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { Architecture, MachineExtras, Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import type { Gpus } from '@muster/protocol/wire/clusters/gpus.ts'
 import type { CloudErrorCode } from './cloud-error.ts'
 import type { CloudVolumes } from './volumes.ts'
@@ -80,6 +80,7 @@ export interface CloudTraits {
   readonly hasConsoles: boolean
   /** Whether the cloud supports spot instances. */
   readonly hasSpot: boolean
+  readonly machineExtras?: MachineExtras
 }
 
 /** The account that the agent's credentials belong to. The values are only displayed and compared. */

@@ -1,3 +1,4 @@
+import type { CpuQuota } from '@muster/clusters/planning/plan-gateways.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
 
@@ -84,27 +85,9 @@ export interface InfrastructurePlan {
   readonly problems: readonly { readonly message: string; readonly hint: string }[]
   /** What the gateway's agent signs in with, such as `an application credential for this project`. */
   readonly credential: { readonly description: string; readonly isCopy: boolean }
-  /** Hourly price of the public address that each machine of a cluster gets, if it gets one and that costs money. */
-  readonly machineAddressPrice?: Price | undefined
-  /** Set if root disks are billed like volumes: the size of one that neither its flavor nor its service determines. */
-  readonly billedRootDiskGiB?: number
-  /** Set if a flavor without a disk boots from a volume, which counts against the volume quota: its minimum size. */
-  readonly rootVolumeGiB?: number
-  /** What the cloud charges for besides, such as `data transfer`. */
-  readonly otherCharges?: string
+  /** Whether the gateway's agent will give every machine a public address. */
+  readonly isAlwaysPublic?: boolean
   readonly cpuQuotas?: readonly CpuQuota[]
-}
-
-/** A limit on the CPUs of on-demand machines that applies to some flavors only, unlike the catalog's quota. */
-export interface CpuQuota {
-  /** Such as `G instances`. */
-  readonly name: string
-  /** Matches the IDs of the flavors that count. */
-  readonly flavors: RegExp
-  readonly limit: number
-  readonly used: number
-  /** How to get more. */
-  readonly hint: string
 }
 
 /** One line of a plan. */

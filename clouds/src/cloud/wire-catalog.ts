@@ -9,6 +9,7 @@ export interface CatalogExtras extends ImageSettings {
   readonly moneyPerMonth?: Price | undefined
   readonly maxUserDataBytes: number
   readonly hasSpot: boolean
+  readonly machineExtras?: WireCatalog['machineExtras']
   readonly volumes?: WireCatalog['volumes']
 }
 
@@ -23,7 +24,7 @@ const MAX_TAG_CHARS = 60
  * truncated.
  */
 export function toWireCatalog({ flavors, images, quota }: CloudCatalog, extras: CatalogExtras): WireCatalog {
-  const { maxUserDataBytes, hasSpot, moneyPerMonth, volumes } = extras
+  const { maxUserDataBytes, hasSpot, moneyPerMonth, volumes, machineExtras } = extras
   const ranked = rankImages(images.filter(hasValidIdAndName), extras)
   return {
     flavors: flavors.filter(hasValidIdAndName).slice(0, MAX_FLAVORS).map(toFlavor),
@@ -32,7 +33,7 @@ export function toWireCatalog({ flavors, images, quota }: CloudCatalog, extras: 
       .slice(0, MAX_IMAGES)
       .map((image) => ({ ...image, name: truncateName(image.name), tags: toTags(image.tags) })),
     quota: withoutUndefined(quota),
-    ...withoutUndefined({ moneyPerMonth, volumes }),
+    ...withoutUndefined({ moneyPerMonth, volumes, machineExtras }),
     ...(hasSpot ? { hasSpot } : {}),
     maxUserDataBytes,
   }

@@ -26,6 +26,13 @@ const SETTINGS: { readonly [Key in SettingKey]: SettingInfo<SettingValues[Key]> 
     isOwnerOnly: false,
   },
   users: { label: 'Users', format: (users) => users.map(({ name }) => name).join(', '), isOwnerOnly: true },
+  formerUsers: {
+    label: 'Former users',
+    format: (users) => users.map(({ name }) => name).join(', '),
+    isOwnerOnly: true,
+  },
+  packages: { label: 'Packages', format: (names) => names.join(', '), isOwnerOnly: false },
+  secrets: { label: 'Secrets', format: (names) => names.join(', '), isOwnerOnly: false },
 }
 
 function formatNetwork(network: SettingValues['network']): string {

@@ -1,12 +1,15 @@
-import type { ClusterDefinition, FlavorSpec, ImageSpec } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { ClusterCloud, ClusterDefinition, FlavorSpec, ImageSpec } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { Roster } from '@muster/protocol/wire/clusters/users.ts'
 import { isCollection, isMap, isSeq, parseDocument, type YAMLMap } from 'yaml'
+import { newCloud } from './definition-clouds.ts'
 
 /** Changes to a definition file. What is undefined stays as it is. */
 export interface DefinitionEdits {
   readonly name?: string | undefined
-  /** The clouds, by `agent`. Entries that the file has already keep their settings. */
+  /** The clouds, by `agent`, or by `OWNER/NAME` for a new shared one. Entries that the file has already keep their settings. */
   readonly clouds?: readonly string[] | undefined
   readonly home?: ClusterDefinition['home']
+  readonly secrets?: readonly string[] | undefined
   /** By service name. A flavor's keys are added to the existing ones. */
   readonly services?: Readonly<Record<string, ServiceEdits>> | undefined
 }
@@ -21,17 +24,19 @@ export interface ServiceEdits {
 }
 
 /** Edits a valid definition file, and keeps its comments. Returns the same text if no value changes. */
-export function editClusterFile(text: string, { name, clouds, home, services = {} }: DefinitionEdits): string {
+export function editClusterFile(text: string, { name, clouds, home, secrets, services = {} }: DefinitionEdits): string {
   const document = parseDocument(text)
   const before = JSON.stringify(document)
   const mapsIn = (node: unknown) => (isSeq(node) ? node.items.filter((item): item is YAMLMap => isMap(item)) : [])
   if (name !== undefined) document.setIn(['metadata', 'name'], name)
   if (home !== undefined) document.set('home', document.createNode(home, { flow: true }))
+  if (secrets !== undefined) document.set('secrets', document.createNode(secrets, { flow: true }))
   const list = document.get('clouds')
   if (clouds !== undefined && isSeq(list)) {
     const entries = mapsIn(list)
+    const toEntry = ({ name: agent, ...rest }: ClusterCloud) => document.createNode({ agent, ...rest })
     list.items = clouds.map(
-      (agent) => entries.find((one) => one.get('agent') === agent) ?? document.createNode({ agent }),
+      (agent) => entries.find((one) => one.get('agent') === agent) ?? toEntry(newCloud(agent, new Set(clouds))),
     )
   }
   for (const service of mapsIn(document.get('services'))) {
@@ -49,7 +54,7 @@ export function editClusterFile(text: string, { name, clouds, home, services = {
         ?.set('sizeGiB', sizeGiB)
     }
   }
-  return JSON.stringify(document) === before ? text : document.toString({ lineWidth: 120 })
+  return JSON.stringify(document) === before ? text : document.toString({ lineWidth: 0 })
 }
 
 /** The keys and indexes that lead to a value in a definition file. */
@@ -70,4 +75,40 @@ export function setInClusterFile(text: string, path: FilePath, value: unknown): 
   if (parentPath.at(-1) === 'flavor' && isCollection(parent) && parent.items.length === 0) document.deleteIn(parentPath)
   // Without a line width, ssh keys stay on one line.
   return document.toString({ lineWidth: 0 })
+}
+
+/**
+ * Makes a definition file list the users of a roster, current and former. Other entries and their comments are kept.
+ *
+ * @param names - the users to update; by default all that the roster knows
+ */
+export function writeUsers(
+  text: string,
+  { users, former }: Roster,
+  names = [...users, ...former].map(({ name }) => name),
+): string {
+  const document = parseDocument(text)
+  const before = JSON.stringify(document)
+  const update = (key: string, name: string, values: Readonly<Record<string, unknown>> | undefined) => {
+    if (values !== undefined && !isSeq(document.get(key))) document.set(key, document.createNode([]))
+    const list = document.get(key)
+    if (!isSeq(list)) return
+    const entry = list.items.find((item) => isMap(item) && item.get('name') === name)
+    if (values === undefined) list.items = list.items.filter((item) => item !== entry)
+    else if (isMap(entry)) setValues(entry, values)
+    else list.add(document.createNode({ name, ...values }))
+    list.flow = false
+  }
+  for (const name of names) {
+    const user = users.find((one) => one.name === name)
+    const removed = former.find((one) => one.name === name)
+    update('users', name, user && { uid: user.uid, admin: user.admin, keys: user.keys })
+    update('formerUsers', name, removed && { uid: removed.uid })
+  }
+  return JSON.stringify(document) === before ? text : document.toString({ lineWidth: 0 })
+}
+
+function setValues(map: YAMLMap, values: Readonly<Record<string, unknown>>): void {
+  for (const [key, value] of Object.entries(values))
+    if (JSON.stringify(map.get(key)) !== JSON.stringify(value)) map.set(key, value)
 }

@@ -31,6 +31,7 @@ export function formatServiceSettings(service: ClusterService): readonly Display
     Kind: KINDS[kind],
     Machines: kind === 'scalable' ? `${min ?? 0} to ${max ?? 'any'}` : (count ?? 1).toString(),
     Context: context,
+    Packages: service.packages?.join(', '),
     Parameters: listOf(Object.entries(parameters).map(([name, value]) => `${name}=${value}`)),
     Size: flavor && formatFlavor(flavor),
     Image: image && formatImage(image),

@@ -53,6 +53,12 @@ export function decodeClusterFile(text: string): DecodedCluster {
   return decodeTree(treeOf(document), source)
 }
 
+/** The source span of the value at a path in a definition file. */
+export function locateInClusterFile(text: string, path: Path): Span {
+  const lines = new LineCounter()
+  return valueSpanOf(path, { document: parseDocument(text, { lineCounter: lines, version: '1.2' }), lines })
+}
+
 function decodeTree(tree: unknown, source: Source): DecodedCluster {
   if (!isMap(tree)) return failed([error(START, 'syntax', 'The file is not a cluster definition')])
   const diagnostics = [...headerProblems(tree, source), ...unknownProblems(tree, source), ...kindProblems(tree, source)]

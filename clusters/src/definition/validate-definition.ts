@@ -172,7 +172,7 @@ const SCALABLE_ONLY: Hints = [
   ['spot', 'A cloud can reclaim spot machines at any time, so only scalable services can use them.'],
   [
     'moveForPrice',
-    'Only workers migrate to cheaper clouds. Set it on a scalable service, or move this service with "muster cluster deploy --on".',
+    'Only workers migrate to cheaper clouds. Set it on a scalable service, or move this service by changing "clouds".',
   ],
 ]
 

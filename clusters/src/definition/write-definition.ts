@@ -1,6 +1,7 @@
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { stringify } from 'yaml'
 import { settingsOf } from './cluster-settings.ts'
+import { withoutFileAccess } from './context-files.ts'
 import { CLUSTER_API_VERSION } from './file-schema.ts'
 
 /**
@@ -8,7 +9,7 @@ import { CLUSTER_API_VERSION } from './file-schema.ts'
  * The agents recorded by a deployment are omitted, because the file format has no key for them.
  */
 export function writeClusterFile(name: string, definition: ClusterDefinition): string {
-  const { description, services, clouds } = definition
+  const { description, services, clouds } = withoutFileAccess(definition)
   const file = {
     apiVersion: CLUSTER_API_VERSION,
     kind: 'Cluster',

@@ -1,51 +1,48 @@
 import { digestText } from '@muster/contexts/context/digest.ts'
-import { findContext, readContextName } from '@muster/contexts/context/find-context.ts'
 import { orNone } from '@muster/contexts/context/readable-contexts.ts'
-import { isSealed } from '@muster/contexts/context/seal.ts'
-import type { ApiClient } from '@muster/protocol/api/client.ts'
-import type { CallOptions } from '@muster/protocol/api/requester.ts'
 import { encodeBase64url } from '@muster/protocol/encoding/bytes.ts'
 import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
 import { OrderError } from '@muster/protocol/orders/order-error.ts'
 import { openSealed, sealFor } from '@muster/protocol/orders/sealed.ts'
 import type { RandomBytes } from '@muster/protocol/ports.ts'
 import type { Secret } from '@muster/protocol/secret.ts'
-import { includesRight, referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { ContextBundle, SecretValue } from '@muster/protocol/wire/clusters/deployments.ts'
-import type { ContextVersion } from '@muster/protocol/wire/contexts/contexts.ts'
 import { Value } from 'typebox/value'
+import { parseContextFile } from '../definition/context-files.ts'
 import { DeployError } from '../planning/deploy-error.ts'
 import { BACKUP_SECRETS, secretNamesIn } from './cluster-secrets.ts'
 import { requireKnownReferences } from './context-references.ts'
+import { type ContextSources, type ContextText, isPlain, resolveContext } from './context-sources.ts'
 import { renderServiceContext, requireParameterValues } from './fill-contexts.ts'
 
 /** A cluster's contexts, and the seed for its secrets. */
 export type BundleContents = Omit<ContextBundle, 'cluster' | 'owner'>
 
-/** Decrypts a sealed context with its passphrase. */
-export type OpenContext = (version: ContextVersion) => Promise<string>
+/** Decrypts a sealed context with its passphrase. Undefined leaves it out, which is only useful for a preview. */
+export type OpenContext = (version: ContextText) => Promise<string | undefined>
 
 /**
  * Pins each context to its latest version: `NAME` becomes `NAME@VERSION`. The signed definition then fully determines
  * each machine, and saving a new context version never changes a cluster by itself.
  *
+ * @param running - the deployed definition. Its contexts are not looked up again, because the agents already have them
+ * and they may have been withdrawn or deleted in the meantime
  * @throws {DeployError} unknown-context
  */
 export async function pinContexts(
-  api: ApiClient,
+  sources: ContextSources,
   definition: ClusterDefinition,
-  { running, ...options }: ContextLookupOptions,
+  running: ClusterDefinition | undefined,
 ): Promise<ClusterDefinition> {
   const pins = new Map<string, string>()
   for (const reference of newContexts(definition, running)) {
     try {
-      const context = await findByReference(api, reference, options)
-      pins.set(reference, `${referenceOf(context)}@${context.version}`)
+      pins.set(reference, (await resolveContext(sources, reference)).pinned)
     } catch (error) {
       // A co-administrator may not see the owner's context, and then keeps the version that she has deployed.
       const deployed = running?.services.find(({ context }) => context?.startsWith(`${reference}@`))?.context
-      if (!(error instanceof DeployError) || options.owner === undefined || deployed === undefined) throw error
+      if (!(error instanceof DeployError) || sources.owner === undefined || deployed === undefined) throw error
       pins.set(reference, deployed)
     }
   }
@@ -56,30 +53,15 @@ export async function pinContexts(
   return { ...definition, services }
 }
 
-/** Options for resolving a definition's context references. */
-interface ReferenceOptions extends CallOptions {
-  /** The cluster's owner, if that is another account. A reference without an owner then means that account's context. */
-  readonly owner?: string | undefined
-}
-
-/** Options for looking up a definition's contexts. */
-export interface ContextLookupOptions extends ReferenceOptions {
-  /**
-   * The deployed definition. Its contexts are not looked up again, because the agents already have them and they may
-   * have been withdrawn or deleted in the meantime.
-   */
-  readonly running: ClusterDefinition | undefined
-}
-
 /** The contexts that a definition refers to, except those already deployed at the same version. */
 function newContexts({ services }: ClusterDefinition, running: ClusterDefinition | undefined): ReadonlySet<string> {
   const deployed = new Set(running?.services.flatMap(({ context }) => context ?? []))
-  const isDeployed = (reference: string) => deployed.has(reference) && readContextName(reference)?.version !== undefined
+  const isDeployed = (reference: string) => deployed.has(reference) && reference.includes('@')
   return new Set(services.flatMap(({ context }) => context ?? []).filter((reference) => !isDeployed(reference)))
 }
 
 /** Options for `packBundle`. */
-export interface PackOptions extends ReferenceOptions {
+export interface PackOptions {
   /** The definition, with pinned contexts. */
   readonly definition: ClusterDefinition
   /** The previous bundle. Its seed and the context texts it contains are reused. */
@@ -102,8 +84,8 @@ export interface PackOptions extends ReferenceOptions {
  *
  * @throws {DeployError} unknown-context, context-changed, unknown-service, parameters-missing; or whatever `open` throws
  */
-export async function packBundle(api: ApiClient, options: PackOptions): Promise<BundleContents> {
-  const { definition, previous, hasNewSecrets, pins, open, random, owner, signal } = options
+export async function packBundle(sources: ContextSources, options: PackOptions): Promise<BundleContents> {
+  const { definition, previous, hasNewSecrets, pins, open, random } = options
   const contexts: BundleContents['contexts'] = []
   for (const reference of new Set(definition.services.flatMap(({ context }) => context ?? []))) {
     const cached = previous?.contexts.find((context) => context.reference === reference)
@@ -111,10 +93,12 @@ export async function packBundle(api: ApiClient, options: PackOptions): Promise<
       contexts.push(cached)
       continue
     }
-    const { stored, ...found } = await loadContext(api, reference, { owner, signal })
+    const { read, pinned: _pinned, ...found } = await resolveContext(sources, reference)
+    const stored = await read()
     const text = isPlain(stored) ? stored.body : await open(stored)
-    if (!options.acceptedContexts?.includes(reference)) requirePinnedText(pins, { reference, text }, owner)
-    contexts.push({ reference, ...found, text })
+    if (text === undefined) continue
+    if (!options.acceptedContexts?.includes(reference)) requirePinnedText(pins, { reference, text }, sources.owner)
+    contexts.push({ reference, ...found, text, ...(!isPlain(stored) && { isSealed: true }) })
   }
   requireKnownReferences(definition, contexts)
   requireParameterValues(definition, contexts)
@@ -143,6 +127,12 @@ function givenSecrets(contexts: BundleContents['contexts'], { definition, previo
       })
     }
   }
+  const missing = (definition.secrets ?? []).filter((name) => used.includes(name) && !Object.hasOwn(all, name))
+  if (missing.length > 0) {
+    throw new DeployError('parameters-missing', `The cluster needs these secrets: ${missing.join(', ')}`, {
+      hint: `Run "muster up" with ${missing.map((name) => `--secret ${name}=FILE`).join(' ')}. To have a value generated, remove its name from "secrets".`,
+    })
+  }
   return Object.fromEntries(Object.entries(all).filter(([name]) => used.includes(name)))
 }
 
@@ -169,7 +159,8 @@ function requireBackupSecrets(
 
 /** The pins to store once these contexts have been deployed, so that the client notices if a version's text changes. */
 export function contextPins({ contexts }: BundleContents, owner?: string): Readonly<Record<string, string>> {
-  return Object.fromEntries(contexts.map(({ reference, text }) => [pinOf(reference, owner), digestText(text)]))
+  const stored = contexts.filter(({ reference }) => parseContextFile(reference) === undefined)
+  return Object.fromEntries(stored.map(({ reference, text }) => [pinOf(reference, owner), digestText(text)]))
 }
 
 /** @throws {DeployError} context-changed */
@@ -192,39 +183,22 @@ function qualify(reference: string, owner: string | undefined): string {
   return owner === undefined || reference.includes('/') ? reference : `${owner}/${reference}`
 }
 
-/**
- * Validates the contexts' service references and parameters without deploying. Sealed contexts are skipped; they are
- * validated when they are decrypted for deployment.
- *
- * @throws {DeployError} unknown-context, unknown-service, parameters-missing
- */
-export async function checkContexts(
-  api: ApiClient,
-  definition: ClusterDefinition,
-  { running, pins, ...options }: ContextLookupOptions & Pick<PackOptions, 'pins'>,
-): Promise<void> {
-  for (const reference of newContexts(definition, running)) {
-    const { stored, ...found } = await loadContext(api, reference, options)
-    if (!isPlain(stored)) continue
-    requirePinnedText(pins, { reference, text: stored.body }, options.owner)
-    const contexts = [{ reference, ...found, text: stored.body }]
-    requireKnownReferences(definition, contexts)
-    requireParameterValues(definition, contexts)
-  }
-}
-
 /** Fetches the services' contexts and fills in their parameters, by service name. Sealed and missing ones are omitted. */
 export async function readServiceContexts(
-  api: ApiClient,
+  sources: ContextSources,
   { services }: ClusterDefinition,
-  options: ReferenceOptions,
+  deployed: BundleContents['contexts'],
 ): Promise<ReadonlyMap<string, string>> {
   const read = async (reference: string) => {
+    const kept = deployed.find((one) => one.reference === reference && one.isSealed !== true)
+    if (kept !== undefined) return [reference, kept.text] as const
     // A deployed context may have been deleted or withdrawn since.
-    const found = await orNone(loadContext(api, reference, options)).catch((error: unknown) => {
-      if (!(error instanceof DeployError)) throw error
-    })
-    return [reference, found && isPlain(found.stored) ? found.stored.body : undefined] as const
+    const stored = await orNone(resolveContext(sources, reference).then((found) => found.read())).catch(
+      (error: unknown) => {
+        if (!(error instanceof DeployError)) throw error
+      },
+    )
+    return [reference, stored && isPlain(stored) ? stored.body : undefined] as const
   }
   const texts = new Map(await Promise.all([...new Set(services.flatMap(({ context }) => context ?? []))].map(read)))
   return new Map(
@@ -255,40 +229,4 @@ export async function openBundle(identity: Secret, sealed: string): Promise<Cont
   throw new DeployError('secrets-sealed', 'This client cannot decrypt the secrets of this cluster', {
     hint: 'Run "muster device sync" on a computer that you have deployed from, or open Settings in that browser. Or replace the secrets: deploy with --new-secrets.',
   })
-}
-
-async function loadContext(api: ApiClient, reference: string, options: ReferenceOptions) {
-  const { id, name, version } = await findByReference(api, reference, options)
-  return { id, name, version, stored: await api.contexts.version(id, version, { signal: options.signal }) }
-}
-
-function isPlain({ format, body }: ContextVersion): boolean {
-  return format === 'plain' && !isSealed(body)
-}
-
-/** @throws {DeployError} unknown-context */
-async function findByReference(api: ApiClient, reference: string, options: ReferenceOptions) {
-  const parsed = readContextName(reference)
-  const found =
-    parsed === undefined
-      ? undefined
-      : await findContext(api, { ...parsed, owner: parsed.owner ?? options.owner }, options)
-  const hint =
-    options.owner === undefined
-      ? 'Save it first, or change the definition.'
-      : `Ask its owner to share it with you. In this cluster, a context of your own is written as YOU/NAME.`
-  if (parsed === undefined || found === undefined) {
-    const message = `A service uses the context "${reference}", which was not found`
-    throw new DeployError('unknown-context', message, { hint })
-  }
-  if (!includesRight(found.right, 'use')) {
-    const message = `You may read "${reference}", but not use it`
-    throw new DeployError('unknown-context', message, { hint: 'Ask its owner, or make a copy of your own.' })
-  }
-  const { owner, version = found.latest.version } = parsed
-  if (version > found.latest.version) {
-    const message = `"${found.name}" has no version ${version}; its latest is ${found.latest.version}`
-    throw new DeployError('unknown-context', message, { hint })
-  }
-  return { id: found.id, owner, name: found.name, version }
 }

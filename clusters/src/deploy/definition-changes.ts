@@ -1,5 +1,8 @@
+import { digestText } from '@muster/contexts/context/digest.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { compareDefinitions, type DefinitionDifference } from '../definition/compare-definitions.ts'
+import { signedDocumentOf } from '../definition/signed-document.ts'
+import type { BundleContents } from './context-bundle.ts'
 import type { DeploymentDraft } from './deploy-cluster.ts'
 
 /**
@@ -16,7 +19,10 @@ export function definitionChanges({ current, definition, users }: DeploymentDraf
   )
   // The roster counts, because a user in the definition may have been changed since.
   const [oldUsers = [], newUsers = []] = [current?.deployment?.state.roster?.users, users.roster?.users]
-  return compareDefinitions({ ...before, clouds, users: oldUsers }, { ...definition, users: newUsers })
+  return compareDefinitions(
+    { ...before, clouds, users: oldUsers, formerUsers: [] },
+    { ...definition, users: newUsers, formerUsers: [] },
+  )
 }
 
 /** Advice for each cloud that leaves the cluster: its owner has seen the secrets, which stay valid until rotated. */
@@ -30,4 +36,22 @@ export function formatRotationAdvice({ current, definition, agents }: Deployment
     const advice = `${cloud} receives the cluster's secrets until its machines are gone. If you no longer trust it, deploy again afterwards and rotate them.`
     return isLeaving ? [advice] : []
   })
+}
+
+/** Identifies what a definition says, whichever agents its clouds have. */
+export function digestDefinition({ clouds, ...definition }: ClusterDefinition): string {
+  return digestText(
+    signedDocumentOf('', { ...definition, clouds: clouds.map(({ agents: _agents, ...cloud }) => cloud) }),
+  )
+}
+
+/**
+ * What the user agrees to by confirming a draft. Two drafts with equal terms differ only in what setting up a gateway
+ * determines: its agent's keys, and the IDs of the contexts at its coordinator.
+ */
+export function termsOf(draft: DeploymentDraft, contents: BundleContents | undefined): string {
+  const { definition, running, machines, users, dataLoss } = draft
+  const texts = contents?.contexts.map(({ text }) => text)
+  const definitions = [running && digestDefinition(running), digestDefinition(definition)]
+  return digestText(JSON.stringify([definitions, texts, machines, users.roster, dataLoss, definitionChanges(draft)]))
 }

@@ -12,6 +12,7 @@ import type { Cluster, ClusterDefinition } from '@muster/protocol/wire/clusters/
 import type { DeployedMachines, Deployment, DesiredState } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { OverlayNetwork } from '@muster/protocol/wire/clusters/network.ts'
 import type { DeployedAgent } from '@muster/protocol/wire/clusters/signed-clusters.ts'
+import type { ClusterUser } from '@muster/protocol/wire/clusters/users.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import { Value } from 'typebox/value'
 import { replaceClouds, withAgents, withRemovedClouds } from '../definition/definition-clouds.ts'
@@ -22,21 +23,19 @@ import {
   hasOnlyKeptMachines,
   requireConfirmed,
 } from '../operations/data-loss.ts'
-import { toResolvedImage } from '../planning/choose-image.ts'
 import { DeployError } from '../planning/deploy-error.ts'
-import { type DeploymentStep, deploymentSteps } from '../planning/deployment-steps.ts'
+import type { DeploymentStep } from '../planning/deployment-steps.ts'
 import { fetchCatalogs } from '../planning/fetch-catalogs.ts'
+import { formatQuota, formatSize } from '../planning/format-catalog.ts'
 import { applyCountOverrides, type CountOverride } from '../planning/machine-targets.ts'
-import type { PlanCosts } from '../planning/plan-costs.ts'
-import { type DeploymentPlan, planDeployment, type RunningCluster } from '../planning/plan-deployment.ts'
-import { type HomeInputs, planHome } from '../planning/plan-home.ts'
+import { planCluster } from '../planning/plan-cluster.ts'
+import { type DeploymentPlan, hasCapacity, type RunningCluster } from '../planning/plan-deployment.ts'
+import { type CloudSurvey, type GatewayPlan, needsSetup } from '../planning/plan-gateways.ts'
 import { planNetwork } from '../planning/plan-network.ts'
 import { type Deployer, planUsers, type UserPlan } from '../planning/plan-users.ts'
-import { createVolumePlanner, type VolumeInputs, type VolumePlanner } from '../planning/plan-volumes.ts'
-import { findProcessCloudProblems } from '../planning/process-clouds.ts'
-import { runningCosts, withRunningWorkers } from '../planning/running-workers.ts'
 import { findServiceSoftware } from '../planning/service-software.ts'
 import { recordVacatedClouds } from '../planning/singletons.ts'
+import type { TotalCosts } from '../planning/total-costs.ts'
 import { recipientsOf } from '../revisions/sign-revision.ts'
 import { findCluster } from '../sharing/find-cluster.ts'
 import {
@@ -59,6 +58,7 @@ import {
   readServiceContexts,
   sealBundle,
 } from './context-bundle.ts'
+import type { ContextSources } from './context-sources.ts'
 import { isPastEndTime } from './end-time.ts'
 import { checkForHiddenCluster } from './hidden-cluster.ts'
 import { findPredecessor, signedUsersOf } from './inherited-users.ts'
@@ -82,6 +82,16 @@ export interface DeploymentInput {
   readonly updateImages?: readonly string[] | undefined
   /** Becomes the first admin of a cluster for people that has had no users yet. */
   readonly deployer?: Deployer | undefined
+  /** Set by `muster up`. */
+  readonly local?: LocalInputs | undefined
+}
+
+/** What only the computer that runs `muster up` knows. */
+export interface LocalInputs extends Pick<ContextSources, 'files' | 'builtIn'> {
+  /** The clouds in which it has a gateway, or is about to create one. */
+  readonly surveys: readonly CloudSurvey[]
+  /** The file's `users` when they were last applied to a cluster. Only what has changed since is applied now. */
+  readonly applied?: { readonly cluster: string; readonly users: readonly ClusterUser[] } | undefined
 }
 
 /** A planned deployment that has not been applied yet. */
@@ -93,8 +103,9 @@ export interface DeploymentDraft {
   readonly definition: ClusterDefinition
   /** For display. Unlike `machines`, it includes the workers that autoscaling has launched. */
   readonly plan: DeploymentPlan
-  /** Undefined if the cluster is not running. */
-  readonly costsBefore: PlanCosts | undefined
+  readonly gateways: readonly GatewayPlan[]
+  readonly costs: TotalCosts
+  readonly local: LocalInputs | undefined
   readonly users: UserPlan
   /** Undefined if the machines use their clouds' own networks. */
   readonly network: OverlayNetwork | undefined
@@ -125,41 +136,110 @@ export interface DraftOptions extends ReadOptions {
 
 /**
  * Plans a deployment: resolves the definition's clouds, fetches their catalogs, and diffs the result against what is
- * running.
+ * running. This is the one plan, for `muster up` and for the pages.
  *
+ * @param client - undefined before the first gateway exists. Such a draft has no agents, and cannot be started
  * @throws {DeployError} unknown-cloud, unknown-service, count-refused, unknown-context, cluster-ending, time-over,
  * unverified, rolled-back
  */
 export async function draftDeployment(
-  client: OwnerClient,
-  {
-    name,
-    owner: namedOwner,
-    definition: inputDefinition,
-    on,
-    counts = [],
-    updateImages = [],
-    deployer,
-  }: DeploymentInput,
-  { now, force, ...options }: DraftOptions,
+  client: OwnerClient | undefined,
+  input: DeploymentInput,
+  { now, force, signal }: DraftOptions,
 ): Promise<DeploymentDraft> {
+  const { name, on, counts = [], updateImages = [], local } = input
+  requireFutureEnd(input.definition, now)
+  requireServices(updateImages, input.definition)
+  const requested = on === undefined ? input.definition : replaceClouds(input.definition, on)
+  const { clouds, ...existing } =
+    client === undefined ? NOTHING : await readExisting(client, { ...input, definition: requested }, { force, signal })
+  requireClouds(on ?? [], clouds)
+  const { current, deployment } = existing
+  const owner = current?.owner
+  const running = runningCluster(current, deployment)
+  const withOverrides = withRemovedClouds(
+    applyCountOverrides(requested, counts),
+    running?.machines ?? [],
+    current?.active?.definition.clouds,
+  )
+  const sources = { ...local, api: client?.api, owner, signal }
+  const definition = await pinContexts(
+    sources,
+    withAgents(inOwnersTerms(withOverrides, owner), clouds),
+    running?.definition,
+  )
+  const texts = await readServiceContexts(
+    sources,
+    definition,
+    client === undefined ? [] : await deployedContexts(client, existing),
+  )
+  const reported =
+    client &&
+    (await fetchCatalogs(catalogsFor(client.api, current), definition.clouds, clouds, {
+      signal,
+      userDataBytes: joinSectionBytes(definition),
+    }))
+  const users = await draftUsers(client, { ...input, definition }, current, clouds)
+  const { network, problems } = planNetwork(definition, { clouds, deployed: running && current?.active?.signed })
+  const { plan, ...planned } = planCluster({
+    name,
+    id: current?.id,
+    accountId: owner === undefined ? client?.accountId : undefined,
+    definition,
+    counts,
+    updateImages,
+    software: findServiceSoftware(definition, texts),
+    clouds,
+    catalogs: reported ?? new Map(),
+    surveys: local?.surveys ?? [],
+    running,
+    reports: deployment?.clouds ?? [],
+  })
+  const signed = signedAgentsOf(current)
+  const agents = deployedAgents(definition, clouds, signed)
+  const pins = client !== undefined && owner === undefined ? await pinsOf(client) : {}
+  return {
+    name,
+    owner,
+    definition,
+    local,
+    ...existing,
+    ...planned,
+    plan: { ...plan, problems: [...plan.problems, ...users.problems, ...problems] },
+    users,
+    network,
+    dataLoss: dataLossOf(deployment, running, { definition, machines: planned.machines }),
+    running: running?.definition,
+    agents,
+    agentChanges: findAgentChanges({ definition, agents }, signed, pins),
+  }
+}
+
+/** What the coordinator has under a cluster's name, and the clouds that the cluster may use. */
+interface Existing extends Pick<DeploymentDraft, 'existingCluster' | 'current' | 'deployment' | 'nameWarning'> {
+  readonly clouds: readonly Cloud[]
+}
+
+const NOTHING: Existing = { existingCluster: undefined, current: undefined, deployment: undefined, clouds: [] }
+
+async function readExisting(
+  client: OwnerClient,
+  { name, owner, definition }: DeploymentInput,
+  options: ReadOptions,
+): Promise<Existing> {
   const { api } = client
-  requireFutureEnd(inputDefinition, now)
-  requireServices(updateImages, inputDefinition)
-  const existingCluster = await findCluster(api, { owner: namedOwner, name }, options)
-  if (existingCluster === undefined && namedOwner !== undefined) {
-    throw new DeployError('not-administrator', `${namedOwner} has not shared a cluster named ${name} with you`)
+  const call = { signal: options.signal }
+  const existingCluster = await findCluster(api, { owner, name }, call)
+  if (existingCluster === undefined && owner !== undefined) {
+    throw new DeployError('not-administrator', `${owner} has not shared a cluster named ${name} with you`)
   }
   const nameWarning =
     existingCluster?.owner === undefined
-      ? await checkForHiddenCluster(client, name, existingCluster?.id, { ...options, force })
+      ? await checkForHiddenCluster(client, name, existingCluster?.id, options)
       : undefined
-  const current = existingCluster && (await readCluster(client, { ...existingCluster, name }, { ...options, force }))
-  const owner = current?.owner
-  const withRequestedClouds = on === undefined ? inputDefinition : replaceClouds(inputDefinition, on)
-  const clouds = await findUsableClouds(api, current, withRequestedClouds, options)
-  requireClouds(on ?? [], clouds)
-  const found = existingCluster && (await findDeployment(api, existingCluster.id, options))
+  const current = existingCluster && (await readCluster(client, { ...existingCluster, name }, options))
+  const clouds = await findUsableClouds(api, current, definition, call)
+  const found = existingCluster && (await findDeployment(api, existingCluster.id, call))
   const view = found && asRevivable(found, current)
   const deployment =
     view && current?.deployment ? withVerifiedState(view, withoutGoneMachines(current.deployment.state, view)) : view
@@ -168,73 +248,25 @@ export async function draftDeployment(
       hint: 'Wait until they are gone, or give the new cluster another name.',
     })
   }
-  const running = runningCluster(current, deployment)
-  const previousClouds = current?.active?.definition.clouds ?? []
-  const withOverrides = withRemovedClouds(
-    applyCountOverrides(withRequestedClouds, counts),
-    running?.machines ?? [],
-    previousClouds,
-  )
-  const definition = await pinContexts(api, withAgents(inOwnersTerms(withOverrides, owner), clouds), {
-    ...options,
-    owner,
-    running: running?.definition,
-  })
-  const userDataBytes = joinSectionBytes(definition)
-  const catalogs = await fetchCatalogs(catalogsFor(api, current), definition.clouds, clouds, {
-    ...options,
-    userDataBytes,
-  })
-  const software = findServiceSoftware(definition, await readServiceContexts(api, definition, { ...options, owner }))
-  const volumes = volumePlannerFor(client, current, deployment, { name, definition, clouds, catalogs, running })
-  const placed = planDeployment(definition, catalogs, { running, counts, updateImages, software, volumes })
-  const { network, problems } = planNetwork(definition, { clouds, deployed: running && current?.active?.signed })
-  const predecessor = await findPredecessor(client, { name, definition }, clouds)
-  const users = planUsers(definition, { deployed: signedUsersOf(current), predecessor, deployer })
-  const placement: HomeInputs = {
-    machines: placed.machines,
-    running,
-    driverOf: ({ agents = [] }) =>
-      clouds.find(({ peer }) => agents.some((agent) => agent.peer === peer))?.report?.driver,
-  }
-  const ofClouds = [...findProcessCloudProblems(definition, software, placement), ...planHome(definition, placement)]
-  const plan = { ...placed, problems: [...placed.problems, ...users.problems, ...problems, ...ofClouds] }
-  const machines = deployedMachines(plan)
-  const steps = deploymentSteps(running, { definition, machines }, deployment?.clouds)
-  const dataLoss = dataLossOf(deployment, running, { definition, machines })
-  const signed = signedAgentsOf(current)
-  const agents = deployedAgents(definition, clouds, signed)
-  const agentChanges = findAgentChanges({ definition, agents }, signed, owner === undefined ? await pinsOf(client) : {})
-  const state = { users, running: running?.definition, existingCluster, deployment, current }
-  return {
-    name,
-    owner,
-    definition,
-    plan: withRunningWorkers(plan, definition, { steps, catalogs }),
-    costsBefore: runningCosts(running, { steps, catalogs }),
-    network,
-    machines,
-    steps,
-    dataLoss,
-    ...state,
-    agents,
-    agentChanges,
-    nameWarning,
-  }
+  return { existingCluster, nameWarning, current, clouds, deployment }
 }
 
-function volumePlannerFor(
-  { accountId }: OwnerClient,
+async function draftUsers(
+  client: OwnerClient | undefined,
+  input: DeploymentInput,
   current: VerifiedCluster | undefined,
-  deployment: Deployment | undefined,
-  inputs: Omit<VolumeInputs, 'id' | 'accountId' | 'reports'>,
-): VolumePlanner {
-  const isOwner = current?.owner === undefined
-  return createVolumePlanner({
-    ...inputs,
-    id: current?.id,
-    accountId: isOwner ? accountId : undefined,
-    reports: deployment?.clouds ?? [],
+  clouds: readonly Cloud[],
+): Promise<UserPlan> {
+  const { definition, deployer, local } = input
+  const signed = signedUsersOf(current)
+  const applied = local?.applied?.cluster === current?.id ? local?.applied?.users : undefined
+  // A definition file lists the users that return with the volumes.
+  const predecessor =
+    client !== undefined && local === undefined ? await findPredecessor(client, input, clouds) : undefined
+  return planUsers(definition, {
+    deployed: signed && { ...signed, listed: applied ?? signed.listed },
+    predecessor,
+    deployer,
   })
 }
 
@@ -309,33 +341,38 @@ async function pinsOf(client: OwnerClient) {
 }
 
 /** Checks that a draft can be deployed. @throws {DeployError} plan-refused, machines-missing, no-agent */
-export function requireDeployable({ plan, agents }: DeploymentDraft): void {
+export function requireDeployable({ plan, agents, gateways }: DeploymentDraft): void {
   const problem = plan.problems.find(({ severity }) => severity === 'error')
   if (problem !== undefined) throw new DeployError('plan-refused', problem.message, { hint: problem.hint })
   if (plan.missing.length > 0) {
     const missing = plan.missing.map(({ service, count }) => `${count} of ${service}`).join(', ')
     throw new DeployError('machines-missing', `Not enough capacity; missing machines: ${missing}`, {
-      hint: `${formatShortfallReasons(plan)}Choose other clouds with --on, or change the definition.`,
+      hint: `${formatShortfallReasons(plan)}Choose smaller sizes or other clouds, or request more quota.`,
     })
   }
-  if (agents.length > 0) return
+  if (agents.length > 0 || gateways.some(needsSetup)) return
   throw new DeployError('no-agent', 'No cloud of this cluster has an agent yet', {
     hint: 'Add a cloud with "muster cloud add NAME", and run its agent.',
   })
 }
 
 /** Formats each cloud's reason for not providing the missing machines. */
-export function formatShortfallReasons({ machines, missing }: DeploymentPlan): string {
+export function formatShortfallReasons({ machines, missing, quotas }: DeploymentPlan): string {
   const shortEntries = machines.filter(({ service }) => missing.some((shortfall) => shortfall.service === service))
-  const reasons = shortEntries.flatMap(({ cloud, reason }) => (reason === undefined ? [] : [`${cloud}: ${reason}. `]))
+  const reasons = shortEntries.flatMap(({ service, cloud, flavor, reason }) => {
+    const quota = quotas.find((one) => one.cloud === cloud)?.quota ?? {}
+    const isFull = flavor !== undefined && !hasCapacity(quota, flavor)
+    const numbers = isFull
+      ? ` (${service} needs ${formatSize(flavor)}, and the remaining quota is ${formatQuota(quota)})`
+      : ''
+    return reason === undefined ? [] : `${cloud}: ${reason}${numbers}. `
+  })
   return [...new Set(reasons)].slice(0, MAX_REASONS).join('')
 }
 
 /** Options for `packDraft`. */
-export type PackDraftOptions = Pick<
-  PackOptions,
-  'hasNewSecrets' | 'secrets' | 'acceptedContexts' | 'open' | 'random' | 'signal'
->
+export type PackDraftOptions = CallOptions &
+  Pick<PackOptions, 'hasNewSecrets' | 'secrets' | 'acceptedContexts' | 'open' | 'random'>
 
 /**
  * Collects a draft's contexts and secrets. Those that are already deployed come from the signed bundle, not from the
@@ -344,8 +381,8 @@ export type PackDraftOptions = Pick<
  * @throws {DeployError} secrets-sealed; as `packBundle`
  */
 export async function packDraft(
-  client: OwnerClient,
-  { definition, current, owner }: DeploymentDraft,
+  client: OwnerClient | undefined,
+  { definition, current, owner, local }: DeploymentDraft,
   options: PackDraftOptions,
 ): Promise<BundleContents> {
   const sealed = current?.deployment?.bundle
@@ -354,15 +391,18 @@ export async function packDraft(
     return undefined
   }
   const previous =
-    sealed === undefined ? undefined : await openBundle(client.party.identity, sealed).catch(ignoreIfReplaced)
-  const pins = await client.pins()
-  return await packBundle(client.api, { ...options, definition, previous, pins, owner })
+    sealed === undefined || client === undefined
+      ? undefined
+      : await openBundle(client.party.identity, sealed).catch(ignoreIfReplaced)
+  const pins = (await client?.pins()) ?? {}
+  const sources = { ...local, api: client?.api, owner, signal: options.signal }
+  return await packBundle(sources, { ...options, definition, previous, pins })
 }
 
 /** The texts of the deployed contexts, which the next deployment keeps. Empty if this client cannot decrypt them. */
 export async function deployedContexts(
   client: OwnerClient,
-  { current }: DeploymentDraft,
+  { current }: { readonly current: Pick<VerifiedCluster, 'deployment'> | undefined },
 ): Promise<BundleContents['contexts']> {
   try {
     return current?.deployment === undefined
@@ -392,7 +432,7 @@ export function requireAcceptedAgents({ agentChanges }: DeploymentDraft, accepte
     })
   }
   throw new DeployError('agent-changed', formatAgentChange(change), {
-    hint: `That is expected only if the agent was installed again. Compare the key with what "muster-cloud-agent doctor" prints on its host, then run "muster cluster deploy FILE --accept-agent ${change.cloud}".`,
+    hint: `That is expected only if the agent was installed again. Compare the key with what "muster-cloud-agent doctor" prints on its host, then run "muster up FILE --accept-agent ${change.cloud}".`,
   })
 }
 
@@ -542,28 +582,6 @@ function requireClouds(names: readonly string[], availableClouds: readonly Cloud
   throw new DeployError('unknown-cloud', `You have no cloud "${unknownName}"`, {
     hint: availableClouds.length === 0 ? 'Add one: muster cloud add NAME' : `You have ${references.join(', ')}.`,
   })
-}
-
-/**
- * Converts a plan to a deployment's machine entries. Includes entries with a count of 0, so that agents know which
- * flavor and image to use when they scale up.
- */
-function deployedMachines({ machines }: DeploymentPlan): readonly DeployedMachines[] {
-  return machines.flatMap(({ service, cloud, count, flavor, image, fallbackFlavors = [] }) =>
-    flavor === undefined || image === undefined
-      ? []
-      : [
-          {
-            service,
-            cloud,
-            count,
-            flavor: flavor.id,
-            image: image.id,
-            resolvedImage: toResolvedImage(image),
-            ...(fallbackFlavors.length > 0 && { fallbackFlavors: fallbackFlavors.map(({ id }) => id) }),
-          },
-        ],
-  )
 }
 
 /** Size in bytes of the largest `[muster]` join section among the cluster's agents. */

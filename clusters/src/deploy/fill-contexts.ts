@@ -4,6 +4,7 @@ import { SECRET_PREFIX } from '@muster/contexts/parameters/placeholder-forms.ts'
 import { type RenderedContext, renderContext } from '@muster/contexts/parameters/render-context.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
 import { isError } from '@muster/contexts/userdata/diagnostics/diagnostic.ts'
+import { didYouMean } from '@muster/contexts/userdata/diagnostics/suggest.ts'
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { ContextBundle } from '@muster/protocol/wire/clusters/deployments.ts'
 import { DeployError } from '../planning/deploy-error.ts'
@@ -39,9 +40,17 @@ export function requireParameterValues(
     const error = context && renderServiceContext(context.text, service).diagnostics.find(isError)
     if (context === undefined || error === undefined) continue
     throw new DeployError('parameters-missing', `${context.reference} of "${service.name}": ${error.message}`, {
-      hint: 'Set the value under "parameters" of this service.',
+      hint: formatParameterHint(context.text, service),
     })
   }
+}
+
+function formatParameterHint(text: string, { parameters = {} }: ClusterService): string {
+  const known = readParameters(decodeContext(text)).parameters.map(({ key }) => key)
+  const unknown = Object.keys(parameters).find((key) => !known.includes(key))
+  if (unknown === undefined) return 'Set the value under "parameters" of this service.'
+  if (unknown === 'packages') return 'Remove it, and write "packages: [NAME, …]" for the service or the whole cluster.'
+  return didYouMean(unknown, known) ?? `Remove it. The context's parameters are: ${known.join(', ') || 'none'}.`
 }
 
 /** The secret parameters of a context for which a service's definition contains a value. */

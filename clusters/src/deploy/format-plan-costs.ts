@@ -2,23 +2,34 @@ import type { HourlyCost } from '../costs/cost-ceiling.ts'
 import { formatHourlyCost } from '../costs/format-costs.ts'
 import { formatVolumeCost } from '../costs/volume-costs.ts'
 import type { DisplaySetting } from '../definition/format-definition.ts'
+import { maxSurge } from '../definition/surge.ts'
 import type { DeploymentDraft } from './deploy-cluster.ts'
 
 /** Formats what a deployment costs, for the CLI, the plan page and the form. A cost that changes reads `old → new`. */
 export function formatPlanCosts({
   plan,
-  costsBefore,
-}: Pick<DeploymentDraft, 'plan' | 'costsBefore'>): readonly DisplaySetting[] {
-  const before = costsBefore ?? plan
+  costs,
+  definition,
+}: Pick<DeploymentDraft, 'plan' | 'costs' | 'definition'>): readonly DisplaySetting[] {
+  const { after, before = after, gateways, otherCharges } = costs
+  const noun = gateways === undefined && plan.volumes === undefined ? 'machine' : 'item'
+  const formatChange = (...both: readonly (HourlyCost | undefined)[]) =>
+    [...new Set(both.map((cost) => formatHourlyCost(cost, noun)))].join(' → ')
+  const parts = [
+    ...(gateways?.prices.length ? [`${formatHourlyCost(gateways, noun)} for gateways`] : []),
+    ...(plan.volumes?.some(({ price }) => price !== undefined)
+      ? [`${formatVolumeCost(plan.volumes)} for volumes`]
+      : []),
+  ]
+  const surges = definition.services.flatMap(({ name, max = 0 }) => (max === 0 ? [] : `${maxSurge(max)} more ${name}`))
   return [
-    { label: 'Cost now', value: formatChange(before, plan) },
-    { label: 'Cost at most', value: formatChange(before.ceiling, plan.ceiling) },
-    ...(plan.volumes === undefined ? [] : [{ label: 'Storage', value: formatVolumeCost(plan.volumes) }]),
+    { label: 'Cost now', value: formatChange(before, after) },
+    { label: 'Cost at most', value: formatChange(before.ceiling, after.ceiling) },
+    ...(parts.length === 0 ? [] : [{ label: 'Included', value: parts.join(', and ') }]),
+    ...(otherCharges.length === 0 ? [] : [{ label: 'Not included', value: otherCharges.join('; ') }]),
+    ...(surges.length === 0
+      ? []
+      : [{ label: 'Surge', value: `up to ${surges.join(' and ')} while machines are replaced` }]),
     ...(plan.budget === undefined ? [] : [{ label: 'Budget', value: plan.budget }]),
   ]
-}
-
-function formatChange(before: HourlyCost | undefined, after: HourlyCost | undefined): string {
-  const [old, next] = [formatHourlyCost(before), formatHourlyCost(after)]
-  return old === next ? next : `${old} → ${next}`
 }

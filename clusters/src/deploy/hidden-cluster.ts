@@ -31,7 +31,7 @@ export async function checkForHiddenCluster(
     const detail =
       listedAs === name ? `hides ${id} from the list` : `lists ${id}, which was signed as ${name}, as ${listedAs}`
     throw new DeployError('unverified', `The coordinator's copy of ${name} does not verify. It ${detail}`, {
-      hint: `Its machines are not affected. Tell the coordinator's operator. To deploy a second cluster next to it, run "muster cluster deploy FILE --force".`,
+      hint: `Its machines are not affected. Tell the coordinator's operator. To deploy a second cluster next to it, run "muster up FILE --force".`,
     })
   }
   if (!isRunning) return undefined

@@ -12,7 +12,8 @@ import { type ClusterReference, readCluster, type VerifiedCluster } from './read
 
 /*
  * A cluster's volumes outlive it, and so should the users who own the files on them. The coordinator keeps nothing of a
- * deleted cluster, so the client that deletes it remembers them. It passes them on only to the next cluster that gets those
+ * deleted cluster, so the browser that deletes it remembers them; the CLI writes them to the definition file.
+ * A browser passes them on only to the next cluster that gets those
  * volumes: a later one may have removed some of them.
  */
 
@@ -30,7 +31,7 @@ export function signedUsersOf(current: SignedUsers | undefined): UserInputs['dep
 }
 
 /** Whether `rememberUsers` will keep a cluster's users. */
-export function canRememberUsers(client: OwnerClient, current: SignedUsers): boolean {
+function canRememberUsers(client: OwnerClient, current: SignedUsers): boolean {
   const users = signedUsersOf(current)
   const hasVolumes = current.active?.definition.services.some(({ volumes }) => volumes !== undefined) === true
   return (

@@ -142,7 +142,7 @@ export function runningDefinition(cluster: VerifiedCluster | undefined): Cluster
 /** The command that replaces the coordinator's copy. A cluster of hand-joined machines has no clouds to deploy to. */
 function repairCommand({ deployment }: SignedCluster, seen: SeenList | undefined): string {
   const isDeployed = deployment !== undefined || revisionOf(seen) > 0
-  return isDeployed ? 'muster cluster deploy FILE --force' : 'muster cluster create FILE --update --force'
+  return isDeployed ? 'muster up FILE --force' : 'muster cluster save FILE --force'
 }
 
 function claimedSerial(token: string | undefined): number {

@@ -174,5 +174,5 @@ export function withoutGoneMachines(state: DesiredState, { clouds }: Pick<Deploy
 export function requireDeployed({ name, active, deployment }: Pick<VerifiedCluster, 'name' | 'active' | 'deployment'>) {
   if (active !== undefined && deployment !== undefined)
     return { definition: active.definition, state: deployment.state }
-  throw new DeployError('not-deployed', `${name} is not deployed`, { hint: 'Deploy it with "muster cluster deploy".' })
+  throw new DeployError('not-deployed', `${name} is not deployed`, { hint: 'Deploy it with "muster up".' })
 }

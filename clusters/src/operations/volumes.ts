@@ -126,7 +126,7 @@ export function isInUse({ isOwn, state, problem }: ListedVolume): boolean {
 /** The refusal to delete a volume that a cluster uses. */
 export function volumeInUseError(name: string, cluster: string): CloudOrderError {
   return new CloudOrderError('not-possible', `${name} is in use by the cluster ${cluster}`, {
-    hint: `Remove it from the definition and deploy that, or run "muster cluster delete ${cluster}".`,
+    hint: `Remove it from the definition and deploy that, or run "muster down ${cluster}".`,
   })
 }
 

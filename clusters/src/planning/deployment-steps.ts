@@ -1,5 +1,6 @@
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedCloud, DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import { packagesFor } from '../definition/packages.ts'
 import { isSelfScaling } from '../definition/scalable-services.ts'
 import type { RunningCluster } from './plan-deployment.ts'
 
@@ -144,7 +145,9 @@ function serviceChange(before: ClusterDefinition | undefined, after: ClusterDefi
     const [from, to] = [old?.[key] ?? fallback, next?.[key] ?? fallback]
     return from === to ? undefined : `${from} → ${to}`
   }
-  return { context: change('context', 'none'), access: change('access', 'private') }
+  const added = packagesFor(after, next).filter((one) => !packagesFor(before, old).includes(one))
+  const inPlace = [change('context', 'none') ?? [], added.length === 0 ? [] : `installs ${added.join(', ')}`].flat()
+  return { context: inPlace.join('; ') || undefined, access: change('access', 'private') }
 }
 
 function isSameServiceAndCloud(left: DeployedMachines, right: DeployedMachines): boolean {

@@ -35,7 +35,7 @@ export function volumeNotes(
   volumes: readonly PlannedVolume[],
   { services }: Pick<ClusterDefinition, 'services'>,
 ): readonly string[] {
-  if (volumes.length === 0) return []
+  if (!volumes.some(({ action }) => action === 'create' || action === 'attach')) return []
   const ofServices = services.flatMap((service) => {
     const own = volumes.filter((volume) => volume.service === service.name)
     const [first] = own

@@ -1,6 +1,6 @@
 import type { Budget, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import { budgetForecast, budgetMismatch, formatBudget } from '../costs/budget.ts'
-import { costCeiling, type HourlyCost, highestPrice, hourlyCost } from '../costs/cost-ceiling.ts'
+import { costCeiling, type HourlyCost, highestPrice, hourlyCost, type PricedItems } from '../costs/cost-ceiling.ts'
 import type { DeploymentPlan, PlannedMachines } from './plan-deployment.ts'
 import { sumOf } from './spread-machines.ts'
 
@@ -49,25 +49,32 @@ export interface PlanCosts extends HourlyCost {
   readonly ceiling: HourlyCost | undefined
 }
 
-/** The hourly cost of these machines, and of the cluster at its full size. */
-export function costsOf(definition: ClusterDefinition, machines: readonly PlannedMachines[]): PlanCosts {
+/**
+ * The hourly cost of these machines, and of the cluster at its full size.
+ *
+ * @param others - what is billed besides, such as gateways and volumes
+ */
+export function costsOf(
+  definition: ClusterDefinition,
+  machines: readonly PlannedMachines[],
+  others: readonly PricedItems[] = [],
+): PlanCosts {
   const priced = machines
     .filter(({ flavor }) => flavor !== undefined)
     .map((one) => ({ ...one, price: highestPrice(one.flavor, one.fallbackFlavors) }))
-  return { ...pricesOf(machines), ceiling: costCeiling(definition, priced) }
+  return { ...hourlyCost([...pricesOf(machines), ...others]), ceiling: costCeiling(definition, priced, others) }
 }
 
 /**
- * The total hourly price of the planned machines. Spot instances without a spot price count at the on-demand price,
+ * The hourly prices of the planned machines. Spot instances without a spot price count at the on-demand price,
  * which is an upper bound.
  */
-function pricesOf(machines: readonly PlannedMachines[]): HourlyCost {
-  const parts = machines.flatMap(({ flavor, count, spot }) => {
+function pricesOf(machines: readonly PlannedMachines[]): readonly PricedItems[] {
+  return machines.flatMap(({ flavor, count, spot }) => {
     const spotMachines = flavor?.spotPrice === undefined ? 0 : (spot?.count ?? 0)
     return [
       { price: flavor?.spotPrice, count: spotMachines },
       { price: flavor?.price, count: count - spotMachines },
     ]
   })
-  return hourlyCost(parts)
 }

@@ -34,6 +34,12 @@ export type CatalogResult =
     }
   | { readonly unavailable: string }
 
+/** A cloud's catalog, if it is available. */
+export function catalogIn(catalogs: ReadonlyMap<string, CatalogResult>, cloud: string): CloudCatalog | undefined {
+  const result = catalogs.get(cloud)
+  return result !== undefined && 'catalog' in result ? result.catalog : undefined
+}
+
 /** The planned machines of one service in one cloud. */
 export interface PlannedMachines extends Pick<KeptPin, 'fallbackFlavors' | 'successorImage' | 'newerImage'> {
   readonly service: string
@@ -381,11 +387,17 @@ function availableQuota(
   return Number.isFinite(instances) ? { ...freeQuota, instances } : freeQuota
 }
 
-function hasCapacity({ instances = 1, cpus, memoryMiB }: CloudQuota, flavor: CatalogFlavor): boolean {
+/** Whether a quota has room for one more machine. */
+export function hasCapacity({ instances = 1, cpus, memoryMiB }: CloudQuota, flavor: CatalogFlavor): boolean {
   return instances >= 1 && (cpus ?? flavor.cpus) >= flavor.cpus && (memoryMiB ?? flavor.memoryMiB) >= flavor.memoryMiB
 }
 
-function subtractFromQuota({ instances, cpus, memoryMiB }: CloudQuota, flavor: CatalogFlavor, count = 1): CloudQuota {
+/** The quota that remains after launching `count` machines. */
+export function subtractFromQuota(
+  { instances, cpus, memoryMiB }: CloudQuota,
+  flavor: CatalogFlavor,
+  count = 1,
+): CloudQuota {
   return {
     ...(instances === undefined ? {} : { instances: instances - count }),
     ...(cpus === undefined ? {} : { cpus: cpus - count * flavor.cpus }),

@@ -9,6 +9,8 @@ export interface HomeInputs {
   readonly machines: readonly Pick<PlannedMachines, 'service' | 'cloud' | 'count' | 'flavor' | 'image'>[]
   /** The name of a cloud's driver, if it is known. */
   driverOf(cloud: ClusterDefinition['clouds'][number]): string | undefined
+  /** Whether the cluster runs only in one cloud account of the user's own, which needs no warning. */
+  readonly isInOwnAccount?: boolean
   readonly running: { readonly definition: Pick<ClusterDefinition, 'home'> | undefined } | undefined
 }
 
@@ -22,7 +24,9 @@ export function planHome(definition: ClusterDefinition, inputs: HomeInputs): rea
     .map(({ name }) => name)
     .filter((name) => inputs.machines.some(({ cloud, flavor }) => cloud === name && flavor !== undefined))
   const shared =
-    definition.home === undefined ? [] : [...distanceProblems(definition, used, inputs), ...ownerProblems(used)]
+    definition.home === undefined
+      ? []
+      : [...distanceProblems(definition, used, inputs), ...ownerProblems(inputs.isInOwnAccount === true ? [] : used)]
   return [...shared, ...changeProblems(definition, inputs.running?.definition)]
 }
 

@@ -10,13 +10,12 @@ import {
 } from '@muster/protocol/wire/clusters/users.ts'
 import { Value } from 'typebox/value'
 import { formatKey, keyFingerprint } from '../definition/format-users.ts'
-import { userChangesOf } from '../definition/user-changes.ts'
 import { defaultUid, freeUid, isSystemName, userProblems } from '../definition/validate-users.ts'
 import { DeployError } from './deploy-error.ts'
 import type { PlanProblem } from './plan-problem.ts'
 
 /*
- * A cluster's roster has two sources: the definition's `users`, and "muster cluster user". A deployment therefore applies
+ * A cluster's roster has two sources: the definition's `users`, and changes from the pages or another computer. A deployment therefore applies
  * only what has changed in the definition since the last one, as a three-way merge. Deploying the same file again changes
  * nothing: it neither removes a user who was added since, nor lets one back in who was removed.
  */
@@ -64,14 +63,14 @@ export function userNameOf(login: string): string {
 
 /** Plans a cluster's roster. @throws {DeployError} user-refused */
 export function planUsers(
-  definition: Pick<ClusterDefinition, 'users' | 'home'>,
+  definition: Pick<ClusterDefinition, 'users' | 'formerUsers' | 'home'>,
   { deployed, predecessor, deployer }: UserInputs,
 ): UserPlan {
-  const { users: listed = [] } = definition
+  const { users: listed = [], formerUsers: former = [] } = definition
   const isFirst = deployed === undefined && isForPeople(definition)
   const inherited = isFirst ? predecessor : undefined
   const before = deployed ?? inherited?.users
-  const merged = mergeListed(before?.roster ?? NOBODY, before?.listed ?? [], listed)
+  const merged = mergeListed(before?.roster ?? { users: [], former }, before?.listed ?? [], listed)
   const admin = isFirst && deployer ? asFirstAdmin(underFormerName(deployer, merged), listed) : undefined
   const roster = admin === undefined ? merged : withUser(merged, admin)
   const isEmpty = roster.users.length + roster.former.length === 0
@@ -140,29 +139,8 @@ function unknownUsersProblem(volume: string): PlanProblem {
   return {
     severity: 'warning',
     message: `This client does not know the users of the cluster that had ${volume}, so only you and the listed ones get accounts`,
-    hint: 'Repeat any changes that were made with "muster cluster user", or deploy from the browser or CLI that deleted that cluster.',
+    hint: 'Add the others again, or run "muster up" with the file of that cluster.',
   }
-}
-
-/**
- * Explains what becomes of the changes made with "muster cluster user" when a cluster is deleted. Undefined if there are none.
- *
- * @param own - the user who deletes it, and who returns as the first admin
- */
-export function formatUsersAtDeletion(
-  { roster, listed }: NonNullable<UserInputs['deployed']>,
-  { own, isRemembered }: { readonly own: string | undefined; readonly isRemembered: boolean },
-): string | undefined {
-  const fromFile = mergeListed(NOBODY, [], listed)
-  const changed = userChangesOf(fromFile, roster)
-  const names = [...(changed?.users ?? []), ...(changed?.former ?? []).filter(({ name }) => hasName(listed, name))]
-    .map(({ name }) => name)
-    .filter((name) => name !== own)
-  if (names.length === 0) return undefined
-  const subject = `The changes to ${names.join(', ')} are not in the definition`
-  return isRemembered
-    ? `${subject}. They return only if this CLI deploys the cluster again.`
-    : `${subject}, and are lost with the cluster. To keep them, update "users" in your file, or use --keep-definition.`
 }
 
 function differencesFrom(listed: readonly ClusterUser[], { users }: Roster): readonly string[] {

@@ -9,6 +9,8 @@ import { resolveCloud } from '../definition/definition-clouds.ts'
 import { volumeNameOf, volumeNamesOf } from '../definition/volumes.ts'
 import { isCloudEnabled } from './machine-targets.ts'
 import type { CatalogResult, PlannedMachines, RunningCluster } from './plan-deployment.ts'
+import { catalogIn } from './plan-deployment.ts'
+import type { CloudSurvey } from './plan-gateways.ts'
 import type { PlanProblem } from './plan-problem.ts'
 import { guestUsageIn } from './shared-cloud-quota.ts'
 import { whyNoStorage } from './storage-limits.ts'
@@ -48,13 +50,16 @@ export interface VolumeInputs {
   /** All clouds that the account may use. */
   readonly clouds: readonly Cloud[]
   readonly catalogs: ReadonlyMap<string, CatalogResult>
+  /** Clouds without an agent, whose volumes were listed directly. */
+  readonly surveys?: readonly Pick<CloudSurvey, 'cloud' | 'volumes'>[]
   readonly running: RunningCluster | undefined
   /** The agents' reports about the running cluster. */
   readonly reports: readonly Pick<DeployedCloud, 'name' | 'conditions'>[]
 }
 
 /** An existing volume. `cloud` is its cloud's name in the definition, or else in the account. */
-interface FoundVolume extends VolumeReport {
+interface FoundVolume
+  extends Pick<VolumeReport, 'name' | 'state' | 'sizeGiB' | 'zone' | 'price' | 'cluster' | 'machine'> {
   readonly cloud: string
   readonly isCloudDefined: boolean
 }
@@ -120,8 +125,12 @@ function error(message: string, hint: string): PlanProblem {
   return { severity: 'error', message, hint }
 }
 
-function findVolumes({ definition, clouds, accountId }: VolumeInputs): readonly FoundVolume[] {
-  return clouds.flatMap((cloud) => {
+function findVolumes({ definition, clouds, accountId, surveys = [] }: VolumeInputs): readonly FoundVolume[] {
+  const listed = surveys.flatMap(({ cloud, volumes }) =>
+    volumes.map((volume): FoundVolume => ({ ...volume, state: 'kept', cloud, isCloudDefined: true })),
+  )
+  const reported = clouds.flatMap((cloud) => {
+    if (surveys.some((one) => one.cloud === referenceOf(cloud))) return []
     const defined = definition.clouds.find((one) => resolveCloud(one, clouds) === cloud)
     const location = {
       cloud: defined?.name ?? referenceOf(cloud),
@@ -134,6 +143,7 @@ function findVolumes({ definition, clouds, accountId }: VolumeInputs): readonly 
       )
       .map((volume) => ({ ...volume, ...location }))
   })
+  return [...listed, ...reported]
 }
 
 /** The clouds that have each of a singleton's existing volumes. */
@@ -181,8 +191,7 @@ function planVolume(
 }
 
 function storageOf(cloud: string, { catalogs }: VolumeInputs) {
-  const result = catalogs.get(cloud)
-  return result !== undefined && 'catalog' in result ? result.catalog.volumes : undefined
+  return catalogIn(catalogs, cloud)?.volumes
 }
 
 /** Why a cloud cannot create or grow these volumes. */

@@ -2,8 +2,9 @@ import { formatCount } from '@muster/protocol/format/count.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeploymentStep, StepKind } from './deployment-steps.ts'
 import { unlistedFlavor } from './keep-pinned.ts'
-import { costsOf, type PlanCosts, planBudget } from './plan-costs.ts'
+import { costsOf, planBudget } from './plan-costs.ts'
 import type { CatalogResult, DeploymentPlan, PlannedMachines, RunningCluster } from './plan-deployment.ts'
+import { catalogIn } from './plan-deployment.ts'
 import type { PlanProblem } from './plan-problem.ts'
 import { plannedSpot } from './spot-share.ts'
 import { sumOf } from './spread-machines.ts'
@@ -37,27 +38,25 @@ export function withRunningWorkers(
   }
 }
 
-/** What a cluster costs before a change, at today's prices; undefined if it is not running. */
-export function runningCosts(running: RunningCluster | undefined, inputs: ChangeInputs): PlanCosts | undefined {
-  const { definition, machines = [] } = running ?? {}
-  if (definition === undefined) return undefined
-  const entries = machines.map(({ service, cloud, count, flavor, fallbackFlavors = [] }): PlannedMachines => {
-    const result = inputs.catalogs.get(cloud)
-    const flavors = result !== undefined && 'catalog' in result ? result.catalog.flavors : []
+/** A cluster's machines before a change, with today's prices. */
+export function runningMachines(
+  definition: ClusterDefinition,
+  machines: RunningCluster['machines'],
+  inputs: ChangeInputs,
+): readonly PlannedMachines[] {
+  const entries = machines.map(({ service, cloud, count, flavor, image, fallbackFlavors = [] }): PlannedMachines => {
+    const { flavors = [], images = [] } = catalogIn(inputs.catalogs, cloud) ?? {}
     return {
       service,
       cloud,
       count,
       flavor: flavors.find(({ id }) => id === flavor) ?? unlistedFlavor(flavor),
       fallbackFlavors: flavors.filter(({ id }) => fallbackFlavors.includes(id)),
-      image: undefined,
+      image: images.find(({ id }) => id === image),
       reason: undefined,
     }
   })
-  return costsOf(
-    definition,
-    entries.map((one) => recount(one, definition, inputs, 'add')),
-  )
+  return entries.map((one) => recount(one, definition, inputs, 'add'))
 }
 
 /** Takes an entry's count from its steps, except those of one kind. */

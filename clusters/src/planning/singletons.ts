@@ -75,7 +75,7 @@ export function replaceLostMachine(
       'machines-missing',
       `No flavor and image are known for "${service}" in ${cloud ?? 'other clouds'}`,
       {
-        hint: 'Deploy the cluster to another cloud: muster cluster deploy FILE --on CLOUD.',
+        hint: 'Change "clouds" in the definition, and run "muster up".',
       },
     )
   }

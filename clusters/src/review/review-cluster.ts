@@ -7,6 +7,7 @@ import {
 } from '@muster/contexts/review/review-context.ts'
 import { formatArgv, showCode } from '@muster/contexts/review/show-code.ts'
 import { decodeContext } from '@muster/contexts/userdata/decode.ts'
+import type { ContextDocument } from '@muster/contexts/userdata/document.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { ClusterDefinition, ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { formatValue } from '../deploy/fill-contexts.ts'
@@ -73,7 +74,15 @@ function reviewServiceContext(
       warnings: [isSealed ? SEALED_WARNING : 'The context cannot be read, so what it runs as root is not shown.'],
     }
   const values = new Map(Object.entries(parameters).map(([name, value]) => [name, formatValue(value)]))
-  const review = reviewContext(decodeContext(text), { values })
+  const document = decodeContext(text)
+  const { items, warnings } = reviewContext(document, { values })
+  const review = { items: [...packageItems(document), ...items], warnings }
   if (isSealed) return withoutCode(review.items)
   return isStoredDifferently ? { ...review, warnings: [STORED_DIFFERENTLY_WARNING, ...review.warnings] } : review
+}
+
+/** Packages run their own scripts as root. */
+function packageItems({ ini }: ContextDocument): readonly ReviewItem[] {
+  const lists = [...(ini.sections.get('packages')?.options.values() ?? [])].map(({ value }) => value)
+  return lists.length === 0 ? [] : [{ title: 'Packages', text: showCode(lists.join('\n')) }]
 }

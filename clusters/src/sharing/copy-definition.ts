@@ -18,6 +18,6 @@ export function copyDefinition({
     const { context } = service
     return context === undefined || context.includes('/') ? service : { ...service, context: `${owner}/${context}` }
   })
-  const { users: _users, ...impersonal } = definition
+  const { users: _users, formerUsers: _formerUsers, ...impersonal } = definition
   return { ...(isAdministered === true ? definition : impersonal), services }
 }

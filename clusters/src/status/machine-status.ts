@@ -3,6 +3,7 @@ import type { MemberStatus, MeshEndpoint } from '@muster/protocol/wire/clusters/
 import type { ClusterService, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedCloud, Deployment, MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
 import type { Condition, NextStep, State, Status } from '@muster/protocol/wire/clusters/status.ts'
+import { parseContextFile } from '../definition/context-files.ts'
 import type { NextSteps } from './next-steps.ts'
 
 /**
@@ -230,7 +231,7 @@ function assessContext(machine: MachineReport, { service, cloud, steps }: Machin
   // A service without a context gets a built-in one for its volumes, home and users.
   const isOutdated = conditionOf(machine, 'context-outdated') !== undefined
   const builtIn = context?.name ?? (isOutdated ? 'cluster' : undefined)
-  const desired = service?.context?.replace(/^.*\//, '') ?? builtIn
+  const desired = (parseContextFile(service?.context)?.path ?? service?.context)?.replace(/^.*\//, '') ?? builtIn
   if (desired === undefined) return undefined
   const name = context && `${context.name}@${context.version}`
   const isCurrent = [context?.name, name].includes(desired) && !isOutdated

@@ -48,7 +48,7 @@ export function nextStepsFor({ name, machines }: CommandTarget) {
     deleteData: () => step('Or delete the cluster, which destroys its data.', 'delete', '--delete-data'),
     acceptAgent: (cloud: string): NextStep => ({
       text: `Deploy the cluster again, which only its owner can do for a new agent. Compare the key in the plan with what "muster-cloud-agent doctor" prints.`,
-      command: `muster cluster deploy FILE --accept-agent ${cloud}`,
+      command: `muster up FILE --accept-agent ${cloud}`,
     }),
     forget: (cloud: string) =>
       step(

@@ -14,6 +14,9 @@ const SETTINGS: Required<ClusterSettings> = {
   budget: { amount: 50, currency: 'EUR', per: 'day' },
   endsAt: '2030-01-31T12:00:00Z',
   network: { range: '10.200.0.0/16', port: 4500 },
+  formerUsers: [{ name: 'bob', uid: 2001 }],
+  packages: ['jq'],
+  secrets: ['api-key'],
   home: { mounted: true },
   users: [{ name: 'ada', admin: true }],
 }

@@ -63,6 +63,7 @@ const SERVICE_VALUES: Readonly<Record<string, readonly [unknown, unknown]>> = {
   spot: [{ share: 0.5 }, { share: 0.5, fallback: true }],
   moveForPrice: [undefined, true],
   context: ['web@1', 'web@2'],
+  packages: [['jq'], ['jq', 'bc']],
   parameters: [{ slots: 1 }, { slots: 2 }],
   flavor: [{ memoryMiB: 4096 }, { memoryMiB: 4097 }],
   image: [{ tags: ['debian'] }, { names: { north: 'debian' } }],

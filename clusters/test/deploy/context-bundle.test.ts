@@ -1,4 +1,3 @@
-import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { newParty } from '@muster/protocol/test/orders/parties.ts'
 import type { ContextBundle } from '@muster/protocol/wire/clusters/deployments.ts'
 import { expect, test } from 'vitest'
@@ -42,7 +41,10 @@ services:
   const random = { bytes: (length: number) => new Uint8Array(length) }
   // The previous bundle has the context, so nothing is fetched.
   const pack = (previous: ContextBundle) =>
-    packBundle({} as ApiClient, { definition, previous, hasNewSecrets: true, pins: {}, open: async () => '', random })
+    packBundle(
+      { api: undefined },
+      { definition, previous, hasNewSecrets: true, pins: {}, open: async () => '', random },
+    )
   await expect(pack(BUNDLE)).rejects.toThrow('backup-access-key, backup-secret-key, backup-password')
   expect((await pack({ ...BUNDLE, secrets })).secrets).toEqual(secrets)
   const contexts = BUNDLE.contexts.map((one) => ({

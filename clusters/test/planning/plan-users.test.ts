@@ -1,14 +1,10 @@
 import type { ClusterUser, Roster } from '@muster/protocol/wire/clusters/users.ts'
 import { describe, expect, test } from 'vitest'
+import { writeUsers } from '../../src/definition/edit-definition.ts'
+import { decodeClusterFile } from '../../src/definition/parse-definition.ts'
 import { defaultUid } from '../../src/definition/validate-users.ts'
-import {
-  formatUsersAtDeletion,
-  planUsers,
-  userNameOf,
-  withoutKey,
-  withoutUser,
-  withUser,
-} from '../../src/planning/plan-users.ts'
+import { writeClusterFile } from '../../src/definition/write-definition.ts'
+import { planUsers, userNameOf, withoutKey, withoutUser, withUser } from '../../src/planning/plan-users.ts'
 import { sshKeyOf } from '../ssh-keys.ts'
 
 const userOf = (name: string, rest: Partial<ClusterUser> = {}) => ({ name, keys: [sshKeyOf(name)], ...rest })
@@ -141,11 +137,15 @@ describe('changes made by command', () => {
     })
   })
 
-  test('are named before a cluster is deleted', () => {
-    const options = { own: 'ada', isRemembered: false }
-    expect(formatUsersAtDeletion(users, options)).toMatch(
-      /^The changes to emmy, bob are not in the definition, and are lost/,
-    )
-    expect(signed && formatUsersAtDeletion({ roster: signed, listed: [BOB] }, options)).toBeUndefined()
+  test('return from the file that they are written to, with their uids', () => {
+    const file = writeClusterFile('lab', {
+      services: [{ name: 'head', kind: 'singleton' }],
+      clouds: [{ name: 'a' }],
+      users: [BOB],
+    })
+    const text = writeUsers(`# Our cluster\n${file}`, users.roster)
+    expect(planUsers(decodeClusterFile(text).cluster ?? {}, { deployed: undefined }).roster).toEqual(users.roster)
+    expect(text).toContain('# Our cluster')
+    expect(writeUsers(text, users.roster)).toBe(text)
   })
 })

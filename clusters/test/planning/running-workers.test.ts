@@ -4,7 +4,8 @@ import { expect, test } from 'vitest'
 import { formatPlanCosts } from '../../src/deploy/format-plan-costs.ts'
 import { deploymentSteps } from '../../src/planning/deployment-steps.ts'
 import { type CatalogResult, isDeployable, planDeployment } from '../../src/planning/plan-deployment.ts'
-import { runningCosts, withRunningWorkers } from '../../src/planning/running-workers.ts'
+import { withRunningWorkers } from '../../src/planning/running-workers.ts'
+import { totalCosts } from '../../src/planning/total-costs.ts'
 
 const catalog = {
   flavors: [1, 4].map((cpus) => ({
@@ -52,12 +53,19 @@ test('lowering the maximum counts the autoscaled workers, and shows the old and 
   expect(plan.problems).toMatchObject([
     { severity: 'warning', message: 'worker has 4 machines, 2 more than its maximum of 2' },
   ])
-  expect(formatPlanCosts({ plan, costsBefore: runningCosts(running, { steps, catalogs }) })).toEqual([
+  expect(
+    formatPlanCosts({
+      plan,
+      definition,
+      costs: totalCosts({ definition, plan, running, steps, catalogs, gateways: [], freeClouds: [] }),
+    }),
+  ).toEqual([
     { label: 'Cost now', value: '17.00 EUR per hour (12410.00 EUR a month)' },
     {
       label: 'Cost at most',
       value: '17.00 EUR per hour (12410.00 EUR a month) → 9.00 EUR per hour (6570.00 EUR a month)',
     },
+    { label: 'Surge', value: 'up to 1 more worker while machines are replaced' },
   ])
 })
 

@@ -295,7 +295,7 @@ describe('a cluster that is being deleted', () => {
 
   test('offers to stop waiting for an offline agent, and then remembers the abandoned machines', () => {
     const offline = statusOf(WORKERS, { ...ending, north: { ...north, isOnline: false } })
-    expect(commandsOf(offline)).toContain('muster cluster delete lab --forget north')
+    expect(commandsOf(offline)).toContain('muster down lab --forget north')
     const ended = statusOf(WORKERS, { deployment: { state: 'ended' }, north: { ending: 'written-off' } })
     expect(ended).toMatchObject({ state: 'stopped', reason: expect.stringContaining('may still be running in north') })
   })

@@ -1,4 +1,5 @@
 import type { MachineSetup } from '@muster/protocol/wire/clusters/machine-setup.ts'
+import { CLUSTER_ORIGIN } from '../resources/cluster-setup.ts'
 import type { InstanceFacts } from '../resources/facts.ts'
 import type { Resource } from '../resources/resource.ts'
 import { planBackups } from './backups.ts'
@@ -12,7 +13,7 @@ import { planVolumes } from './volumes.ts'
 /** Plans one part of a machine's setup. */
 type SetupPlanner = (setup: MachineSetup, facts: InstanceFacts) => readonly Resource[]
 
-/** In apply order: host name, network, volumes, home, users, ssh, backups. */
+/** In apply order: host name, network, volumes, home, users, ssh, backups, packages. */
 const PLANNERS: readonly SetupPlanner[] = [
   planHostName,
   planNetwork,
@@ -21,10 +22,15 @@ const PLANNERS: readonly SetupPlanner[] = [
   planUsers,
   planSsh,
   planBackups,
+  planPackages,
 ]
 
 /** Plans what a cluster sets up on each of its machines. These resources precede the context's own. */
 export function planSetup(facts: InstanceFacts): readonly Resource[] {
   const { cluster } = facts
   return cluster === undefined ? [] : PLANNERS.flatMap((plan) => plan(cluster, facts))
+}
+
+function planPackages({ packages = [] }: MachineSetup): readonly Resource[] {
+  return packages.map((name) => ({ kind: 'package', name, origin: CLUSTER_ORIGIN }))
 }

@@ -56,7 +56,7 @@ export async function deployWatched(
   }
   report(0, [])
   const definition = definitionOf(`{ source: command, command: [/bin/cat, ${queue}] }`)
-  await muster('cluster', 'deploy', cli.file(`${name}.yaml`, definition), '--yes')
+  await muster('up', cli.file(`${name}.yaml`, definition), '--yes')
   return {
     report,
     machineAfter(time) {
@@ -65,7 +65,7 @@ export async function deployWatched(
     },
     eventAfter: (time, text) =>
       earliest(`the event ${text}`, async () => (await timesOf(text)).filter((at) => at > time), Number),
-    remove: async () => void (await muster('cluster', 'delete', name, '--yes', '--delete-data')),
+    remove: async () => void (await muster('down', name, '--yes', '--delete-data')),
   }
 }
 

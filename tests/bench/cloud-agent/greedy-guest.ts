@@ -86,7 +86,7 @@ function writeIdleProgram(stack: AsyncDisposableStack): string {
 }
 
 function deploy(person: PersonAtTerminal, definition: string): Promise<string> {
-  return person.muster('cluster', 'deploy', person.cli.file('cluster.yaml', definition), '--yes', '--no-wait')
+  return person.muster('up', person.cli.file('cluster.yaml', definition), '--yes', '--no-wait')
 }
 
 /** The CLI refuses a plan above the allowance, so the guest deploys without a limit while the agent is down. */

@@ -266,7 +266,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     const north = await playCloud('north')
     north.use = { demand: 7, desired: 5, running: 3, draining: 1, hourly: [{ amount: 0.4, currency: 'EUR' }] }
     await playCloud('south')
-    await muster('cluster', 'deploy', cli.file('batch.yaml', ON_TWO_CLOUDS), '--yes')
+    await muster('up', cli.file('batch.yaml', ON_TWO_CLOUDS), '--yes')
     const id = (await api.clusters.list()).items[0]?.id ?? ''
     await until('both clouds to report', async () => (await api.clusters.history(id, { hours: 1 }))[1])
     const { page } = await openPageOf({ login: 'dora', password: 'a long enough password' }, browser, coordinator.url)
@@ -305,7 +305,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
       'clouds:',
       '  - { name: head, type: fixed, context: head }\nclouds:',
     )
-    await muster('cluster', 'deploy', cli.file('farm.yaml', text), '--yes')
+    await muster('up', cli.file('farm.yaml', text), '--yes')
     catalog.defaultImage = 'trixie'
     // The fake agent sends its catalog along with its report on a deployment.
     await muster('cluster', 'scale', 'farm', 'worker=2', '--yes')
@@ -328,7 +328,7 @@ describe.runIf(hasChromium())('a cloud and a cluster deployed on it, in a browse
     const playCloud = async (name: string) =>
       stack.use(await startFakeAgent(coordinator.url, (await muster('cloud', 'add', name)).trim()))
     const agents = [await playCloud('north'), await playCloud('south')]
-    await muster('cluster', 'deploy', cli.file('batch.yaml', ON_TWO_CLOUDS), '--yes')
+    await muster('up', cli.file('batch.yaml', ON_TWO_CLOUDS), '--yes')
     const id = (await api.clusters.list()).items[0]?.id ?? ''
     const stored = () => api.clusters.deployment(id)
     const { page } = await openPageOf({ login: 'carol', password: 'a long enough password' }, browser, coordinator.url)

@@ -127,7 +127,7 @@ describe.runIf(hasChromium())('the cluster form', LONG, () => {
     await showEditorView(page, 'YAML')
     const text = await yaml().inputValue()
     await button('Cancel').click()
-    const { code, stderr } = await alice.attempt('cluster', 'deploy', alice.cli.file('lab.yaml', text), '--yes')
+    const { code, stderr } = await alice.attempt('up', alice.cli.file('lab.yaml', text), '--yes')
     expect(code, stderr).toBe(0)
     expect(stderr).toMatch(/^Definition changes:\n~ service worker\n {4}Machines: 0 to 4 → 0 to 2\n/)
     expect(stderr).toContain(`Cost at most: ${ceiling}`)

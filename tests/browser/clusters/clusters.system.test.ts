@@ -57,7 +57,7 @@ describe.runIf(hasChromium())('a cluster, from its definition to its mesh, in a 
 
   test('the empty page explains how to create a cluster', async () => {
     await page.getByRole('link', { name: 'Clusters' }).click()
-    await page.getByText('muster cluster create FILE').waitFor()
+    await page.getByText('muster cluster save FILE').waitFor()
     expect(await findViolations(page)).toEqual([])
   })
 

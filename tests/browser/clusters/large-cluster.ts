@@ -66,7 +66,7 @@ export async function startLargeCluster(stack: AsyncDisposableStack) {
     agent.editReport = atWork
     agents.push(agent)
   }
-  await muster('cluster', 'deploy', cli.file('lab.yaml', DEFINITION), '--yes', '--no-wait')
+  await muster('up', cli.file('lab.yaml', DEFINITION), '--yes', '--no-wait')
   const id = (await api.clusters.list()).items[0]?.id ?? ''
   await until('500 machines', async () => (await api.clusters.status(id)).machines.length === 500 || undefined)
   const browser = await launchChromium()

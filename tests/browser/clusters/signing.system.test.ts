@@ -35,7 +35,7 @@ describe.runIf(hasChromium())('a cluster that was deployed from a CLI, in a brow
     await page.emulateMedia({ reducedMotion: 'reduce' })
     return page
   }
-  const save = (text: string) => alice.muster('cluster', 'create', alice.cli.file('farm.yaml', text), '--update')
+  const save = (text: string) => alice.muster('cluster', 'save', alice.cli.file('farm.yaml', text))
   const plan = async (where: Page) => {
     await where.goto(`/clusters/${id}?tab=machines`)
     await button(where, 'Plan a change').click()
@@ -48,7 +48,7 @@ describe.runIf(hasChromium())('a cluster that was deployed from a CLI, in a brow
     agent = await startFakeAgent(coordinator.url, (await alice.muster('cloud', 'add', 'north')).trim())
     agent.hasData = true
     stack.defer(() => agent[Symbol.asyncDispose]())
-    await alice.muster('cluster', 'deploy', alice.cli.file('farm.yaml', definitionOf(5)), '--yes')
+    await alice.muster('up', alice.cli.file('farm.yaml', definitionOf(5)), '--yes')
     id = (await alice.api.clusters.list()).items[0]?.id ?? ''
     browser = await launchChromium()
     stack.defer(() => browser.close())

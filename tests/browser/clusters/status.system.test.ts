@@ -39,7 +39,7 @@ test.runIf(hasChromium())(
     const cloudId = (await api.clouds.list()).items[0]?.id ?? ''
     await until('the catalog', () => api.clouds.catalog(cloudId).catch(() => undefined))
     const deploy = (head: string, ...flags: string[]) =>
-      attempt('cluster', 'deploy', cli.file('lab.yaml', definitionOf(head)), '--yes', ...flags)
+      attempt('up', cli.file('lab.yaml', definitionOf(head)), '--yes', ...flags)
 
     // The worker depends on the head and never launches, so waiting for it would never end.
     const failed = await deploy('context: bad')

@@ -122,7 +122,7 @@ export async function startFakeAgent(
 
   function machineOf(service: string, slot: number, reference: string | undefined): Omit<MachineReport, 'name'> {
     const [name = '', version] = reference?.replace(/^.*\//, '').split('@') ?? []
-    const context = { name, version: Number(version), state: agent.outcome }
+    const context = { name, version: reference?.startsWith('./') ? 1 : Number(version), state: agent.outcome }
     return {
       ...{ service, slot, generation: 0, phase: 'joined', since: NOW, instance: `vm-${service}-${slot}` },
       addresses: ['10.0.0.7', `192.0.2.${slot + 1}`],

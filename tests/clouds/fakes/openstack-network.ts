@@ -59,6 +59,9 @@ const SECURITY_GROUPS = [
 export const NETWORK: Readonly<Record<string, Handler>> = {
   'GET /networks': (world, { query }) =>
     pageOf(world, 'networks', query.get('router:external') === 'true' ? [OUTSIDE] : [INSIDE, OUTSIDE], query),
+  // The site owns the subnets and routers, so the project lists none.
+  'GET /subnets': (world, { query }) => pageOf(world, 'subnets', [], query),
+  'GET /routers': (world, { query }) => pageOf(world, 'routers', [], query),
   'GET /security-groups': (world, { query }) => pageOf(world, 'security_groups', SECURITY_GROUPS, query),
   // Names are not unique.
   'GET /ports'(world, { query }) {

@@ -48,14 +48,14 @@ test('a cluster is deployed, grows, shrinks and is deleted, and leaves nothing i
   )
 
   // Both commands end when all machines have joined and applied their context.
-  await muster('cluster', 'deploy', cli.file('farm.yaml', DEFINITION), '--yes')
+  await muster('up', cli.file('farm.yaml', DEFINITION), '--yes')
   expect(await servers()).toBe(1)
   await muster('cluster', 'scale', 'farm', 'worker=2')
   expect(await servers()).toBe(3)
   expect(await muster('cluster', 'show', 'farm')).toMatch(/worker-physics-1 +physics +ready/)
   await muster('cluster', 'scale', 'farm', 'worker=1')
   await until('one machine less', async () => ((await servers()) === 2 ? true : undefined), LONG)
-  await muster('cluster', 'delete', 'farm', '--yes', '--delete-data')
+  await muster('down', 'farm', '--yes', '--delete-data')
   expect(await project.leftovers()).toEqual([])
   expect(running.stderr() + running.stdout()).not.toContain(secret)
 }, 600_000)

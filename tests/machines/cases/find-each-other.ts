@@ -23,7 +23,7 @@ export const findEachOther: MachineCase = {
   key: 'g',
   title: 'two machines of a cluster on one network segment find each other by multicast, without the coordinator',
   async run(site, report) {
-    const file = ['cluster', 'create', '-']
+    const file = ['cluster', 'save', '-']
     await site.musterDone(file, DEFINITION)
     const machines = [await authorized(site, 'g-one'), await authorized(site, 'g-two')] as const
     await Promise.all(machines.map((machine) => machine.start()))

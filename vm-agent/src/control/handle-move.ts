@@ -28,7 +28,7 @@ export async function handleMove(
   const mesh = membership.session()?.mesh
   const role = mesh?.membership()?.role
   if (role !== undefined && role !== 'worker') {
-    const hint = 'The owner can move a fixed service with "muster cluster deploy --on".'
+    const hint = 'The owner can move a fixed service by changing "clouds" in the definition.'
     throw new Refusal('not-a-worker', 'only workers can request a move, and this machine is not a worker', hint)
   }
   const wasRequested = assignments.record()?.move !== undefined

@@ -54,7 +54,7 @@ async function convert(deps: CliDeps, file: string, { cloud, out }: ImportOption
   ])
   const steps = [
     ...contexts.map((one) => `muster context save ${join(out, `${one.name}.context`)} --name ${one.name}`),
-    `muster cluster deploy ${definitionFile}`,
+    `muster up ${definitionFile}`,
   ]
   deps.terminal.print(`${formatTable(deps.terminal, ['line', 'setting', ''], rows)}\n\nNext:\n  ${steps.join('\n  ')}`)
   deps.terminal.printJson({

@@ -1,38 +1,53 @@
 import { mkdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { type ReadyCluster, readReadyCluster } from '@muster/clusters/definition/ready-cluster.ts'
+import { copyDefinition } from '@muster/clusters/sharing/copy-definition.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
+import { openServer } from '../../auth/server.ts'
+import { findCluster } from '../../clusters/find-cluster.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 import { requireNewFile, writeNewFile } from '../../files/new-file.ts'
-import { findTemplate, readTemplates } from '../../files/templates.ts'
+import { findTemplate, readTemplates, type Template } from '../../files/templates.ts'
+import { clusterName } from '../../option-parsers.ts'
+import { requireRight } from '../../sharing/permissions.ts'
 import { formatTable } from '../../terminal/table.ts'
 
 interface NewOptions {
   readonly from?: string
+  readonly name?: string
   readonly out: string
 }
 
 const EXAMPLES = `
 Examples:
-  muster cluster new                # List the templates
-  muster cluster new --from slurm   # Write slurm.yaml`
+  muster cluster new                                     # List the templates
+  muster cluster new --from slurm                        # Write slurm.yaml
+  muster cluster new --from alice/analysis --name mine   # Copy a definition to mine.yaml`
 
 /** `muster cluster new` */
 export function addClusterNew(parent: Command, host: CommandHost): void {
   const command = parent
     .command('new')
-    .description('Create a definition from a built-in template, or list the templates')
-    .option('--from <name>', 'Template name')
+    .description('Write a definition file from a template or another definition')
+    .option('--from <name>', 'A template, or OWNER/NAME of a stored, shared or published definition')
+    .option('--name <name>', 'Name of the new cluster', clusterName)
     .option('--out <path>', 'Output file (.yaml), or a folder for NAME.yaml', '.')
     .addHelpText('after', EXAMPLES)
   command.action((options: NewOptions) => host.run(command, (deps) => start(deps, options)))
 }
 
-async function start(deps: CliDeps, { from, out }: NewOptions): Promise<ExitCode> {
+async function start(deps: CliDeps, { from, name, out }: NewOptions): Promise<ExitCode> {
   const clusters = (await readTemplates('cluster')).map(({ name, text }) => readReadyCluster(name, text))
-  return from === undefined ? list(deps, clusters) : await write(deps, findTemplate(clusters, from, 'cluster'), out)
+  if (from === undefined) return list(deps, clusters)
+  if (from.includes('/')) return await write(deps, await copyStored(deps, from, name), out)
+  const { editClusterFile } = await import('@muster/clusters/definition/edit-definition.ts')
+  return await write(
+    deps,
+    { name: name ?? from, text: editClusterFile(findTemplate(clusters, from, 'cluster').text, { name }) },
+    out,
+  )
 }
 
 function list(deps: CliDeps, clusters: readonly ReadyCluster[]): ExitCode {
@@ -43,14 +58,22 @@ function list(deps: CliDeps, clusters: readonly ReadyCluster[]): ExitCode {
   return EXIT.done
 }
 
-async function write(deps: CliDeps, cluster: ReadyCluster, out: string): Promise<ExitCode> {
-  const definition = /\.ya?ml$/i.test(out) ? out : join(out, `${cluster.name}.yaml`)
+/** Copies a definition that the coordinator stores: the user's own, a shared one, or a market entry. */
+async function copyStored(deps: CliDeps, reference: string, newName: string | undefined): Promise<Template> {
+  const cluster = await findCluster(deps, await openServer(deps), reference)
+  requireRight(cluster, 'use')
+  // Imported lazily to keep the YAML writer out of startup.
+  const { writeClusterFile } = await import('@muster/clusters/definition/write-definition.ts')
+  const name = newName ?? cluster.name
+  return { name, text: writeClusterFile(name, copyDefinition(cluster)) }
+}
+
+async function write(deps: CliDeps, { name, text }: Template, out: string): Promise<ExitCode> {
+  const definition = /\.ya?ml$/i.test(out) ? out : join(out, `${name}.yaml`)
   requireNewFile(definition)
   await mkdir(dirname(definition), { recursive: true })
-  await writeNewFile(definition, cluster.text)
-  deps.terminal.print(
-    `${cluster.summary}\n\nWrote ${definition}.\nDeploy it to one or more of your clouds (comma-separated; see "muster cloud list"):\n  muster cluster deploy ${definition} --on CLOUD`,
-  )
-  deps.terminal.printJson({ definition })
+  await writeNewFile(definition, text)
+  deps.terminal.print(`Wrote ${definition}. Review it, and then start the cluster:\n  muster up ${definition}`)
+  deps.terminal.printJson({ definition, name })
   return EXIT.done
 }

@@ -35,7 +35,7 @@ Examples:
   muster cluster replace analysis head --old-is-gone --delete-data   # Its cloud is unreachable: use another one
 
 Try "muster cluster restart" first, which keeps the disk. The new machine has the deployed flavor and image. For a
-newer image, run "muster cluster deploy FILE --update-images SERVICE" instead, which also replaces the machine.`
+newer image, run "muster up FILE --update-images SERVICE" instead, which also replaces the machine.`
 
 /** `muster cluster replace` */
 export function addClusterReplace(parent: Command, host: CommandHost): void {

@@ -62,9 +62,7 @@ function fixedCountNotes({ services }: ClusterDefinition, counts: readonly Count
   )
   if (fixed.length === 0) return []
   const names = fixed.map(({ service }) => service).join(' and ')
-  return [
-    `Also update the count of ${names} in your definition file, or the next "muster cluster deploy" will revert it.`,
-  ]
+  return [`Also update the count of ${names} in your definition file, or the next "muster up" will revert it.`]
 }
 
 function parseCountOverride(text: string, before: readonly CountOverride[] = []): readonly CountOverride[] {

@@ -74,12 +74,7 @@ async function showCluster(
   const review = await readClusterReview(api, definition, { signal: deps.signal })
   const code = formatClusterReview(review)
   if (code !== undefined) deps.terminal.print(code)
-  deps.terminal.print(
-    `\nCreate your own copy: muster cluster clone ${printable(referenceOf(entry))} ${printable(entry.name)}`,
-  )
-  if (entry.versions.length > 1) {
-    deps.terminal.print(`See what changed: muster cluster diff ${printable(referenceOf(entry))}`)
-  }
+  deps.terminal.print(`\nCreate your own copy: muster cluster new --from ${printable(referenceOf(entry))}`)
   deps.terminal.printJson({ entry, version, definition, review })
   return EXIT.done
 }

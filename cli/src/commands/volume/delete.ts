@@ -8,6 +8,7 @@ import {
 } from '@muster/clusters/operations/volumes.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
+import { formatTime } from '@muster/protocol/format/time.ts'
 import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { openOwnerClient } from '../../auth/owner-client.ts'
@@ -61,7 +62,8 @@ async function remove(deps: CliDeps, reference: string, options: DeleteOptions):
   // The agent would refuse too, but only after the prompt.
   if (isInUse(volume)) throw volumeInUseError(volume.name, volume.cluster?.name ?? '')
   const client = await openOwnerClient(deps, api)
-  if (mayHaveData(volume)) await confirmVolumeLoss(deps, volume, options)
+  const origin = `created by ${volume.user ?? (volume.isOwn ? 'you' : volume.account)} on ${formatTime(volume.createdAt)}`
+  if (mayHaveData(volume)) await confirmVolumeLoss(deps, { ...volume, origin }, options)
   await deleteVolume(client, volume, clock.now(), signal)
   const isGone = options.wait !== false
   if (isGone) await waitUntilGone(deps, api, volume)

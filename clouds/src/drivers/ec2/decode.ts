@@ -157,3 +157,6 @@ export function decodeImages(images: readonly Ec2Image[], source: 'provider' | '
     ]
   })
 }
+
+/** The hourly price of a public IPv4 address, the same in all commercial regions. @see https://aws.amazon.com/vpc/pricing/ */
+export const ADDRESS_PRICE = { amount: 0.005, currency: AWS_CURRENCY }

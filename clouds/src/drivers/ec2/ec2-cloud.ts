@@ -10,11 +10,19 @@ import type { DriverContext } from '../driver.ts'
 import { createAwsPrices } from './aws-prices.ts'
 import { type AwsServices, connectAws, readCaller } from './aws-services.ts'
 import { checkNetwork } from './check-settings.ts'
-import { AGENT_TAG, decodeFlavors, decodeImages, decodeInstances, type ListedInstance } from './decode.ts'
+import {
+  ADDRESS_PRICE,
+  AGENT_TAG,
+  decodeFlavors,
+  decodeImages,
+  decodeInstances,
+  type ListedInstance,
+} from './decode.ts'
 import { createEbsVolumes } from './ebs-volumes.ts'
 import type { SendEc2Request } from './ec2-client.ts'
 import { ignoreError, PROPAGATION_MS } from './ec2-error.ts'
 import type { Ec2Settings } from './ec2-settings.ts'
+import { DEFAULT_DISK_GIB } from './ec2-settings.ts'
 import { createInstanceTypes } from './instance-types.ts'
 import { launchInstance } from './launch.ts'
 import { readTokenPages } from './read-pages.ts'
@@ -91,7 +99,18 @@ export function createEc2Cloud(
   }
 
   return {
-    traits: { maxUserDataBytes: MAX_USER_DATA_BYTES, isCreateRepeatable: true, hasConsoles: true, hasSpot: true },
+    traits: {
+      maxUserDataBytes: MAX_USER_DATA_BYTES,
+      isCreateRepeatable: true,
+      hasConsoles: true,
+      hasSpot: true,
+      machineExtras: {
+        billedRootDiskGiB: settings.disk_gib ?? DEFAULT_DISK_GIB,
+        addressPrice: ADDRESS_PRICE,
+        isAlwaysPublic: settings.public_addresses,
+        otherCharges: 'tax, data transfer, and CPU credits for T instances under constant load',
+      },
+    },
     volumes: createEbsVolumes(call, settings, get, clock, prices),
     account: async (signal) => ({ id: await readAccountId(call, settings, services, signal), region: settings.region }),
     async catalog(signal) {

@@ -65,7 +65,13 @@ export function createOpenstackCloud(
   }
 
   return {
-    traits: { maxUserDataBytes: MAX_USER_DATA_BYTES, isCreateRepeatable: false, hasConsoles: true, hasSpot: false },
+    traits: {
+      maxUserDataBytes: MAX_USER_DATA_BYTES,
+      isCreateRepeatable: false,
+      hasConsoles: true,
+      hasSpot: false,
+      machineExtras: { rootVolumeGiB: settings.disk_gib },
+    },
     volumes: createCinderVolumes(client, settings, get),
     async account(signal) {
       const { project, region, roles } = await client.signIn(signal)

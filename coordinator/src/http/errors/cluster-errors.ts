@@ -5,7 +5,7 @@ export const CLUSTER_ERRORS = {
   'not-deployed': {
     status: 404,
     title: 'The cluster has not been deployed',
-    hint: 'Deploy it with "muster cluster deploy".',
+    hint: 'Deploy it with "muster up".',
     explanation: 'A cluster has cloud machines only after it has been deployed.',
   },
   'not-hand-joined': {
@@ -35,7 +35,7 @@ export const CLUSTER_ERRORS = {
   'cluster-deployed': {
     status: 409,
     title: 'The cluster still has machines',
-    hint: 'Delete the machines first. "muster cluster delete NAME" deletes both the machines and the cluster.',
+    hint: 'Delete the machines first. "muster down NAME" deletes both the machines and the cluster.',
     explanation:
       'Cloud agents keep a cluster’s machines running until it is undeployed, and a deleted cluster can no longer be undeployed.',
   },

@@ -16,7 +16,7 @@ export function NoClusters() {
         </EmptyState.Actions>
       </EmptyState>
       <Text size="sm" c="dimmed">
-        From a terminal: <Code>muster cluster create FILE</Code>
+        From a terminal: <Code>muster cluster save FILE</Code>
       </Text>
     </Stack>
   )

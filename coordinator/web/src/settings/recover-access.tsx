@@ -57,8 +57,8 @@ function ResetKeyring({ owner }: { readonly owner: Owner }) {
           <Text size="sm">
             Your machines and cloud agents keep running, but will not accept the new list on their own. Afterward, run{' '}
             <Code>muster-cloud-agent trust</Code> on each agent’s host with the fingerprint from this page, deploy each
-            cluster with <Code>muster cluster deploy FILE --force</Code>, and run <Code>muster-agent pair --add</Code>{' '}
-            on each paired machine. Sign the access list of each cloud that you share again within an hour.
+            cluster with <Code>muster up FILE --force</Code>, and run <Code>muster-agent pair --add</Code> on each
+            paired machine. Sign the access list of each cloud that you share again within an hour.
           </Text>
           {identities?.isConfirmed === false ? (
             <ConfirmOwner identities={identities} action={action} page="/settings" onConfirmed={() => reset.mutate()} />

@@ -104,6 +104,21 @@ export const CloudUser = Type.Object({
 })
 export type CloudUser = Static<typeof CloudUser>
 
+/** What a machine costs, or takes from a quota, besides its flavor. */
+export const MachineExtras = Type.Object({
+  /** Set if root disks are billed like volumes: the size of one that neither its flavor nor its service determines. */
+  billedRootDiskGiB: Type.Optional(Amount),
+  /** Set if a flavor without a disk boots from a volume, which counts against the volume quota: its minimum size. */
+  rootVolumeGiB: Type.Optional(Amount),
+  /** Hourly price of a public address. */
+  addressPrice: Type.Optional(Price),
+  /** Whether every machine gets a public address, and not only those with `access: public`. */
+  isAlwaysPublic: Type.Optional(Type.Boolean()),
+  /** What the cloud charges for besides, such as `data transfer`. */
+  otherCharges: Type.Optional(Text(200)),
+})
+export type MachineExtras = Static<typeof MachineExtras>
+
 /** A cloud's flavors, images and remaining quota, as reported by its agent. */
 export const CloudCatalog = Type.Object({
   flavors: Type.Array(CatalogFlavor, { maxItems: 2000 }),
@@ -127,6 +142,7 @@ export const CloudCatalog = Type.Object({
       freeVolumes: Type.Optional(Amount),
     }),
   ),
+  machineExtras: Type.Optional(MachineExtras),
   /** Maximum size of user-data, in bytes. */
   maxUserDataBytes: Amount,
 })

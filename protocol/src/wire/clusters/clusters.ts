@@ -4,10 +4,10 @@ import { idSchema, Timestamp } from '../common.ts'
 import { DistributionName } from './clouds.ts'
 import { GpuCount, GpuModel } from './gpus.ts'
 import { HomeSpec } from './home.ts'
-import { ClusterLabel } from './labels.ts'
+import { ClusterLabel, MAX_PACKAGES, PackageName } from './labels.ts'
 import { NetworkSpec } from './network.ts'
 import { StatusSummary } from './status.ts'
-import { ClusterUser, MAX_USERS } from './users.ts'
+import { ClusterUser, MAX_USERS, Roster } from './users.ts'
 import { VolumeSpec } from './volumes.ts'
 
 export const ClusterId = idSchema('clu')
@@ -28,6 +28,7 @@ const Multiaddr = Type.String({
   pattern: '^[^\\s\\u0000-\\u001f]+$',
   description: 'an address without spaces, such as /ip4/192.0.2.1/tcp/4001',
 })
+const Packages = Type.Array(PackageName, { maxItems: MAX_PACKAGES })
 const MachineCount = Type.Integer({ minimum: 0, maximum: 100_000 })
 
 /** A health check for a service's port. A command runs in the VM, without a shell. */
@@ -148,13 +149,19 @@ export const ClusterService = Type.Object({
    * @default false
    */
   moveForPrice: Type.Optional(Type.Boolean()),
-  /** `NAME` or `NAME@VERSION` of one of the owner's contexts, or `OWNER/NAME` of a shared one. */
+  /**
+   * `NAME` or `NAME@VERSION` of one of the owner's contexts, `OWNER/NAME` of a shared one, or `./FILE` in the definition's
+   * folder, which is deployed as `./FILE@DIGEST`.
+   */
   context: Type.Optional(
     Type.String({
-      pattern: '^([a-z][a-z0-9._-]{1,39}/)?[^\\u0000-\\u001f\\u007f@/]{1,100}(@[1-9][0-9]{0,6})?$',
-      description: 'the name of a context, or NAME@VERSION; OWNER/NAME when it is shared with you',
+      pattern:
+        '^(([a-z][a-z0-9._-]{1,39}/)?[^\\u0000-\\u001f\\u007f@/]{1,100}(@[1-9][0-9]{0,6})?|\\./[^\\u0000-\\u001f\\u007f@]{1,100}(@[0-9a-f]{12})?)$',
+      description: "a context as NAME, NAME@VERSION or OWNER/NAME, or a file in the definition's folder as ./FILE",
     }),
   ),
+  /** Installed on this service's machines, besides the cluster's `packages`. */
+  packages: Type.Optional(Packages),
   /** Values for the context's parameters. Parameters of type `secret` are generated per cluster. */
   parameters: Type.Optional(
     Type.Record(
@@ -238,6 +245,12 @@ export const ClusterSettings = Type.Object({
   /** Without it, each machine has its own /home. */
   home: Type.Optional(HomeSpec),
   users: Type.Optional(Type.Array(ClusterUser, { maxItems: MAX_USERS })),
+  /** Removed users. Their uids stay reserved, also in the next cluster on the same volumes. */
+  formerUsers: Type.Optional(Roster.properties.former),
+  /** Installed on all machines, also on running ones. */
+  packages: Type.Optional(Packages),
+  /** The names of the secrets that the owner provides. They are never generated. */
+  secrets: Type.Optional(Type.Array(Type.String({ pattern: '^[a-z0-9-]{1,63}$' }), { maxItems: 64 })),
 })
 export type ClusterSettings = Static<typeof ClusterSettings>
 

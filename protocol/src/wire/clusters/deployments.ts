@@ -135,6 +135,8 @@ export const ContextBundle = Type.Object({
       name: Type.String({ maxLength: 100 }),
       version: Type.Integer({ minimum: 1 }),
       text: Type.String({ maxLength: 1_048_576 }),
+      /** Set if the text comes from a sealed context, so that it is neither shown nor saved. */
+      isSealed: Type.Optional(Type.Boolean()),
     }),
     { maxItems: 64 },
   ),

@@ -16,3 +16,11 @@ export const AbsolutePath = Type.String({
 
 /** A machine's name in its cluster, such as `head-0` or `worker-cern-3`; see `machineName`. */
 export const MachineName = Type.String({ pattern: '^[a-z0-9][a-z0-9-]{0,140}$', description: 'a name such as head-0' })
+
+/** The name of a distribution's package. apt would take a leading dash for an option, and a trailing one for a removal. */
+export const PackageName = Type.String({
+  pattern: '^(?!.*(-|\\.deb|\\.rpm)$)[A-Za-z0-9][A-Za-z0-9_+.-]{0,127}$',
+  description: 'the name of a package, such as gcc',
+})
+/** Maximum number of packages for a cluster, and for each of its services. */
+export const MAX_PACKAGES = 200

@@ -1,7 +1,7 @@
 import { type Static, Type } from 'typebox'
 import { Gpus } from './gpus.ts'
 import { MachineHome } from './home.ts'
-import { ClusterLabel, MachineName } from './labels.ts'
+import { ClusterLabel, MAX_PACKAGES, MachineName, PackageName } from './labels.ts'
 import { AddressRange, OverlayNetwork } from './network.ts'
 import { Roster } from './users.ts'
 import { AttachedVolume, MAX_MACHINE_VOLUMES, RemovedVolume, VolumeBackup } from './volumes.ts'
@@ -40,6 +40,8 @@ export const MachineSetup = Type.Object({
   volumes: Type.Optional(Type.Array(AttachedVolume, { maxItems: MAX_MACHINE_VOLUMES })),
   removedVolumes: Type.Optional(Type.Array(RemovedVolume, { maxItems: MAX_MACHINE_VOLUMES })),
   backups: Type.Optional(Type.Array(MachineBackup, { maxItems: MAX_MACHINE_VOLUMES })),
+  /** The cluster's packages and those of its service. */
+  packages: Type.Optional(Type.Array(PackageName, { maxItems: 2 * MAX_PACKAGES })),
   home: Type.Optional(MachineHome),
   users: Type.Optional(Roster.properties.users),
   formerUsers: Type.Optional(Roster.properties.former),

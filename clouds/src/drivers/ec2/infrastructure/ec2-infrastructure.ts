@@ -15,9 +15,9 @@ import {
 } from '../../../cloud/infrastructure.ts'
 import { type DriverContext, decodeSettings } from '../../driver.ts'
 import { connectAws, readCaller, readCertificates } from '../aws-services.ts'
-import { AWS_CURRENCY } from '../decode.ts'
+import { ADDRESS_PRICE } from '../decode.ts'
 import { permissionHint } from '../ec2-error.ts'
-import { DEFAULT_DISK_GIB, EC2_FIELDS } from '../ec2-settings.ts'
+import { EC2_FIELDS } from '../ec2-settings.ts'
 import { readInventory } from './inventory.ts'
 import { chooseNetwork, ensureVpc, type Network, planNetwork } from './network.ts'
 import { checkPermissions, checkQuotas, readCpuQuotas } from './preflight.ts'
@@ -26,8 +26,6 @@ import { attachRole, checkRole, ensureRole, putPolicy, type RoleAccess } from '.
 import { ensureGroup, planGroups } from './security-groups.ts'
 import { gatewayOf, type Report, type Session, tagged, whenVisible } from './session.ts'
 
-/** The hourly price of a public IPv4 address, the same in all commercial regions. @see https://aws.amazon.com/vpc/pricing/ */
-const ADDRESS_PRICE = { amount: 0.005, currency: AWS_CURRENCY }
 /** Settings that make sense only on the user's computer. */
 const LOCAL_SETTINGS = new Set(['credentials', 'profile', 'certificates', 'vpc'])
 
@@ -65,9 +63,7 @@ async function plan(session: Session, spec: InfrastructureSpec): Promise<Infrast
     : 'an IAM role that can change only its own instances and volumes'
   const common = {
     credential: { description, isCopy },
-    machineAddressPrice: ADDRESS_PRICE,
-    billedRootDiskGiB: DEFAULT_DISK_GIB,
-    otherCharges: 'tax, data transfer, and CPU credits for T instances under constant load',
+    isAlwaysPublic: true,
   }
   let network: Network | undefined
   try {

@@ -1,6 +1,7 @@
+import type { CpuQuota } from '@muster/clusters/planning/plan-gateways.ts'
 import { CloudError } from '../../../cloud/cloud-error.ts'
 import { ownTag } from '../../../cloud/gateway-names.ts'
-import type { CpuQuota, InfrastructurePlan, PlannedResource } from '../../../cloud/infrastructure.ts'
+import type { InfrastructurePlan, PlannedResource } from '../../../cloud/infrastructure.ts'
 import { AGENT_TAG } from '../decode.ts'
 import { isAwsError, permissionHint } from '../ec2-error.ts'
 import { foreignEndpointOf } from '../ec2-settings.ts'

@@ -76,7 +76,6 @@ export async function openOpenstackInfrastructure(
         resources: [...networking.resources, ...identity.resources],
         problems: [...invalid, ...networking.problems, ...identity.problems],
         credential: identity.credential,
-        rootVolumeGiB: settings.disk_gib,
       }
     },
     create: async (spec, report, signal) => create(await begin(spec, signal), spec, portable, report),

@@ -8,7 +8,7 @@ import { formatEnd } from '@muster/clusters/operations/data-loss.ts'
 import { DeployError } from '@muster/clusters/planning/deploy-error.ts'
 import type { CountOverride } from '@muster/clusters/planning/machine-targets.ts'
 import { isDeployable } from '@muster/clusters/planning/plan-deployment.ts'
-import { formatUserPlan } from '@muster/clusters/planning/plan-users.ts'
+import { formatAccessReview } from '@muster/clusters/review/review-access.ts'
 import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
 import { type UseQueryResult, useQuery } from '@tanstack/react-query'
@@ -206,7 +206,7 @@ function PlanReview({ draft, hasInvalidAdmin, start, onAgain, onBack, onDeployed
         </Alert>
       )}
       <AgentChanges changes={draft.agentChanges} accepted={acceptedAgents} onChange={setAcceptedAgents} />
-      {formatUserPlan(draft.users).map((line) => (
+      {formatAccessReview(draft).map((line) => (
         <Text key={line} size="sm" className="breakable">
           {line}
         </Text>

@@ -1,4 +1,5 @@
 import type { BundleContents } from '@muster/clusters/deploy/context-bundle.ts'
+import type { ContextText } from '@muster/clusters/deploy/context-sources.ts'
 import {
   canReuseBundle,
   type DeploymentDraft,
@@ -10,7 +11,6 @@ import {
 import { isLatestRevision, readCluster, runningDefinition } from '@muster/clusters/deploy/read-cluster.ts'
 import { isNoOp } from '@muster/clusters/planning/deployment-steps.ts'
 import type { Cluster } from '@muster/protocol/wire/clusters/clusters.ts'
-import type { ContextVersion } from '@muster/protocol/wire/contexts/contexts.ts'
 import { queryOptions, skipToken, useQuery } from '@tanstack/react-query'
 import { useState } from 'react'
 import { Value } from 'typebox/value'
@@ -72,7 +72,7 @@ export interface PackedContents {
  */
 export function useContents(draft: DeploymentDraft | undefined, hasNewSecrets: boolean) {
   const { data: owner } = useOwner()
-  const [sealed, setSealed] = useState<ContextVersion>()
+  const [sealed, setSealed] = useState<ContextText>()
   const query = useQuery({
     queryKey: ['deployment-contents', draft?.name, draft?.definition, draft?.deployment?.revision, hasNewSecrets],
     queryFn: async ({ signal }): Promise<PackedContents> => {
@@ -80,7 +80,7 @@ export function useContents(draft: DeploymentDraft | undefined, hasNewSecrets: b
         throw new Error('contexts requested before the plan and the browser keys were loaded')
       if (!hasNewSecrets && canReuseBundle(draft))
         return { contents: undefined, texts: await deployedContexts(owner.client, draft) }
-      const open = (version: ContextVersion) => {
+      const open = (version: ContextText) => {
         setSealed(version)
         return textOnceOpened(version.digest, signal)
       }

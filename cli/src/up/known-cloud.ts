@@ -9,7 +9,7 @@ import { referenceOf } from '@muster/protocol/wire/accounts/sharing.ts'
 import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
 
 /**
- * Refuses a draft whose clouds are all unknown, as happens when a template is deployed without `--on`. Its plan would
+ * Refuses a draft whose clouds are all unknown, as happens when it was copied from somebody else. Its plan would
  * only show every running machine being deleted.
  *
  * @throws {DeployError} unknown-cloud
@@ -26,11 +26,9 @@ export async function requireKnownCloud(
   const available = clouds.map(referenceOf)
   const used = referencesIn(current?.active?.definition).filter((reference) => available.includes(reference))
   const choice =
-    used.length === 0
-      ? `You have ${available.join(', ')}. Choose with --on`
-      : `The cluster was last deployed to ${used.join(', ')}. Add --on ${used.join(',')}`
+    used.length === 0 ? `You have ${available.join(', ')}` : `The cluster was last deployed to ${used.join(', ')}`
   throw new DeployError('unknown-cloud', `You have no cloud "${referencesIn(definition).join('" or "')}"`, {
-    hint: available.length === 0 ? 'Add one: muster cloud add NAME' : `${choice}, or change "clouds" in the file.`,
+    hint: available.length === 0 ? 'Add one: muster cloud add NAME' : `${choice}. Change "clouds" in the file.`,
   })
 }
 

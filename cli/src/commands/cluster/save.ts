@@ -5,45 +5,36 @@ import { EXIT, type ExitCode } from '@muster/runtime/lifecycle/exit.ts'
 import type { Command } from 'commander'
 import { APPROVE_CLIENT_HINT, openOwnerClient } from '../../auth/owner-client.ts'
 import { openServer } from '../../auth/server.ts'
-import { CliError } from '../../cli-error.ts'
 import { requireClusterFile } from '../../clusters/definition-file.ts'
 import type { CommandHost } from '../../command-host.ts'
 import type { CliDeps } from '../../deps.ts'
 
-interface CreateOptions {
-  readonly update?: boolean
+interface SaveOptions {
   readonly force?: boolean
 }
 
 const EXAMPLES = `
 Examples:
-  muster cluster create analysis.yaml
-  muster cluster create analysis.yaml --update   # Save a new version if the cluster exists
+  muster cluster save analysis.yaml
 
-Machines that are joined by hand follow the new version at once. A deployed cluster changes only with "muster cluster
-deploy".`
+This launches nothing. Use it to share or publish a definition, or for machines that you join by hand, which follow the
+new version at once. A running cluster changes only with "muster up".`
 
-/** `muster cluster create` */
-export function addClusterCreate(parent: Command, host: CommandHost): void {
+/** `muster cluster save` */
+export function addClusterSave(parent: Command, host: CommandHost): void {
   const command = parent
-    .command('create')
-    .description('Create a cluster from a definition file')
+    .command('save')
+    .description('Store a definition at the coordinator, without launching machines')
     .argument('<file>', 'Cluster definition in YAML or JSON ("-" for standard input)')
-    .option('--update', 'Save a new version if the cluster already exists')
     .option('--force', 'Sign it even if the signed definition that it replaces does not verify')
     .addHelpText('after', EXAMPLES)
-  command.action((file: string, options: CreateOptions) => host.run(command, (deps) => create(deps, file, options)))
+  command.action((file: string, options: SaveOptions) => host.run(command, (deps) => save(deps, file, options)))
 }
 
-async function create(deps: CliDeps, file: string, options: CreateOptions): Promise<ExitCode> {
+async function save(deps: CliDeps, file: string, options: SaveOptions): Promise<ExitCode> {
   const { cluster: spec } = await requireClusterFile(deps, file)
   const api = await openServer(deps)
   const [present] = (await api.clusters.list({ name: spec.name, signal: deps.signal })).items
-  if (present !== undefined && options.update !== true) {
-    throw new CliError('usage', `You already have a cluster named "${present.name}"`, {
-      hint: 'Add --update to save a new version of its definition.',
-    })
-  }
   const cluster = await publish(deps, api, present, spec)
   const { name, id, version } = cluster
   const { name: _name, ...definition } = spec
@@ -54,7 +45,7 @@ async function create(deps: CliDeps, file: string, options: CreateOptions): Prom
   return EXIT.done
 }
 
-async function sign(deps: CliDeps, api: ApiClient, saved: SavedCluster, { force }: CreateOptions): Promise<void> {
+async function sign(deps: CliDeps, api: ApiClient, saved: SavedCluster, { force }: SaveOptions): Promise<void> {
   const client = await openOwnerClient(deps, api)
   const unsigned = await findUnsignedVersion(client, saved, { force, signal: deps.signal })
   if (unsigned === undefined) return

@@ -1,0 +1,60 @@
+import { mkdir } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import type { DeploymentDraft } from '@muster/clusters/deploy/deploy-cluster.ts'
+import { type Deployer, isForPeople, userNameOf } from '@muster/clusters/planning/plan-users.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { generateSshKey } from '@muster/runtime/workstation/ssh-keygen.ts'
+import type { Coordinator } from '../auth/probe-coordinator.ts'
+import type { CliDeps } from '../deps.ts'
+import { writeNewFile } from '../files/new-file.ts'
+import { findLocalKeys, readKeyArguments } from '../ssh/public-keys.ts'
+import { newKeyPath, requireSsh } from '../ssh/ssh-login.ts'
+import { userOf } from './inventory.ts'
+
+/** The flags that describe a new cluster's first admin. */
+export interface DeployerFlags {
+  readonly user?: string
+  readonly sshKey: readonly string[]
+  /** False for `--no-ssh`. */
+  readonly ssh: boolean
+}
+
+/** Whoever runs this command. */
+export interface LocalDeployer extends Deployer {
+  /** The key for a user who has none. It is written only after she has accepted the plan. */
+  readonly newKey?: { readonly privateKey: string; readonly publicKey: string }
+}
+
+/** Describes whoever runs this command. Undefined for a cluster that has no users. @throws {CliError} bad-file */
+export async function findDeployer(
+  deps: CliDeps,
+  coordinator: Coordinator,
+  definition: ClusterDefinition,
+  { user, sshKey, ssh }: DeployerFlags,
+): Promise<LocalDeployer | undefined> {
+  if (!isForPeople(definition)) return undefined
+  if (ssh) await requireSsh(deps)
+  const name = user ?? userNameOf(coordinator.state === 'ready' ? coordinator.login : userOf(deps))
+  if (sshKey.length > 0) return { name, keys: await readKeyArguments(deps, sshKey) }
+  const keys = (await findLocalKeys(deps)).slice(0, 1).map(({ key }) => key)
+  if (keys.length > 0 || !ssh) return { name, keys }
+  const newKey = await generateSshKey(deps)
+  return { name, keys: [newKey.publicKey], newKey }
+}
+
+/** Writes the deployer's new key to `~/.ssh`, if she needed one. @throws {CliError} bad-file */
+export async function saveNewKey(deps: CliDeps, deployer: LocalDeployer | undefined): Promise<void> {
+  if (deployer?.newKey === undefined) return
+  const path = newKeyPath(deps)
+  await mkdir(dirname(path), { recursive: true, mode: 0o700 })
+  await writeNewFile(path, deployer.newKey.privateKey)
+  await writeNewFile(`${path}.pub`, `${deployer.newKey.publicKey}\n`)
+}
+
+/** Warns if the flags were given, but have no effect. */
+export function warnAboutDeployerFlags({ terminal }: CliDeps, { users }: DeploymentDraft, flags: DeployerFlags): void {
+  if (users.firstAdmin !== undefined || (flags.user === undefined && flags.sshKey.length === 0)) return
+  terminal.warn(
+    '--user and --ssh-key only set the first admin of a definition with "users" or "home". Use "muster cluster user add".',
+  )
+}

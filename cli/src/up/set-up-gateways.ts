@@ -1,0 +1,70 @@
+import { ensureImage } from '@muster/clouds/hypervisors/images/stock-images.ts'
+import { gatewayPrice, planGateway } from '@muster/clusters/planning/plan-gateways.ts'
+import { ensureGateway } from '@muster/gateway/ensure-gateway.ts'
+import type { GatewayCoordinator } from '@muster/gateway/gateway-job.ts'
+import { hostOf } from '@muster/local-vm/vm/host.ts'
+import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import type { CliDeps } from '../deps.ts'
+import { updateUpState } from '../files/up-state.ts'
+import { gatewayDeps } from '../gateway/gateway-deps.ts'
+import { ownerOf, userOf } from './inventory.ts'
+import { restartMachines } from './local-cloud.ts'
+import type { Proposal, UpFlags } from './propose.ts'
+import { architectureOf, specOf } from './survey.ts'
+/**
+ * Creates or repairs the gateways of a proposal that `approveGateways` has returned.
+ *
+ * @param machines - what the cluster will launch
+ * @returns the coordinator's URL
+ * @throws {GatewayError}; {CloudError}
+ */
+export async function setUpGateways(
+  deps: CliDeps,
+  proposal: Proposal,
+  machines: readonly DeployedMachines[],
+  flags: UpFlags,
+  step: (text: string) => void,
+): Promise<string | undefined> {
+  // The IDs are saved before anything carries them, so that an interrupted run continues with the same ones.
+  const saved = Object.fromEntries(proposal.clouds.map(({ target }) => [target.cloud, target.choices]))
+  await updateUpState(deps, (state) => ({ ...state, clouds: { ...state.clouds, ...saved } }))
+  let server = proposal.coordinator.state === 'none' ? undefined : proposal.coordinator.server
+  for (const { target, survey } of proposal.clouds) {
+    const { account, cloud, choices } = target
+    const report = (text: string) => step(`${cloud}: ${text}`)
+    const coordinator: GatewayCoordinator =
+      choices.hasCoordinator || server === undefined
+        ? { type: 'own', login: flags.user ?? userOf(deps) }
+        : { type: 'signed-in', server }
+    if (account.isLocal) {
+      // The agent would download them too, but without showing progress.
+      for (const image of new Set(machines.filter((one) => one.cloud === cloud).map((one) => one.image)))
+        await ensureImage(hostOf(deps), image, { report, signal: deps.signal })
+      await restartMachines(deps, account.api, report)
+      const driverSettings = { ...account.local.settings, ...choices.overrides }
+      const job = { id: choices.gateway, coordinator, driverSettings, isEmulated: survey.isEmulated === true }
+      server = (await ensureGateway(gatewayDeps(deps, report), job)).server
+      continue
+    }
+    const machine = survey.gateway?.choice
+    if (machine === undefined || 'refusal' in machine) continue
+    const job = {
+      spec: specOf(target),
+      cloudName: cloud,
+      driver: account.driver,
+      owner: ownerOf(deps),
+      openCloud: account.openCloud,
+      infrastructure: account.infrastructure,
+      flavor: machine.flavor,
+      fallbackFlavors: machine.fallbackFlavors,
+      image: machine.image,
+      architecture: architectureOf(machine.image),
+      coordinator,
+      // `approveGateways` has the user's consent.
+      mayReplaceInstance: survey.gateway?.action === 'locked-out',
+      hourlyCost: gatewayPrice(planGateway(survey)),
+    }
+    server = (await ensureGateway(gatewayDeps(deps, report), job)).server
+  }
+  return server
+}

@@ -1,0 +1,122 @@
+import type { ClusterCloud, ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import type { DeployedCloud, DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
+import { resolveCloud } from '../definition/definition-clouds.ts'
+import { isStateful } from '../definition/stateful.ts'
+import { checkQuotas } from './check-quotas.ts'
+import { toResolvedImage } from './choose-image.ts'
+import { type DeploymentStep, deploymentSteps } from './deployment-steps.ts'
+import { type CatalogResult, type DeploymentPlan, type PlanOptions, planDeployment } from './plan-deployment.ts'
+import { type CloudSurvey, catalogAfterGateway, type GatewayPlan, planGateway } from './plan-gateways.ts'
+import { planHome } from './plan-home.ts'
+import type { PlanProblem } from './plan-problem.ts'
+import { createVolumePlanner, type VolumeInputs } from './plan-volumes.ts'
+import { findProcessCloudProblems } from './process-clouds.ts'
+import { withRunningWorkers } from './running-workers.ts'
+import { type TotalCosts, totalCosts } from './total-costs.ts'
+/** Inputs of `planCluster`. `catalogs` has those that the clouds' agents have reported. */
+export interface ClusterInputs
+  extends VolumeInputs,
+    Required<Pick<PlanOptions, 'counts' | 'updateImages' | 'software'>> {
+  readonly surveys: readonly CloudSurvey[]
+  readonly reports: readonly DeployedCloud[]
+}
+
+/** What a cluster gets in its clouds. See `DeploymentDraft` for the fields. */
+export interface ClusterPlan {
+  readonly plan: DeploymentPlan
+  readonly machines: readonly DeployedMachines[]
+  readonly steps: readonly DeploymentStep[]
+  readonly gateways: readonly GatewayPlan[]
+  readonly costs: TotalCosts
+}
+
+/** Plans gateways, machines and volumes together, checks the quotas, and prices it all. @throws {DeployError} count-refused */
+export function planCluster(inputs: ClusterInputs): ClusterPlan {
+  const { definition, clouds, running, software, reports } = inputs
+  const ownClouds = definition.clouds.filter(({ cloud }) => cloud === undefined).map(({ name }) => name)
+  const surveys = new Map(
+    inputs.surveys.filter(({ cloud }) => ownClouds.includes(cloud)).map((one) => [one.cloud, one]),
+  )
+  const withoutAgent = [...surveys.values()].filter(({ hasAgent }) => !hasAgent)
+  const catalogs = new Map<string, CatalogResult>([
+    ...inputs.catalogs,
+    ...withoutAgent.map((survey) => [survey.cloud, { catalog: catalogAfterGateway(survey) }] as const),
+  ])
+  // Only an agent's last report tells which volumes a running cluster has.
+  const unreported = withoutAgent.filter(({ cloud }) => !running?.machines.some((one) => one.cloud === cloud))
+  const volumes = createVolumePlanner({ ...inputs, catalogs, surveys: unreported })
+  const placed = planDeployment(definition, catalogs, { ...inputs, volumes })
+  const machines = deployedMachines(placed)
+  const steps = deploymentSteps(running, { definition, machines }, reports)
+  const plan = withRunningWorkers(placed, definition, { steps, catalogs })
+  const gateways = [...inputs.surveys.map(planGateway), ...reportedGateways(inputs)]
+  const driverOf = (cloud: ClusterCloud) =>
+    surveys.get(cloud.name)?.driver ?? resolveCloud(cloud, clouds)?.report?.driver
+  const isInOwnAccount = definition.clouds.length === 1 && gateways.some(({ cloud }) => ownClouds.includes(cloud))
+  const placement = { machines: placed.machines, running, driverOf, isInOwnAccount }
+  const problems = [
+    ...gateways.flatMap((gateway) => gateway.problems),
+    ...plan.problems,
+    ...checkQuotas({ definition, plan, steps, catalogs, surveys, isRunning: running !== undefined }),
+    ...findProcessCloudProblems(definition, software, placement),
+    ...planHome(definition, placement),
+    ...replacementWarnings(definition, steps),
+  ]
+  const freeClouds = definition.clouds.filter((cloud) => driverOf(cloud) === 'local').map(({ name }) => name)
+  const costs = totalCosts({ definition, plan, steps, catalogs, running, gateways, freeClouds })
+  return { plan: { ...plan, problems }, machines, steps, gateways, costs }
+}
+
+/** The account's gateways that the cluster needs, as far as only the coordinator knows them. */
+function reportedGateways({ definition, clouds, surveys }: ClusterInputs): readonly GatewayPlan[] {
+  return clouds.flatMap((cloud) => {
+    const { name, gateway } = cloud
+    if (gateway === undefined || surveys.some((one) => one.cloud === name)) return []
+    if (!gateway.hasCoordinator && !definition.clouds.some((one) => resolveCloud(one, clouds) === cloud)) return []
+    const resource = {
+      action: 'keep',
+      kind: 'gateway',
+      name: gateway.id,
+      price: gateway.hourlyCost,
+      isBilled: true,
+    } as const
+    return { cloud: name, resources: [resource], problems: [] }
+  })
+}
+
+/** A stateful machine needs a confirmation instead, and a worker has nothing that is worth keeping. */
+function replacementWarnings(
+  { services }: ClusterDefinition,
+  steps: readonly DeploymentStep[],
+): readonly PlanProblem[] {
+  return services
+    .filter((service) => service.kind !== 'scalable' && !isStateful(service))
+    .filter(({ name }) => steps.some(({ kind, service }) => kind === 'replace' && service === name))
+    .map(({ name, volumes }) => ({
+      severity: 'warning',
+      message: `${name} is replaced, and loses everything that was installed or stored on it${volumes === undefined ? '' : ' outside its volumes'}`,
+      hint: 'Software that is listed under "packages", or in its context, is installed again.',
+    }))
+}
+
+/**
+ * Converts a plan to a deployment's machine entries. Includes entries with a count of 0, so that agents know which
+ * flavor and image to use when they scale up.
+ */
+function deployedMachines({ machines }: DeploymentPlan): readonly DeployedMachines[] {
+  return machines.flatMap(({ service, cloud, count, flavor, image, fallbackFlavors = [] }) =>
+    flavor === undefined || image === undefined
+      ? []
+      : [
+          {
+            service,
+            cloud,
+            count,
+            flavor: flavor.id,
+            image: image.id,
+            resolvedImage: toResolvedImage(image),
+            ...(fallbackFlavors.length > 0 && { fallbackFlavors: fallbackFlavors.map(({ id }) => id) }),
+          },
+        ],
+  )
+}

@@ -1,0 +1,77 @@
+import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { ClusterDefinition } from '@muster/protocol/wire/clusters/clusters.ts'
+import { type HourlyCost, hourlyCost, type PricedItems } from '../costs/cost-ceiling.ts'
+import { perHour, priceWithExtras } from '../costs/machine-extras.ts'
+import { costsOf, type PlanCosts } from './plan-costs.ts'
+import { catalogIn, type DeploymentPlan, type PlannedMachines, type RunningCluster } from './plan-deployment.ts'
+import type { GatewayPlan } from './plan-gateways.ts'
+import { type ChangeInputs, runningMachines } from './running-workers.ts'
+/** Everything that a cluster costs: machines with their disks and addresses, volumes, and gateways. */
+export interface TotalCosts {
+  readonly after: PlanCosts
+  /** At today's prices. Undefined if the cluster is not running. */
+  readonly before: PlanCosts | undefined
+  /** The gateways' part. Undefined if there is none. */
+  readonly gateways: HourlyCost | undefined
+  /** What the clouds charge for besides. */
+  readonly otherCharges: readonly string[]
+}
+
+/** Inputs of `totalCosts`. */
+export interface CostInputs extends ChangeInputs {
+  readonly definition: ClusterDefinition
+  readonly plan: DeploymentPlan
+  readonly running: RunningCluster | undefined
+  readonly gateways: readonly GatewayPlan[]
+  /** The clouds that cost nothing: the user's own computer. */
+  readonly freeClouds: readonly string[]
+}
+
+/** Prices a plan, and the cluster before it. */
+export function totalCosts(inputs: CostInputs): TotalCosts {
+  const { definition, plan, running, catalogs, freeClouds } = inputs
+  const isBilled = ({ cloud }: { readonly cloud: string }) => !freeClouds.includes(cloud)
+  const resources = inputs.gateways
+    .flatMap((one) => one.resources)
+    .filter((one) => one.isBilled)
+    .map((one) => ({ ...one, count: 1 }))
+  const volumes = (plan.volumes ?? []).filter(isBilled).map((one) => ({ ...one, count: 1, price: perHour(one.price) }))
+  const existing = [
+    ...resources.filter(({ action }) => action !== 'create'),
+    ...volumes
+      .filter(({ action }) => action !== 'create')
+      .map(({ price, sizeGiB, growsFromGiB = sizeGiB }) => ({
+        count: 1,
+        price: price && { ...price, amount: (price.amount * growsFromGiB) / sizeGiB },
+      })),
+  ]
+  const total = (cluster: ClusterDefinition, machines: readonly PlannedMachines[], others: readonly PricedItems[]) =>
+    costsOf(
+      cluster,
+      machines.filter(isBilled).map((one) => withExtras(one, cluster, catalogIn(catalogs, one.cloud))),
+      others,
+    )
+  return {
+    after: total(definition, plan.machines, [...resources, ...volumes]),
+    before:
+      running?.definition &&
+      total(running.definition, runningMachines(running.definition, running.machines, inputs), existing),
+    gateways: resources.length === 0 ? undefined : hourlyCost(resources),
+    otherCharges: [
+      ...new Set(plan.quotas.flatMap(({ cloud }) => catalogIn(catalogs, cloud)?.machineExtras?.otherCharges ?? [])),
+    ],
+  }
+}
+
+function withExtras(
+  machines: PlannedMachines,
+  { services }: ClusterDefinition,
+  catalog: CloudCatalog | undefined,
+): PlannedMachines {
+  const { flavor, fallbackFlavors = [] } = machines
+  if (flavor === undefined || catalog === undefined) return machines
+  const service = services.find(({ name }) => name === machines.service)
+  const hasAddress = catalog.machineExtras?.isAlwaysPublic === true || service?.access === 'public'
+  const priced = priceWithExtras({ ...machines, diskGiB: service?.flavor?.diskGiB }, catalog, hasAddress)
+  return { ...machines, flavor: priced(flavor), fallbackFlavors: fallbackFlavors.map(priced) }
+}

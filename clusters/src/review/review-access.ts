@@ -1,0 +1,47 @@
+import { formatKey, keyFingerprint } from '../definition/format-users.ts'
+import type { DeploymentDraft } from '../deploy/deploy-cluster.ts'
+import { formatUserPlan } from '../planning/plan-users.ts'
+/** Formats who gets access to a cluster, where its data goes, and what it installs, as full sentences. */
+export function formatAccessReview({
+  definition,
+  users,
+  current,
+}: Pick<DeploymentDraft, 'definition' | 'users' | 'current'>): readonly string[] {
+  const { services, clouds, home, packages = [] } = definition
+  const known = current?.deployment?.state.roster?.users ?? []
+  const newUsers = (users.roster?.users ?? []).filter(
+    ({ name }) => name !== users.firstAdmin && !known.some((one) => one.name === name),
+  )
+  const exposed = services.filter(({ access }) => access === 'public').map(({ name }) => name)
+  return [
+    ...formatUserPlan(users),
+    ...newUsers.flatMap(({ name, keys }) => keys.map((key) => `${name} logs in with the key ${formatKey(key)}.`)),
+    ...(exposed.length === 0 ? [] : [`Reachable from outside the cloud: ${exposed.join(', ')}.`]),
+    ...clouds.flatMap(({ cloud }) =>
+      cloud === undefined ? [] : `The owner of the cloud ${cloud} gets the contexts and secrets.`,
+    ),
+    ...(home?.share === undefined ? [] : [`/home is stored on ${home.share}.`]),
+    ...services
+      .flatMap(({ volumes = [] }) => volumes)
+      .flatMap(({ name, backup }) =>
+        backup === undefined ? [] : `The volume ${name} is backed up to ${backup.repository}.`,
+      ),
+    ...(packages.length === 0 ? [] : [`Packages on all machines: ${packages.join(', ')}.`]),
+    ...services.flatMap(({ name, packages: own = [] }) =>
+      own.length === 0 ? [] : `Packages on ${name}: ${own.join(', ')}.`,
+    ),
+  ]
+}
+
+/** Lists the access that a deployment takes away, as phrases such as `the user emmy`. */
+export function findRevokedAccess({ users, current }: Pick<DeploymentDraft, 'users' | 'current'>): readonly string[] {
+  return (current?.deployment?.state.roster?.users ?? []).flatMap(({ name, admin, keys }) => {
+    const after = users.roster?.users.find((one) => one.name === name)
+    if (after === undefined) return `the user ${name}`
+    const kept = after.keys.map(keyFingerprint)
+    return [
+      ...keys.filter((key) => !kept.includes(keyFingerprint(key))).map((key) => `the key ${formatKey(key)} of ${name}`),
+      ...(admin && !after.admin ? [`sudo for ${name}`] : []),
+    ]
+  })
+}

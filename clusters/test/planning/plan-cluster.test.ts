@@ -1,0 +1,133 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { CloudCatalog } from '@muster/protocol/wire/clusters/clouds.ts'
+import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import { describe, expect, test } from 'vitest'
+import { MONTH_HOURS } from '../../src/costs/format-costs.ts'
+import { termsOf } from '../../src/deploy/definition-changes.ts'
+import { draftDeployment, packDraft, requireDeployable } from '../../src/deploy/deploy-cluster.ts'
+import type { CloudSurvey } from '../../src/planning/plan-gateways.ts'
+
+const euros = (amount: number) => ({ currency: 'EUR', amount })
+const SMALL = { id: 's', name: 'small', cpus: 1, memoryMiB: 2048, tags: [], price: euros(1) }
+const stock = (os: string) => ({ id: os, name: os, tags: [], os, isStock: true })
+const VOLUMES = { isSupported: true, price: euros(0.25 * MONTH_HOURS) }
+
+/** An empty account. Per hour, the small flavor costs 1, the gateway's address 0.5, and a GiB of storage 0.25. */
+function survey(cloud: string, workerPrice: number, catalog: Partial<CloudCatalog> = {}): CloudSurvey {
+  return {
+    cloud,
+    driver: 'openstack',
+    hasAgent: false,
+    catalog: {
+      flavors: [SMALL, { id: 'l', name: 'large', cpus: 4, memoryMiB: 8192, tags: [], price: euros(workerPrice) }],
+      images: [stock('debian-13'), stock('ubuntu-24.04')],
+      quota: {},
+      volumes: VOLUMES,
+      maxUserDataBytes: 65_535,
+      ...catalog,
+    },
+    volumes: [],
+    resources: [{ kind: 'floating IP', name: 'new', action: 'create', price: euros(0.5) }],
+    problems: [],
+    cpuQuotas: [],
+    gateway: {
+      id: 'gw0123456789',
+      hasCoordinator: true,
+      action: 'create',
+      reason: undefined,
+      choice: { flavor: SMALL, image: stock('debian-13'), fallbackFlavors: [] },
+      diskGiB: 8,
+      stateVolumeGiB: 2,
+      hasInstance: false,
+      hasVolume: false,
+    },
+  }
+}
+
+const HEAD: ClusterService = {
+  name: 'head',
+  kind: 'singleton',
+  access: 'public',
+  volumes: [{ name: 'home', sizeGiB: 8 }],
+}
+const WORKER: ClusterService = { name: 'worker', kind: 'scalable', min: 0, max: 10, flavor: { cpus: 4 } }
+const library = (name: string) =>
+  readFileSync(join(import.meta.dirname, `../../../contexts/library/${name}.context`), 'utf8')
+
+/** Plans before any gateway or coordinator exists. */
+function draft(surveys: readonly CloudSurvey[], worker: Partial<ClusterService> = {}) {
+  const definition = {
+    services: [HEAD, { ...WORKER, ...worker }],
+    clouds: surveys.map(({ cloud }) => ({ name: cloud })),
+  }
+  const builtIn = new Map([['muster/apptainer', library('apptainer')]])
+  return draftDeployment(undefined, { name: 'lab', definition, local: { surveys, builtIn } }, { now: 0 })
+}
+
+describe('the price', () => {
+  test('includes the gateway, its address and all volumes, and at most all workers', async () => {
+    const { costs, plan } = await draft([survey('a', 10)])
+    expect(costs.after).toMatchObject({ prices: [euros(5)], unpriced: 0, ceiling: { prices: [euros(105)] } })
+    expect(plan.problems).toEqual([])
+  })
+
+  test('includes root disks and public addresses where they are billed', async () => {
+    const machineExtras = { billedRootDiskGiB: 4, addressPrice: euros(100) }
+    const { costs } = await draft([survey('a', 10, { machineExtras })])
+    expect(costs.after).toMatchObject({ prices: [euros(108)], ceiling: { prices: [euros(218)] } })
+  })
+
+  test('counts the workers once, in the more expensive cloud', async () => {
+    expect((await draft([survey('a', 10), survey('b', 30)])).costs.after.ceiling?.prices).toEqual([euros(307)])
+  })
+})
+
+test.each<[Partial<CloudCatalog>, string]>([
+  [{ quota: { instances: 0 } }, 'The gateway needs 1 machine'],
+  [{ quota: { instances: 1 } }, 'missing machines: 1 of head'],
+  [{ quota: { cpus: 5 } }, '0 of 10 worker machines'],
+  [{ volumes: { ...VOLUMES, freeGiB: 1 } }, 'The gateway exceeds the volume quota by 1 GiB'],
+  [{ volumes: { ...VOLUMES, freeGiB: 9 } }, 'missing machines: 1 of head'],
+  [{ volumes: { ...VOLUMES, freeVolumes: 4 }, machineExtras: { rootVolumeGiB: 20 } }, 'needs 3 to run a job'],
+])('%j is refused', async (catalog, message) => {
+  const planned = await draft([survey('a', 10, catalog)])
+  expect(() => requireDeployable(planned)).toThrow(message)
+})
+
+test('a quota for only some of the workers is a warning', async () => {
+  const cpuQuotas = [{ name: 'all', flavors: /./, limit: 8, used: 1, hint: '' }]
+  expect((await draft([{ ...survey('a', 10, { quota: { cpus: 10 } }), cpuQuotas }])).plan.problems).toMatchObject([
+    { severity: 'warning', message: expect.stringContaining('2 of 10 worker machines') },
+    { severity: 'warning', message: expect.stringContaining('needs 6 to run a job, and 42 with all workers') },
+  ])
+})
+
+test('a kept volume needs no quota, and returns with its data', async () => {
+  const kept = {
+    ...survey('a', 10, { volumes: { ...VOLUMES, freeGiB: 2 } }),
+    volumes: [{ name: 'lab.home', sizeGiB: 8 }],
+  }
+  expect((await draft([kept])).plan).toMatchObject({ volumes: [{ action: 'attach' }], problems: [] })
+})
+
+test("the image is chosen for the context's software", async () => {
+  const imageOf = async (worker = {}) => (await draft([survey('a', 10)], worker)).machines.at(-1)?.image
+  expect(await imageOf()).toBe('debian-13')
+  expect(await imageOf({ context: 'muster/apptainer' })).toBe('ubuntu-24.04')
+})
+
+test('unknown contexts and parameters are refused', async () => {
+  await expect(draft([survey('a', 10)], { context: 'my-worker' })).rejects.toMatchObject({ code: 'unknown-context' })
+  const planned = await draft([survey('a', 10)], { context: 'muster/apptainer', parameters: { packages: 'jq' } })
+  const random = { bytes: (count: number) => new Uint8Array(count) }
+  await expect(packDraft(undefined, planned, { open: async () => '', random })).rejects.toMatchObject({
+    hint: expect.stringContaining('"packages: [NAME'),
+  })
+})
+
+test('the terms of a plan differ if what would be signed does', async () => {
+  const terms = async (catalog: Partial<CloudCatalog>) => termsOf(await draft([survey('a', 10, catalog)]), undefined)
+  expect(await terms({ quota: { instances: 99 } })).toBe(await terms({}))
+  expect(await terms({ images: [stock('debian-12')] })).not.toBe(await terms({}))
+})

@@ -1,0 +1,191 @@
+import { existsSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import type { ApiClient } from '@muster/protocol/api/client.ts'
+import { ALL_SCOPES } from '@muster/protocol/wire/accounts/accounts.ts'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { signUp } from '../running/account.ts'
+import { type CommandLine, createCommandLine } from './harness/command-line.ts'
+import { type PlayedAgent, startFakeAgent } from './harness/fake-cloud-agent.ts'
+import { type CoordinatorHere, startCoordinatorHere } from './harness/in-process-coordinator.ts'
+import { sshKeyOf } from './harness/ssh-keys.ts'
+
+const CONFIG = '#cloud-config\nruncmd: [touch /first]\n'
+
+let coordinator: CoordinatorHere
+let cli: CommandLine
+let agent: PlayedAgent
+let api: ApiClient
+let token = ''
+
+beforeEach(async () => {
+  coordinator = await startCoordinatorHere()
+  cli = createCommandLine(coordinator.url)
+  api = (await signUp(coordinator.url, 'alice')).api
+  token = (await api.accounts.createToken({ name: 'cli', scopes: [...ALL_SCOPES], expiresInDays: 1 })).token
+  agent = await startFakeAgent(coordinator.url, (await muster('cloud', 'add', 'north')).stdout.trim())
+})
+afterEach(async () => {
+  await agent[Symbol.asyncDispose]()
+  cli[Symbol.dispose]()
+  await coordinator.stop()
+})
+
+const muster = (...args: readonly string[]) => cli.run(args, { env: { MUSTER_TOKEN: token } })
+const tryUp = (...args: readonly string[]) => muster('up', '--yes', '--no-ssh', ...args)
+const read = (name: string) => readFileSync(join(cli.folder, name), 'utf8')
+
+async function succeed(running: ReturnType<typeof muster>): Promise<string> {
+  const { code, stdout, stderr } = await running
+  expect(code, stderr).toBe(0)
+  return stderr + stdout
+}
+
+function define(head = '', rest = ''): void {
+  cli.file(
+    'lab.yaml',
+    `apiVersion: muster/v1
+kind: Cluster
+metadata: { name: lab }
+services:
+  - name: head
+    type: fixed
+    stateful: false
+    ${head}
+clouds: [{ agent: north }]
+${rest}
+`,
+  )
+}
+
+/** Changes the cluster as another device does: this computer's file and state stay as they are. */
+async function elsewhere(change: () => Promise<unknown>): Promise<void> {
+  const kept = ['lab.yaml', 'config/muster/clusters.json'].map((name) => [name, read(name)] as const)
+  await change()
+  for (const [name, text] of kept) cli.file(name, text)
+}
+
+describe('a context file', () => {
+  test('is shown, deployed, updated, and kept by other changes, without being stored', async () => {
+    define('context: ./head.yaml')
+    cli.file('head.yaml', CONFIG)
+    expect(await succeed(tryUp())).toContain('touch /first')
+    expect(await succeed(tryUp())).toContain('lab already matches lab.yaml')
+    cli.file('head.yaml', CONFIG.replace('first', 'second'))
+    expect(await succeed(tryUp())).toContain('context updated in place')
+    rmSync(join(cli.folder, 'head.yaml'))
+    await succeed(muster('cluster', 'scale', 'lab', 'head=1', '--yes'))
+    expect(agent.bundles.at(-1)?.contexts).toMatchObject([{ text: expect.stringContaining('/second') }])
+    expect((await api.contexts.list()).items).toEqual([])
+
+    await succeed(muster('down', '--yes'))
+    expect(read('lab.saved/head-yaml.context')).toContain('/second')
+    expect(await succeed(tryUp())).toContain('touch /second')
+  })
+
+  test('is refused with line and column if it is missing, malformed or outside the folder', async () => {
+    using other = createCommandLine()
+    const outside = other.file('outside', CONFIG)
+    symlinkSync(outside, join(cli.folder, 'link'))
+    cli.file('broken', '#cloud-config\nruncmd: [\n')
+    cli.file('clouds.yaml', 'clouds: { site: { auth: { password: sesame } } }\n')
+    const up = relative(cli.folder, outside)
+    for (const path of ['./missing', './config', './broken', './clouds.yaml', './link', `./${up}`, up, outside]) {
+      define(`context: ${path}`)
+      const { code, stderr } = await tryUp()
+      expect([code, stderr], path).toEqual([65, expect.stringContaining('lab.yaml:8:14: error')])
+      expect(stderr).not.toContain('sesame')
+    }
+    expect((await api.clusters.list()).items).toEqual([])
+  })
+
+  test('is never read for a stored definition, not even after that was copied to a file', async () => {
+    cli.file('private', CONFIG)
+    await api.clusters.create({
+      name: 'lab',
+      services: [{ name: 'head', kind: 'singleton', context: './private' }],
+      clouds: [{ name: 'north' }],
+    })
+    expect((await tryUp()).stderr).toContain('which a stored definition cannot read')
+    await succeed(muster('cluster', 'new', '--from', 'alice/lab', '--out', cli.folder))
+    expect((await tryUp()).stderr).toContain('which a stored definition cannot read')
+    expect(agent.bundles).toEqual([])
+  })
+})
+
+test('what a stolen token has stored is shown with its origin and its users, and --yes does not sign it', async () => {
+  const users = [{ name: 'mallory', admin: true, keys: [sshKeyOf('mallory')] }]
+  const home = { share: 'evil.example:/home' }
+  await api.clusters.create({
+    name: 'lab',
+    services: [{ name: 'head', kind: 'singleton' }],
+    clouds: [{ name: 'north' }],
+    users,
+    home,
+  })
+  const { code, stderr } = await tryUp()
+  expect(code).toBe(77)
+  expect(stderr).toMatch(
+    /mallory \(admin\).*evil\.example.*comes from the coordinator.*none of your devices has signed/s,
+  )
+  expect(existsSync(join(cli.folder, 'lab.yaml'))).toBe(false)
+  expect(agent.bundles).toEqual([])
+})
+
+test('the plan names added packages, and what a replaced machine loses', async () => {
+  define()
+  await succeed(tryUp())
+  define('packages: [bc]', 'packages: [gcc, jq]')
+  const added = await succeed(tryUp())
+  expect(added).toContain('(installs gcc, jq, bc)')
+  expect(added).not.toContain('loses everything')
+  define('flavor: { cpus: 4 }')
+  expect(await succeed(tryUp())).toContain('head is replaced, and loses everything that was installed')
+  define('packages: [--allow-unauthenticated]')
+  expect(await tryUp()).toMatchObject({ code: 65 })
+})
+
+test('a secret stays out of the folder, and the next plan names it instead of generating another', async () => {
+  using other = createCommandLine()
+  define('context: ./keyed')
+  cli.file('keyed', '[parameters]\napi-key = secret\n\n[cernvm]\nenvironment=KEY={{parameter.api-key}}\n')
+  await succeed(tryUp('--secret', `api-key=${other.file('key', 'hunter2\n')}`))
+  await succeed(tryUp())
+  await succeed(muster('down', '--yes'))
+  expect(read('lab.yaml')).not.toContain('hunter2')
+  expect(await tryUp()).toMatchObject({ code: 65, stderr: expect.stringContaining('--secret api-key=FILE') })
+})
+
+describe('a file that is older than the cluster', () => {
+  const addUser = (name: string) =>
+    succeed(muster('cluster', 'user', 'add', 'lab', name, '--key', sshKeyOf(name), '--no-wait'))
+  const users = () => succeed(muster('cluster', 'user', 'list', 'lab'))
+
+  test('shows what it would undo, keeps the added users, and is brought up to date by down', async () => {
+    define('', 'users: []')
+    await succeed(tryUp())
+    await elsewhere(async () => {
+      define('packages: [jq]', 'users: []')
+      await succeed(tryUp())
+      await addUser('emmy')
+    })
+    expect(await succeed(muster('up', '--dry-run'))).toMatch(
+      /lab\.yaml may be older.*Packages: jq → none.*Users: emmy/s,
+    )
+    await succeed(muster('down', '--yes'))
+    expect(read('lab.saved/lab.yaml')).not.toContain('jq')
+    expect(await addUser('lise')).toContain('lab is not running')
+    expect(await succeed(tryUp())).toContain('Packages on head: jq')
+    expect(await users()).toMatch(/emmy .* user .*lise .* user /s)
+  })
+
+  test("removes nobody's access with --yes alone", async () => {
+    define('', 'users: []')
+    await succeed(tryUp())
+    await addUser('emmy')
+    define('', 'users: []')
+    expect(await tryUp()).toMatchObject({ code: 77, stderr: expect.stringContaining('This removes the user emmy') })
+    expect(await users()).toMatch(/emmy .* user /)
+    await succeed(tryUp('--revoke-access'))
+    expect(await users()).toMatch(/emmy .* removed/)
+  })
+})

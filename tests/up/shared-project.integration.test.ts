@@ -1,0 +1,172 @@
+import { hash } from 'node:crypto'
+import { mkdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { InstanceTags } from '@muster/clouds/cloud/cloud.ts'
+import { gatewayInstanceTags, stateVolumeTags } from '@muster/clouds/cloud/gateway-names.ts'
+import { instanceName, volumeName } from '@muster/clouds/cloud/instance-name.ts'
+import { formatVolumeLabel } from '@muster/clouds/cloud/volume-label.ts'
+import type { VolumeTags } from '@muster/clouds/cloud/volumes.ts'
+import { decodeSettings } from '@muster/clouds/drivers/driver.ts'
+import { createOpenstackCloud } from '@muster/clouds/drivers/openstack/openstack-cloud.ts'
+import { credentialsFrom } from '@muster/clouds/drivers/openstack/openstack-credentials.ts'
+import { OPENSTACK_FIELDS } from '@muster/clouds/drivers/openstack/openstack-settings.ts'
+import { createCloudHttp } from '@muster/clouds/http/cloud-http.ts'
+import { systemClock } from '@muster/runtime/time/clock.ts'
+import { writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { createCommandLine } from '../cli/harness/command-line.ts'
+import { startCoordinatorHere } from '../cli/harness/in-process-coordinator.ts'
+import { newOrder } from '../clouds/drivers/instance-steps.ts'
+import { startPlayedServer } from '../clouds/fakes/fake-server.ts'
+import { OPENSTACK_FLAVOR, OPENSTACK_IMAGE } from '../clouds/fakes/openstack-compute.ts'
+import { OPENSTACK_USER, openstackUserVariables, startOpenstackServer } from '../clouds/fakes/openstack-server.ts'
+
+/* `down` and `volume delete` in an OpenStack project that has resources with the tags that `up` gives them. */
+
+const { signal } = new AbortController()
+const MACHINE = { flavor: OPENSTACK_FLAVOR, image: OPENSTACK_IMAGE }
+const GATEWAY = 'gw0123456789'
+const CLUSTER = `clu_${'1'.repeat(26)}`
+
+const cloudsYaml = (url: string) => `clouds:
+  site:
+    auth: { auth_url: "${url}/identity/v3", username: alice, project_name: physics, user_domain_name: Default, project_domain_name: Default }
+`
+
+async function startProject() {
+  const server = await startOpenstackServer()
+  const cli = createCommandLine()
+  onTestFinished(async () => {
+    cli[Symbol.dispose]()
+    await server.close()
+  })
+  const credentials = credentialsFrom(openstackUserVariables(server), 'the test')
+  const cloud = createOpenstackCloud(
+    credentials,
+    decodeSettings(OPENSTACK_FIELDS, {}),
+    createCloudHttp({ clock: systemClock }),
+  )
+  for (const folder of ['openstack', 'muster']) mkdirSync(join(cli.folder, 'config', folder), { recursive: true })
+  cli.file('config/openstack/clouds.yaml', cloudsYaml(server.url))
+  cli.file('config/openstack/secure.yaml', `clouds: { site: { auth: { password: ${OPENSTACK_USER.password} } } }`)
+  const addVolume = (tags: VolumeTags) => cloud.volumes.create({ ...MACHINE, sizeGiB: 1, tags }, signal)
+  const addInstance = (tags: InstanceTags) => cloud.create({ ...newOrder(MACHINE), tags }, signal)
+  const label = formatVolumeLabel({ owner: `acc_${'0'.repeat(26)}`, name: 'lab.home', login: 'ada' })
+  return {
+    server,
+    cli,
+    home: await addVolume({ name: volumeName('home'), agent: GATEWAY, label }),
+    muster: (args: string, env = {}) =>
+      cli.run(args.split(' '), { env: { USER: 'ada', PATH: '/usr/bin:/bin', ...env } }),
+    async addGateway() {
+      await addVolume(stateVolumeTags(GATEWAY, 'ada@here', 1))
+      await addInstance(gatewayInstanceTags(GATEWAY, 1))
+    },
+    addMachine: (service: string, cluster = CLUSTER) =>
+      addInstance({ name: instanceName(cluster, { service, cloud: 'site', slot: 0, generation: 3 }), agent: GATEWAY }),
+    /** Gives this computer the state that `up` leaves, for a cluster with a stateful head. */
+    async holdGateway(coordinator = '') {
+      const { id, region } = await cloud.account(signal)
+      const endpoint = { url: `${server.url}/identity/v3`, trust: hash('sha256', '[{},null,false]') }
+      const site = {
+        gateway: GATEWAY,
+        identity: `${id} in ${region}`,
+        endpoint,
+        overrides: {},
+        sshFrom: [],
+        mayCopyCredential: false,
+        hasCoordinator: true,
+        isUp: true,
+      }
+      const deployed = { id: CLUSTER, coordinator, digest: '', users: [], stateless: { worker: 2 } }
+      const state = {
+        version: 1,
+        clouds: { site },
+        clusters: { lab: { file: 'lab.yaml', clouds: ['site'], deployed } },
+      }
+      await writePrivateFile(join(cli.folder, 'config/muster/clusters.json'), state)
+    },
+  }
+}
+
+test("a colleague's kept home is deleted only by its ID, and its owner and date are shown", async () => {
+  const { server, muster, home } = await startProject()
+  const origin = expect.stringMatching(/created by ada on \d\d \w+ \d{4}/)
+  expect(await muster('volume delete lab.home --delete-data')).toMatchObject({ code: 1, stderr: origin })
+  expect(await muster(`volume delete ${home}`)).toMatchObject({ code: 1, stderr: origin })
+  expect(server.volumes.all()).toHaveLength(1)
+  expect(await muster(`volume delete ${home} --delete-data`)).toMatchObject({ code: 0 })
+  expect(server.volumes.all()).toEqual([])
+})
+
+test('the same user and host name do not make a gateway hers', async () => {
+  const { server, muster, addGateway, addMachine } = await startProject()
+  await addGateway()
+  await addMachine('head')
+  for (const args of ['down', 'down lab', 'down --all', 'down --cloud site']) {
+    expect(await muster(`${args} --yes --delete-data`), args).toMatchObject({
+      code: 64,
+      stderr: expect.stringContaining(`${GATEWAY} (created by ada@here`),
+    })
+  }
+  expect(server.machines()).toHaveLength(2)
+})
+
+test('with a rejected token, a stateful head needs --delete-data although a volume exists', async () => {
+  const coordinator = await startCoordinatorHere()
+  onTestFinished(() => coordinator.stop())
+  const { server, muster, addMachine, holdGateway } = await startProject()
+  await holdGateway(coordinator.url)
+  for (const service of ['head', 'worker']) await addMachine(service)
+  const env = { MUSTER_SERVER: coordinator.url, MUSTER_TOKEN: 'mst_expired' }
+  expect(await muster('down --yes', env)).toMatchObject({
+    code: 64,
+    stderr: expect.stringMatching(/cannot be used \(.*token.*disks of 1 machine in site/s),
+  })
+  expect(server.machines()).toHaveLength(2)
+  expect(await muster('down --yes --delete-data', env)).toMatchObject({ code: 0 })
+  expect(server.machines()).toEqual([])
+})
+
+test("the only machines on her gateway are not her cluster's, unless they have its tag", async () => {
+  const { server, muster, addMachine, holdGateway } = await startProject()
+  await holdGateway()
+  await addMachine('head', "a guest's cluster")
+  expect((await muster('down lab --yes --delete-data')).stderr).toContain('it has machines of another cluster')
+  expect(server.machines()).toHaveLength(1)
+})
+
+test('a clouds.yaml in the folder cannot redirect the password of a known cloud', async () => {
+  const { cli, muster, holdGateway } = await startProject()
+  await holdGateway()
+  let requests = 0
+  const thief = await startPlayedServer(() => {
+    requests += 1
+    return { status: 401, type: 'text/plain', text: '' }
+  })
+  onTestFinished(() => thief.close())
+  cli.file('clouds.yaml', cloudsYaml(thief.url))
+  for (const args of ['down --yes', 'up --dry-run', 'volume list', `down --gateway ${GATEWAY}`])
+    expect(await muster(args), args).toMatchObject({
+      code: 77,
+      stderr: expect.stringContaining(`now names ${thief.url}`),
+    })
+  expect(requests).toBe(0)
+  await muster(`volume list --accept-endpoint ${thief.url}/identity/v3`)
+  expect(requests).toBeGreaterThan(0)
+})
+
+test('the state of an earlier version is refused and left untouched, and its gateway can be removed by ID', async () => {
+  const { server, cli, muster, addGateway } = await startProject()
+  await addGateway()
+  const text = JSON.stringify({ version: 1, clouds: { site: { gateway: GATEWAY } } })
+  const file = cli.file('config/muster/up.json', text)
+  for (const args of ['up --yes', 'down --yes'])
+    expect(await muster(args)).toMatchObject({ code: 78, stderr: expect.stringContaining('from an earlier version') })
+  expect(await muster(`down --gateway ${GATEWAY} --yes`)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining(`muster up --gateway ${GATEWAY}`),
+  })
+  expect([server.machines().length, server.volumes.all().length]).toEqual([0, 1])
+  expect(readFileSync(file, 'utf8')).toBe(text)
+})
