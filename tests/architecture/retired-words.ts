@@ -45,7 +45,6 @@ const EXCEPTIONS: readonly Exception[] = [
     path: /^(cli\/src\/terminal\/terminal|cloud-agent\/src\/commands\/read-token)/,
     reason: "a method of Node's readline",
   },
-  { name: /^\d{4}-/, path: /^coordinator\/src\/store\/migrations\//, reason: 'stores record migrations by name' },
   { name: /^IconQuestionMark$/, path: /^coordinator\/web/, reason: 'an icon from Tabler' },
   { name: /answer|question/i, path: /^vm-agent\/(src|test)\/cluster\/dns/, reason: 'sections of a DNS message' },
   { name: /^wantedBy$|^wantsLink$/, path: /^vm-agent\//, reason: 'WantedBy= and .wants/ of systemd' },

@@ -21,10 +21,10 @@ import { ListedMachine, listMachines } from '../control/machine-list.ts'
 import { agentTagOf, requireEnrollment } from '../enrollment/enrollment.ts'
 import { openJournal } from '../journal/journal.ts'
 import { JournalError } from '../journal/journal-error.ts'
+import { JOURNAL_FILE } from '../journal/state-format.ts'
 import type { AgentIo } from './agent-io.ts'
 import { withAgentOptions } from './agent-options.ts'
 import { requestAgent } from './request-agent.ts'
-import { JOURNAL_FILE } from './run.ts'
 import { runCommand } from './run-command.ts'
 
 interface InstancesFlags extends AgentFlags {

@@ -9,14 +9,13 @@ import { type AgentFlags, cloudFolder, loadAgentSettings, requireDriver } from '
 import { requireAgentKeys } from '../enrollment/agent-keys.ts'
 import { requireEnrollment } from '../enrollment/enrollment.ts'
 import { openJournal } from '../journal/journal.ts'
+import { JOURNAL_FILE } from '../journal/state-format.ts'
 import { type HostHooks, openHost } from '../mesh/open-host.ts'
 import type { AgentIo } from './agent-io.ts'
 import { withAgentOptions } from './agent-options.ts'
 import { openApi } from './open-api.ts'
 import { runCommand } from './run-command.ts'
 
-/** File name of the journal in a cloud's folder. */
-export const JOURNAL_FILE = 'journal.db'
 /**
  * How long to wait for the journal lock. `instances` takes it briefly when no agent is running, which can be slow on a
  * busy host.

@@ -22,6 +22,7 @@ import {
 } from '@muster/runtime/config/config.ts'
 import { ConfigError } from '@muster/runtime/config/config-error.ts'
 import type { PriceTable } from '../catalog/catalog-poller.ts'
+import { refuseOldState } from '../journal/state-format.ts'
 import { type CloudLimits, DEFAULT_LIMITS } from '../lifecycle/limits.ts'
 import { DEFAULT_LIVENESS_TIMEOUT_MS } from '../lifecycle/liveness.ts'
 import {
@@ -169,11 +170,14 @@ const FIELDS = {
  * Loads the configuration file and applies command-line overrides.
  *
  * @throws {ConfigError} unreadable - the given file cannot be read; invalid - a bad value or unknown key; missing
+ * @throws {JournalError} older - checked here, so that no command touches such a state folder
  */
 export async function loadAgentSettings(flags: AgentFlags): Promise<AgentSettings> {
   const path = flags.config ?? DEFAULT_CONFIG_PATH
   const settings = decodeAgentSettings(await readConfigText(path, flags.config === undefined), path)
-  return flags.state === undefined ? settings : { ...settings, stateFolder: resolve(flags.state) }
+  const stateFolder = flags.state === undefined ? settings.stateFolder : resolve(flags.state)
+  await refuseOldState(stateFolder)
+  return { ...settings, stateFolder }
 }
 
 /** Parses the text of a configuration file. `path` is used in error messages. @throws {ConfigError} invalid, missing */

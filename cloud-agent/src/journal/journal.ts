@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync } from 'node:fs'
+import { chmodSync, mkdirSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
 import { messageOf } from '@muster/protocol/errors/message-of.ts'
@@ -9,6 +9,7 @@ import type { Backoff, BackoffScope } from '../lifecycle/backoffs.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 import type { Spending } from '../lifecycle/monthly-spending.ts'
 import { JournalError } from './journal-error.ts'
+import { JOURNAL_APPLICATION_ID } from './state-format.ts'
 
 /** Schema version. */
 const VERSION = 1
@@ -94,6 +95,8 @@ function openDatabase(path: string, timeout: number): DatabaseSync {
 
 function prepareDatabase(database: DatabaseSync, path: string): void {
   try {
+    // Before the switch to WAL, so that the ID reaches the file's header at once.
+    if (statSync(path).size === 0) database.exec(`PRAGMA application_id = ${JOURNAL_APPLICATION_ID}`)
     database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL')
     database.exec('BEGIN IMMEDIATE; COMMIT')
     const [check] = database.prepare('PRAGMA quick_check(1)').all()
@@ -232,8 +235,7 @@ function readState(database: DatabaseSync, getEntry: (name: string) => unknown):
     generations: new Map(generationRows.map(({ slot, value }) => [String(slot), Number(value)])),
     discarded: new Map(discardedRows.map(({ name, value }) => [String(name), Number(value)])),
     managedClusterTags: new Set((getEntry('deployed') ?? []) as readonly string[]),
-    // Earlier versions stored only a count. In that case the next poll rediscovers the orphans.
-    orphans: orphans?.every(([, { machines }]) => Array.isArray(machines)) === true ? new Map(orphans) : undefined,
+    orphans: orphans === null ? undefined : new Map(orphans),
     backoffs: new Map(backoffs.map(([scope, backoff]) => [scope, { ...backoff, until: backoff.until ?? Infinity }])),
     spending: new Map((getEntry('spending') ?? []) as readonly (readonly [string, Spending])[]),
     costs: new Map(

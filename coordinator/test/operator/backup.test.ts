@@ -6,7 +6,6 @@ import SqliteDatabase from 'better-sqlite3'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { openKeyFile, readKeyFile } from '../../src/clusters/mesh/key-file.ts'
 import { backup, keyBeside, restore } from '../../src/operator/backup.ts'
-import { MIGRATIONS } from '../../src/store/migrate.ts'
 import { SQLITE_FILE } from '../../src/store/store.ts'
 import { createTestApp, PASSWORD } from '../test-app.ts'
 
@@ -27,7 +26,7 @@ describe('a backup', () => {
     expect(((await stat(file)).mode & 0o777).toString(8)).toBe('600')
     const target = join(folder, 'data')
     expect(await restore(file, target)).toMatchObject({
-      migrations: Object.keys(MIGRATIONS),
+      migrations: ['0001-schema'],
       createdAt: '2026-11-22T12:00:00.000Z',
     })
     const again = await createTestApp({ folder: target, clock: testApp.clock })

@@ -1,12 +1,13 @@
+import { readdirSync, readFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import SqliteDatabase from 'better-sqlite3'
 import { Kysely, sql } from 'kysely'
 import { Migrator } from 'kysely/migration'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { createPostgresDialect } from '../../src/store/database/postgres-dialect.ts'
-import { createSqliteDialect, openSqlite } from '../../src/store/database/sqlite-dialect.ts'
-import { MIGRATIONS } from '../../src/store/migrate.ts'
+import { createSqliteDialect } from '../../src/store/database/sqlite-dialect.ts'
 import type { Tables } from '../../src/store/schema/tables.ts'
 import { openStore, SQLITE_FILE, type Store } from '../../src/store/store.ts'
 import { createEmptyDatabase, createMigratedDatabase, runSql, STORE_KIND } from './test-database.ts'
@@ -29,22 +30,6 @@ async function open(create = createMigratedDatabase, count = 1): Promise<readonl
   return [await openOne(), ...(await Promise.all(Array.from({ length: count - 1 }, openOne)))]
 }
 
-/** A store as an older version left it, and a way to migrate it. */
-async function openFormer(migration: string) {
-  const { location, remove } = await createEmptyDatabase(await folder())
-  onTestFinished(remove)
-  const db = new Kysely<Tables>({
-    dialect:
-      location.kind === 'postgres'
-        ? createPostgresDialect(location.url)
-        : createSqliteDialect(openSqlite(join(location.folder, SQLITE_FILE))),
-  })
-  onTestFinished(() => db.destroy())
-  const migrator = new Migrator({ db, provider: { getMigrations: async () => ({ ...MIGRATIONS }) } })
-  await migrator.migrateTo(migration)
-  return { db, migrate: async () => expect((await migrator.migrateToLatest()).error).toBeUndefined(), location }
-}
-
 const account = (login: string) => ({ id: `acc_${login}`, login, createdAt: 1 })
 const event = (login: string) => ({
   accountId: `acc_${login}`,
@@ -55,56 +40,7 @@ const event = (login: string) => ({
 })
 /** Stores on one database in this process. Two embedded ones would deadlock. */
 const PROGRAMS = STORE_KIND === 'postgres' ? 3 : 1
-const NAMES = [
-  '0001-initial',
-  '0002-clusters',
-  '0003-familiar-places',
-  '0004-event-positions',
-  '0005-stored-bytes',
-  '0006-orders',
-  '0007-pin-requests',
-  '0008-identities',
-  '0009-clouds',
-  '0010-cluster-ends',
-  '0011-drained-machines',
-  '0012-amended-deployments',
-  '0013-agent-questions',
-  '0014-cloud-users',
-  '0015-cluster-costs',
-  '0016-paused-clusters',
-  '0017-cluster-history',
-  '0018-left-clouds',
-  '0019-browsers-by-code',
-  '0020-provider-groups',
-  '0021-shares',
-  '0022-groups',
-  '0023-proven-names',
-  '0024-cloud-shares',
-  '0025-operators',
-  '0026-provider-identities',
-  '0027-market',
-  '0028-origins',
-  '0029-deprecations',
-  '0030-market-opinions',
-  '0031-market-usage',
-  '0032-machine-access',
-  '0033-cloud-access',
-  '0034-access-requests',
-  '0035-cluster-origins',
-  '0036-deployed-contexts',
-  '0037-declined-requests',
-  '0038-seen-guests',
-  '0039-declined-clouds',
-  '0040-destination-clouds',
-  '0041-approved-versions',
-  '0042-standard-names',
-  '0043-signed-clusters',
-  '0044-cluster-administrators',
-  '0045-name-bindings',
-  '0046-suspended-accounts',
-  '0047-notification-channels',
-  '0048-market-cards',
-]
+const NAMES = ['0001-schema']
 
 describe('the store', () => {
   test('is migrated once', async () => {
@@ -124,41 +60,28 @@ describe('the store', () => {
     expect((await stores[0].migrations()).pending).toEqual([])
   })
 
-  test('drops the context digests that machines had reported, and keeps the rest of their status', async () => {
-    const { db, migrate } = await openFormer('0005-stored-bytes')
-    await sql`insert into accounts (id, login, password_hash, created_at) values ('acc_a', 'a', 'x', 1)`.execute(db)
-    const context = { name: 'web', version: 2 }
-    const statuses = [{ state: 'paired' }, { state: 'configured', context: { ...context, digest: 'd'.repeat(64) } }]
-    for (const [index, status] of statuses.entries()) {
-      await sql`
-        insert into machines
-          (id, owner_id, name, public_key, token_hash, revision, paired_at, last_seen_at, status)
-        values (${`mch_${index}`}, 'acc_a', 'm', 'k', ${`t${index}`}, 1, 1, 1, ${JSON.stringify(status)})`.execute(db)
-    }
-    await migrate()
-    const rows = await db.selectFrom('machines').select('status').orderBy('id').execute()
-    expect(rows.map(({ status }) => JSON.parse(status))).toEqual([
-      { state: 'paired' },
-      { state: 'configured', context },
-    ])
-  })
-
-  test('keeps the accounts of an older version, each with its password and resources', async () => {
-    const { db, migrate, location } = await openFormer('0007-pin-requests')
-    for (const login of ['a', 'b']) {
-      await sql`insert into accounts (id, login, password_hash, created_at)
-        values (${`acc_${login}`}, ${login}, ${`hash of ${login}`}, 1)`.execute(db)
-      await sql`insert into contexts (id, owner_id, name, description, latest_version, revision, created_at, updated_at)
-        values (${`ctx_${login}`}, ${`acc_${login}`}, 'web', '', 1, 1, 1, 1)`.execute(db)
-    }
-    await migrate()
-    const store = await openStore(location)
-    onTestFinished(() => store.close())
-    expect(await store.read.accounts.byLogin('b')).toEqual(account('b'))
-    expect(await store.read.identities.passwordHash('acc_a')).toBe('hash of a')
-    expect(await store.read.identities.passwordHash('acc_b')).toBe('hash of b')
-    expect(await store.read.contexts.count('acc_a')).toBe(1)
-    expect(await store.integrity()).toEqual([])
+  test('of a preview version is refused, and its files and tables are left untouched', async () => {
+    const path = await folder()
+    const { location, remove } = await createEmptyDatabase(path)
+    onTestFinished(remove)
+    const connect = () =>
+      new Kysely<Tables>({
+        dialect:
+          location.kind === 'postgres'
+            ? createPostgresDialect(location.url)
+            : createSqliteDialect(new SqliteDatabase(join(path, SQLITE_FILE))),
+      })
+    const old = connect()
+    if (location.kind === 'sqlite') await sql`pragma journal_mode = WAL`.execute(old)
+    const migrations = { '0001-initial': { up: async () => undefined } }
+    await new Migrator({ db: old, provider: { getMigrations: async () => migrations } }).migrateToLatest()
+    await old.destroy()
+    const snapshot = () => readdirSync(path).map((name) => [name, readFileSync(join(path, name), 'hex')])
+    const before = snapshot()
+    await expect(openStore(location)).rejects.toMatchObject({ code: 'too-old' })
+    expect(snapshot()).toEqual(before)
+    await using after = connect()
+    expect(await after.introspection.getTables()).toEqual([])
   })
 
   test('of a newer version is rejected and left alone', async () => {
