@@ -166,7 +166,9 @@ describe('access to a gateway, and its recovery', { timeout: TIMEOUT_MS }, () =>
   test('a computer without any state takes over with the cloud credentials alone', async () => {
     const replacement = await addComputer('replacement')
     const { gateway } = await list(HOME, 'instances')
-    await expect(replacement.run(`muster up --cloud ${HOME} --gateway ${gateway?.id} --yes`)).rejects.toThrow(
+    const up = `muster up --cloud ${HOME} --gateway ${gateway?.id} --yes`
+    await expect(replacement.run(up)).rejects.toThrow('--replace-gateway')
+    await expect(replacement.run(`${up} --replace-gateway`)).rejects.toThrow(
       'muster device reset',
     )
     await replacement.run('muster device reset --yes')

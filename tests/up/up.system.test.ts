@@ -93,7 +93,7 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
       await expect(laptop.run('muster up --yes')).rejects.toThrow('several clouds: cloud-a, cloud-b')
       await expect(laptop.run('muster up --cloud cloud-a')).rejects.toThrow(/lab\.home.*Use --yes/s)
       await limitInstances(1)
-      await expect(laptop.run('muster up --cloud cloud-a --yes')).rejects.toThrow(/1 machine of head.*0 machines/)
+      await expect(laptop.run('muster up --cloud cloud-a --yes')).rejects.toThrow(/1 of head.*0 machines/s)
       await limitInstances(8)
       expect(await created()).toEqual([])
     })
@@ -132,6 +132,17 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
       await until('the job on a second worker', async () => (await hasRun()) || undefined, SLOWLY)
     })
 
+    test('packages, contexts and a colleague reach the running machines', async () => {
+      await laptop.run(`ssh-keygen -q -t ed25519 -N '' -f emmy; muster cluster user add lab emmy --key emmy.pub --uid 4711
+      muster context new --from slurm-head --out head.context
+      muster context new --from slurm-worker --out stored; muster context save stored --name my-worker; rm stored
+      sed -i 's,muster/slurm-head,./head.context,; s,muster/slurm-worker,my-worker,' lab.yaml
+      echo 'packages: [restic]' >> lab.yaml`)
+      await expect(laptop.run('ssh lab command -v restic')).rejects.toThrow()
+      expect(await laptop.run('muster up --yes 2>&1')).toContain('installs restic')
+      await laptop.run('ssh lab command -v restic; ssh lab srun which restic')
+    })
+
     test('up with other programs upgrades the gateway, and replaces no machine', async () => {
       const [gateway = '', head] = await instances()
       const digest = await laptop.run(`cp -rL ../usr/lib/node_modules/muster-linux-* newer
@@ -156,6 +167,12 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
       await laptop.run('muster volume delete second.home --yes --delete-data; ssh lab sinfo')
     })
 
+    test('a rejected token is renewed over ssh, and not taken for a lost gateway', async () => {
+      await laptop.run("sed -i -E 's/(mst_.{20})..../\\1AAAA/' .config/muster/credentials.json")
+      await expect(laptop.run('muster down')).rejects.toThrow(/Signing in again.*the context my-worker.*Use --yes/s)
+      await laptop.run('muster whoami')
+    })
+
     test('down carries on after an interruption at each step, and leaves only the volume', async () => {
       const { stdout, interruptions } = await interruptAtEachStep('muster down lab --yes')
       expect(stdout).toContain('lab.home (50 GiB in cloud-a)')
@@ -163,24 +180,29 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
       expect(await created()).toEqual(['volume cloud-a'])
     })
 
-    test('up brings the files back, also when it is started twice at once', async () => {
-      await Promise.all([laptop.run('muster up --yes'), laptop.run('muster up --yes')])
+    test('up brings back files, users and software, also when it is started twice at once', async () => {
+      const outputs = await Promise.all([laptop.run('muster up --yes 2>&1'), laptop.run('muster up --yes 2>&1')])
+      expect(outputs.join()).not.toContain('The plan has changed')
+      expect(await laptop.run('ssh lab id -u emmy; ssh lab command -v restic')).toBe('4711\n/usr/bin/restic')
       expect(await laptop.run('ssh lab cat nodes')).toContain('worker-cloud-a-1')
       expect(await created()).toEqual(ONE_CLUSTER)
     })
 
-    test("down and volume need only the credentials when the gateway and the laptop's state are gone", async () => {
+    test("down and volume need only the credentials and an ID when the gateway and the laptop's state are gone", async () => {
       const [gateway = ''] = await instances()
       await site.lxc(['delete', '--force', '--project', 'cloud-a', gateway])
       await laptop.run('rm -r .config/muster lab.yaml')
-      await expect(laptop.run('muster down lap --cloud cloud-a --yes')).rejects.toThrow(
+      const refusal = await laptop.start('muster down lab --cloud cloud-a --yes').ended
+      const named = `--cloud cloud-a --gateway ${/(gw\w{10}) \(created by ada@/.exec(refusal.stderr)?.[1]} --yes`
+      await expect(laptop.run(`muster down lap ${named}`)).rejects.toThrow(
         'no sign of a cluster named "lap"',
       )
-      await laptop.run('muster down lab --cloud cloud-a --yes')
-      expect(await laptop.run('muster volume list --cloud cloud-a')).toMatch(/lab\.home.*kept/)
-      await expect(laptop.run('muster volume delete lab.home --cloud cloud-a --yes')).rejects.toThrow('--delete-data')
+      await expect(laptop.run(`muster down lab ${named}`)).rejects.toThrow('--delete-data')
+      await laptop.run(`muster down lab ${named} --delete-data`)
+      expect(await laptop.run('muster volume list --cloud cloud-a')).toMatch(/lab\.home.*kept +ada/)
+      await expect(laptop.run(`muster volume delete lab.home ${named}`)).rejects.toThrow('--delete-data')
       expect(await created()).toEqual(['volume cloud-a'])
-      await laptop.run('muster volume delete lab.home --cloud cloud-a --yes --delete-data')
+      await laptop.run(`muster volume delete lab.home ${named} --delete-data`)
       expect(await created()).toEqual([])
     })
 
