@@ -57,12 +57,13 @@ export interface PlanCosts extends HourlyCost {
 export function costsOf(
   definition: ClusterDefinition,
   machines: readonly PlannedMachines[],
-  others: readonly PricedItems[] = [],
+  others: readonly (PricedItems & { readonly maxPrice?: PricedItems['price'] })[] = [],
 ): PlanCosts {
   const priced = machines
     .filter(({ flavor }) => flavor !== undefined)
     .map((one) => ({ ...one, price: highestPrice(one.flavor, one.fallbackFlavors) }))
-  return { ...hourlyCost([...pricesOf(machines), ...others]), ceiling: costCeiling(definition, priced, others) }
+  const atMost = others.map(({ count, price, maxPrice = price }) => ({ count, price: maxPrice }))
+  return { ...hourlyCost([...pricesOf(machines), ...others]), ceiling: costCeiling(definition, priced, atMost) }
 }
 
 /**

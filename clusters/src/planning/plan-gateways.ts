@@ -1,6 +1,7 @@
 import { formatCount } from '@muster/protocol/format/count.ts'
 import type { CloudCatalog, Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { highestPrice } from '../costs/cost-ceiling.ts'
 import { sumMoney } from '../costs/cost-sums.ts'
 import { perHour, priceWithExtras, rootVolumeSize } from '../costs/machine-extras.ts'
 import { monthlyPrice } from '../costs/volume-costs.ts'
@@ -62,6 +63,8 @@ export interface GatewayResource {
   readonly detail?: string | undefined
   /** Per hour. */
   readonly price?: Price | undefined
+  /** The price with the most expensive fallback flavor. */
+  readonly maxPrice?: Price | undefined
   /** Whether it probably costs money, so that a missing price is not zero. */
   readonly isBilled: boolean
 }
@@ -84,12 +87,16 @@ export function planGateway(survey: CloudSurvey): GatewayPlan {
   if (gateway === undefined) return { cloud, resources, problems }
   const { id, action, reason, choice, diskGiB, stateVolumeGiB, hasVolume, hasCoordinator } = gateway
   const chosen = 'refusal' in choice ? undefined : choice
+  const [flavor, ...fallbacks] = chosen
+    ? [chosen.flavor, ...chosen.fallbackFlavors].map(priceWithExtras({ ...chosen, diskGiB }, catalog, false))
+    : []
   const machine: GatewayResource = {
     action,
     kind: hasCoordinator ? 'gateway and coordinator' : 'gateway',
     name: id,
     detail: reason ?? (chosen && `${chosen.flavor.name} (${formatSize(chosen.flavor)}), ${formatImage(chosen.image)}`),
-    price: chosen && priceWithExtras({ ...chosen, diskGiB }, catalog, false)(chosen.flavor).price,
+    price: flavor?.price,
+    maxPrice: highestPrice(flavor, gateway.hasInstance ? [] : fallbacks),
     isBilled: true,
   }
   const volume: GatewayResource = {
