@@ -1,12 +1,12 @@
 import { type Approval, requireAcceptedAgents } from '@muster/clusters/deploy/deploy-cluster.ts'
 import type { PlanProblem } from '@muster/clusters/planning/plan-problem.ts'
 import { findRevokedAccess } from '@muster/clusters/review/review-access.ts'
+import { formatGateway } from '@muster/gateway/inventory.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { CliError } from '../cli-error.ts'
 import { confirmDataLoss, type DataFlags } from '../clusters/confirm-data-loss.ts'
 import type { CliDeps } from '../deps.ts'
 import { reportError } from '../terminal/report-error.ts'
-import { formatGateway } from './inventory.ts'
 import type { UpPlan } from './plan.ts'
 import type { Proposal, UpFlags } from './propose.ts'
 /** Reports all errors of a plan at once. @throws {CliError} plan-refused */

@@ -9,7 +9,6 @@ import type { CliDeps } from '../deps.ts'
 import { writeNewFile } from '../files/new-file.ts'
 import { findLocalKeys, readKeyArguments } from '../ssh/public-keys.ts'
 import { newKeyPath, requireSsh } from '../ssh/ssh-login.ts'
-import { userOf } from './inventory.ts'
 
 /** The flags that describe a new cluster's first admin. */
 export interface DeployerFlags {
@@ -57,4 +56,19 @@ export function warnAboutDeployerFlags({ terminal }: CliDeps, { users }: Deploym
   terminal.warn(
     '--user and --ssh-key only set the first admin of a definition with "users" or "home". Use "muster cluster user add".',
   )
+}
+
+/** Who runs this command, in the form of `Inventory.owner`. */
+export function ownerOf({ environment }: Pick<CliDeps, 'environment'>): string {
+  return `${userOf({ environment })}@${environment.hostname}`.replaceAll(/[^\w.@-]/g, '-').slice(0, 100)
+}
+
+/** The name of the local user, as a valid login. */
+export function userOf({ environment: { variables } }: Pick<CliDeps, 'environment'>): string {
+  const name = (variables['USER'] || variables['LOGNAME'] || variables['USERNAME'] || '').toLowerCase()
+  const login = name
+    .replaceAll(/[^a-z0-9_-]+/g, '-')
+    .replaceAll(/^[^a-z]+|[^a-z0-9]+$/g, '')
+    .slice(0, 27)
+  return login.length < 2 || login === 'root' ? 'researcher' : login
 }

@@ -1,8 +1,8 @@
 import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { clusterTag, instanceName, parseInstanceName } from '@muster/clouds/cloud/instance-name.ts'
+import { hasRemovable, type Inventory, nameOfVolume } from '@muster/gateway/inventory.ts'
 import { CliError } from '../cli-error.ts'
 import type { SavedCluster } from '../files/up-state.ts'
-import { hasRemovable, type Inventory, nameOfVolume } from './inventory.ts'
 
 /** A cluster that this computer or the coordinator knows. */
 export interface KnownCluster {

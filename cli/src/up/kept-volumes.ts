@@ -1,6 +1,8 @@
 import type { Volume } from '@muster/clouds/cloud/volumes.ts'
 import { formatPrice } from '@muster/clusters/costs/format-costs.ts'
 import { formatVolumeCost, monthlyPrice } from '@muster/clusters/costs/volume-costs.ts'
+import { type AccountApis, formatOrigin, nameOfVolume, ownerOfVolume } from '@muster/gateway/inventory.ts'
+import { deleteVolume } from '@muster/gateway/remove-gateway.ts'
 import { withRetries } from '@muster/gateway/retries.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import type { Price } from '@muster/protocol/wire/clusters/clouds.ts'
@@ -12,8 +14,6 @@ import type { DataFlags } from '../clusters/confirm-data-loss.ts'
 import type { CliDeps } from '../deps.ts'
 import { loadUpState, type UpState } from '../files/up-state.ts'
 import { formatTable } from '../terminal/table.ts'
-import { type AccountApis, formatOrigin, nameOfVolume, ownerOfVolume } from './inventory.ts'
-import { deleteVolume } from './remove-gateway.ts'
 import { type AccountFlags, findAndListAccount } from './targets.ts'
 
 /** A cluster's volume, as its cloud lists it. */

@@ -7,7 +7,7 @@ import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployment
 import type { CliDeps } from '../deps.ts'
 import { updateUpState } from '../files/up-state.ts'
 import { gatewayDeps } from '../gateway/gateway-deps.ts'
-import { ownerOf, userOf } from './inventory.ts'
+import { ownerOf, userOf } from './deployer.ts'
 import { restartMachines } from './local-cloud.ts'
 import type { Proposal, UpFlags } from './propose.ts'
 import { architectureOf, specOf } from './survey.ts'

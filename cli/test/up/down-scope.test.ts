@@ -1,6 +1,7 @@
 import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { clusterTag, instanceName } from '@muster/clouds/cloud/instance-name.ts'
 import type { Volume } from '@muster/clouds/cloud/volumes.ts'
+import { inventoryOf } from '@muster/gateway/inventory.ts'
 import { expect, test } from 'vitest'
 import {
   type Candidate,
@@ -9,7 +10,6 @@ import {
   requireClusterInTags,
   selectClusters,
 } from '../../src/up/down-scope.ts'
-import { inventoryOf } from '../../src/up/inventory.ts'
 
 const LAB = { name: 'lab', clouds: ['a', 'b'], isFromUp: true }
 const POOL = { name: 'pool', clouds: ['c'], isFromUp: true }

@@ -1,14 +1,14 @@
 import type { Instance } from '@muster/clouds/cloud/cloud.ts'
 import { CloudError } from '@muster/clouds/cloud/cloud-error.ts'
 import type { Volume } from '@muster/clouds/cloud/volumes.ts'
-import { tryDeleteInstance } from '@muster/gateway/remote/gateway-instance.ts'
-import { poll } from '@muster/gateway/retries.ts'
 import { formatCount } from '@muster/protocol/format/count.ts'
-import { CliError } from '../cli-error.ts'
-import type { CliDeps } from '../deps.ts'
+import { OperationError } from '@muster/runtime/workstation/operation-error.ts'
+import type { GatewayDeps } from './deps.ts'
 import { type AccountApis, hasRemovable, type Inventory, inventoryOf, listInventories } from './inventory.ts'
+import { tryDeleteInstance } from './remote/gateway-instance.ts'
+import { poll } from './retries.ts'
 
-type Deps = Pick<CliDeps, 'clock' | 'signal'>
+type Deps = Pick<GatewayDeps, 'clock' | 'signal'>
 
 const DELETION_TIMEOUT_MS = 600_000
 /** How long a machine gets to flush its volumes and shut down, before it is deleted anyway. */
@@ -21,7 +21,7 @@ const MAX_CONCURRENT_DELETIONS = 8
  * Removes everything that carries a gateway's ID, except the volumes of its clusters, and verifies that it is gone.
  *
  * @returns the volumes that are kept
- * @throws {CliError} not-removed; {CloudError}
+ * @throws {OperationError} not-removed; {CloudError}
  */
 export async function removeGateway(
   deps: Deps,
@@ -57,7 +57,7 @@ export async function removeGateway(
   }
 }
 
-/** Deletes a detached volume, and waits until the cloud confirms that it is gone. @throws {CliError} not-removed */
+/** Deletes a detached volume, and waits until the cloud confirms that it is gone. @throws {OperationError} not-removed */
 export async function deleteVolume(deps: Deps, account: AccountApis, id: string): Promise<void> {
   await repeatUntil(deps, account, `volume ${id}`, async (signal) => {
     await account.api.volumes.delete(id, signal)
@@ -103,7 +103,7 @@ async function shutDown(deps: Deps, account: AccountApis, id: string): Promise<v
     return state !== 'running' && state !== 'stopping'
   }
   await repeatUntil(deps, account, id, stop, SHUTDOWN_TIMEOUT_MS).catch((error: unknown) => {
-    if (!(error instanceof CloudError || error instanceof CliError)) throw error
+    if (!(error instanceof CloudError || error instanceof OperationError)) throw error
   })
 }
 
@@ -132,8 +132,8 @@ async function repeatUntil(
   await poll(deps, timeoutMs, async () => (await attempt(deps.signal)) || undefined, onTimeout)
 }
 
-function notRemovedError({ cloud }: AccountApis, what: string): CliError {
-  return new CliError('not-removed', `${cloud} still has ${what}`, {
+function notRemovedError({ cloud }: AccountApis, what: string): OperationError {
+  return new OperationError('not-removed', `${cloud} still has ${what}`, {
     hint: "It may still cost money. Run the command again, or delete it in the cloud's dashboard.",
   })
 }

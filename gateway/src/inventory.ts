@@ -1,13 +1,12 @@
-import type { Instance } from '@muster/clouds/cloud/cloud.ts'
+import type { Cloud, Instance } from '@muster/clouds/cloud/cloud.ts'
 import { gatewayOfTag } from '@muster/clouds/cloud/gateway-names.ts'
-import type { InfrastructureResource } from '@muster/clouds/cloud/infrastructure.ts'
+import type { Infrastructure, InfrastructureResource } from '@muster/clouds/cloud/infrastructure.ts'
 import { parseVolumeLabel } from '@muster/clouds/cloud/volume-label.ts'
 import type { Volume } from '@muster/clouds/cloud/volumes.ts'
-import { withRetries } from '@muster/gateway/retries.ts'
 import { formatTime } from '@muster/protocol/format/time.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
-import type { CliDeps } from '../deps.ts'
-import type { OpenAccount } from './open-account.ts'
+import type { GatewayDeps } from './deps.ts'
+import { withRetries } from './retries.ts'
 
 /** Everything in a cloud account that carries one gateway's ID. */
 export interface Inventory {
@@ -33,11 +32,15 @@ export interface TaggedResources {
 }
 
 /** The parts of an account that are needed to list and to remove gateways. */
-export type AccountApis = Pick<OpenAccount, 'cloud' | 'api' | 'infrastructure'>
+export interface AccountApis {
+  readonly cloud: string
+  readonly api: Cloud
+  readonly infrastructure: Pick<Infrastructure, 'list' | 'delete'>
+}
 
 /** Lists what each gateway has in an account. @throws {CloudError} */
 export async function listInventories(
-  deps: Pick<CliDeps, 'clock' | 'signal'>,
+  deps: Pick<GatewayDeps, 'clock' | 'signal'>,
   { api, infrastructure }: AccountApis,
 ): Promise<readonly Inventory[]> {
   const [instances, volumes, resources] = await Promise.all([
@@ -96,21 +99,6 @@ export function nameOfVolume({ id, tags }: Volume): string {
 /** The login of the account that a cluster's volume was created for. */
 export function ownerOfVolume({ tags }: Volume): string | undefined {
   return parseVolumeLabel(tags?.label ?? '')?.login
-}
-
-/** Who runs this command, in the form of `Inventory.owner`. */
-export function ownerOf({ environment }: Pick<CliDeps, 'environment'>): string {
-  return `${userOf({ environment })}@${environment.hostname}`.replaceAll(/[^\w.@-]/g, '-').slice(0, 100)
-}
-
-/** The name of the local user, as a valid login. */
-export function userOf({ environment: { variables } }: Pick<CliDeps, 'environment'>): string {
-  const name = (variables['USER'] || variables['LOGNAME'] || variables['USERNAME'] || '').toLowerCase()
-  const login = name
-    .replaceAll(/[^a-z0-9_-]+/g, '-')
-    .replaceAll(/^[^a-z]+|[^a-z0-9]+$/g, '')
-    .slice(0, 27)
-  return login.length < 2 || login === 'root' ? 'researcher' : login
 }
 
 /** Formats a gateway with its owner and its date. */
