@@ -49,7 +49,7 @@ describe.skipIf(computerMissing())(
       expect(await computer.run(`ls ${folder}/machines`)).toBe('')
       const read = `/sbin/debugfs -R "cat /home/ada/thesis" ${folder}/volumes/*/data.raw`
       expect(await computer.run(read)).toBe('home\nunflushed')
-      expect(await computer.run('muster up --dry-run 2>&1')).toMatch(/keep +volume +lab\.home/)
+      expect(await computer.run('muster up --dry-run 2>&1')).toMatch(/lab\.home .* with its data/)
       await computer.run('muster volume delete lab.home --cloud local --delete-data --yes')
       expect(await computer.run(`ls ${folder}/volumes`)).toBe('')
     })

@@ -168,9 +168,7 @@ describe('access to a gateway, and its recovery', { timeout: TIMEOUT_MS }, () =>
     const { gateway } = await list(HOME, 'instances')
     const up = `muster up --cloud ${HOME} --gateway ${gateway?.id} --yes`
     await expect(replacement.run(up)).rejects.toThrow('--replace-gateway')
-    await expect(replacement.run(`${up} --replace-gateway`)).rejects.toThrow(
-      'muster device reset',
-    )
+    await expect(replacement.run(`${up} --replace-gateway`)).rejects.toThrow('muster device reset')
     await replacement.run('muster device reset --yes')
     await replacement.run('muster cluster new --from ada/lab; muster up lab.yaml --force --yes')
     await replacement.run('muster up --yes')

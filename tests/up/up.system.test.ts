@@ -137,10 +137,10 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
       muster context new --from slurm-head --out head.context
       muster context new --from slurm-worker --out stored; muster context save stored --name my-worker; rm stored
       sed -i 's,muster/slurm-head,./head.context,; s,muster/slurm-worker,my-worker,' lab.yaml
-      echo 'packages: [restic]' >> lab.yaml`)
-      await expect(laptop.run('ssh lab command -v restic')).rejects.toThrow()
-      expect(await laptop.run('muster up --yes 2>&1')).toContain('installs restic')
-      await laptop.run('ssh lab command -v restic; ssh lab srun which restic')
+      echo 'packages: [conntrack]' >> lab.yaml`)
+      await expect(laptop.run('ssh lab ls /usr/sbin/conntrack')).rejects.toThrow()
+      expect(await laptop.run('muster up --yes 2>&1')).toContain('installs conntrack')
+      await laptop.run('ssh lab ls /usr/sbin/conntrack; ssh lab srun ls /usr/sbin/conntrack')
     })
 
     test('up with other programs upgrades the gateway, and replaces no machine', async () => {
@@ -183,7 +183,7 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
     test('up brings back files, users and software, also when it is started twice at once', async () => {
       const outputs = await Promise.all([laptop.run('muster up --yes 2>&1'), laptop.run('muster up --yes 2>&1')])
       expect(outputs.join()).not.toContain('The plan has changed')
-      expect(await laptop.run('ssh lab id -u emmy; ssh lab command -v restic')).toBe('4711\n/usr/bin/restic')
+      expect(await laptop.run('ssh lab id -u emmy; ssh lab ls /usr/sbin/conntrack')).toBe('4711\n/usr/sbin/conntrack')
       expect(await laptop.run('ssh lab cat nodes')).toContain('worker-cloud-a-1')
       expect(await created()).toEqual(ONE_CLUSTER)
     })
@@ -194,9 +194,7 @@ describe.skipIf((lxdMissing() ?? imageMissing()) !== undefined)(
       await laptop.run('rm -r .config/muster lab.yaml')
       const refusal = await laptop.start('muster down lab --cloud cloud-a --yes').ended
       const named = `--cloud cloud-a --gateway ${/(gw\w{10}) \(created by ada@/.exec(refusal.stderr)?.[1]} --yes`
-      await expect(laptop.run(`muster down lap ${named}`)).rejects.toThrow(
-        'no sign of a cluster named "lap"',
-      )
+      await expect(laptop.run(`muster down lap ${named}`)).rejects.toThrow('no sign of a cluster named "lap"')
       await expect(laptop.run(`muster down lab ${named}`)).rejects.toThrow('--delete-data')
       await laptop.run(`muster down lab ${named} --delete-data`)
       expect(await laptop.run('muster volume list --cloud cloud-a')).toMatch(/lab\.home.*kept +ada/)

@@ -98,6 +98,8 @@ test('muster up and muster down carry on after kill -9, and leave nothing', asyn
     'the snapshot to go',
     async () => (await site.openstack('volume snapshot list'))[0]?.length === 0 || undefined,
   )
-  await outputOf(laptopOf(site)('down', '--yes', '--cloud', 'site'))
+  const other = laptopOf(site)
+  const [gateway = ''] = /gw[0-9a-f]{10}/.exec((await other('down', '--yes').ended).stderr) ?? []
+  await outputOf(other('down', '--yes', '--gateway', gateway))
   expect(await site.inventory()).toEqual(before)
 })
