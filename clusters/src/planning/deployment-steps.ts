@@ -146,8 +146,8 @@ function serviceChange(before: ClusterDefinition | undefined, after: ClusterDefi
     return from === to ? undefined : `${from} → ${to}`
   }
   const added = packagesFor(after, next).filter((one) => !packagesFor(before, old).includes(one))
-  const inPlace = [change('context', 'none') ?? [], added.length === 0 ? [] : `installs ${added.join(', ')}`].flat()
-  return { context: inPlace.join('; ') || undefined, access: change('access', 'private') }
+  const updates = [change('context', 'none') ?? [], added.length === 0 ? [] : `installs ${added.join(', ')}`].flat()
+  return { context: updates.join('; ') || undefined, access: change('access', 'private') }
 }
 
 function isSameServiceAndCloud(left: DeployedMachines, right: DeployedMachines): boolean {

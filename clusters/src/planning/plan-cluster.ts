@@ -60,6 +60,7 @@ export function planCluster(inputs: ClusterInputs): ClusterPlan {
     ...checkQuotas({ definition, plan, steps, catalogs, surveys, isRunning: running !== undefined }),
     ...findProcessCloudProblems(definition, software, placement),
     ...planHome(definition, placement),
+    ...missingSlurmWarnings(inputs),
     ...replacementWarnings(definition, steps),
   ]
   const freeClouds = definition.clouds.filter((cloud) => driverOf(cloud) === 'local').map(({ name }) => name)
@@ -82,6 +83,19 @@ function reportedGateways({ definition, clouds, surveys }: ClusterInputs): reado
     } as const
     return { cloud: name, resources: [resource], problems: [] }
   })
+}
+
+/** A context replaces the built-in one instead of adding to it. This is no error, because a script may set up Slurm. */
+function missingSlurmWarnings({ definition: { services }, software }: ClusterInputs): readonly PlanProblem[] {
+  const has = (service: string, role: string) => software.get(service)?.some(({ name }) => name === role) === true
+  if (!services.some(({ name }) => has(name, 'slurm-head'))) return []
+  return services
+    .filter(({ name, kind }) => kind === 'scalable' && !has(name, 'slurm-worker'))
+    .map(({ name }) => ({
+      severity: 'warning',
+      message: `The context of ${name} has no [slurm] section, so its machines may never run a job`,
+      hint: 'Start from "muster context new --from slurm-worker". To add only software, use "packages".',
+    }))
 }
 
 /** A stateful machine needs a confirmation instead, and a worker has nothing that is worth keeping. */

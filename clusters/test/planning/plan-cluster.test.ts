@@ -131,3 +131,18 @@ test('the terms of a plan differ if what would be signed does', async () => {
   expect(await terms({ quota: { instances: 99 } })).toBe(await terms({}))
   expect(await terms({ images: [stock('debian-12')] })).not.toBe(await terms({}))
 })
+
+test('a cloud-config in place of the Slurm worker gets a warning', async () => {
+  const files = new Map([
+    ['./head', library('slurm-head')],
+    ['./worker', '#cloud-config\npackages: [jq]\n'],
+  ])
+  const services = [HEAD, WORKER].map((service) => ({ ...service, context: `./${service.name}` }))
+  const input = {
+    name: 'lab',
+    definition: { services, clouds: [{ name: 'a' }] },
+    local: { surveys: [survey('a', 1)], files },
+  }
+  const { plan } = await draftDeployment(undefined, input, { now: 0 })
+  expect(plan.problems).toMatchObject([{ message: expect.stringContaining('worker has no [slurm] section') }])
+})
