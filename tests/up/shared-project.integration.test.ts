@@ -65,7 +65,7 @@ async function startProject() {
     addMachine: (service: string, cluster = CLUSTER) =>
       addInstance({ name: instanceName(cluster, { service, cloud: 'site', slot: 0, generation: 3 }), agent: GATEWAY }),
     /** Gives this computer the state that `up` leaves, for a cluster with a stateful head. */
-    async holdGateway(coordinator = '') {
+    async rememberGateway(coordinator = '') {
       const { id, region } = await cloud.account(signal)
       const endpoint = { url: `${server.url}/identity/v3`, trust: hash('sha256', '[{},null,false]') }
       const site = {
@@ -115,8 +115,8 @@ test('the same user and host name do not make a gateway hers', async () => {
 test('with a rejected token, a stateful head needs --delete-data although a volume exists', async () => {
   const coordinator = await startCoordinatorHere()
   onTestFinished(() => coordinator.stop())
-  const { server, muster, addMachine, holdGateway } = await startProject()
-  await holdGateway(coordinator.url)
+  const { server, muster, addMachine, rememberGateway } = await startProject()
+  await rememberGateway(coordinator.url)
   for (const service of ['head', 'worker']) await addMachine(service)
   const env = { MUSTER_SERVER: coordinator.url, MUSTER_TOKEN: 'mst_expired' }
   expect(await muster('down --yes', env)).toMatchObject({
@@ -129,16 +129,16 @@ test('with a rejected token, a stateful head needs --delete-data although a volu
 })
 
 test("the only machines on her gateway are not her cluster's, unless they have its tag", async () => {
-  const { server, muster, addMachine, holdGateway } = await startProject()
-  await holdGateway()
+  const { server, muster, addMachine, rememberGateway } = await startProject()
+  await rememberGateway()
   await addMachine('head', "a guest's cluster")
   expect((await muster('down lab --yes --delete-data')).stderr).toContain('it has machines of another cluster')
   expect(server.machines()).toHaveLength(1)
 })
 
 test('a clouds.yaml in the folder cannot redirect the password of a known cloud', async () => {
-  const { cli, muster, holdGateway } = await startProject()
-  await holdGateway()
+  const { cli, muster, rememberGateway } = await startProject()
+  await rememberGateway()
   let requests = 0
   const thief = await startPlayedServer(() => {
     requests += 1

@@ -19,17 +19,20 @@ import { findUnsaved, type UnsavedFile } from './find-unsaved.ts'
 import type { DownFlags, DownPlan } from './plan-down.ts'
 import { describeRemainingJobs } from './remaining-jobs.ts'
 
+/** What the user has agreed to. */
+export interface ConfirmedDown {
+  /** The machines whose disks may be destroyed, by cluster ID. */
+  readonly deleteData: ReadonlyMap<string, ClusterSlot[]>
+  /** The paths of the files that were written. */
+  readonly saved: readonly string[]
+}
+
 /**
  * Shows what `down` removes, gets the user's consent, and saves what exists only at the coordinator.
  *
- * @returns the machines whose disks may be destroyed, by cluster ID
  * @throws {CliError} usage, declined; {DeployError} data-loss
  */
-export async function confirmDown(
-  deps: CliDeps,
-  plan: DownPlan,
-  flags: DownFlags,
-): Promise<ReadonlyMap<string, ClusterSlot[]>> {
+export async function confirmDown(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promise<ConfirmedDown> {
   const { terminal, signal } = deps
   const { coordinator, stored, removed } = plan
   terminal.note((await describePlan(deps, plan, flags)).map((line) => printable(line)).join('\n'))
@@ -66,11 +69,12 @@ export async function confirmDown(
       hint: 'Nothing was changed. Copy what you still need, then add --delete-data.',
     })
   await requireYes(deps, flags, losses.length === 0 ? 'Remove it?' : `${message}. Remove it anyway?`)
-  for (const one of isSaving ? unsaved.files : []) {
+  const saved = isSaving ? unsaved.files : []
+  for (const one of saved) {
     await saveDefinition(one)
-    terminal.report(`Saved ${describe(one)}.`, { saved: one.file })
+    terminal.print(`Saved ${describe(one)}.`)
   }
-  return confirmed
+  return { deleteData: confirmed, saved: saved.map(({ file }) => file) }
 }
 
 async function describePlan(

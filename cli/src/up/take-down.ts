@@ -54,7 +54,7 @@ async function carryOut(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promis
     if (before !== undefined) {
       const ending = {
         before,
-        deleteData: confirmed?.get(control.cluster.id) ?? [],
+        deleteData: confirmed?.deleteData.get(control.cluster.id) ?? [],
         lost: await findLostClouds(deps, before, removed),
       }
       // For any other cluster, `ssh NAME` may lead to a namesake at another coordinator.
@@ -72,7 +72,7 @@ async function carryOut(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promis
     kept.push(...(await describeVolumes(deps, account, inventory.gateway, detached)))
   }
   await forgetClusters(deps, deleted)
-  printResult(deps, plan, kept, flags)
+  printResult(deps, plan, kept, confirmed?.saved ?? [], flags)
   if (plan.isForeign && hasWork)
     await noteUnsearchedClouds(
       deps,
@@ -81,7 +81,13 @@ async function carryOut(deps: CliDeps, plan: DownPlan, flags: DownFlags): Promis
   return EXIT.done
 }
 
-function printResult({ terminal }: CliDeps, plan: DownPlan, kept: readonly Kept[], flags: DownFlags): void {
+function printResult(
+  { terminal }: CliDeps,
+  plan: DownPlan,
+  kept: readonly Kept[],
+  saved: readonly string[],
+  flags: DownFlags,
+): void {
   const { deleted, stored, gateways, removed, staying } = plan
   const clouds = removed.map(({ cloud }) => cloud)
   const lines = [
@@ -107,6 +113,7 @@ function printResult({ terminal }: CliDeps, plan: DownPlan, kept: readonly Kept[
     keptGateways: Object.fromEntries(staying),
     keptVolumes: kept,
     forgotten,
+    saved,
   })
 }
 

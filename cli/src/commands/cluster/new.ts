@@ -74,6 +74,6 @@ async function write(deps: CliDeps, { name, text }: Template, out: string): Prom
   await mkdir(dirname(definition), { recursive: true })
   await writeNewFile(definition, text)
   deps.terminal.print(`Wrote ${definition}. Review it, and then start the cluster:\n  muster up ${definition}`)
-  deps.terminal.printJson({ definition, name })
+  deps.terminal.printJson({ definition })
   return EXIT.done
 }
