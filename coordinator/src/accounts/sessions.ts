@@ -4,7 +4,7 @@ import type { AccountPrincipal } from '../http/auth/principal.ts'
 import { ApiError } from '../http/errors/api-error.ts'
 import type { Parts } from '../parts.ts'
 import type { StoredAccount } from '../store/accounts/accounts.ts'
-import type { SessionStore, StoredSession } from '../store/accounts/sessions.ts'
+import type { StoredSession } from '../store/accounts/sessions.ts'
 import type { Repositories } from '../store/repositories.ts'
 import { hashToken, issueToken } from '../token.ts'
 import { wireTime } from '../wire-time.ts'
@@ -93,7 +93,7 @@ export async function endSession(
 /** Whether the session has reauthenticated recently. */
 export function isConfirmed(
   { clock }: Pick<Parts, 'clock'>,
-  sessions: SessionStore,
+  sessions: Repositories['sessions'],
   { credential }: AccountPrincipal,
 ): Promise<boolean> {
   return sessions.isConfirmed(credential, clock.now() - CONFIRMED_MS)

@@ -1,6 +1,7 @@
 import type { AuditLogQuery } from '@muster/protocol/wire/coordinator/administration.ts'
 import { yieldToEventLoop } from '@muster/runtime/async/yield-to-event-loop.ts'
-import type { AdministrationStore, AuditEvent } from '../store/accounts/administration.ts'
+import type { AuditEvent } from '../store/accounts/administration.ts'
+import type { Repositories } from '../store/repositories.ts'
 import { wireTime } from '../wire-time.ts'
 
 /** Sequence numbers per query. A range, unlike a row limit, bounds the work even where no event matches. */
@@ -39,7 +40,7 @@ const VISIBLE_DETAILS = new Set([
 
 /** Yields the audit log in chunks of whole lines, oldest first, up to the last event at the time of the call. */
 export async function* exportAuditLog(
-  store: AdministrationStore,
+  store: Repositories['administration'],
   { format, since }: AuditLogQuery,
 ): AsyncGenerator<string> {
   const { first, last } = await store.auditRange(since === undefined ? 0 : Date.parse(since))

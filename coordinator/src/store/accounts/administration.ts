@@ -47,26 +47,11 @@ export interface AuditEvent {
   readonly data: Readonly<Record<string, unknown>>
 }
 
-/** Operators' queries across all accounts. Pages are newest first. */
-export interface AdministrationStore {
-  /** @param login - a substring of the login */
-  accounts(login: string, page: PageRequest): Promise<readonly CountedAccount[]>
-  /** @param hasFailed - only machines whose last apply failed */
-  machines(hasFailed: boolean, page: PageRequest): Promise<readonly AdminMachine[]>
-  groups(page: PageRequest): Promise<readonly AdminGroup[]>
-  /** Returns the id and the owner's login of each cluster that may have machines in a cloud, oldest first. */
-  deployedClusters(): Promise<readonly { readonly cluster: string; readonly owner: string }[]>
-  /** Returns the sequence numbers that span the events from `since` (epoch ms) on; `first > last` if there are none. */
-  auditRange(since: number): Promise<{ readonly first: number; readonly last: number }>
-  /** Returns the events in an inclusive range, oldest first, without the agents' routine status reports. */
-  auditEvents(first: number, last: number): Promise<readonly AuditEvent[]>
-}
-
 /** LIKE pattern for a failed state in a status's JSON. It cannot match inside a string, where quotes are escaped. */
 export const FAILED_APPLY = '%"state":"failed"%'
 
-/** Creates the operators' queries. */
-export function createAdministrationStore(db: Db): AdministrationStore {
+/** Operators' queries across all accounts. Pages are newest first. */
+export function createAdministrationStore(db: Db) {
   const countOf = (table: 'contexts' | 'machines' | 'clusters', owner: Expression<string>) =>
     db
       .selectFrom(table)
@@ -82,7 +67,8 @@ export function createAdministrationStore(db: Db): AdministrationStore {
           .orderBy('issuer')
           .execute()
   return {
-    async accounts(login, { after, limit }) {
+    /** @param login - a substring of the login */
+    async accounts(login: string, { after, limit }: PageRequest): Promise<readonly CountedAccount[]> {
       let query = db
         .selectFrom('accounts')
         .leftJoin('operators', 'operators.account_id', 'accounts.id')
@@ -119,7 +105,8 @@ export function createAdministrationStore(db: Db): AdministrationStore {
         clusters: Number(clusters),
       }))
     },
-    async machines(hasFailed, { after, limit }) {
+    /** @param hasFailed - only machines whose last apply failed */
+    async machines(hasFailed: boolean, { after, limit }: PageRequest): Promise<readonly AdminMachine[]> {
       let query = db
         .selectFrom('machines')
         .innerJoin('accounts', 'accounts.id', 'machines.owner_id')
@@ -135,7 +122,8 @@ export function createAdministrationStore(db: Db): AdministrationStore {
       const rows = await query.orderBy('machines.id', 'desc').limit(limit).execute()
       return rows.map((row) => ({ ...row, status: JSON.parse(row.status) }))
     },
-    deployedClusters: () =>
+    /** Returns the id and the owner's login of each cluster that may have machines in a cloud, oldest first. */
+    deployedClusters: (): Promise<readonly { readonly cluster: string; readonly owner: string }[]> =>
       db
         .selectFrom('deployments')
         .innerJoin('accounts', 'accounts.id', 'deployments.owner_id')
@@ -143,13 +131,15 @@ export function createAdministrationStore(db: Db): AdministrationStore {
         .where('deployments.state', '!=', 'ended')
         .orderBy('cluster_id')
         .execute(),
-    async auditRange(since) {
+    /** Returns the sequence numbers that span the events from `since` (epoch ms) on; `first > last` if there are none. */
+    async auditRange(since: number): Promise<{ readonly first: number; readonly last: number }> {
       const events = db.selectFrom('events').select('sequence').limit(1)
       const first = await events.where('at', '>=', since).orderBy('sequence').executeTakeFirst()
       const last = await events.orderBy('sequence', 'desc').executeTakeFirst()
       return { first: first?.sequence ?? Number.POSITIVE_INFINITY, last: last?.sequence ?? 0 }
     },
-    async auditEvents(first, last) {
+    /** Returns the events in an inclusive range, oldest first, without the agents' routine status reports. */
+    async auditEvents(first: number, last: number): Promise<readonly AuditEvent[]> {
       const rows = await db
         .selectFrom('events')
         .leftJoin('accounts as actors', 'actors.id', 'events.actor')
@@ -163,7 +153,7 @@ export function createAdministrationStore(db: Db): AdministrationStore {
         .execute()
       return rows.map((row) => ({ ...row, data: JSON.parse(row.data) }))
     },
-    async groups({ after, limit }) {
+    async groups({ after, limit }: PageRequest): Promise<readonly AdminGroup[]> {
       let query = db
         .selectFrom('groups')
         .innerJoin('accounts', 'accounts.id', 'groups.owner_id')

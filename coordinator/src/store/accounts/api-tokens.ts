@@ -22,25 +22,6 @@ export interface FoundApiToken extends StoredApiToken {
   readonly accountProvenAt: number | null
 }
 
-/** Queries for API tokens. */
-export interface ApiTokenStore {
-  insert(token: StoredApiToken, tokenHash: string): Promise<void>
-  find(tokenHash: string, now: number): Promise<FoundApiToken | undefined>
-  touch(id: string, at: number): Promise<void>
-  /** Newest first, expired ones included until they are swept. */
-  list(accountId: string, page: PageRequest): Promise<readonly StoredApiToken[]>
-  count(accountId: string): Promise<number>
-  remove(accountId: string, id: string): Promise<StoredApiToken | undefined>
-  /**
-   * Whether the token still exists and is valid.
-   *
-   * @param provenSince - the oldest provider sign-in that keeps it valid
-   */
-  isLive(id: string, now: number, provenSince: number): Promise<boolean>
-  removeOfAccount(accountId: string): Promise<void>
-  deleteExpired(before: number): Promise<number>
-}
-
 const COLUMNS = [
   'api_tokens.id as id',
   'api_tokens.account_id as accountId',
@@ -51,8 +32,8 @@ const COLUMNS = [
   'api_tokens.expires_at as expiresAt',
 ] as const
 
-/** Creates the queries for API tokens. */
-export function createApiTokenStore(db: Db): ApiTokenStore {
+/** Queries for API tokens. */
+export function createApiTokenStore(db: Db) {
   const find = prepareQuery(db, (tokenHash: string, now: number) =>
     db
       .selectFrom('api_tokens')
@@ -65,7 +46,7 @@ export function createApiTokenStore(db: Db): ApiTokenStore {
       .where('expires_at', '>', now),
   )
   return {
-    async insert(token, tokenHash) {
+    async insert(token: StoredApiToken, tokenHash: string): Promise<void> {
       await db
         .insertInto('api_tokens')
         .values({
@@ -80,20 +61,21 @@ export function createApiTokenStore(db: Db): ApiTokenStore {
         })
         .execute()
     },
-    async find(tokenHash, now) {
+    async find(tokenHash: string, now: number): Promise<FoundApiToken | undefined> {
       const [row] = await find(tokenHash, now)
       return row && { ...row, scopes: decodeScopes(row.scopes), isOperator: row.operatorId !== null }
     },
-    async touch(id, at) {
+    async touch(id: string, at: number): Promise<void> {
       await db.updateTable('api_tokens').set({ last_used_at: at }).where('id', '=', id).execute()
     },
-    async list(accountId, page) {
+    /** Newest first, expired ones included until they are swept. */
+    async list(accountId: string, page: PageRequest): Promise<readonly StoredApiToken[]> {
       let query = db.selectFrom('api_tokens').select(COLUMNS).where('account_id', '=', accountId)
       if (page.after !== undefined) query = query.where('id', '<', page.after)
       const rows = await query.orderBy('id', 'desc').limit(page.limit).execute()
       return rows.map((row) => ({ ...row, scopes: decodeScopes(row.scopes) }))
     },
-    async count(accountId) {
+    async count(accountId: string): Promise<number> {
       const row = await db
         .selectFrom('api_tokens')
         .select((eb) => eb.fn.countAll<number>().as('count'))
@@ -101,7 +83,7 @@ export function createApiTokenStore(db: Db): ApiTokenStore {
         .executeTakeFirstOrThrow()
       return Number(row.count)
     },
-    async remove(accountId, id) {
+    async remove(accountId: string, id: string): Promise<StoredApiToken | undefined> {
       const row = await db
         .deleteFrom('api_tokens')
         .where('account_id', '=', accountId)
@@ -111,7 +93,12 @@ export function createApiTokenStore(db: Db): ApiTokenStore {
         .executeTakeFirst()
       return row === undefined ? undefined : { ...row, scopes: decodeScopes(row.scopes) }
     },
-    async isLive(id, now, provenSince) {
+    /**
+     * Whether the token still exists and is valid.
+     *
+     * @param provenSince - the oldest provider sign-in that keeps it valid
+     */
+    async isLive(id: string, now: number, provenSince: number): Promise<boolean> {
       const row = await db
         .selectFrom('api_tokens')
         .innerJoin('accounts', 'accounts.id', 'api_tokens.account_id')
@@ -123,10 +110,10 @@ export function createApiTokenStore(db: Db): ApiTokenStore {
         .executeTakeFirst()
       return row !== undefined
     },
-    async removeOfAccount(accountId) {
+    async removeOfAccount(accountId: string): Promise<void> {
       await db.deleteFrom('api_tokens').where('account_id', '=', accountId).execute()
     },
-    async deleteExpired(before) {
+    async deleteExpired(before: number): Promise<number> {
       const removed = await db.deleteFrom('api_tokens').where('expires_at', '<=', before).executeTakeFirst()
       return Number(removed.numDeletedRows)
     },

@@ -16,27 +16,6 @@ export interface StoredDevice {
   readonly expiresAt: number
 }
 
-/** Queries for pending device sign-ins. */
-export interface DeviceStore {
-  /** @returns false when the user code is in use */
-  insert(device: StoredDevice): Promise<boolean>
-  byDeviceCode(kinds: readonly DeviceKind[], deviceCodeHash: string, now: number): Promise<StoredDevice | undefined>
-  /** Only those not yet approved. */
-  pendingByUserCode(userCode: string, now: number): Promise<StoredDevice | undefined>
-  /** @returns false if it was already approved or removed */
-  approve(userCode: string, accountId: string, now: number): Promise<boolean>
-  polled(deviceCodeHash: string, at: number, intervalMs: number): Promise<void>
-  remove(deviceCodeHash: string): Promise<boolean>
-  /**
-   * Evicts unapproved codes until fewer than `max` remain. It takes the oldest from the busiest network, so that a
-   * flood from elsewhere cannot evict a code that a user is about to approve.
-   */
-  evictForNewcomer(max: number): Promise<void>
-  /** Deletes the codes that this account approved but that were never redeemed. */
-  removeApprovedBy(accountId: string): Promise<void>
-  deleteExpired(now: number): Promise<number>
-}
-
 const COLUMNS = [
   'device_code_hash as deviceCodeHash',
   'user_code as userCode',
@@ -50,10 +29,11 @@ const COLUMNS = [
   'expires_at as expiresAt',
 ] as const
 
-/** Creates the queries for waiting sign-ins. */
-export function createDeviceStore(db: Db): DeviceStore {
+/** Queries for pending device sign-ins. */
+export function createDeviceStore(db: Db) {
   return {
-    async insert(device) {
+    /** @returns false when the user code is in use */
+    async insert(device: StoredDevice): Promise<boolean> {
       const result = await db
         .insertInto('device_authorizations')
         .values({
@@ -72,7 +52,7 @@ export function createDeviceStore(db: Db): DeviceStore {
         .executeTakeFirst()
       return (result.numInsertedOrUpdatedRows ?? 0n) > 0n
     },
-    byDeviceCode: (kinds, hash, now) =>
+    byDeviceCode: (kinds: readonly DeviceKind[], hash: string, now: number): Promise<StoredDevice | undefined> =>
       db
         .selectFrom('device_authorizations')
         .select(COLUMNS)
@@ -80,7 +60,8 @@ export function createDeviceStore(db: Db): DeviceStore {
         .where('kind', 'in', kinds)
         .where('expires_at', '>', now)
         .executeTakeFirst(),
-    pendingByUserCode: (userCode, now) =>
+    /** Only those not yet approved. */
+    pendingByUserCode: (userCode: string, now: number): Promise<StoredDevice | undefined> =>
       db
         .selectFrom('device_authorizations')
         .select(COLUMNS)
@@ -88,7 +69,8 @@ export function createDeviceStore(db: Db): DeviceStore {
         .where('approved_by', 'is', null)
         .where('expires_at', '>', now)
         .executeTakeFirst(),
-    async approve(userCode, accountId, now) {
+    /** @returns false if it was already approved or removed */
+    async approve(userCode: string, accountId: string, now: number): Promise<boolean> {
       const result = await db
         .updateTable('device_authorizations')
         .set({ approved_by: accountId })
@@ -98,21 +80,25 @@ export function createDeviceStore(db: Db): DeviceStore {
         .executeTakeFirst()
       return result.numUpdatedRows > 0n
     },
-    async polled(hash, at, intervalMs) {
+    async polled(hash: string, at: number, intervalMs: number): Promise<void> {
       await db
         .updateTable('device_authorizations')
         .set({ last_polled_at: at, interval_ms: intervalMs })
         .where('device_code_hash', '=', hash)
         .execute()
     },
-    async remove(hash) {
+    async remove(hash: string): Promise<boolean> {
       const removed = await db
         .deleteFrom('device_authorizations')
         .where('device_code_hash', '=', hash)
         .executeTakeFirst()
       return removed.numDeletedRows > 0n
     },
-    async evictForNewcomer(max) {
+    /**
+     * Evicts unapproved codes until fewer than `max` remain. It takes the oldest from the busiest network, so that a
+     * flood from elsewhere cannot evict a code that a user is about to approve.
+     */
+    async evictForNewcomer(max: number): Promise<void> {
       const row = await db
         .selectFrom('device_authorizations')
         .select((eb) => eb.fn.countAll<number>().as('count'))
@@ -135,10 +121,11 @@ export function createDeviceStore(db: Db): DeviceStore {
         .limit(excess)
       await db.deleteFrom('device_authorizations').where('device_code_hash', 'in', oldest).execute()
     },
-    async removeApprovedBy(accountId) {
+    /** Deletes the codes that this account approved but that were never redeemed. */
+    async removeApprovedBy(accountId: string): Promise<void> {
       await db.deleteFrom('device_authorizations').where('approved_by', '=', accountId).execute()
     },
-    async deleteExpired(now) {
+    async deleteExpired(now: number): Promise<number> {
       const removed = await db.deleteFrom('device_authorizations').where('expires_at', '<=', now).executeTakeFirst()
       return Number(removed.numDeletedRows)
     },

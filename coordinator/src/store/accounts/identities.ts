@@ -16,51 +16,35 @@ export interface StoredIdentity {
 }
 
 /** Queries for accounts' sign-in methods. */
-export interface IdentityStore {
-  /** Hash of an account's password; undefined when it has none. */
-  passwordHash(accountId: string): Promise<string | undefined>
-  setPassword(accountId: string, passwordHash: string): Promise<void>
-  /** Returns the account that a provider identity is linked to. */
-  accountOf(issuer: string, subject: string): Promise<string | undefined>
-  /** Links an identity. It must not be linked yet: check with `accountOf`. */
-  link(identity: StoredIdentity): Promise<void>
-  /** Records a sign-in. @param groupsMissingAt - null if the provider sent the groups */
-  note(issuer: string, subject: string, name: string, groupsMissingAt: number | null): Promise<void>
-  /** Returns an account's provider identities, oldest first. */
-  list(accountId: string): Promise<readonly StoredIdentity[]>
-  remove(accountId: string, id: string): Promise<void>
-  /** Counts an issuer's identities. */
-  countOf(issuer: string): Promise<number>
-  /** Counts an issuer's users who signed in since `since` without a groups claim. */
-  countWithoutGroups(issuer: string, since: number): Promise<number>
-}
-
-/** Creates the queries for identities. */
-export function createIdentityStore(db: Db): IdentityStore {
+export function createIdentityStore(db: Db) {
   return {
-    async passwordHash(accountId) {
+    /** Hash of an account's password; undefined when it has none. */
+    async passwordHash(accountId: string): Promise<string | undefined> {
       const query = db.selectFrom('identities').select('password_hash').where('issuer', '=', PASSWORD)
       return (await query.where('subject', '=', accountId).executeTakeFirst())?.password_hash ?? undefined
     },
-    async setPassword(accountId, passwordHash) {
+    async setPassword(accountId: string, passwordHash: string): Promise<void> {
       await db
         .insertInto('identities')
         .values({ issuer: PASSWORD, subject: accountId, account_id: accountId, password_hash: passwordHash })
         .onConflict((conflict) => conflict.columns(['issuer', 'subject']).doUpdateSet({ password_hash: passwordHash }))
         .execute()
     },
-    async accountOf(issuer, subject) {
+    /** Returns the account that a provider identity is linked to. */
+    async accountOf(issuer: string, subject: string): Promise<string | undefined> {
       if (issuer === PASSWORD) return undefined
       const query = db.selectFrom('identities').select('account_id').where('issuer', '=', issuer)
       return (await query.where('subject', '=', subject).executeTakeFirst())?.account_id
     },
-    async link({ id, issuer, subject, accountId, name, linkedAt }) {
+    /** Links an identity. It must not be linked yet: check with `accountOf`. */
+    async link({ id, issuer, subject, accountId, name, linkedAt }: StoredIdentity): Promise<void> {
       await db
         .insertInto('identities')
         .values({ id, issuer, subject, account_id: accountId, name, linked_at: linkedAt })
         .execute()
     },
-    async note(issuer, subject, name, groupsMissingAt) {
+    /** Records a sign-in. @param groupsMissingAt - null if the provider sent the groups */
+    async note(issuer: string, subject: string, name: string, groupsMissingAt: number | null): Promise<void> {
       await db
         .updateTable('identities')
         .set({ name, groups_missing_at: groupsMissingAt })
@@ -68,7 +52,8 @@ export function createIdentityStore(db: Db): IdentityStore {
         .where('subject', '=', subject)
         .execute()
     },
-    async list(accountId) {
+    /** Returns an account's provider identities, oldest first. */
+    async list(accountId: string): Promise<readonly StoredIdentity[]> {
       const rows = await db
         .selectFrom('identities')
         .select(['id', 'issuer', 'subject', 'account_id as accountId', 'name', 'linked_at as linkedAt'])
@@ -83,10 +68,11 @@ export function createIdentityStore(db: Db): IdentityStore {
         linkedAt: linkedAt ?? 0,
       }))
     },
-    async remove(accountId, id) {
+    async remove(accountId: string, id: string): Promise<void> {
       await db.deleteFrom('identities').where('account_id', '=', accountId).where('id', '=', id).execute()
     },
-    async countOf(issuer) {
+    /** Counts an issuer's identities. */
+    async countOf(issuer: string): Promise<number> {
       const row = await db
         .selectFrom('identities')
         .select((eb) => eb.fn.countAll<number>().as('count'))
@@ -94,7 +80,8 @@ export function createIdentityStore(db: Db): IdentityStore {
         .executeTakeFirstOrThrow()
       return Number(row.count)
     },
-    async countWithoutGroups(issuer, since) {
+    /** Counts an issuer's users who signed in since `since` without a groups claim. */
+    async countWithoutGroups(issuer: string, since: number): Promise<number> {
       const row = await db
         .selectFrom('identities')
         .select((eb) => eb.fn.countAll<number>().as('count'))

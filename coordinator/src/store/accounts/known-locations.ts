@@ -4,18 +4,9 @@ import type { Db } from '../query.ts'
 const MAX_LOCATIONS = 30
 
 /** Queries for the locations where each account has signed in before: networks, hosts, and browsers by token hash. */
-export interface KnownLocationStore {
-  note(accountId: string, locations: readonly string[], at: number): Promise<void>
-  /** Returns those of the locations that are known for the account. */
-  among(accountId: string, locations: readonly string[]): Promise<readonly string[]>
-  removeOfAccount(accountId: string): Promise<void>
-  deleteBefore(at: number): Promise<number>
-}
-
-/** Creates the queries for known locations. */
-export function createKnownLocationStore(db: Db): KnownLocationStore {
+export function createKnownLocationStore(db: Db) {
   return {
-    async note(accountId, locations, at) {
+    async note(accountId: string, locations: readonly string[], at: number): Promise<void> {
       for (const location of locations) {
         await db
           .insertInto('known_locations')
@@ -36,7 +27,8 @@ export function createKnownLocationStore(db: Db): KnownLocationStore {
         .where('location', 'not in', kept)
         .execute()
     },
-    async among(accountId, locations) {
+    /** Returns those of the locations that are known for the account. */
+    async among(accountId: string, locations: readonly string[]): Promise<readonly string[]> {
       const rows = await db
         .selectFrom('known_locations')
         .select('location')
@@ -45,10 +37,10 @@ export function createKnownLocationStore(db: Db): KnownLocationStore {
         .execute()
       return rows.map((row) => row.location)
     },
-    async removeOfAccount(accountId) {
+    async removeOfAccount(accountId: string): Promise<void> {
       await db.deleteFrom('known_locations').where('account_id', '=', accountId).execute()
     },
-    async deleteBefore(at) {
+    async deleteBefore(at: number): Promise<number> {
       const removed = await db.deleteFrom('known_locations').where('seen_at', '<', at).executeTakeFirst()
       return Number(removed.numDeletedRows)
     },

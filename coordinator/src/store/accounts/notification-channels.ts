@@ -39,45 +39,34 @@ export interface StoredChannel extends ChannelState {
 }
 
 /** Queries for notification channels. */
-export interface NotificationChannelStore {
-  insert(channel: StoredChannel): Promise<void>
-  update(channel: StoredChannel): Promise<void>
-  remove(id: string): Promise<void>
-  byId(id: string): Promise<StoredChannel | undefined>
-  /** Oldest first. */
-  ofAccount(accountId: string): Promise<readonly StoredChannel[]>
-  /** Returns the ids of the accounts that have a channel and are not suspended. */
-  activeAccounts(): Promise<readonly string[]>
-  /** Returns the ids of those accounts' channels whose message is due, longest waiting first. */
-  due(now: number, limit: number): Promise<readonly string[]>
-}
-
-/** Creates the queries for notification channels. */
-export function createNotificationChannelStore(db: Db): NotificationChannelStore {
+export function createNotificationChannelStore(db: Db) {
   const all = () => db.selectFrom('notification_channels')
   const active = () => all().innerJoin('accounts', 'accounts.id', 'account_id').where('suspended_at', 'is', null)
   return {
-    async insert(channel) {
+    async insert(channel: StoredChannel): Promise<void> {
       await db.insertInto('notification_channels').values(toRow(channel)).execute()
     },
-    async update(channel) {
+    async update(channel: StoredChannel): Promise<void> {
       const { id, state, due_at } = toRow(channel)
       await db.updateTable('notification_channels').set({ state, due_at }).where('id', '=', id).execute()
     },
-    async remove(id) {
+    async remove(id: string): Promise<void> {
       await db.deleteFrom('notification_channels').where('id', '=', id).execute()
     },
-    async byId(id) {
+    async byId(id: string): Promise<StoredChannel | undefined> {
       const row = await all().selectAll().where('id', '=', id).executeTakeFirst()
       return row && fromRow(row)
     },
-    async ofAccount(accountId) {
+    /** Oldest first. */
+    async ofAccount(accountId: string): Promise<readonly StoredChannel[]> {
       return (await all().selectAll().where('account_id', '=', accountId).orderBy('id').execute()).map(fromRow)
     },
-    async activeAccounts() {
+    /** Returns the ids of the accounts that have a channel and are not suspended. */
+    async activeAccounts(): Promise<readonly string[]> {
       return (await active().select('account_id').distinct().execute()).map((row) => row.account_id)
     },
-    async due(now, limit) {
+    /** Returns the ids of those accounts' channels whose message is due, longest waiting first. */
+    async due(now: number, limit: number): Promise<readonly string[]> {
       const query = active().select('notification_channels.id').where('due_at', '<=', now)
       return (await query.orderBy('due_at').limit(limit).execute()).map(({ id }) => id)
     },

@@ -10,19 +10,12 @@ export interface StoredOperator {
 }
 
 /** Queries for operators, of which there are only a few. */
-export interface OperatorStore {
-  all(): Promise<readonly StoredOperator[]>
-  /** Grants the role, or updates its basis. */
-  set(operator: StoredOperator): Promise<void>
-  remove(accountId: string): Promise<void>
-}
-
-/** Creates the queries for operators. */
-export function createOperatorStore(db: Db): OperatorStore {
+export function createOperatorStore(db: Db) {
   return {
-    all: () =>
+    all: (): Promise<readonly StoredOperator[]> =>
       db.selectFrom('operators').select(['account_id as accountId', 'basis', 'proven_at as provenAt']).execute(),
-    async set({ accountId, basis, provenAt }) {
+    /** Grants the role, or updates its basis. */
+    async set({ accountId, basis, provenAt }: StoredOperator): Promise<void> {
       const changed = { basis, proven_at: provenAt }
       await db
         .insertInto('operators')
@@ -30,7 +23,7 @@ export function createOperatorStore(db: Db): OperatorStore {
         .onConflict((conflict) => conflict.column('account_id').doUpdateSet(changed))
         .execute()
     },
-    async remove(accountId) {
+    async remove(accountId: string): Promise<void> {
       await db.deleteFrom('operators').where('account_id', '=', accountId).execute()
     },
   }

@@ -14,18 +14,10 @@ export interface ProviderGroup {
 }
 
 /** Queries for each account's identity provider groups. */
-export interface ProviderGroupStore {
-  /** Replaces an account's groups from one provider. */
-  replace(accountId: string, provider: string, names: readonly string[], now: number): Promise<void>
-  /** Returns an account's groups asserted at or after `since`. Pass `now - GROUP_PROOF_MS` for the valid ones. */
-  of(accountId: string, since: number): Promise<readonly ProviderGroup[]>
-  deleteBefore(at: number): Promise<number>
-}
-
-/** Creates the queries for groups. */
-export function createProviderGroupStore(db: Db): ProviderGroupStore {
+export function createProviderGroupStore(db: Db) {
   return {
-    async replace(accountId, provider, names, now) {
+    /** Replaces an account's groups from one provider. */
+    async replace(accountId: string, provider: string, names: readonly string[], now: number): Promise<void> {
       await db
         .deleteFrom('provider_groups')
         .where('account_id', '=', accountId)
@@ -39,7 +31,8 @@ export function createProviderGroupStore(db: Db): ProviderGroupStore {
           .execute()
       }
     },
-    of: (accountId, since) =>
+    /** Returns an account's groups asserted at or after `since`. Pass `now - GROUP_PROOF_MS` for the valid ones. */
+    of: (accountId: string, since: number): Promise<readonly ProviderGroup[]> =>
       db
         .selectFrom('provider_groups')
         .select(['provider', 'name'])
@@ -48,7 +41,7 @@ export function createProviderGroupStore(db: Db): ProviderGroupStore {
         .orderBy('provider')
         .orderBy('name')
         .execute(),
-    async deleteBefore(at) {
+    async deleteBefore(at: number): Promise<number> {
       const removed = await db.deleteFrom('provider_groups').where('proven_at', '<', at).executeTakeFirst()
       return Number(removed.numDeletedRows)
     },

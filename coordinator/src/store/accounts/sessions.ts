@@ -21,27 +21,7 @@ export interface FoundSession extends Omit<StoredSession, 'id' | 'userAgent'> {
 }
 
 /** Queries for browser sessions. */
-export interface SessionStore {
-  insert(session: StoredSession): Promise<void>
-  find(tokenHash: string, now: number): Promise<FoundSession | undefined>
-  touch(tokenHash: string, lastUsedAt: number, expiresAt: number): Promise<void>
-  /** Records a reauthentication. */
-  confirm(tokenHash: string, at: number): Promise<void>
-  isConfirmed(tokenHash: string, since: number): Promise<boolean>
-  /** Returns the valid sessions, newest first. */
-  list(accountId: string, now: number, page: PageRequest): Promise<readonly StoredSession[]>
-  /** @returns the id of the removed session */
-  remove(tokenHash: string): Promise<string | undefined>
-  /** @returns the removed session; undefined if the account has no such session */
-  removeById(accountId: string, id: string, now: number): Promise<{ readonly tokenHash: string } | undefined>
-  /** Removes all but the one with this hash. @returns how many */
-  removeOthers(accountId: string, tokenHash: string): Promise<number>
-  removeOfAccount(accountId: string): Promise<void>
-  deleteExpired(now: number): Promise<number>
-}
-
-/** Creates the queries for sessions. */
-export function createSessionStore(db: Db): SessionStore {
+export function createSessionStore(db: Db) {
   const find = prepareQuery(db, (tokenHash: string, now: number) =>
     db
       .selectFrom('sessions')
@@ -54,7 +34,7 @@ export function createSessionStore(db: Db): SessionStore {
       .where('expires_at', '>', now),
   )
   return {
-    async insert(session) {
+    async insert(session: StoredSession): Promise<void> {
       await db
         .insertInto('sessions')
         .values({
@@ -68,11 +48,12 @@ export function createSessionStore(db: Db): SessionStore {
         })
         .execute()
     },
-    async find(tokenHash, now) {
+    async find(tokenHash: string, now: number): Promise<FoundSession | undefined> {
       const [row] = await find(tokenHash, now)
       return row === undefined ? undefined : { ...row, isOperator: row.operatorId !== null }
     },
-    list(accountId, now, page) {
+    /** Returns the valid sessions, newest first. */
+    list(accountId: string, now: number, page: PageRequest): Promise<readonly StoredSession[]> {
       let query = db
         .selectFrom('sessions')
         .select(['id', 'token_hash as tokenHash', 'account_id as accountId', 'user_agent as userAgent'])
@@ -82,21 +63,23 @@ export function createSessionStore(db: Db): SessionStore {
       if (page.after !== undefined) query = query.where('id', '<', page.after)
       return query.orderBy('id', 'desc').limit(page.limit).execute()
     },
-    async touch(tokenHash, lastUsedAt, expiresAt) {
+    async touch(tokenHash: string, lastUsedAt: number, expiresAt: number): Promise<void> {
       await db
         .updateTable('sessions')
         .set({ last_used_at: lastUsedAt, expires_at: expiresAt })
         .where('token_hash', '=', tokenHash)
         .execute()
     },
-    async confirm(tokenHash, at) {
+    /** Records a reauthentication. */
+    async confirm(tokenHash: string, at: number): Promise<void> {
       await db.updateTable('sessions').set({ confirmed_at: at }).where('token_hash', '=', tokenHash).execute()
     },
-    async isConfirmed(tokenHash, since) {
+    async isConfirmed(tokenHash: string, since: number): Promise<boolean> {
       const query = db.selectFrom('sessions').select('id').where('token_hash', '=', tokenHash)
       return (await query.where('confirmed_at', '>=', since).executeTakeFirst()) !== undefined
     },
-    async remove(tokenHash) {
+    /** @returns the id of the removed session */
+    async remove(tokenHash: string): Promise<string | undefined> {
       const removed = await db
         .deleteFrom('sessions')
         .where('token_hash', '=', tokenHash)
@@ -104,7 +87,8 @@ export function createSessionStore(db: Db): SessionStore {
         .executeTakeFirst()
       return removed?.id
     },
-    removeById: (accountId, id, now) =>
+    /** @returns the removed session; undefined if the account has no such session */
+    removeById: (accountId: string, id: string, now: number): Promise<{ readonly tokenHash: string } | undefined> =>
       db
         .deleteFrom('sessions')
         .where('account_id', '=', accountId)
@@ -112,7 +96,8 @@ export function createSessionStore(db: Db): SessionStore {
         .where('expires_at', '>', now)
         .returning('token_hash as tokenHash')
         .executeTakeFirst(),
-    async removeOthers(accountId, tokenHash) {
+    /** Removes all but the one with this hash. @returns how many */
+    async removeOthers(accountId: string, tokenHash: string): Promise<number> {
       const removed = await db
         .deleteFrom('sessions')
         .where('account_id', '=', accountId)
@@ -120,10 +105,10 @@ export function createSessionStore(db: Db): SessionStore {
         .executeTakeFirst()
       return Number(removed.numDeletedRows)
     },
-    async removeOfAccount(accountId) {
+    async removeOfAccount(accountId: string): Promise<void> {
       await db.deleteFrom('sessions').where('account_id', '=', accountId).execute()
     },
-    async deleteExpired(now) {
+    async deleteExpired(now: number): Promise<number> {
       const removed = await db.deleteFrom('sessions').where('expires_at', '<=', now).executeTakeFirst()
       return Number(removed.numDeletedRows)
     },

@@ -10,19 +10,7 @@ export interface StoredCloudAccess {
 }
 
 /** Queries for each cloud's latest access list and the accounts that have declined access. */
-export interface CloudAccessStore {
-  of(cloudId: string): Promise<StoredCloudAccess | undefined>
-  /** Returns the statement if it is newer than `version`. */
-  after(cloudId: string, version: number): Promise<string | undefined>
-  /** Replaces the previous version. */
-  set(access: StoredCloudAccess): Promise<void>
-  declined(cloudId: string): Promise<readonly string[]>
-  decline(cloudId: string, accountId: string): Promise<void>
-  forgetDeclined(cloudId: string, accountId: string): Promise<void>
-}
-
-/** Creates the queries. */
-export function createCloudAccessStore(db: Db): CloudAccessStore {
+export function createCloudAccessStore(db: Db) {
   const after = prepareQuery(db, (cloudId: string, version: number) =>
     db.selectFrom('cloud_access').select('statement').where('cloud_id', '=', cloudId).where('version', '>', version),
   )
@@ -33,8 +21,9 @@ export function createCloudAccessStore(db: Db): CloudAccessStore {
     db.selectFrom('declined_clouds').select('account_id').where('cloud_id', '=', cloudId).orderBy('account_id'),
   )
   return {
-    declined: async (cloudId) => (await declined(cloudId)).map((row) => row.account_id),
-    async decline(cloudId, accountId) {
+    declined: async (cloudId: string): Promise<readonly string[]> =>
+      (await declined(cloudId)).map((row) => row.account_id),
+    async decline(cloudId: string, accountId: string): Promise<void> {
       const row = { cloud_id: cloudId, account_id: accountId }
       await db
         .insertInto('declined_clouds')
@@ -42,20 +31,23 @@ export function createCloudAccessStore(db: Db): CloudAccessStore {
         .onConflict((conflict) => conflict.doNothing())
         .execute()
     },
-    async forgetDeclined(cloudId, accountId) {
+    async forgetDeclined(cloudId: string, accountId: string): Promise<void> {
       await db
         .deleteFrom('declined_clouds')
         .where('cloud_id', '=', cloudId)
         .where('account_id', '=', accountId)
         .execute()
     },
-    async of(cloudId) {
+    async of(cloudId: string): Promise<StoredCloudAccess | undefined> {
       const row = (await of(cloudId))[0]
       if (row === undefined) return undefined
       return { statement: row.statement, list: JSON.parse(row.list) }
     },
-    after: async (cloudId, version) => (await after(cloudId, version))[0]?.statement,
-    async set({ statement, list }) {
+    /** Returns the statement if it is newer than `version`. */
+    after: async (cloudId: string, version: number): Promise<string | undefined> =>
+      (await after(cloudId, version))[0]?.statement,
+    /** Replaces the previous version. */
+    async set({ statement, list }: StoredCloudAccess): Promise<void> {
       const values = { version: list.version, statement, list: JSON.stringify(list) }
       await db
         .insertInto('cloud_access')

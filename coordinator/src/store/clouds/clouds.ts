@@ -54,41 +54,13 @@ export interface LatestCatalog {
 }
 
 /** Queries for clouds. */
-export interface CloudStore {
-  /** @returns false when the owner has a cloud of this name */
-  insert(cloud: StoredCloud): Promise<boolean>
-  find(access: Access, id: string): Promise<StoredCloud | undefined>
-  list(access: Access, name: string | undefined, page: PageRequest): Promise<readonly StoredCloud[]>
-  /** Lists the clouds of all accounts for operators, newest first. */
-  listAll(page: PageRequest): Promise<readonly OwnedCloud[]>
-  count(ownerId: string): Promise<number>
-  /** Finds a cloud without an access check, for a deployment whose owner has signed its id. */
-  byId(id: string): Promise<StoredCloud | undefined>
-  byToken(tokenHash: string): Promise<EnrolledCloud | undefined>
-  byEnrollment(tokenHash: string, now: number): Promise<StoredCloud | undefined>
-  /** Returns the accessible clouds that these agents serve. */
-  byPeers(access: Access, peers: readonly string[]): Promise<readonly EnrolledCloud[]>
-  /** Returns the clouds that a cluster is deployed in. */
-  ofCluster(clusterId: string): Promise<readonly StoredCloud[]>
-  /** Updates everything except the owner. */
-  update(cloud: StoredCloud): Promise<void>
-  seen(ids: readonly string[], at: number): Promise<void>
-  /** Returns the clouds that are marked online but have not been seen since `at`. */
-  silentSince(at: number): Promise<readonly EnrolledCloud[]>
-  remove(id: string): Promise<void>
-  ofOwner(ownerId: string): Promise<readonly StoredCloud[]>
-  removeOfOwner(ownerId: string): Promise<number>
-  catalog(id: string): Promise<LatestCatalog | undefined>
-  saveCatalog(id: string, latest: LatestCatalog): Promise<void>
-}
-
-/** Creates the queries for clouds. */
-export function createCloudStore(db: Db): CloudStore {
+export function createCloudStore(db: Db) {
   const from = () => db.selectFrom('clouds').selectAll()
   const within = (access: Access) => from().where(reachOf(db, access))
   const byToken = prepareQuery(db, (tokenHash: string) => from().where('token_hash', '=', tokenHash))
   return {
-    async insert(cloud) {
+    /** @returns false when the owner has a cloud of this name */
+    async insert(cloud: StoredCloud): Promise<boolean> {
       const result = await db
         .insertInto('clouds')
         .values(toRow(cloud))
@@ -96,21 +68,23 @@ export function createCloudStore(db: Db): CloudStore {
         .executeTakeFirst()
       return (result.numInsertedOrUpdatedRows ?? 0n) > 0n
     },
-    async find(access, id) {
+    async find(access: Access, id: string): Promise<StoredCloud | undefined> {
       const row = await within(access).where('id', '=', id).executeTakeFirst()
       return row === undefined ? undefined : fromRow(row)
     },
-    async byId(id) {
+    /** Finds a cloud without an access check, for a deployment whose owner has signed its id. */
+    async byId(id: string): Promise<StoredCloud | undefined> {
       const row = await from().where('id', '=', id).executeTakeFirst()
       return row === undefined ? undefined : fromRow(row)
     },
-    async list(access, name, page) {
+    async list(access: Access, name: string | undefined, page: PageRequest): Promise<readonly StoredCloud[]> {
       let query = within(access)
       if (name !== undefined) query = query.where('name', '=', name)
       if (page.after !== undefined) query = query.where('id', '<', page.after)
       return (await query.orderBy('id', 'desc').limit(page.limit).execute()).map(fromRow)
     },
-    async listAll({ after, limit }) {
+    /** Lists the clouds of all accounts for operators, newest first. */
+    async listAll({ after, limit }: PageRequest): Promise<readonly OwnedCloud[]> {
       let query = db
         .selectFrom('clouds')
         .innerJoin('accounts', 'accounts.id', 'clouds.owner_id')
@@ -120,51 +94,56 @@ export function createCloudStore(db: Db): CloudStore {
       const rows = await query.orderBy('clouds.id', 'desc').limit(limit).execute()
       return rows.map((row) => ({ ...fromRow(row), owner: row.login }))
     },
-    async count(ownerId) {
+    async count(ownerId: string): Promise<number> {
       const count = db.selectFrom('clouds').select((eb) => eb.fn.countAll<number>().as('count'))
       return Number((await count.where('owner_id', '=', ownerId).executeTakeFirstOrThrow()).count)
     },
-    async byToken(tokenHash) {
+    async byToken(tokenHash: string): Promise<EnrolledCloud | undefined> {
       return (await byToken(tokenHash)).flatMap(enrolledFrom)[0]
     },
-    async byEnrollment(tokenHash, now) {
+    async byEnrollment(tokenHash: string, now: number): Promise<StoredCloud | undefined> {
       const query = from().where('enrollment_hash', '=', tokenHash).where('enrollment_expires_at', '>', now)
       const row = await query.executeTakeFirst()
       return row === undefined ? undefined : fromRow(row)
     },
-    async byPeers(access, peers) {
+    /** Returns the accessible clouds that these agents serve. */
+    async byPeers(access: Access, peers: readonly string[]): Promise<readonly EnrolledCloud[]> {
       if (peers.length === 0) return []
       return (await within(access).where('peer', 'in', peers).execute()).flatMap(enrolledFrom)
     },
-    async ofCluster(clusterId) {
+    /** Returns the clouds that a cluster is deployed in. */
+    async ofCluster(clusterId: string): Promise<readonly StoredCloud[]> {
       const ids = db.selectFrom('deployed_clouds').select('cloud_id').where('cluster_id', '=', clusterId)
       return (await from().where('id', 'in', ids).execute()).map(fromRow)
     },
-    async update(cloud) {
+    /** Updates everything except the owner. */
+    async update(cloud: StoredCloud): Promise<void> {
       const { id: _id, owner_id: _owner, ...changed } = toRow(cloud)
       await db.updateTable('clouds').set(changed).where('id', '=', cloud.id).execute()
     },
-    async seen(ids, at) {
+    async seen(ids: readonly string[], at: number): Promise<void> {
       if (ids.length > 0) await db.updateTable('clouds').set({ seen_at: at }).where('id', 'in', ids).execute()
     },
-    async silentSince(at) {
+    /** Returns the clouds that are marked online but have not been seen since `at`. */
+    async silentSince(at: number): Promise<readonly EnrolledCloud[]> {
       const query = from().where('online_since', 'is not', null).where('seen_at', '<', at)
       return (await query.execute()).flatMap(enrolledFrom)
     },
-    async remove(id) {
+    async remove(id: string): Promise<void> {
       await db.deleteFrom('clouds').where('id', '=', id).execute()
     },
-    ofOwner: async (ownerId) => (await from().where('owner_id', '=', ownerId).orderBy('name').execute()).map(fromRow),
-    async removeOfOwner(ownerId) {
+    ofOwner: async (ownerId: string): Promise<readonly StoredCloud[]> =>
+      (await from().where('owner_id', '=', ownerId).orderBy('name').execute()).map(fromRow),
+    async removeOfOwner(ownerId: string): Promise<number> {
       const removed = await db.deleteFrom('clouds').where('owner_id', '=', ownerId).executeTakeFirst()
       return Number(removed.numDeletedRows)
     },
 
-    async catalog(id) {
+    async catalog(id: string): Promise<LatestCatalog | undefined> {
       const row = await db.selectFrom('cloud_catalogs').selectAll().where('cloud_id', '=', id).executeTakeFirst()
       return row === undefined ? undefined : { catalog: JSON.parse(row.catalog), reportedAt: row.reported_at }
     },
-    async saveCatalog(id, { catalog, reportedAt }) {
+    async saveCatalog(id: string, { catalog, reportedAt }: LatestCatalog): Promise<void> {
       const values = { catalog: JSON.stringify(catalog), reported_at: reportedAt }
       await db
         .insertInto('cloud_catalogs')

@@ -14,27 +14,14 @@ export interface WaitingConsoleRequest extends PendingConsoleRequest {
 }
 
 /** Queries for the console requests that are relayed to cloud agents. */
-export interface ConsoleRequestStore {
-  insert(stored: StoredConsoleRequest): Promise<void>
-  /** Returns up to `limit` requests without a response, least recently delivered first, so that none is starved. */
-  waiting(cloudId: string, now: number, limit: number): Promise<readonly WaitingConsoleRequest[]>
-  /** Schedules the redelivery of requests that were just delivered. */
-  postpone(ids: readonly string[], dueAt: number): Promise<void>
-  /** @returns false if no client is waiting */
-  respond(cloudId: string, id: string, response: string): Promise<boolean>
-  responseOf(id: string): Promise<string | undefined>
-  remove(id: string): Promise<void>
-  deleteExpired(now: number): Promise<void>
-}
-
-/** Creates the queries. */
-export function createConsoleRequestStore(db: Db): ConsoleRequestStore {
+export function createConsoleRequestStore(db: Db) {
   return {
-    async insert({ id, cloudId, expiresAt, request }) {
+    async insert({ id, cloudId, expiresAt, request }: StoredConsoleRequest): Promise<void> {
       const row = { id, cloud_id: cloudId, expires_at: expiresAt, due_at: 0, request, response: null }
       await db.insertInto('console_requests').values(row).execute()
     },
-    waiting: (cloudId, now, limit) =>
+    /** Returns up to `limit` requests without a response, least recently delivered first, so that none is starved. */
+    waiting: (cloudId: string, now: number, limit: number): Promise<readonly WaitingConsoleRequest[]> =>
       db
         .selectFrom('console_requests')
         .select(['id', 'request', 'due_at as dueAt'])
@@ -45,26 +32,28 @@ export function createConsoleRequestStore(db: Db): ConsoleRequestStore {
         .orderBy('id')
         .limit(limit)
         .execute(),
-    async postpone(ids, dueAt) {
+    /** Schedules the redelivery of requests that were just delivered. */
+    async postpone(ids: readonly string[], dueAt: number): Promise<void> {
       await db
         .updateTable('console_requests')
         .set({ due_at: dueAt })
         .where('id', 'in', [...ids])
         .execute()
     },
-    async respond(cloudId, id, response) {
+    /** @returns false if no client is waiting */
+    async respond(cloudId: string, id: string, response: string): Promise<boolean> {
       const builder = db.updateTable('console_requests').set({ response }).where('id', '=', id)
       const result = await builder.where('cloud_id', '=', cloudId).executeTakeFirst()
       return result.numUpdatedRows > 0n
     },
-    async responseOf(id) {
+    async responseOf(id: string): Promise<string | undefined> {
       const builder = db.selectFrom('console_requests').select('response').where('id', '=', id)
       return (await builder.executeTakeFirst())?.response ?? undefined
     },
-    async remove(id) {
+    async remove(id: string): Promise<void> {
       await db.deleteFrom('console_requests').where('id', '=', id).execute()
     },
-    async deleteExpired(now) {
+    async deleteExpired(now: number): Promise<void> {
       await db.deleteFrom('console_requests').where('expires_at', '<=', now).execute()
     },
   }

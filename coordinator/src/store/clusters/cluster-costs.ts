@@ -5,21 +5,14 @@ import type { Db } from '../query.ts'
 const MAX_DAYS = 400
 
 /** Queries for clusters' machine time and cost, as reported by their agents. */
-export interface ClusterCostStore {
-  /**
-   * Replaces these days and drops the oldest. The cluster must exist.
-   *
-   * @param cloud - the cloud's name in the definition
-   */
-  save(clusterId: string, cloud: string, days: readonly DayCosts[]): Promise<void>
-  /** Returns the costs from `day` on, oldest first. */
-  since(clusterId: string, day: string): Promise<readonly CloudDayCosts[]>
-}
-
-/** Creates the queries. */
-export function createClusterCostStore(db: Db): ClusterCostStore {
+export function createClusterCostStore(db: Db) {
   return {
-    async save(clusterId, cloud, days) {
+    /**
+     * Replaces these days and drops the oldest. The cluster must exist.
+     *
+     * @param cloud - the cloud's name in the definition
+     */
+    async save(clusterId: string, cloud: string, days: readonly DayCosts[]): Promise<void> {
       const rows = days.map(({ day, services }) => ({
         ...{ cluster_id: clusterId, day, cloud },
         services: JSON.stringify(services),
@@ -44,7 +37,8 @@ export function createClusterCostStore(db: Db): ClusterCostStore {
         .where('day', '<=', oldest.day)
         .execute()
     },
-    async since(clusterId, day) {
+    /** Returns the costs from `day` on, oldest first. */
+    async since(clusterId: string, day: string): Promise<readonly CloudDayCosts[]> {
       const rows = await db
         .selectFrom('cluster_costs')
         .select(['day', 'cloud', 'services'])

@@ -13,18 +13,10 @@ export interface StoredUse {
   readonly point: StoredPoint
 }
 
-/** Queries for clusters' actual and desired machine counts over time. */
-export interface ClusterHistoryStore {
-  /** Adds a point, which replaces the one of the same minute, and drops what is older than a week. The cluster must exist. */
-  add(clusterId: string, cloud: string, at: number, point: StoredPoint): Promise<void>
-  /** Returns the points in order, starting with each cloud's last point before `from`. */
-  since(clusterId: string, from: number): Promise<readonly StoredUse[]>
-}
-
 const KEPT_MS = MAX_HISTORY_HOURS * 60 * MINUTE_MS
 
-/** Creates the queries. */
-export function createClusterHistoryStore(db: Db): ClusterHistoryStore {
+/** Queries for clusters' actual and desired machine counts over time. */
+export function createClusterHistoryStore(db: Db) {
   /** The last earlier point gives the state at `from`. */
   const lastBefore = (clusterId: string, from: number) =>
     db
@@ -35,7 +27,8 @@ export function createClusterHistoryStore(db: Db): ClusterHistoryStore {
       .groupBy('cloud')
       .execute()
   return {
-    async add(clusterId, cloud, at, point) {
+    /** Adds a point, which replaces the one of the same minute, and drops what is older than a week. The cluster must exist. */
+    async add(clusterId: string, cloud: string, at: number, point: StoredPoint): Promise<void> {
       const minute = at - (at % MINUTE_MS)
       const text = JSON.stringify(point)
       await db
@@ -52,7 +45,8 @@ export function createClusterHistoryStore(db: Db): ClusterHistoryStore {
         .where('at', '<', Number(first.at))
         .execute()
     },
-    async since(clusterId, from) {
+    /** Returns the points in order, starting with each cloud's last point before `from`. */
+    async since(clusterId: string, from: number): Promise<readonly StoredUse[]> {
       const starts = new Map((await lastBefore(clusterId, from)).map(({ cloud, at }) => [cloud, Number(at)]))
       const rows = await db
         .selectFrom('cluster_history')

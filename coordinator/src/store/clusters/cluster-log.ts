@@ -7,17 +7,7 @@ const MAX_LOG_BYTES = 2_000_000
 const ROW_BYTES = 200
 
 /** Queries for the user-facing events that agents report, numbered from 1 per cluster. */
-export interface ClusterLogStore {
-  /** Adds entries, and drops the oldest when there are too many. The cluster must exist. */
-  append(clusterId: string, entries: readonly Omit<ClusterLogEntry, 'number'>[]): Promise<void>
-  /** Returns the entries after `number`, oldest first. */
-  after(clusterId: string, number: number, limit: number): Promise<readonly ClusterLogEntry[]>
-  /** Returns the number of the newest entry, or 0 if there is none. */
-  lastNumber(clusterId: string): Promise<number>
-}
-
-/** Creates the queries. */
-export function createClusterLogStore(db: Db): ClusterLogStore {
+export function createClusterLogStore(db: Db) {
   const lastRow = (clusterId: string) =>
     db
       .selectFrom('cluster_log')
@@ -27,8 +17,10 @@ export function createClusterLogStore(db: Db): ClusterLogStore {
       .limit(1)
       .executeTakeFirst()
   return {
-    lastNumber: async (clusterId) => (await lastRow(clusterId))?.number ?? 0,
-    async append(clusterId, entries) {
+    /** Returns the number of the newest entry, or 0 if there is none. */
+    lastNumber: async (clusterId: string): Promise<number> => (await lastRow(clusterId))?.number ?? 0,
+    /** Adds entries, and drops the oldest when there are too many. The cluster must exist. */
+    async append(clusterId: string, entries: readonly Omit<ClusterLogEntry, 'number'>[]): Promise<void> {
       const last = await lastRow(clusterId)
       let [number, bytes] = [last?.number ?? 0, last?.through_bytes ?? 0]
       const rows = entries.map((reported) => {
@@ -45,7 +37,8 @@ export function createClusterLogStore(db: Db): ClusterLogStore {
         .where('through_bytes', '<=', bytes - MAX_LOG_BYTES)
         .execute()
     },
-    async after(clusterId, number, limit) {
+    /** Returns the entries after `number`, oldest first. */
+    async after(clusterId: string, number: number, limit: number): Promise<readonly ClusterLogEntry[]> {
       const rows = await db
         .selectFrom('cluster_log')
         .select(['number', 'entry'])

@@ -48,50 +48,7 @@ export interface ActiveDefinition extends StoredSignedDefinition {
 export type StoredVersion = Pick<StoredDefinition, 'version' | 'createdAt'>
 
 /** Queries for clusters and their definitions. */
-export interface ClusterStore {
-  /** @returns false when the owner has a cluster of this name */
-  insert(cluster: StoredCluster): Promise<boolean>
-  find(access: Access, id: string): Promise<StoredCluster | undefined>
-  list(
-    access: Access,
-    filter: OwnerFilter & { readonly name?: string },
-    page: PageRequest,
-  ): Promise<readonly StoredCluster[]>
-  /** Finds a cluster without an access check, for handling agents' reports. */
-  byId(id: string): Promise<StoredCluster | undefined>
-  count(ownerId: string): Promise<number>
-  /** @returns false if the version is no longer `fromVersion` */
-  update(cluster: StoredCluster, fromVersion: number): Promise<boolean>
-  /** Whether a cluster with this id has been deleted. */
-  wasRemoved(id: string): Promise<boolean>
-  /** Deletes the cluster and its dependent rows. */
-  remove(id: string): Promise<void>
-  /** @returns the number of deleted clusters */
-  removeOfOwner(ownerId: string): Promise<number>
-  /** Returns all users' clusters that have a signed definition, sorted by id, for attaching their meshes. */
-  allSigned(): Promise<readonly (StoredCluster & Pick<StoredSignedDefinition, 'serial'>)[]>
-  define(definition: StoredDefinition): Promise<void>
-  /** Returns the latest definition of each cluster. */
-  definitionsOf(clusters: readonly StoredCluster[]): Promise<readonly StoredDefinition[]>
-  latestDefinition(clusterId: string): Promise<StoredDefinition | undefined>
-  /** Replaces the signed definition. @param coordinator - the key that it names */
-  activate(clusterId: string, signed: StoredSignedDefinition, coordinator: string): Promise<void>
-  /** Lists the clusters that an account owns or co-administers, newest first. */
-  listAdministered(accountId: string, page: PageRequest): Promise<readonly StoredCluster[]>
-  /** Returns the account ids of a cluster's co-administrators. */
-  administratorsOf(clusterId: string): Promise<readonly string[]>
-  /** Replaces them. Accounts that do not exist are left out. */
-  setAdministrators(clusterId: string, accountIds: readonly string[]): Promise<void>
-  signedDefinition(clusterId: string): Promise<StoredSignedDefinition | undefined>
-  /** The only definition that members may see; undefined until a client has signed one. */
-  activeDefinition(clusterId: string): Promise<ActiveDefinition | undefined>
-  definition(clusterId: string, version: number): Promise<StoredDefinition | undefined>
-  /** Lists versions without their content, newest first. @param among - only these versions */
-  versions(clusterId: string, page: PageRequest, among?: readonly number[]): Promise<readonly StoredVersion[]>
-}
-
-/** Creates the queries for clusters. */
-export function createClusterStore(db: Db): ClusterStore {
+export function createClusterStore(db: Db) {
   const isOwn =
     ({ owner }: Access) =>
     (eb: ExpressionBuilder<Tables, 'clusters'>) =>
@@ -135,7 +92,8 @@ export function createClusterStore(db: Db): ClusterStore {
     return Number((await db.deleteFrom('clusters').where(column, '=', value).executeTakeFirst()).numDeletedRows)
   }
   return {
-    async insert(cluster) {
+    /** @returns false when the owner has a cluster of this name */
+    async insert(cluster: StoredCluster): Promise<boolean> {
       const result = await db
         .insertInto('clusters')
         .values(toRow(cluster))
@@ -143,12 +101,16 @@ export function createClusterStore(db: Db): ClusterStore {
         .executeTakeFirst()
       return (result.numInsertedOrUpdatedRows ?? 0n) > 0n
     },
-    async find(access, id) {
+    async find(access: Access, id: string): Promise<StoredCluster | undefined> {
       const query = db.selectFrom('clusters').selectAll().where('id', '=', id).where(within(access))
       const row = await query.executeTakeFirst()
       return row === undefined ? undefined : fromRow(row)
     },
-    async list(access, { name, from: whose }, page) {
+    async list(
+      access: Access,
+      { name, from: whose }: OwnerFilter & { readonly name?: string },
+      page: PageRequest,
+    ): Promise<readonly StoredCluster[]> {
       let query = db
         .selectFrom('clusters')
         .selectAll()
@@ -163,7 +125,8 @@ export function createClusterStore(db: Db): ClusterStore {
       const rows = await query.orderBy('id', 'desc').limit(page.limit).execute()
       return rows.map(fromRow)
     },
-    async listAdministered(accountId, page) {
+    /** Lists the clusters that an account owns or co-administers, newest first. */
+    async listAdministered(accountId: string, page: PageRequest): Promise<readonly StoredCluster[]> {
       let query = db
         .selectFrom('clusters')
         .selectAll()
@@ -171,11 +134,12 @@ export function createClusterStore(db: Db): ClusterStore {
       if (page.after !== undefined) query = query.where('id', '<', page.after)
       return (await query.orderBy('id', 'desc').limit(page.limit).execute()).map(fromRow)
     },
-    async byId(id) {
+    /** Finds a cluster without an access check, for handling agents' reports. */
+    async byId(id: string): Promise<StoredCluster | undefined> {
       const row = await db.selectFrom('clusters').selectAll().where('id', '=', id).executeTakeFirst()
       return row === undefined ? undefined : fromRow(row)
     },
-    async count(ownerId) {
+    async count(ownerId: string): Promise<number> {
       const row = await db
         .selectFrom('clusters')
         .select((eb) => eb.fn.countAll<number>().as('count'))
@@ -183,7 +147,8 @@ export function createClusterStore(db: Db): ClusterStore {
         .executeTakeFirstOrThrow()
       return Number(row.count)
     },
-    async update({ id, version, updatedAt }, fromVersion) {
+    /** @returns false if the version is no longer `fromVersion` */
+    async update({ id, version, updatedAt }: StoredCluster, fromVersion: number): Promise<boolean> {
       const result = await db
         .updateTable('clusters')
         .set({ version, updated_at: updatedAt })
@@ -192,16 +157,20 @@ export function createClusterStore(db: Db): ClusterStore {
         .executeTakeFirst()
       return result.numUpdatedRows > 0n
     },
-    async wasRemoved(id) {
+    /** Whether a cluster with this id has been deleted. */
+    async wasRemoved(id: string): Promise<boolean> {
       return (
         (await db.selectFrom('deleted_clusters').select('id').where('id', '=', id).executeTakeFirst()) !== undefined
       )
     },
-    async remove(id) {
+    /** Deletes the cluster and its dependent rows. */
+    async remove(id: string): Promise<void> {
       await removeWhere('id', id)
     },
-    removeOfOwner: (ownerId) => removeWhere('owner_id', ownerId),
-    async allSigned() {
+    /** @returns the number of deleted clusters */
+    removeOfOwner: (ownerId: string): Promise<number> => removeWhere('owner_id', ownerId),
+    /** Returns all users' clusters that have a signed definition, sorted by id, for attaching their meshes. */
+    async allSigned(): Promise<readonly (StoredCluster & Pick<StoredSignedDefinition, 'serial'>)[]> {
       const rows = await db
         .selectFrom('clusters')
         .innerJoin('signed_definitions', 'signed_definitions.cluster_id', 'clusters.id')
@@ -211,7 +180,12 @@ export function createClusterStore(db: Db): ClusterStore {
         .execute()
       return rows.map((row) => ({ ...fromRow(row), serial: row.serial }))
     },
-    async activate(clusterId, { accessVersion, ...signed }, coordinator) {
+    /** Replaces the signed definition. @param coordinator - the key that it names */
+    async activate(
+      clusterId: string,
+      { accessVersion, ...signed }: StoredSignedDefinition,
+      coordinator: string,
+    ): Promise<void> {
       const size = Buffer.byteLength(signed.token) + Buffer.byteLength(signed.document)
       const values = { ...signed, access_version: accessVersion, size_bytes: size }
       await db
@@ -221,11 +195,13 @@ export function createClusterStore(db: Db): ClusterStore {
         .execute()
       await db.updateTable('clusters').set({ coordinator }).where('id', '=', clusterId).execute()
     },
-    async administratorsOf(clusterId) {
+    /** Returns the account ids of a cluster's co-administrators. */
+    async administratorsOf(clusterId: string): Promise<readonly string[]> {
       const query = db.selectFrom('cluster_administrators').select('account_id').where('cluster_id', '=', clusterId)
       return (await query.execute()).map((row) => row.account_id)
     },
-    async setAdministrators(clusterId, accountIds) {
+    /** Replaces them. Accounts that do not exist are left out. */
+    async setAdministrators(clusterId: string, accountIds: readonly string[]): Promise<void> {
       await db.deleteFrom('cluster_administrators').where('cluster_id', '=', clusterId).execute()
       if (accountIds.length === 0) return
       const accounts = await db.selectFrom('accounts').select('id').where('id', 'in', accountIds).execute()
@@ -233,12 +209,13 @@ export function createClusterStore(db: Db): ClusterStore {
       if (rows.length > 0) await db.insertInto('cluster_administrators').values(rows).execute()
     },
     signedDefinition,
-    async activeDefinition(clusterId) {
+    /** The only definition that members may see; undefined until a client has signed one. */
+    async activeDefinition(clusterId: string): Promise<ActiveDefinition | undefined> {
       const signed = await signedDefinition(clusterId)
       const content = signed && parseSignedDocument(signed.document)
       return signed && content && { ...signed, content }
     },
-    async define({ clusterId, version, content, createdAt }) {
+    async define({ clusterId, version, content, createdAt }: StoredDefinition): Promise<void> {
       const text = JSON.stringify(content)
       const row = {
         cluster_id: clusterId,
@@ -249,17 +226,23 @@ export function createClusterStore(db: Db): ClusterStore {
       }
       await db.insertInto('cluster_definitions').values(row).execute()
     },
-    async definitionsOf(clusters) {
+    /** Returns the latest definition of each cluster. */
+    async definitionsOf(clusters: readonly StoredCluster[]): Promise<readonly StoredDefinition[]> {
       const ids = clusters.map(({ id }) => id)
       if (ids.length === 0) return []
       return (await select().where('clusters.id', 'in', ids).execute()).map(read)
     },
-    async definition(clusterId, version) {
+    async definition(clusterId: string, version: number): Promise<StoredDefinition | undefined> {
       const query = db.selectFrom('cluster_definitions').selectAll().where('cluster_id', '=', clusterId)
       const row = await query.where('version', '=', version).executeTakeFirst()
       return row === undefined ? undefined : read(row)
     },
-    async versions(clusterId, { limit, after }, among) {
+    /** Lists versions without their content, newest first. @param among - only these versions */
+    async versions(
+      clusterId: string,
+      { limit, after }: PageRequest,
+      among?: readonly number[],
+    ): Promise<readonly StoredVersion[]> {
       if (among?.length === 0) return []
       let query = db
         .selectFrom('cluster_definitions')
@@ -269,7 +252,7 @@ export function createClusterStore(db: Db): ClusterStore {
       if (after !== undefined) query = query.where('version', '<', Number(after))
       return await query.orderBy('version', 'desc').limit(limit).execute()
     },
-    async latestDefinition(clusterId) {
+    async latestDefinition(clusterId: string): Promise<StoredDefinition | undefined> {
       const row = await select().where('clusters.id', '=', clusterId).executeTakeFirst()
       return row === undefined ? undefined : read(row)
     },

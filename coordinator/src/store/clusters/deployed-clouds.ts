@@ -76,31 +76,7 @@ export interface GuestCluster {
 }
 
 /** Queries for the clouds that each cluster is deployed in, and their agents' reports. */
-export interface DeployedCloudStore {
-  ofCluster(clusterId: string): Promise<readonly StoredDeployedCloud[]>
-  find(key: DeployedCloudKey): Promise<StoredDeployedCloud | undefined>
-  /** Returns a cloud's clusters whose definition lists this agent. */
-  clustersOf(cloudId: string, peer: string): Promise<readonly CloudCluster[]>
-  /**
-   * Returns the names of the clusters that may have machines in a cloud and have not written it off.
-   *
-   * @param ownerId - @default all owners
-   */
-  usersOf(cloudId: string, ownerId?: string): Promise<readonly string[]>
-  /** Returns the clusters of other accounts than `ownerId` in a cloud, including those that have written it off. */
-  guestsIn(cloudId: string, ownerId: string): Promise<readonly GuestCluster[]>
-  /** Adds a cloud to a cluster, or updates its agent. The latest report is kept. */
-  assign(part: Pick<StoredDeployedCloud, 'clusterId' | 'cloudId' | 'name' | 'peer'>): Promise<void>
-  /** Stores the final revision for a cloud that was removed from the cluster. */
-  dismiss(key: DeployedCloudKey, farewell: DeploymentRequest): Promise<void>
-  farewell(key: DeployedCloudKey): Promise<DeploymentRequest | undefined>
-  setState(key: DeployedCloudKey, change: Pick<StoredDeployedCloud, 'state' | 'finalRevision'>): Promise<void>
-  saveReport(key: DeployedCloudKey, revision: number, report: ClusterCloudReport): Promise<void>
-  remove(key: DeployedCloudKey): Promise<void>
-}
-
-/** Creates the queries. */
-export function createDeployedCloudStore(db: Db): DeployedCloudStore {
+export function createDeployedCloudStore(db: Db) {
   const clustersOf = prepareQuery(db, (cloudId: string, peer: string) =>
     db
       .selectFrom('deployed_clouds')
@@ -122,16 +98,17 @@ export function createDeployedCloudStore(db: Db): DeployedCloudStore {
   const update = (key: DeployedCloudKey) =>
     db.updateTable('deployed_clouds').where('cluster_id', '=', key.clusterId).where('cloud_id', '=', key.cloudId)
   return {
-    async ofCluster(clusterId) {
+    async ofCluster(clusterId: string): Promise<readonly StoredDeployedCloud[]> {
       const query = db.selectFrom('deployed_clouds').selectAll().where('cluster_id', '=', clusterId)
       return (await query.orderBy('name').orderBy('cloud_id').execute()).map(fromRow)
     },
-    async find({ clusterId, cloudId }) {
+    async find({ clusterId, cloudId }: DeployedCloudKey): Promise<StoredDeployedCloud | undefined> {
       const query = db.selectFrom('deployed_clouds').selectAll().where('cluster_id', '=', clusterId)
       const row = await query.where('cloud_id', '=', cloudId).executeTakeFirst()
       return row === undefined ? undefined : fromRow(row)
     },
-    async clustersOf(cloudId, peer) {
+    /** Returns a cloud's clusters whose definition lists this agent. */
+    async clustersOf(cloudId: string, peer: string): Promise<readonly CloudCluster[]> {
       const rows = await clustersOf(cloudId, peer)
       return rows.map(({ deploymentState, ...row }) => ({
         ...row,
@@ -139,7 +116,12 @@ export function createDeployedCloudStore(db: Db): DeployedCloudStore {
         isFinal: row.isFinal === 1,
       }))
     },
-    async usersOf(cloudId, ownerId) {
+    /**
+     * Returns the names of the clusters that may have machines in a cloud and have not written it off.
+     *
+     * @param ownerId - @default all owners
+     */
+    async usersOf(cloudId: string, ownerId?: string): Promise<readonly string[]> {
       const query = db
         .selectFrom('deployed_clouds')
         .innerJoin('deployments', 'deployments.cluster_id', 'deployed_clouds.cluster_id')
@@ -152,7 +134,8 @@ export function createDeployedCloudStore(db: Db): DeployedCloudStore {
       const own = ownerId === undefined ? query : query.where('clusters.owner_id', '=', ownerId)
       return (await own.execute()).map(({ name }) => name)
     },
-    async guestsIn(cloudId, ownerId) {
+    /** Returns the clusters of other accounts than `ownerId` in a cloud, including those that have written it off. */
+    async guestsIn(cloudId: string, ownerId: string): Promise<readonly GuestCluster[]> {
       const rows = await db
         .selectFrom('deployed_clouds')
         .innerJoin('deployments', 'deployments.cluster_id', 'deployed_clouds.cluster_id')
@@ -167,7 +150,13 @@ export function createDeployedCloudStore(db: Db): DeployedCloudStore {
         report: JSON.parse(report),
       }))
     },
-    async assign({ clusterId, cloudId, name, peer }) {
+    /** Adds a cloud to a cluster, or updates its agent. The latest report is kept. */
+    async assign({
+      clusterId,
+      cloudId,
+      name,
+      peer,
+    }: Pick<StoredDeployedCloud, 'clusterId' | 'cloudId' | 'name' | 'peer'>): Promise<void> {
       const values = {
         name,
         peer,
@@ -188,26 +177,30 @@ export function createDeployedCloudStore(db: Db): DeployedCloudStore {
         .onConflict((conflict) => conflict.columns(['cluster_id', 'cloud_id']).doUpdateSet(values))
         .execute()
     },
-    async dismiss(key, farewell) {
+    /** Stores the final revision for a cloud that was removed from the cluster. */
+    async dismiss(key: DeployedCloudKey, farewell: DeploymentRequest): Promise<void> {
       const text = JSON.stringify(farewell)
       await update(key).set({ farewell: text, farewell_revision: farewell.revision }).execute()
     },
-    async farewell({ clusterId, cloudId }) {
+    async farewell({ clusterId, cloudId }: DeployedCloudKey): Promise<DeploymentRequest | undefined> {
       const query = db.selectFrom('deployed_clouds').select('farewell').where('cluster_id', '=', clusterId)
       const text = (await query.where('cloud_id', '=', cloudId).executeTakeFirst())?.farewell ?? null
       return text === null ? undefined : JSON.parse(text)
     },
-    async setState(key, { state, finalRevision }) {
+    async setState(
+      key: DeployedCloudKey,
+      { state, finalRevision }: Pick<StoredDeployedCloud, 'state' | 'finalRevision'>,
+    ): Promise<void> {
       await update(key).set({ state, final_revision: finalRevision }).execute()
     },
-    async saveReport(key, revision, report) {
+    async saveReport(key: DeployedCloudKey, revision: number, report: ClusterCloudReport): Promise<void> {
       const machine_count = report.machines.length
       const empty_revision = report.isEnding === true && machine_count === 0 ? revision : null
       await update(key)
         .set({ revision, machine_count, empty_revision, report: JSON.stringify(report) })
         .execute()
     },
-    async remove({ clusterId, cloudId }) {
+    async remove({ clusterId, cloudId }: DeployedCloudKey): Promise<void> {
       const query = db.deleteFrom('deployed_clouds').where('cluster_id', '=', clusterId)
       await query.where('cloud_id', '=', cloudId).execute()
     },

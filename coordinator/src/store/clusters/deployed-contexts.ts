@@ -15,15 +15,10 @@ export interface DeployedContext extends ContextVersionKey {
 /**
  * Queries for machine counts by context version. They are stored separately because full reports are too large to scan.
  */
-export interface DeployedContextStore {
-  /** Replaces the counts for this cluster and cloud. */
-  set(key: DeployedCloudKey, contexts: readonly DeployedContext[]): Promise<void>
-}
-
-/** Creates the queries. */
-export function createDeployedContextStore(db: Db): DeployedContextStore {
+export function createDeployedContextStore(db: Db) {
   return {
-    async set({ clusterId, cloudId }, contexts) {
+    /** Replaces the counts for this cluster and cloud. */
+    async set({ clusterId, cloudId }: DeployedCloudKey, contexts: readonly DeployedContext[]): Promise<void> {
       const query = db.deleteFrom('deployed_contexts').where('cluster_id', '=', clusterId)
       await query.where('cloud_id', '=', cloudId).execute()
       if (contexts.length === 0) return

@@ -32,30 +32,7 @@ export interface DeploymentTexts {
 }
 
 /** Queries for deployments. Each cluster has one, which each new revision overwrites. */
-export interface DeploymentStore {
-  find(clusterId: string): Promise<StoredDeployment | undefined>
-  texts(clusterId: string): Promise<DeploymentTexts | undefined>
-  /** Stores a new revision. */
-  save(deployment: StoredDeployment, texts: DeploymentTexts): Promise<void>
-  /** Updates everything but the texts. */
-  update(deployment: StoredDeployment): Promise<void>
-  setState(clusterId: string, state: StoredDeployment['state']): Promise<void>
-  /**
-   * Returns the ids of up to `limit` running clusters whose end time has passed, sorted.
-   *
-   * @param after - the last id of the previous page
-   */
-  overdue(now: number, after: string, limit: number): Promise<readonly string[]>
-  /** Names of an account's clusters that may have machines. */
-  liveOf(ownerId: string): Promise<readonly string[]>
-  /** Trims a deleted cluster's deployment to what a written-off agent needs if it comes back. */
-  abandon(clusterId: string): Promise<void>
-  /** Deletes ended deployments that no cluster or agent refers to. */
-  removeAbandoned(): Promise<void>
-}
-
-/** Creates the queries. */
-export function createDeploymentStore(db: Db): DeploymentStore {
+export function createDeploymentStore(db: Db) {
   const removeAbandoned = async () => {
     await db
       .deleteFrom('deployments')
@@ -75,7 +52,7 @@ export function createDeploymentStore(db: Db): DeploymentStore {
       .execute()
   }
   return {
-    async find(clusterId) {
+    async find(clusterId: string): Promise<StoredDeployment | undefined> {
       const row = await db
         .selectFrom('deployments')
         .select(['owner_id', 'revision', 'digest', 'state', 'is_final', 'definition_version', 'changed_at', 'ends_at'])
@@ -96,13 +73,14 @@ export function createDeploymentStore(db: Db): DeploymentStore {
         desired: JSON.parse(row.desired),
       }
     },
-    texts: (clusterId) =>
+    texts: (clusterId: string): Promise<DeploymentTexts | undefined> =>
       db
         .selectFrom('deployments')
         .select(['signed as deployment', 'definition', 'document', 'bundle'])
         .where('cluster_id', '=', clusterId)
         .executeTakeFirst(),
-    async save(stored, { deployment: signed, ...texts }) {
+    /** Stores a new revision. */
+    async save(stored: StoredDeployment, { deployment: signed, ...texts }: DeploymentTexts): Promise<void> {
       const row = toRow(stored)
       const all = [row.desired, signed, texts.definition, texts.document, texts.bundle ?? '']
       const values = {
@@ -117,13 +95,19 @@ export function createDeploymentStore(db: Db): DeploymentStore {
         .onConflict((conflict) => conflict.column('cluster_id').doUpdateSet(values))
         .execute()
     },
-    async update(stored) {
+    /** Updates everything but the texts. */
+    async update(stored: StoredDeployment): Promise<void> {
       await db.updateTable('deployments').set(toRow(stored)).where('cluster_id', '=', stored.clusterId).execute()
     },
-    async setState(clusterId, state) {
+    async setState(clusterId: string, state: StoredDeployment['state']): Promise<void> {
       await db.updateTable('deployments').set({ state }).where('cluster_id', '=', clusterId).execute()
     },
-    async overdue(now, after, limit) {
+    /**
+     * Returns the ids of up to `limit` running clusters whose end time has passed, sorted.
+     *
+     * @param after - the last id of the previous page
+     */
+    async overdue(now: number, after: string, limit: number): Promise<readonly string[]> {
       const rows = await db
         .selectFrom('deployments')
         .select('cluster_id')
@@ -135,7 +119,8 @@ export function createDeploymentStore(db: Db): DeploymentStore {
         .execute()
       return rows.map((row) => row.cluster_id)
     },
-    async liveOf(ownerId) {
+    /** Names of an account's clusters that may have machines. */
+    async liveOf(ownerId: string): Promise<readonly string[]> {
       const rows = await db
         .selectFrom('deployments')
         .innerJoin('clusters', 'clusters.id', 'deployments.cluster_id')
@@ -146,7 +131,8 @@ export function createDeploymentStore(db: Db): DeploymentStore {
         .execute()
       return rows.map(({ name }) => name)
     },
-    async abandon(clusterId) {
+    /** Trims a deleted cluster's deployment to what a written-off agent needs if it comes back. */
+    async abandon(clusterId: string): Promise<void> {
       await db
         .updateTable('deployments')
         .set((eb) => ({ bundle: null, size_bytes: eb('size_bytes', '-', eb.fn<number>('length', ['bundle'])) }))
@@ -155,6 +141,7 @@ export function createDeploymentStore(db: Db): DeploymentStore {
         .execute()
       await removeAbandoned()
     },
+    /** Deletes ended deployments that no cluster or agent refers to. */
     removeAbandoned,
   }
 }

@@ -9,27 +9,14 @@ export interface StoredRevocations {
   readonly token: string
 }
 
-/** Queries for the coordinator's state as a mesh member and certificate issuer of each cluster. */
-export interface MeshStateStore {
-  /** Entries of the issuer's journal, in the order in which they were added. */
-  entries(clusterId: string): Promise<readonly TokenEntry[]>
-  /** Appends to the journal. The cluster must exist, and only one process may append at a time. */
-  append(clusterId: string, entries: readonly TokenEntry[]): Promise<void>
-  clearEntries(clusterId: string): Promise<void>
-  revocations(clusterId: string): Promise<readonly StoredRevocations[]>
-  /** Stores a list if it is newer than its issuer's stored list. @returns whether it was stored */
-  saveRevocations(clusterId: string, list: StoredRevocations): Promise<boolean>
-  note(clusterId: string, name: NoteName): Promise<string | undefined>
-  saveNote(clusterId: string, name: NoteName, value: string): Promise<void>
-}
-
 /** Small values that are replaced as a whole: peers to redial, and the last boot id. */
 export type NoteName = 'remembered' | 'boot'
 
-/** Creates the queries. */
-export function createMeshStateStore(db: Db): MeshStateStore {
+/** Queries for the coordinator's state as a mesh member and certificate issuer of each cluster. */
+export function createMeshStateStore(db: Db) {
   return {
-    async entries(clusterId) {
+    /** Entries of the issuer's journal, in the order in which they were added. */
+    async entries(clusterId: string): Promise<readonly TokenEntry[]> {
       const rows = await db
         .selectFrom('join_token_entries')
         .select('entry')
@@ -38,7 +25,8 @@ export function createMeshStateStore(db: Db): MeshStateStore {
         .execute()
       return rows.map((row): TokenEntry => JSON.parse(row.entry))
     },
-    async append(clusterId, entries) {
+    /** Appends to the journal. The cluster must exist, and only one process may append at a time. */
+    async append(clusterId: string, entries: readonly TokenEntry[]): Promise<void> {
       if (entries.length === 0) return
       const last = await db
         .selectFrom('join_token_entries')
@@ -53,11 +41,11 @@ export function createMeshStateStore(db: Db): MeshStateStore {
       }))
       await db.insertInto('join_token_entries').values(rows).execute()
     },
-    async clearEntries(clusterId) {
+    async clearEntries(clusterId: string): Promise<void> {
       await db.deleteFrom('join_token_entries').where('cluster_id', '=', clusterId).execute()
     },
 
-    async revocations(clusterId) {
+    async revocations(clusterId: string): Promise<readonly StoredRevocations[]> {
       return db
         .selectFrom('cluster_revocations')
         .select(['issuer', 'version', 'token'])
@@ -65,7 +53,8 @@ export function createMeshStateStore(db: Db): MeshStateStore {
         .orderBy('issuer')
         .execute()
     },
-    async saveRevocations(clusterId, list) {
+    /** Stores a list if it is newer than its issuer's stored list. @returns whether it was stored */
+    async saveRevocations(clusterId: string, list: StoredRevocations): Promise<boolean> {
       const result = await db
         .insertInto('cluster_revocations')
         .values({ cluster_id: clusterId, ...list })
@@ -79,7 +68,7 @@ export function createMeshStateStore(db: Db): MeshStateStore {
       return (result.numInsertedOrUpdatedRows ?? 0n) > 0n
     },
 
-    async note(clusterId, name) {
+    async note(clusterId: string, name: NoteName): Promise<string | undefined> {
       const row = await db
         .selectFrom('cluster_notes')
         .select('value')
@@ -88,7 +77,7 @@ export function createMeshStateStore(db: Db): MeshStateStore {
         .executeTakeFirst()
       return row?.value
     },
-    async saveNote(clusterId, name, value) {
+    async saveNote(clusterId: string, name: NoteName, value: string): Promise<void> {
       await db
         .insertInto('cluster_notes')
         .values({ cluster_id: clusterId, name, value })

@@ -18,17 +18,7 @@ export interface RefusedUpload {
 }
 
 /** Queries for refused uploads. A row exists only while the agent has that deployment. */
-export interface RefusedUploadStore {
-  ofCloud(cloudId: string): Promise<readonly RefusedUpload[]>
-  find(cloudId: string, clusterId: string): Promise<RefusedUpload | undefined>
-  save(refused: RefusedUpload): Promise<void>
-  remove(cloudId: string, clusterId: string): Promise<void>
-  /** Has the uploads of an account's clusters requested again. @returns the ids of the clouds that have them */
-  retryOf(ownerId: string): Promise<readonly string[]>
-}
-
-/** Creates the queries. */
-export function createRefusedUploadStore(db: Db): RefusedUploadStore {
+export function createRefusedUploadStore(db: Db) {
   const select = (cloudId: string) =>
     db
       .selectFrom('refused_uploads')
@@ -37,8 +27,9 @@ export function createRefusedUploadStore(db: Db): RefusedUploadStore {
       .where('cloud_id', '=', cloudId)
   return {
     ofCloud: prepareQuery(db, (cloudId: string) => select(cloudId).orderBy('cluster_id')),
-    find: (cloudId, clusterId) => select(cloudId).where('cluster_id', '=', clusterId).executeTakeFirst(),
-    async save({ cloudId, clusterId, ownerId, refusedAt, retryAt, ...rest }) {
+    find: (cloudId: string, clusterId: string): Promise<RefusedUpload | undefined> =>
+      select(cloudId).where('cluster_id', '=', clusterId).executeTakeFirst(),
+    async save({ cloudId, clusterId, ownerId, refusedAt, retryAt, ...rest }: RefusedUpload): Promise<void> {
       const values = { ...rest, owner_id: ownerId, retry_at: retryAt }
       await db
         .insertInto('refused_uploads')
@@ -46,14 +37,15 @@ export function createRefusedUploadStore(db: Db): RefusedUploadStore {
         .onConflict((conflict) => conflict.columns(['cloud_id', 'cluster_id']).doUpdateSet(values))
         .execute()
     },
-    async remove(cloudId, clusterId) {
+    async remove(cloudId: string, clusterId: string): Promise<void> {
       await db
         .deleteFrom('refused_uploads')
         .where('cloud_id', '=', cloudId)
         .where('cluster_id', '=', clusterId)
         .execute()
     },
-    async retryOf(ownerId) {
+    /** Has the uploads of an account's clusters requested again. @returns the ids of the clouds that have them */
+    async retryOf(ownerId: string): Promise<readonly string[]> {
       const query = db.selectFrom('refused_uploads').select('cloud_id').distinct().where('owner_id', '=', ownerId)
       const clouds = await query.execute()
       if (clouds.length > 0) {

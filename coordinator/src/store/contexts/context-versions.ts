@@ -1,35 +1,26 @@
 import type { Db, PageRequest } from '../query.ts'
 import type { StoredVersion } from './contexts.ts'
 
-/** Queries for the immutable versions of contexts. Callers must check access to the context. */
-export interface ContextVersionStore {
-  insert(contextId: string, version: StoredVersion, body: string): Promise<void>
-  find(contextId: string, version: number): Promise<StoredVersion | undefined>
-  body(contextId: string, version: number): Promise<string | undefined>
-  /** Newest first; `after` is a version in decimal. @param among - only these */
-  list(contextId: string, page: PageRequest, among?: readonly number[]): Promise<readonly StoredVersion[]>
-}
-
 const COLUMNS = ['version', 'format', 'note', 'digest', 'size_bytes as sizeBytes', 'created_at as createdAt'] as const
 
-/** Creates the queries for versions. */
-export function createContextVersionStore(db: Db): ContextVersionStore {
+/** Queries for the immutable versions of contexts. Callers must check access to the context. */
+export function createContextVersionStore(db: Db) {
   return {
-    async insert(contextId, { sizeBytes, createdAt, ...version }, body) {
+    async insert(contextId: string, { sizeBytes, createdAt, ...version }: StoredVersion, body: string): Promise<void> {
       const columns = { context_id: contextId, size_bytes: sizeBytes, created_at: createdAt }
       await db
         .insertInto('context_versions')
         .values({ ...version, ...columns, body })
         .execute()
     },
-    find: (contextId, version) =>
+    find: (contextId: string, version: number): Promise<StoredVersion | undefined> =>
       db
         .selectFrom('context_versions')
         .select(COLUMNS)
         .where('context_id', '=', contextId)
         .where('version', '=', version)
         .executeTakeFirst(),
-    async body(contextId, version) {
+    async body(contextId: string, version: number): Promise<string | undefined> {
       const row = await db
         .selectFrom('context_versions')
         .select('body')
@@ -38,7 +29,8 @@ export function createContextVersionStore(db: Db): ContextVersionStore {
         .executeTakeFirst()
       return row?.body
     },
-    async list(contextId, page, among) {
+    /** Newest first; `after` is a version in decimal. @param among - only these */
+    async list(contextId: string, page: PageRequest, among?: readonly number[]): Promise<readonly StoredVersion[]> {
       let query = db.selectFrom('context_versions').select(COLUMNS).where('context_id', '=', contextId)
       if (among !== undefined) query = query.where('version', 'in', among)
       if (page.after !== undefined) query = query.where('version', '<', Number(page.after))

@@ -44,22 +44,7 @@ type Narrowing = readonly [
 ]
 
 /** Queries for contexts. Their versions are stored separately. */
-export interface ContextStore {
-  /** @returns false when the owner has a context of this name */
-  insert(context: StoredContext): Promise<boolean>
-  find(access: Access, id: string): Promise<StoredContext | undefined>
-  list(access: Access, filter: ContextFilter, page: PageRequest): Promise<readonly StoredContext[]>
-  count(ownerId: string): Promise<number>
-  nameIsTaken(ownerId: string, name: string, exceptId: string): Promise<boolean>
-  /** @returns false if the revision is no longer `fromRevision` */
-  update(context: StoredContext, fromRevision: number): Promise<boolean>
-  remove(id: string): Promise<void>
-  /** Deletes an account's contexts and their versions. @returns the number of contexts */
-  removeOfOwner(ownerId: string): Promise<number>
-}
-
-/** Creates the queries for contexts. */
-export function createContextStore(db: Db): ContextStore {
+export function createContextStore(db: Db) {
   const from = () =>
     db
       .selectFrom('contexts')
@@ -111,7 +96,8 @@ export function createContextStore(db: Db): ContextStore {
   }
 
   return {
-    async insert({ id, ownerId, latest, createdAt, ...context }) {
+    /** @returns false when the owner has a context of this name */
+    async insert({ id, ownerId, latest, createdAt, ...context }: StoredContext): Promise<boolean> {
       const result = await db
         .insertInto('contexts')
         .values({ id, owner_id: ownerId, created_at: createdAt, ...changedColumns({ latest, ...context }) })
@@ -119,14 +105,19 @@ export function createContextStore(db: Db): ContextStore {
         .executeTakeFirst()
       return (result.numInsertedOrUpdatedRows ?? 0n) > 0n
     },
-    find: async ({ owner, audiences, rights }, id) => (await find(id, owner, audiences, rights)).map(fromRow)[0],
-    async list({ owner, audiences, rights }, { name, query, from: whose }, { limit, after }) {
+    find: async ({ owner, audiences, rights }: Access, id: string): Promise<StoredContext | undefined> =>
+      (await find(id, owner, audiences, rights)).map(fromRow)[0],
+    async list(
+      { owner, audiences, rights }: Access,
+      { name, query, from: whose }: ContextFilter,
+      { limit, after }: PageRequest,
+    ): Promise<readonly StoredContext[]> {
       const page: Narrowing = [limit, after, name, query === undefined ? undefined : containsPattern(query)]
       if (whose === undefined) return (await listOwn(owner, ...page)).map(fromRow)
       if (whose === 'others') return (await listOthers(owner, audiences, rights, ...page)).map(fromRow)
       return (await listFrom(whose.login, owner, audiences, rights, ...page)).map(fromRow)
     },
-    async count(ownerId) {
+    async count(ownerId: string): Promise<number> {
       const row = await db
         .selectFrom('contexts')
         .select((eb) => eb.fn.countAll<number>().as('count'))
@@ -134,7 +125,7 @@ export function createContextStore(db: Db): ContextStore {
         .executeTakeFirstOrThrow()
       return Number(row.count)
     },
-    async nameIsTaken(ownerId, name, exceptId) {
+    async nameIsTaken(ownerId: string, name: string, exceptId: string): Promise<boolean> {
       const row = await db
         .selectFrom('contexts')
         .select('id')
@@ -144,7 +135,8 @@ export function createContextStore(db: Db): ContextStore {
         .executeTakeFirst()
       return row !== undefined
     },
-    async update(context, fromRevision) {
+    /** @returns false if the revision is no longer `fromRevision` */
+    async update(context: StoredContext, fromRevision: number): Promise<boolean> {
       const result = await db
         .updateTable('contexts')
         .set(changedColumns(context))
@@ -153,11 +145,12 @@ export function createContextStore(db: Db): ContextStore {
         .executeTakeFirst()
       return result.numUpdatedRows > 0n
     },
-    async removeOfOwner(ownerId) {
+    /** Deletes an account's contexts and their versions. @returns the number of contexts */
+    async removeOfOwner(ownerId: string): Promise<number> {
       const removed = await db.deleteFrom('contexts').where('owner_id', '=', ownerId).executeTakeFirst()
       return Number(removed.numDeletedRows)
     },
-    async remove(id) {
+    async remove(id: string): Promise<void> {
       await db.deleteFrom('contexts').where('id', '=', id).execute()
     },
   }

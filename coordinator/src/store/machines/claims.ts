@@ -17,32 +17,19 @@ export interface StoredClaim {
 }
 
 /** Queries for claims. */
-export interface ClaimStore {
-  insert(claim: StoredClaim): Promise<void>
-  byId(id: string): Promise<StoredClaim | undefined>
-  setState(id: string, state: StoredClaim['state']): Promise<void>
-  addMessage(id: string, chars: number): Promise<void>
-  removeOfAccount(accountId: string): Promise<void>
-  /** Whether the account has claimed this pairing, now or before. */
-  hasClaimed(accountId: string, pairingId: string): Promise<boolean>
-  /** Claims of an account made after `from` and until `to`, counted up to `limit`. */
-  countBetween(accountId: string, from: number, to: number, limit: number): Promise<number>
-}
-
-/** Creates the queries for claims. */
-export function createClaimStore(db: Db): ClaimStore {
+export function createClaimStore(db: Db) {
   return {
-    async insert(claim) {
+    async insert(claim: StoredClaim): Promise<void> {
       await db.insertInto('claims').values(toRow(claim)).execute()
     },
-    async byId(id) {
+    async byId(id: string): Promise<StoredClaim | undefined> {
       const row = await db.selectFrom('claims').selectAll().where('id', '=', id).executeTakeFirst()
       return row === undefined ? undefined : fromRow(row)
     },
-    async setState(id, state) {
+    async setState(id: string, state: StoredClaim['state']): Promise<void> {
       await db.updateTable('claims').set({ state }).where('id', '=', id).execute()
     },
-    async addMessage(id, chars) {
+    async addMessage(id: string, chars: number): Promise<void> {
       await db
         .updateTable('claims')
         .set((eb) => ({
@@ -52,10 +39,11 @@ export function createClaimStore(db: Db): ClaimStore {
         .where('id', '=', id)
         .execute()
     },
-    async removeOfAccount(accountId) {
+    async removeOfAccount(accountId: string): Promise<void> {
       await db.deleteFrom('claims').where('account_id', '=', accountId).execute()
     },
-    async hasClaimed(accountId, pairingId) {
+    /** Whether the account has claimed this pairing, now or before. */
+    async hasClaimed(accountId: string, pairingId: string): Promise<boolean> {
       const row = await db
         .selectFrom('claims')
         .select('id')
@@ -65,7 +53,8 @@ export function createClaimStore(db: Db): ClaimStore {
         .executeTakeFirst()
       return row !== undefined
     },
-    async countBetween(accountId, from, to, limit) {
+    /** Claims of an account made after `from` and until `to`, counted up to `limit`. */
+    async countBetween(accountId: string, from: number, to: number, limit: number): Promise<number> {
       const rows = await db
         .selectFrom('claims')
         .select('id')

@@ -20,18 +20,7 @@ export interface StoredKeyring {
 }
 
 /** Queries for each account's latest keyring versions. */
-export interface KeyringStore {
-  /** Adds a version, and deletes the oldest beyond the retention limit. */
-  insert(keyring: StoredKeyring): Promise<void>
-  latest(accountId: string): Promise<Pick<StoredKeyring, 'version' | 'statement'> | undefined>
-  /** Returns one page of the statements newer than `version`, oldest first. */
-  after(accountId: string, version: number): Promise<readonly string[]>
-  /** Returns the latest welcome message for this signing key since `since`. */
-  welcome(accountId: string, signingKey: string, since: number): Promise<string | undefined>
-}
-
-/** Creates the queries for keyrings. */
-export function createKeyringStore(db: Db): KeyringStore {
+export function createKeyringStore(db: Db) {
   const after = prepareQuery(db, (accountId: string, version: number) =>
     db
       .selectFrom('keyrings')
@@ -42,7 +31,8 @@ export function createKeyringStore(db: Db): KeyringStore {
       .limit(MAX_KEYRING_VERSIONS),
   )
   return {
-    async insert({ accountId, version, createdAt, statement, welcome }) {
+    /** Adds a version, and deletes the oldest beyond the retention limit. */
+    async insert({ accountId, version, createdAt, statement, welcome }: StoredKeyring): Promise<void> {
       const row = { account_id: accountId, version, created_at: createdAt, statement }
       await db
         .insertInto('keyrings')
@@ -66,7 +56,7 @@ export function createKeyringStore(db: Db): KeyringStore {
         .where('version', '<=', tooOld.version)
         .execute()
     },
-    latest: (accountId) =>
+    latest: (accountId: string): Promise<Pick<StoredKeyring, 'version' | 'statement'> | undefined> =>
       db
         .selectFrom('keyrings')
         .select(['version', 'statement'])
@@ -74,8 +64,11 @@ export function createKeyringStore(db: Db): KeyringStore {
         .orderBy('version', 'desc')
         .limit(1)
         .executeTakeFirst(),
-    after: async (accountId, version) => (await after(accountId, version)).map(({ statement }) => statement),
-    async welcome(accountId, signingKey, since) {
+    /** Returns one page of the statements newer than `version`, oldest first. */
+    after: async (accountId: string, version: number): Promise<readonly string[]> =>
+      (await after(accountId, version)).map(({ statement }) => statement),
+    /** Returns the latest welcome message for this signing key since `since`. */
+    async welcome(accountId: string, signingKey: string, since: number): Promise<string | undefined> {
       const row = await db
         .selectFrom('keyrings')
         .select('welcome')

@@ -36,32 +36,11 @@ export interface VersionUse {
   readonly machineCount: number
 }
 
-/** Queries for paired machines. */
-export interface MachineStore {
-  insert(machine: StoredMachine): Promise<void>
-  find(access: Access, id: string): Promise<StoredMachine | undefined>
-  byToken(tokenHash: string): Promise<StoredMachine | undefined>
-  byPublicKey(ownerId: string, publicKey: string): Promise<StoredMachine | undefined>
-  list(access: Access, page: PageRequest): Promise<readonly StoredMachine[]>
-  /** Returns those of the ids that are accessible machines. */
-  reachable(access: Access, ids: readonly string[]): Promise<ReadonlySet<string>>
-  count(ownerId: string): Promise<number>
-  /** Updates everything except the owner. */
-  update(machine: StoredMachine): Promise<void>
-  seen(ids: readonly string[], at: number): Promise<void>
-  remove(id: string): Promise<void>
-  removeOfOwner(ownerId: string): Promise<number>
-  /** Counts accessible machines by version of these contexts. Unused versions are omitted. */
-  usesOf(access: Access, contextIds: readonly string[]): Promise<readonly VersionUse[]>
-  /** Counts the machines of all accounts that have this context and were seen after `seenAfter`. */
-  countWith(contextId: string, seenAfter: number): Promise<number>
-}
-
 /** Maximum ids per statement. */
 const BATCH = 1000
 
-/** Creates the queries for machines. */
-export function createMachineStore(db: Db): MachineStore {
+/** Queries for paired machines. */
+export function createMachineStore(db: Db) {
   const from = () => db.selectFrom('machines').selectAll()
   const byToken = prepareQuery(db, (tokenHash: string) => from().where('token_hash', '=', tokenHash))
   const usesOf = prepareQuery(db, (owner: string, contextIds: readonly string[]) =>
@@ -74,32 +53,33 @@ export function createMachineStore(db: Db): MachineStore {
       .groupBy(['context_id', 'context_version']),
   )
   return {
-    async insert(machine) {
+    async insert(machine: StoredMachine): Promise<void> {
       await db.insertInto('machines').values(toRow(machine)).execute()
     },
-    async find(access, id) {
+    async find(access: Access, id: string): Promise<StoredMachine | undefined> {
       const row = await from().where('id', '=', id).where('owner_id', '=', access.owner).executeTakeFirst()
       return row === undefined ? undefined : fromRow(row)
     },
-    async byToken(tokenHash) {
+    async byToken(tokenHash: string): Promise<StoredMachine | undefined> {
       const [row] = await byToken(tokenHash)
       return row === undefined ? undefined : fromRow(row)
     },
-    async byPublicKey(ownerId, publicKey) {
+    async byPublicKey(ownerId: string, publicKey: string): Promise<StoredMachine | undefined> {
       const row = await from().where('owner_id', '=', ownerId).where('public_key', '=', publicKey).executeTakeFirst()
       return row === undefined ? undefined : fromRow(row)
     },
-    async list(access, page) {
+    async list(access: Access, page: PageRequest): Promise<readonly StoredMachine[]> {
       let query = from().where('owner_id', '=', access.owner)
       if (page.after !== undefined) query = query.where('id', '<', page.after)
       const rows = await query.orderBy('id', 'desc').limit(page.limit).execute()
       return rows.map(fromRow)
     },
-    async reachable(access, ids) {
+    /** Returns those of the ids that are accessible machines. */
+    async reachable(access: Access, ids: readonly string[]): Promise<ReadonlySet<string>> {
       const query = db.selectFrom('machines').select('id').where('owner_id', '=', access.owner)
       return new Set((await query.where('id', 'in', [...ids]).execute()).map(({ id }) => id))
     },
-    async count(ownerId) {
+    async count(ownerId: string): Promise<number> {
       const row = await db
         .selectFrom('machines')
         .select((eb) => eb.fn.countAll<number>().as('count'))
@@ -107,24 +87,26 @@ export function createMachineStore(db: Db): MachineStore {
         .executeTakeFirstOrThrow()
       return Number(row.count)
     },
-    async update(machine) {
+    /** Updates everything except the owner. */
+    async update(machine: StoredMachine): Promise<void> {
       const { id: _id, owner_id: _owner, ...changed } = toRow(machine)
       await db.updateTable('machines').set(changed).where('id', '=', machine.id).execute()
     },
-    async seen(ids, at) {
+    async seen(ids: readonly string[], at: number): Promise<void> {
       for (let from = 0; from < ids.length; from += BATCH) {
         const batch = ids.slice(from, from + BATCH)
         await db.updateTable('machines').set({ last_seen_at: at }).where('id', 'in', batch).execute()
       }
     },
-    async remove(id) {
+    async remove(id: string): Promise<void> {
       await db.deleteFrom('machines').where('id', '=', id).execute()
     },
-    async removeOfOwner(ownerId) {
+    async removeOfOwner(ownerId: string): Promise<number> {
       const removed = await db.deleteFrom('machines').where('owner_id', '=', ownerId).executeTakeFirst()
       return Number(removed.numDeletedRows)
     },
-    async countWith(contextId, seenAfter) {
+    /** Counts the machines of all accounts that have this context and were seen after `seenAfter`. */
+    async countWith(contextId: string, seenAfter: number): Promise<number> {
       const row = await db
         .selectFrom('machines')
         .select((eb) => eb.fn.countAll<number>().as('count'))
@@ -133,7 +115,8 @@ export function createMachineStore(db: Db): MachineStore {
         .executeTakeFirstOrThrow()
       return Number(row.count)
     },
-    async usesOf({ owner }, contextIds) {
+    /** Counts accessible machines by version of these contexts. Unused versions are omitted. */
+    async usesOf({ owner }: Access, contextIds: readonly string[]): Promise<readonly VersionUse[]> {
       if (contextIds.length === 0) return []
       return (await usesOf(owner, contextIds)).map((row) => ({
         contextId: row.contextId ?? '',

@@ -21,36 +21,28 @@ export interface MessageSize {
 }
 
 /** Messages between an agent and its claimant, which only they can read. */
-export interface MailboxStore {
-  insert(pairingId: string, message: MailboxMessage, sender: Sender): Promise<void>
-  /** Sizes of the first messages, at most `limit`. */
-  sizes(slice: MailboxSlice, limit: number): Promise<readonly MessageSize[]>
-  /** Messages up to a sequence. */
-  read(slice: MailboxSlice, through: number): Promise<readonly MailboxMessage[]>
-  clear(pairingId: string): Promise<void>
-}
-
-/** Creates the queries for mailboxes. */
-export function createMailboxStore(db: Db): MailboxStore {
+export function createMailboxStore(db: Db) {
   return {
-    async insert(pairingId, message, sender) {
+    async insert(pairingId: string, message: MailboxMessage, sender: Sender): Promise<void> {
       const { sequence, claimId, body } = message
       await db
         .insertInto('mailbox_messages')
         .values({ pairing_id: pairingId, sequence, claim_id: claimId, sender, body })
         .execute()
     },
-    sizes: (slice, limit) =>
+    /** Sizes of the first messages, at most `limit`. */
+    sizes: (slice: MailboxSlice, limit: number): Promise<readonly MessageSize[]> =>
       messagesOf(db, slice)
         .select(['sequence', sql<number>`octet_length(body)`.as('bytes')])
         .limit(limit)
         .execute(),
-    read: (slice, through) =>
+    /** Messages up to a sequence. */
+    read: (slice: MailboxSlice, through: number): Promise<readonly MailboxMessage[]> =>
       messagesOf(db, slice)
         .select(['sequence', 'claim_id as claimId', 'body'])
         .where('sequence', '<=', through)
         .execute(),
-    async clear(pairingId) {
+    async clear(pairingId: string): Promise<void> {
       await db.deleteFrom('mailbox_messages').where('pairing_id', '=', pairingId).execute()
     },
   }

@@ -68,41 +68,6 @@ export interface ResponseSize {
   readonly bytes: number
 }
 
-/** Queries for orders and their responses. An order's body is stored once for all its machines. */
-export interface OrderStore {
-  insert(order: StoredOrder, machineIds: readonly string[]): Promise<void>
-  isOf(accountId: string, orderId: string): Promise<boolean>
-  find(key: DeliveryKey): Promise<StoredDelivery | undefined>
-  /** Open orders of a machine, oldest first. */
-  openOf(machineId: string, now: number): Promise<readonly OpenOrder[]>
-  /** Returns the machines that have at least `max` open orders. */
-  crowded(machineIds: readonly string[], now: number, max: number): Promise<readonly string[]>
-  bodies(orderIds: readonly string[]): Promise<ReadonlyMap<string, string>>
-  change(key: DeliveryKey, change: DeliveryChange): Promise<void>
-  /** @returns false if a response with this number exists */
-  addResponse(key: DeliveryKey, response: StoredResponse): Promise<boolean>
-  /** Returns the sizes of up to `limit` responses after a number. */
-  responseSizes(key: DeliveryKey, after: number, limit: number): Promise<readonly ResponseSize[]>
-  /** Returns the responses after `after`, up to and including `through`. */
-  responses(key: DeliveryKey, after: number, through: number): Promise<readonly StoredResponse[]>
-  /** Returns the total size of an account's orders and responses. */
-  storedBytes(accountId: string): Promise<number>
-  /**
-   * Cancels an order for all machines that have not fetched it.
-   *
-   * @param keptUntil - when its remaining rows are deleted
-   */
-  withdraw(orderId: string, keptUntil: number): Promise<void>
-  /** Cancels the `later` orders with this topic for these machines. @returns the affected order ids */
-  supersede(topic: AccountTopic, machineIds: readonly string[], keptUntil: number): Promise<readonly string[]>
-  /** Marks overdue deliveries as expired. @returns the affected order ids */
-  expire(now: number, keptUntil: number): Promise<readonly string[]>
-  /** Deletes the bodies that no machine needs any more. */
-  releaseBodies(orderIds: readonly string[]): Promise<void>
-  /** Deletes ended deliveries with their responses, and orders without deliveries. */
-  deleteEnded(now: number): Promise<void>
-}
-
 /** The topic of an account's `later` orders. */
 export interface AccountTopic {
   readonly accountId: string
@@ -111,8 +76,8 @@ export interface AccountTopic {
 
 const OPEN = ['waiting', 'taken'] as const
 
-/** Creates the queries for orders. */
-export function createOrderStore(db: Db): OrderStore {
+/** Queries for orders and their responses. An order's body is stored once for all its machines. */
+export function createOrderStore(db: Db) {
   const openDeliveries = (now: number) =>
     db.selectFrom('order_deliveries').where('state', 'in', OPEN).where('ends_at', '>', now)
   const openOf = prepareQuery(db, (machineId: string, now: number) =>
@@ -139,7 +104,10 @@ export function createOrderStore(db: Db): OrderStore {
   const expire = (keptUntil: number) =>
     db.updateTable('order_deliveries').set({ state: 'expired', ends_at: keptUntil }).returning('order_id')
   return {
-    async insert({ id, accountId, delivery, topic, createdAt, expiresAt, body }, machineIds) {
+    async insert(
+      { id, accountId, delivery, topic, createdAt, expiresAt, body }: StoredOrder,
+      machineIds: readonly string[],
+    ): Promise<void> {
       const size_bytes = body.length + ORDER_ROW_BYTES
       const row = { id, account_id: accountId, delivery, topic, created_at: createdAt, size_bytes, body }
       await db.insertInto('orders').values(row).execute()
@@ -153,12 +121,14 @@ export function createOrderStore(db: Db): OrderStore {
       }))
       await db.insertInto('order_deliveries').values(deliveries).execute()
     },
-    async isOf(accountId, orderId) {
+    async isOf(accountId: string, orderId: string): Promise<boolean> {
       const query = db.selectFrom('orders').select('id').where('id', '=', orderId).where('account_id', '=', accountId)
       return (await query.executeTakeFirst()) !== undefined
     },
+    /** Open orders of a machine, oldest first. */
     openOf,
-    async crowded(machineIds, now, max) {
+    /** Returns the machines that have at least `max` open orders. */
+    async crowded(machineIds: readonly string[], now: number, max: number): Promise<readonly string[]> {
       const rows = await openDeliveries(now)
         .select('machine_id as machineId')
         .where('machine_id', 'in', [...machineIds])
@@ -167,7 +137,7 @@ export function createOrderStore(db: Db): OrderStore {
         .execute()
       return rows.map(({ machineId }) => machineId)
     },
-    async bodies(orderIds) {
+    async bodies(orderIds: readonly string[]): Promise<ReadonlyMap<string, string>> {
       if (orderIds.length === 0) return new Map()
       const rows = await db
         .selectFrom('orders')
@@ -176,7 +146,8 @@ export function createOrderStore(db: Db): OrderStore {
         .execute()
       return new Map(rows.map(({ id, body }) => [id, body]))
     },
-    async storedBytes(accountId) {
+    /** Returns the total size of an account's orders and responses. */
+    async storedBytes(accountId: string): Promise<number> {
       const bodies = await db
         .selectFrom('orders')
         .select((eb) => eb.fn.sum<number | null>('size_bytes').as('bytes'))
@@ -191,7 +162,7 @@ export function createOrderStore(db: Db): OrderStore {
       return Number(bodies.bytes ?? 0) + Number(responses.bytes ?? 0)
     },
 
-    find: ({ orderId, machineId }) =>
+    find: ({ orderId, machineId }: DeliveryKey): Promise<StoredDelivery | undefined> =>
       db
         .selectFrom('order_deliveries')
         .innerJoin('orders', 'orders.id', 'order_deliveries.order_id')
@@ -201,7 +172,10 @@ export function createOrderStore(db: Db): OrderStore {
         .where('order_id', '=', orderId)
         .where('machine_id', '=', machineId)
         .executeTakeFirst(),
-    async change({ orderId, machineId }, { state, endsAt, sizeBytes, lastNumber }) {
+    async change(
+      { orderId, machineId }: DeliveryKey,
+      { state, endsAt, sizeBytes, lastNumber }: DeliveryChange,
+    ): Promise<void> {
       await db
         .updateTable('order_deliveries')
         // Undefined fields are left unchanged.
@@ -210,7 +184,8 @@ export function createOrderStore(db: Db): OrderStore {
         .where('machine_id', '=', machineId)
         .execute()
     },
-    async addResponse({ orderId, machineId }, { number, body }) {
+    /** @returns false if a response with this number exists */
+    async addResponse({ orderId, machineId }: DeliveryKey, { number, body }: StoredResponse): Promise<boolean> {
       const result = await db
         .insertInto('order_responses')
         .values({ order_id: orderId, machine_id: machineId, number, body })
@@ -218,18 +193,30 @@ export function createOrderStore(db: Db): OrderStore {
         .executeTakeFirst()
       return (result.numInsertedOrUpdatedRows ?? 0n) > 0n
     },
-    responseSizes: (key, after, limit) =>
+    /** Returns the sizes of up to `limit` responses after a number. */
+    responseSizes: (key: DeliveryKey, after: number, limit: number): Promise<readonly ResponseSize[]> =>
       responsesAbove(key, after)
         .select(['number', sql<number>`octet_length(body)`.as('bytes')])
         .limit(limit)
         .execute(),
-    responses: (key, after, through) =>
+    /** Returns the responses after `after`, up to and including `through`. */
+    responses: (key: DeliveryKey, after: number, through: number): Promise<readonly StoredResponse[]> =>
       responsesAbove(key, after).select(['number', 'body']).where('number', '<=', through).execute(),
 
-    async withdraw(orderId, keptUntil) {
+    /**
+     * Cancels an order for all machines that have not fetched it.
+     *
+     * @param keptUntil - when its remaining rows are deleted
+     */
+    async withdraw(orderId: string, keptUntil: number): Promise<void> {
       await expire(keptUntil).where('order_id', '=', orderId).where('state', '=', 'waiting').execute()
     },
-    async supersede({ accountId, topic }, machineIds, keptUntil) {
+    /** Cancels the `later` orders with this topic for these machines. @returns the affected order ids */
+    async supersede(
+      { accountId, topic }: AccountTopic,
+      machineIds: readonly string[],
+      keptUntil: number,
+    ): Promise<readonly string[]> {
       const earlier = db
         .selectFrom('orders')
         .select('id')
@@ -243,10 +230,12 @@ export function createOrderStore(db: Db): OrderStore {
         .execute()
       return distinct(rows)
     },
-    async expire(now, keptUntil) {
+    /** Marks overdue deliveries as expired. @returns the affected order ids */
+    async expire(now: number, keptUntil: number): Promise<readonly string[]> {
       return distinct(await expire(keptUntil).where('state', 'in', OPEN).where('ends_at', '<=', now).execute())
     },
-    async releaseBodies(orderIds) {
+    /** Deletes the bodies that no machine needs any more. */
+    async releaseBodies(orderIds: readonly string[]): Promise<void> {
       if (orderIds.length === 0) return
       await db
         .updateTable('orders')
@@ -264,7 +253,8 @@ export function createOrderStore(db: Db): OrderStore {
         )
         .execute()
     },
-    async deleteEnded(now) {
+    /** Deletes ended deliveries with their responses, and orders without deliveries. */
+    async deleteEnded(now: number): Promise<void> {
       await db.deleteFrom('order_deliveries').where('state', 'not in', OPEN).where('ends_at', '<=', now).execute()
       await db
         .deleteFrom('orders')

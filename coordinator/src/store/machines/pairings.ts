@@ -23,42 +23,14 @@ export interface StoredPairing {
 }
 
 /** Queries for pairings. */
-export interface PairingStore {
-  /** @returns false when the locator is in use */
-  insert(pairing: StoredPairing): Promise<boolean>
-  byId(id: string): Promise<StoredPairing | undefined>
-  byAgentToken(agentTokenHash: string): Promise<StoredPairing | undefined>
-  byLocator(locator: string): Promise<StoredPairing | undefined>
-  /** Updates a pairing if its state and claim still match `from`. @returns false if they do not */
-  update(pairing: StoredPairing, from: Pick<StoredPairing, 'state' | 'claimId'>): Promise<boolean>
-  /** Pairings whose current or last claim is of this account. */
-  claimedBy(accountId: string): Promise<readonly StoredPairing[]>
-  /** Removes a pairing with its claims and messages. */
-  remove(id: string): Promise<void>
-  /** Takes the next message number. */
-  takeSequence(id: string): Promise<number>
-  /** Live pairings, of one network when given, counted up to `limit`. */
-  countLive(limit: number, network?: string): Promise<number>
-  /** Pairings of a network made after `from` and until `to`, counted up to `limit`. */
-  countMadeBetween(network: string, from: number, to: number, limit: number): Promise<number>
-  /** The network with the most live pairings; none when there are none. */
-  fullestNetwork(): Promise<readonly string[]>
-  /** Pairings of these networks that nobody has claimed, oldest first. */
-  waitingIn(networks: readonly string[]): Promise<readonly Pick<StoredPairing, 'id' | 'network' | 'seenFrom'>[]>
-  /** Returns the live pairings whose PIN or claim has expired. */
-  overdue(now: number, limit: number): Promise<readonly StoredPairing[]>
-  /** Deletes pairings in this state that have ended by `at`, with claims and messages. */
-  deleteEnded(state: PairingState, at: number): Promise<number>
-}
-
-/** Creates the queries for pairings. */
-export function createPairingStore(db: Db): PairingStore {
+export function createPairingStore(db: Db) {
   const one = async (column: 'id' | 'agent_token_hash' | 'locator', value: string) => {
     const row = await db.selectFrom('pairings').selectAll().where(column, '=', value).executeTakeFirst()
     return row === undefined ? undefined : fromRow(row)
   }
   return {
-    async insert(pairing) {
+    /** @returns false when the locator is in use */
+    async insert(pairing: StoredPairing): Promise<boolean> {
       const result = await db
         .insertInto('pairings')
         .values(toRow(pairing))
@@ -66,10 +38,11 @@ export function createPairingStore(db: Db): PairingStore {
         .executeTakeFirst()
       return (result.numInsertedOrUpdatedRows ?? 0n) > 0n
     },
-    byId: (id) => one('id', id),
-    byAgentToken: (hash) => one('agent_token_hash', hash),
-    byLocator: (locator) => one('locator', locator),
-    async update(pairing, from) {
+    byId: (id: string): Promise<StoredPairing | undefined> => one('id', id),
+    byAgentToken: (hash: string): Promise<StoredPairing | undefined> => one('agent_token_hash', hash),
+    byLocator: (locator: string): Promise<StoredPairing | undefined> => one('locator', locator),
+    /** Updates a pairing if its state and claim still match `from`. @returns false if they do not */
+    async update(pairing: StoredPairing, from: Pick<StoredPairing, 'state' | 'claimId'>): Promise<boolean> {
       const { locator, state, claimId, machineId, expiresAt } = pairing
       const result = await db
         .updateTable('pairings')
@@ -80,7 +53,8 @@ export function createPairingStore(db: Db): PairingStore {
         .executeTakeFirst()
       return result.numUpdatedRows > 0n
     },
-    async claimedBy(accountId) {
+    /** Pairings whose current or last claim is of this account. */
+    async claimedBy(accountId: string): Promise<readonly StoredPairing[]> {
       const rows = await db
         .selectFrom('pairings')
         .innerJoin('claims', 'claims.id', 'pairings.claim_id')
@@ -89,10 +63,12 @@ export function createPairingStore(db: Db): PairingStore {
         .execute()
       return rows.map(fromRow)
     },
-    async remove(id) {
+    /** Removes a pairing with its claims and messages. */
+    async remove(id: string): Promise<void> {
       await db.deleteFrom('pairings').where('id', '=', id).execute()
     },
-    async takeSequence(id) {
+    /** Takes the next message number. */
+    async takeSequence(id: string): Promise<number> {
       const row = await db
         .updateTable('pairings')
         .set((eb) => ({ next_sequence: eb('next_sequence', '+', 1) }))
@@ -101,12 +77,14 @@ export function createPairingStore(db: Db): PairingStore {
         .executeTakeFirstOrThrow()
       return row.next_sequence - 1
     },
-    async countLive(limit, network) {
+    /** Live pairings, of one network when given, counted up to `limit`. */
+    async countLive(limit: number, network?: string): Promise<number> {
       let query = db.selectFrom('pairings').select('id').where('locator', 'is not', null)
       if (network !== undefined) query = query.where('network', '=', network)
       return (await query.limit(limit).execute()).length
     },
-    async fullestNetwork() {
+    /** The network with the most live pairings; none when there are none. */
+    async fullestNetwork(): Promise<readonly string[]> {
       const row = await db
         .selectFrom('pairings')
         .select('network')
@@ -117,7 +95,8 @@ export function createPairingStore(db: Db): PairingStore {
         .executeTakeFirst()
       return row === undefined ? [] : [row.network]
     },
-    waitingIn: (networks) =>
+    /** Pairings of these networks that nobody has claimed, oldest first. */
+    waitingIn: (networks: readonly string[]): Promise<readonly Pick<StoredPairing, 'id' | 'network' | 'seenFrom'>[]> =>
       db
         .selectFrom('pairings')
         .select(['id', 'network', 'seen_from as seenFrom'])
@@ -125,7 +104,8 @@ export function createPairingStore(db: Db): PairingStore {
         .where('network', 'in', [...networks])
         .orderBy('id')
         .execute(),
-    async countMadeBetween(network, from, to, limit) {
+    /** Pairings of a network made after `from` and until `to`, counted up to `limit`. */
+    async countMadeBetween(network: string, from: number, to: number, limit: number): Promise<number> {
       const query = db
         .selectFrom('pairings')
         .select('id')
@@ -134,7 +114,8 @@ export function createPairingStore(db: Db): PairingStore {
         .where('created_at', '<=', to)
       return (await query.limit(limit).execute()).length
     },
-    async overdue(now, limit) {
+    /** Returns the live pairings whose PIN or claim has expired. */
+    async overdue(now: number, limit: number): Promise<readonly StoredPairing[]> {
       const rows = await db
         .selectFrom('pairings')
         .leftJoin('claims', 'claims.id', 'pairings.claim_id')
@@ -151,7 +132,8 @@ export function createPairingStore(db: Db): PairingStore {
         .execute()
       return rows.map(fromRow)
     },
-    async deleteEnded(state, at) {
+    /** Deletes pairings in this state that have ended by `at`, with claims and messages. */
+    async deleteEnded(state: PairingState, at: number): Promise<number> {
       const removed = await db
         .deleteFrom('pairings')
         .where('state', '=', state)

@@ -9,27 +9,10 @@ export interface StoredReport {
 }
 
 /** Queries for the stars, reports and moderation of market entries. */
-export interface MarketFeedbackStore {
-  /** Number of stars by entry; those without any are left out. */
-  stars(entryIds: readonly string[]): Promise<ReadonlyMap<string, number>>
-  hasStarred(entryId: string, accountId: string): Promise<boolean>
-  setStar(entryId: string, accountId: string, isStarred: boolean): Promise<void>
-  /** Stores a report, replacing the account's earlier one. */
-  report(entryId: string, accountId: string, report: Pick<StoredReport, 'reason' | 'reportedAt'>): Promise<void>
-  /** Returns the reports, newest first. */
-  reports(entryIds: readonly string[]): Promise<readonly StoredReport[]>
-  /** Ids of entries that were reported or hidden, in the order of their ids. */
-  flagged(page: PageRequest): Promise<readonly string[]>
-  /** @param officialAt - null removes the official status */
-  setOfficial(entryId: string, officialAt: number | null): Promise<void>
-  /** Hides an entry and closes its reports. @param hiddenAt - null unhides it */
-  hide(entryId: string, hiddenAt: number | null): Promise<void>
-}
-
-/** Creates the queries for market feedback. */
-export function createMarketFeedbackStore(db: Db): MarketFeedbackStore {
+export function createMarketFeedbackStore(db: Db) {
   return {
-    async stars(entryIds) {
+    /** Number of stars by entry; those without any are left out. */
+    async stars(entryIds: readonly string[]): Promise<ReadonlyMap<string, number>> {
       if (entryIds.length === 0) return new Map()
       const rows = await db
         .selectFrom('market_stars')
@@ -39,11 +22,11 @@ export function createMarketFeedbackStore(db: Db): MarketFeedbackStore {
         .execute()
       return new Map(rows.map(({ id, count }) => [id, Number(count)]))
     },
-    async hasStarred(entryId, accountId) {
+    async hasStarred(entryId: string, accountId: string): Promise<boolean> {
       const query = db.selectFrom('market_stars').select('entry_id').where('entry_id', '=', entryId)
       return (await query.where('account_id', '=', accountId).executeTakeFirst()) !== undefined
     },
-    async setStar(entryId, accountId, isStarred) {
+    async setStar(entryId: string, accountId: string, isStarred: boolean): Promise<void> {
       const row = { entry_id: entryId, account_id: accountId }
       await (isStarred
         ? db
@@ -53,7 +36,12 @@ export function createMarketFeedbackStore(db: Db): MarketFeedbackStore {
         : db.deleteFrom('market_stars').where('entry_id', '=', entryId).where('account_id', '=', accountId)
       ).execute()
     },
-    async report(entryId, accountId, { reason, reportedAt }) {
+    /** Stores a report, replacing the account's earlier one. */
+    async report(
+      entryId: string,
+      accountId: string,
+      { reason, reportedAt }: Pick<StoredReport, 'reason' | 'reportedAt'>,
+    ): Promise<void> {
       const changed = { reason, reported_at: reportedAt }
       await db
         .insertInto('market_reports')
@@ -61,7 +49,8 @@ export function createMarketFeedbackStore(db: Db): MarketFeedbackStore {
         .onConflict((conflict) => conflict.columns(['entry_id', 'account_id']).doUpdateSet(changed))
         .execute()
     },
-    async reports(entryIds) {
+    /** Returns the reports, newest first. */
+    async reports(entryIds: readonly string[]): Promise<readonly StoredReport[]> {
       if (entryIds.length === 0) return []
       return await db
         .selectFrom('market_reports')
@@ -72,7 +61,8 @@ export function createMarketFeedbackStore(db: Db): MarketFeedbackStore {
         .orderBy('login')
         .execute()
     },
-    async flagged({ limit, after = '' }) {
+    /** Ids of entries that were reported or hidden, in the order of their ids. */
+    async flagged({ limit, after = '' }: PageRequest): Promise<readonly string[]> {
       const reported = db.selectFrom('market_reports').select('entry_id')
       const rows = await db
         .selectFrom('market_entries')
@@ -84,10 +74,12 @@ export function createMarketFeedbackStore(db: Db): MarketFeedbackStore {
         .execute()
       return rows.map(({ id }) => id)
     },
-    async setOfficial(entryId, officialAt) {
+    /** @param officialAt - null removes the official status */
+    async setOfficial(entryId: string, officialAt: number | null): Promise<void> {
       await db.updateTable('market_entries').set({ official_at: officialAt }).where('id', '=', entryId).execute()
     },
-    async hide(entryId, hiddenAt) {
+    /** Hides an entry and closes its reports. @param hiddenAt - null unhides it */
+    async hide(entryId: string, hiddenAt: number | null): Promise<void> {
       await db.updateTable('market_entries').set({ hidden_at: hiddenAt }).where('id', '=', entryId).execute()
       await db.deleteFrom('market_reports').where('entry_id', '=', entryId).execute()
     },

@@ -32,14 +32,6 @@ export interface Match {
   readonly cursor: string
 }
 
-/** The market's search index. It uses plain string comparisons, so it works the same way in both databases. */
-export interface MarketTermStore {
-  /** Replaces an entry's terms. */
-  set(entryId: string, terms: readonly MarketTerm[]): Promise<void>
-  /** Returns the listed entries that match all terms. `after` is the `cursor` of a match. */
-  search(requested: readonly SearchTerm[], page: PageRequest, options?: SearchOptions): Promise<readonly Match[]>
-}
-
 /** Sorts after every character, as the upper bound of a prefix range. */
 const LAST = '\u{10ffff}'
 
@@ -80,16 +72,22 @@ function filtersOf({ owner, name, kind, category }: SearchOptions): RawBuilder<u
   return filters
 }
 
-/** Creates the queries for the search index. */
-export function createMarketTermStore(db: Db): MarketTermStore {
+/** The market's search index. It uses plain string comparisons, so it works the same way in both databases. */
+export function createMarketTermStore(db: Db) {
   return {
-    async set(entryId, terms) {
+    /** Replaces an entry's terms. */
+    async set(entryId: string, terms: readonly MarketTerm[]): Promise<void> {
       await db.deleteFrom('market_terms').where('entry_id', '=', entryId).execute()
       if (terms.length === 0) return
       const rows = terms.map((term) => ({ ...term, entry_id: entryId }))
       await db.insertInto('market_terms').values(rows).execute()
     },
-    async search(requested, { limit, after }, options = {}) {
+    /** Returns the listed entries that match all terms. `after` is the `cursor` of a match. */
+    async search(
+      requested: readonly SearchTerm[],
+      { limit, after }: PageRequest,
+      options: SearchOptions = {},
+    ): Promise<readonly Match[]> {
       const hasTerms = requested.length > 0
       const keys = sortKeys(options.sort ?? 'relevance', hasTerms)
       const filters = filtersOf(options)

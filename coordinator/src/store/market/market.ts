@@ -38,32 +38,13 @@ export interface PublishedVersion {
   readonly isWithdrawn: boolean
 }
 
-/** Queries for market entries. */
-export interface MarketStore {
-  /** Finds an entry even if all its versions were withdrawn, because existing users keep them. */
-  find(id: string): Promise<StoredEntry | undefined>
-  description(id: string): Promise<string>
-  /** Returns entries in the order of `ids`. Missing ones are omitted. */
-  byIds(ids: readonly string[]): Promise<readonly StoredEntry[]>
-  /** Entries with these names, also withdrawn and hidden ones. */
-  named(names: readonly Pick<StoredEntry, 'owner' | 'name'>[]): Promise<readonly StoredEntry[]>
-  /** Publishes a version and replaces the listing. */
-  publish(texts: EntryTexts, version: number, publishedAt: number): Promise<void>
-  /** @returns false if the version was not published */
-  withdraw(id: string, version: number, withdrawnAt: number): Promise<boolean>
-  /** Newest first, with those that were withdrawn. */
-  versions(id: string): Promise<readonly PublishedVersion[]>
-  /** Deletes the entry and all related rows, when its resource is deleted. */
-  remove(id: string): Promise<void>
-}
-
 /** Whether an entry is publicly listed: it has a published version and is not hidden. */
 export function isListed({ version, isHidden }: Pick<StoredEntry, 'version' | 'isHidden'>): boolean {
   return version > 0 && !isHidden
 }
 
-/** Creates the queries for market. */
-export function createMarketStore(db: Db): MarketStore {
+/** Queries for market entries. */
+export function createMarketStore(db: Db) {
   const from = () =>
     db
       .selectFrom('market_entries')
@@ -93,28 +74,37 @@ export function createMarketStore(db: Db): MarketStore {
   }
 
   return {
+    /** Newest first, with those that were withdrawn. */
     versions,
-    async find(id) {
+    /** Finds an entry even if all its versions were withdrawn, because existing users keep them. */
+    async find(id: string): Promise<StoredEntry | undefined> {
       const row = await from().where('market_entries.id', '=', id).executeTakeFirst()
       return row === undefined ? undefined : fromRow(row)
     },
-    async description(id) {
+    async description(id: string): Promise<string> {
       const query = db.selectFrom('market_entries').select('description').where('id', '=', id)
       return (await query.executeTakeFirst())?.description ?? ''
     },
-    async byIds(ids) {
+    /** Returns entries in the order of `ids`. Missing ones are omitted. */
+    async byIds(ids: readonly string[]): Promise<readonly StoredEntry[]> {
       if (ids.length === 0) return []
       const found = new Map((await byIds(ids)).map(fromRow).map((row) => [row.id, row]))
       return ids.flatMap((id) => found.get(id) ?? [])
     },
-    async named(names) {
+    /** Entries with these names, also withdrawn and hidden ones. */
+    async named(names: readonly Pick<StoredEntry, 'owner' | 'name'>[]): Promise<readonly StoredEntry[]> {
       if (names.length === 0) return []
       const query = from().where((eb) =>
         eb.or(names.map(({ owner, name }) => eb.and([eb('login', '=', owner), eb('name', '=', name)]))),
       )
       return (await query.execute()).map(fromRow)
     },
-    async publish({ id, ownerId, tags, sizeBytes, ...texts }, version, publishedAt) {
+    /** Publishes a version and replaces the listing. */
+    async publish(
+      { id, ownerId, tags, sizeBytes, ...texts }: EntryTexts,
+      version: number,
+      publishedAt: number,
+    ): Promise<void> {
       const changed = { ...texts, owner_id: ownerId, tags: JSON.stringify(tags), size_bytes: sizeBytes }
       await db
         .insertInto('market_entries')
@@ -128,7 +118,8 @@ export function createMarketStore(db: Db): MarketStore {
         .execute()
       await showLatest(id)
     },
-    async withdraw(id, version, withdrawnAt) {
+    /** @returns false if the version was not published */
+    async withdraw(id: string, version: number, withdrawnAt: number): Promise<boolean> {
       const result = await db
         .updateTable('market_versions')
         .set({ withdrawn_at: withdrawnAt })
@@ -139,7 +130,8 @@ export function createMarketStore(db: Db): MarketStore {
       await showLatest(id)
       return result.numUpdatedRows > 0n
     },
-    async remove(id) {
+    /** Deletes the entry and all related rows, when its resource is deleted. */
+    async remove(id: string): Promise<void> {
       await db.deleteFrom('market_entries').where('id', '=', id).execute()
     },
   }

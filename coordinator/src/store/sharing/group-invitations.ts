@@ -10,21 +10,7 @@ export interface StoredInvitation {
 }
 
 /** Queries for group invitations. */
-export interface GroupInvitationStore {
-  insert(invitation: StoredInvitation, tokenHash: string): Promise<void>
-  /** Returns the valid invitation with this token. */
-  byToken(tokenHash: string, now: number): Promise<StoredInvitation | undefined>
-  /** Returns a group's valid invitations, newest first. */
-  of(groupId: string, now: number): Promise<readonly StoredInvitation[]>
-  /** Consumes one use. */
-  countUse(id: string): Promise<void>
-  /** @returns false if the group has no such invitation */
-  remove(groupId: string, id: string): Promise<boolean>
-  deleteExpired(now: number): Promise<void>
-}
-
-/** Creates the queries for invitations. */
-export function createGroupInvitationStore(db: Db): GroupInvitationStore {
+export function createGroupInvitationStore(db: Db) {
   const live = (now: number) =>
     db
       .selectFrom('group_invitations')
@@ -33,24 +19,30 @@ export function createGroupInvitationStore(db: Db): GroupInvitationStore {
       .where('expires_at', '>', now)
       .where('uses_left', '>', 0)
   return {
-    async insert({ id, groupId, createdAt, expiresAt, usesLeft }, tokenHash) {
+    async insert({ id, groupId, createdAt, expiresAt, usesLeft }: StoredInvitation, tokenHash: string): Promise<void> {
       const times = { created_at: createdAt, expires_at: expiresAt }
       await db
         .insertInto('group_invitations')
         .values({ id, group_id: groupId, token_hash: tokenHash, ...times, uses_left: usesLeft })
         .execute()
     },
-    byToken: (tokenHash, now) => live(now).where('token_hash', '=', tokenHash).executeTakeFirst(),
-    of: (groupId, now) => live(now).where('group_id', '=', groupId).orderBy('id', 'desc').execute(),
-    async countUse(id) {
+    /** Returns the valid invitation with this token. */
+    byToken: (tokenHash: string, now: number): Promise<StoredInvitation | undefined> =>
+      live(now).where('token_hash', '=', tokenHash).executeTakeFirst(),
+    /** Returns a group's valid invitations, newest first. */
+    of: (groupId: string, now: number): Promise<readonly StoredInvitation[]> =>
+      live(now).where('group_id', '=', groupId).orderBy('id', 'desc').execute(),
+    /** Consumes one use. */
+    async countUse(id: string): Promise<void> {
       const fewer = db.updateTable('group_invitations').set((eb) => ({ uses_left: eb('uses_left', '-', 1) }))
       await fewer.where('id', '=', id).execute()
     },
-    async remove(groupId, id) {
+    /** @returns false if the group has no such invitation */
+    async remove(groupId: string, id: string): Promise<boolean> {
       const query = db.deleteFrom('group_invitations').where('group_id', '=', groupId).where('id', '=', id)
       return (await query.executeTakeFirst()).numDeletedRows > 0n
     },
-    async deleteExpired(now) {
+    async deleteExpired(now: number): Promise<void> {
       await db.deleteFrom('group_invitations').where('expires_at', '<=', now).execute()
     },
   }

@@ -17,52 +17,25 @@ export interface OwnerFilter {
 }
 
 /** Queries for the shares of all kinds of resources, by resource id. */
-export interface ShareStore {
-  /** Returns a resource's shares, oldest first. */
-  of(resourceId: string): Promise<readonly StoredShare[]>
-  /** Returns those of the resources that are shared with one of these rights. */
-  allowing(resourceIds: readonly string[], rights: readonly Right[]): Promise<readonly string[]>
-  /** Creates or replaces the share for an audience. */
-  set(resourceId: string, share: StoredShare): Promise<void>
-  /** @returns false when there was none */
-  end(resourceId: string, audience: string): Promise<boolean>
-  endAll(resourceId: string): Promise<void>
-  /** Deletes all shares with a user or group. */
-  removeWith(audience: string): Promise<void>
-  /** Deletes the shares of an account's resources, and the shares with the account and its groups. */
-  removeOfAccount(accountId: string): Promise<void>
-  /** Groups of an identity provider with which anything is shared, as `PROVIDER:NAME`. */
-  audiencesOf(provider: string): Promise<readonly string[]>
-  /** Returns each resource's strongest share with one of these audiences. The earlier audience wins a tie. */
-  strongest(
-    resourceIds: readonly string[],
-    audiences: readonly string[],
-  ): Promise<ReadonlyMap<string, Pick<StoredShare, 'audience' | 'right'>>>
-  /**
-   * Counts the paired and cluster machines on which other users run each of these contexts. Market statistics are
-   * opt-in, so for a context that was ever listed, only members of the Muster groups that it is shared with count.
-   * A direct share does not: it needs no consent, and would reveal whether any given user runs the context.
-   */
-  countMachines(ownerId: string, contextIds: readonly string[]): Promise<ReadonlyMap<string, number>>
-}
-
-/** Creates the queries for shares. */
-export function createShareStore(db: Db): ShareStore {
+export function createShareStore(db: Db) {
   async function removeWith(audience: string): Promise<void> {
     await db.deleteFrom('shares').where('audience', '=', audience).execute()
   }
 
   return {
-    async of(resourceId) {
+    /** Returns a resource's shares, oldest first. */
+    async of(resourceId: string): Promise<readonly StoredShare[]> {
       const query = db.selectFrom('shares').select(['audience', 'granted as right', 'shared_at as sharedAt'])
       return query.where('thing_id', '=', resourceId).orderBy('shared_at').orderBy('audience').execute()
     },
-    async allowing(resourceIds, rights) {
+    /** Returns those of the resources that are shared with one of these rights. */
+    async allowing(resourceIds: readonly string[], rights: readonly Right[]): Promise<readonly string[]> {
       if (resourceIds.length === 0) return []
       const query = db.selectFrom('shares').select('thing_id').distinct().where('thing_id', 'in', resourceIds)
       return (await query.where('granted', 'in', rights).execute()).map(({ thing_id }) => thing_id)
     },
-    async set(resourceId, { audience, right, sharedAt }) {
+    /** Creates or replaces the share for an audience. */
+    async set(resourceId: string, { audience, right, sharedAt }: StoredShare): Promise<void> {
       const changed = { granted: right, shared_at: sharedAt }
       await db
         .insertInto('shares')
@@ -70,14 +43,16 @@ export function createShareStore(db: Db): ShareStore {
         .onConflict((conflict) => conflict.columns(['thing_id', 'audience']).doUpdateSet(changed))
         .execute()
     },
-    async end(resourceId, audience) {
+    /** @returns false when there was none */
+    async end(resourceId: string, audience: string): Promise<boolean> {
       const query = db.deleteFrom('shares').where('thing_id', '=', resourceId).where('audience', '=', audience)
       return (await query.executeTakeFirst()).numDeletedRows > 0n
     },
-    async endAll(resourceId) {
+    async endAll(resourceId: string): Promise<void> {
       await db.deleteFrom('shares').where('thing_id', '=', resourceId).execute()
     },
-    async removeOfAccount(accountId) {
+    /** Deletes the shares of an account's resources, and the shares with the account and its groups. */
+    async removeOfAccount(accountId: string): Promise<void> {
       for (const kind of ['contexts', 'clusters', 'clouds', 'machines'] as const) {
         const things = db.selectFrom(kind).select('id').where('owner_id', '=', accountId)
         await db.deleteFrom('shares').where('thing_id', 'in', things).execute()
@@ -86,12 +61,18 @@ export function createShareStore(db: Db): ShareStore {
       await db.deleteFrom('shares').where('audience', 'in', groups).execute()
       await removeWith(accountId)
     },
+    /** Deletes all shares with a user or group. */
     removeWith,
-    async audiencesOf(provider) {
+    /** Groups of an identity provider with which anything is shared, as `PROVIDER:NAME`. */
+    async audiencesOf(provider: string): Promise<readonly string[]> {
       const query = db.selectFrom('shares').select('audience').distinct().where('audience', 'like', `${provider}:%`)
       return (await query.execute()).map(({ audience }) => audience)
     },
-    async strongest(resourceIds, audiences) {
+    /** Returns each resource's strongest share with one of these audiences. The earlier audience wins a tie. */
+    async strongest(
+      resourceIds: readonly string[],
+      audiences: readonly string[],
+    ): Promise<ReadonlyMap<string, Pick<StoredShare, 'audience' | 'right'>>> {
       if (resourceIds.length === 0 || audiences.length === 0) return new Map()
       const query = db.selectFrom('shares').select(['thing_id', 'audience', 'granted as right'])
       const found = await query.where('thing_id', 'in', resourceIds).where('audience', 'in', audiences).execute()
@@ -101,7 +82,12 @@ export function createShareStore(db: Db): ShareStore {
       const ordered = found.toSorted((one, other) => rank(one) - rank(other))
       return new Map(ordered.map(({ thing_id, ...share }) => [thing_id, share]))
     },
-    async countMachines(ownerId, contextIds) {
+    /**
+     * Counts the paired and cluster machines on which other users run each of these contexts. Market statistics are
+     * opt-in, so for a context that was ever listed, only members of the Muster groups that it is shared with count.
+     * A direct share does not: it needs no consent, and would reveal whether any given user runs the context.
+     */
+    async countMachines(ownerId: string, contextIds: readonly string[]): Promise<ReadonlyMap<string, number>> {
       if (contextIds.length === 0) return new Map()
       const rows = await selectSharedUse(db, ownerId, contextIds).execute()
       return new Map(rows.map(({ context_id, machines }) => [context_id ?? '', Number(machines)]))

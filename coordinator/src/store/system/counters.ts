@@ -3,19 +3,13 @@ import type { Db } from '../query.ts'
 const PREFIX = 'metric:'
 
 /** Counters for metrics. They commit with the change that they count, and are the same for all replicas. */
-export interface MetricCounterStore {
-  /** Adds 1 for each occurrence of a name. Names must come from a fixed set, because counters are never deleted. */
-  increment(names: readonly string[]): Promise<void>
-  value(name: string): Promise<number>
-}
-
-/** Creates the queries. */
-export function createMetricCounterStore(db: Db): MetricCounterStore {
+export function createMetricCounterStore(db: Db) {
   return {
-    async increment(names) {
+    /** Adds 1 for each occurrence of a name. Names must come from a fixed set, because counters are never deleted. */
+    async increment(names: readonly string[]): Promise<void> {
       for (const [name, { length }] of Map.groupBy(names, String)) await countUp(db, [PREFIX + name], length)
     },
-    async value(name) {
+    async value(name: string): Promise<number> {
       const row = await db
         .selectFrom('counters')
         .select('value')

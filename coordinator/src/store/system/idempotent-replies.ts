@@ -17,20 +17,9 @@ export interface ReplyKey {
 }
 
 /** Queries for the stored responses to requests with an Idempotency-Key. */
-export interface IdempotentReplyStore {
-  find(key: ReplyKey, since: number): Promise<StoredReply | undefined>
-  /** Stores a response, replacing an expired one with the same key. */
-  insert(key: ReplyKey, reply: StoredReply): Promise<void>
-  count(accountId: string): Promise<number>
-  removeOfAccount(accountId: string): Promise<void>
-  /** @param route - only this route's responses. @default all routes */
-  deleteBefore(at: number, route?: string): Promise<number>
-}
-
-/** Creates the queries for stored responses. */
-export function createIdempotentReplyStore(db: Db): IdempotentReplyStore {
+export function createIdempotentReplyStore(db: Db) {
   return {
-    async find({ accountId, route, key }, since) {
+    async find({ accountId, route, key }: ReplyKey, since: number): Promise<StoredReply | undefined> {
       const row = await db
         .selectFrom('idempotent_replies')
         .select(['request_digest as requestDigest', 'status', 'headers', 'body', 'created_at as createdAt'])
@@ -41,7 +30,8 @@ export function createIdempotentReplyStore(db: Db): IdempotentReplyStore {
         .executeTakeFirst()
       return row === undefined ? undefined : { ...row, headers: JSON.parse(row.headers) }
     },
-    async insert({ accountId, route, key }, reply) {
+    /** Stores a response, replacing an expired one with the same key. */
+    async insert({ accountId, route, key }: ReplyKey, reply: StoredReply): Promise<void> {
       await db
         .deleteFrom('idempotent_replies')
         .where('account_id', '=', accountId)
@@ -62,7 +52,7 @@ export function createIdempotentReplyStore(db: Db): IdempotentReplyStore {
         })
         .execute()
     },
-    async count(accountId) {
+    async count(accountId: string): Promise<number> {
       const row = await db
         .selectFrom('idempotent_replies')
         .select((eb) => eb.fn.countAll<number>().as('count'))
@@ -70,10 +60,11 @@ export function createIdempotentReplyStore(db: Db): IdempotentReplyStore {
         .executeTakeFirstOrThrow()
       return Number(row.count)
     },
-    async removeOfAccount(accountId) {
+    async removeOfAccount(accountId: string): Promise<void> {
       await db.deleteFrom('idempotent_replies').where('account_id', '=', accountId).execute()
     },
-    async deleteBefore(at, route) {
+    /** @param route - only this route's responses. @default all routes */
+    async deleteBefore(at: number, route?: string): Promise<number> {
       let query = db.deleteFrom('idempotent_replies').where('created_at', '<', at)
       if (route !== undefined) query = query.where('route', '=', route)
       return Number((await query.executeTakeFirst()).numDeletedRows)

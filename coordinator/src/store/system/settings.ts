@@ -1,23 +1,15 @@
 import type { Db } from '../query.ts'
 
 /** Store-wide key-value settings. */
-export interface SettingStore {
-  get(name: string): Promise<string | undefined>
-  /** Sets a value unless one exists. @returns the stored value */
-  getOrCreate(name: string, value: string): Promise<string>
-  set(name: string, value: string): Promise<void>
-  remove(name: string): Promise<void>
-}
-
-/** Creates the queries for settings. */
-export function createSettingStore(db: Db): SettingStore {
+export function createSettingStore(db: Db) {
   async function get(name: string): Promise<string | undefined> {
     const row = await db.selectFrom('settings').select('value').where('name', '=', name).executeTakeFirst()
     return row?.value
   }
   return {
     get,
-    async getOrCreate(name, value) {
+    /** Sets a value unless one exists. @returns the stored value */
+    async getOrCreate(name: string, value: string): Promise<string> {
       await db
         .insertInto('settings')
         .values({ name, value })
@@ -25,10 +17,10 @@ export function createSettingStore(db: Db): SettingStore {
         .execute()
       return (await get(name)) ?? value
     },
-    async remove(name) {
+    async remove(name: string): Promise<void> {
       await db.deleteFrom('settings').where('name', '=', name).execute()
     },
-    async set(name, value) {
+    async set(name: string, value: string): Promise<void> {
       await db
         .insertInto('settings')
         .values({ name, value })

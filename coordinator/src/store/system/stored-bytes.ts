@@ -6,18 +6,7 @@ import type { Db } from '../query.ts'
 const ROW_BYTES = 1024
 
 /** Queries for accounts' storage usage. */
-export interface StoredBytesStore {
-  /**
-   * Returns the total size of an account's context versions, market listings, cluster definitions, deployments and
-   * access lists.
-   */
-  kept(accountId: string): Promise<number>
-  /** Characters in the mailboxes of an account's claims. */
-  inMailboxes(accountId: string): Promise<number>
-}
-
-/** Creates the queries. All are covered by indexes, except those on access lists, which are few. */
-export function createStoredBytesStore(db: Db): StoredBytesStore {
+export function createStoredBytesStore(db: Db) {
   const kept = prepareQuery(db, (accountId: string) =>
     db
       .selectFrom('context_versions')
@@ -62,13 +51,18 @@ export function createStoredBytesStore(db: Db): StoredBytesStore {
       ),
   )
   return {
-    async kept(accountId) {
+    /**
+     * Returns the total size of an account's context versions, market listings, cluster definitions, deployments and
+     * access lists.
+     */
+    async kept(accountId: string): Promise<number> {
       return (await kept(accountId)).reduce(
         (sum, { bytes, rows }) => sum + Number(bytes ?? 0) + Number(rows) * ROW_BYTES,
         0,
       )
     },
-    async inMailboxes(accountId) {
+    /** Characters in the mailboxes of an account's claims. */
+    async inMailboxes(accountId: string): Promise<number> {
       const row = await db
         .selectFrom('claims')
         .select((eb) => eb.fn.sum<number | null>('message_chars').as('chars'))
