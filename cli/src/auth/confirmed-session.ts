@@ -71,7 +71,7 @@ export async function hasPassword({ signal }: CliDeps, api: ApiClient): Promise<
 }
 
 /** Reads the account's current password from standard input or a prompt. */
-export async function readPassword(deps: CliDeps, server: string, login: string, isPiped: boolean): Promise<Secret> {
+async function readPassword(deps: CliDeps, server: string, login: string, isPiped: boolean): Promise<Secret> {
   warnIfUnencrypted(deps, server)
   if (isPiped) return await readSecretLine(deps, '-', 'password')
   if (deps.terminal.isInteractive) {

@@ -10,17 +10,16 @@ import {
   type OwnerClient,
   openClient,
 } from '@muster/protocol/orders/client.ts'
-import { decodeClientKey, openKeyClient } from '@muster/protocol/orders/client-key.ts'
+import { openKeyClient } from '@muster/protocol/orders/client-key.ts'
 import { knowsClient } from '@muster/protocol/orders/keyring.ts'
 import { type OwnedMachine, openMachine } from '@muster/protocol/orders/owned-machine.ts'
-import { openParty, type Party } from '@muster/protocol/orders/party.ts'
+import { openParty } from '@muster/protocol/orders/party.ts'
 import { Secret } from '@muster/protocol/secret.ts'
 import type { Machine } from '@muster/protocol/wire/machines/machines.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import { withFileLock } from '@muster/runtime/workstation/file-lock.ts'
 import { readPrivateFile, writePrivateFile } from '@muster/runtime/workstation/private-json.ts'
 import { Type } from 'typebox'
-import { CliError } from '../cli-error.ts'
 import type { CliDeps } from '../deps.ts'
 import { readSecretLine } from './read-secret.ts'
 
@@ -95,38 +94,8 @@ export async function storedRecords({ environment }: CliDeps, server?: string): 
   )
 }
 
-/** Whether this client is in the account's keyring, and so trusted by machines and cloud agents. */
-export function isKnownClient(client: OwnerClient): boolean {
-  return client.keyring().version > 0 && knowsClient(client.keyring(), client.party.keys.signing)
-}
-
 /** Hint for a client that is not trusted yet. */
 export const APPROVE_CLIENT_HINT = 'Run "muster device link" to approve it.'
-
-/** The keys that this CLI uses to sign orders for one account. */
-export interface StoredParty {
-  readonly account: string
-  readonly party: Party
-}
-
-/**
- * Loads this CLI's keys for each account on a server, without contacting the coordinator.
- *
- * @throws {CliError} not-signed-in - there are no keys
- */
-export async function storedParties(deps: CliDeps, server: string): Promise<readonly StoredParty[]> {
-  const key = await readClientKey(deps)
-  const stored = async () =>
-    (await storedRecords(deps, server)).map(({ keyring, party }) => ({ accountId: keyring.accountId, party }))
-  const keys = key === undefined ? await stored() : [decodeClientKey(key)]
-  const parties = await Promise.all(
-    keys.map(async ({ accountId, party }) => ({ account: accountId, party: await openParty(party) })),
-  )
-  if (parties.length > 0) return parties
-  throw new CliError('not-signed-in', 'No cloud agent trusts this CLI yet', {
-    hint: `Run "muster device link" on this computer while ${server} is up, or use a CLI that you have deployed from before.`,
-  })
-}
 
 /** Opens a channel for sending orders to a machine. @throws {OrderError} unknown-machine */
 export function connectToMachine(deps: CliDeps, client: OwnerClient, machine: Machine): OwnedMachine {

@@ -5,7 +5,9 @@ import {
 } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { CloudUser, Price } from '@muster/protocol/wire/clusters/clouds.ts'
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
+import { Type } from 'typebox'
 import type { AllowedAccount } from '../config/user-settings.ts'
+import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { AgentState } from '../lifecycle/agent-state.ts'
 import { reportedUntil } from '../lifecycle/costs.ts'
@@ -46,7 +48,7 @@ export interface CloudUsers {
   readonly guestNotice: GuestNotice | undefined
 }
 
-const KEY_PREFIX = 'account of '
+const PINNED_ACCOUNTS = defineEntries('account of', Type.String())
 const UNKNOWN_USER: ClusterUser = { account: '', allowance: undefined, isGuest: true }
 
 /**
@@ -63,10 +65,10 @@ export function openCloudUsers(
   guestNotice?: GuestNotice,
 ): CloudUsers {
   /** The pins that have been read from the journal, which is too slow to read for every machine. */
-  const pins = new Map<string, unknown>()
+  const pins = new Map<string, string | undefined>()
   const idOf = ({ account, id }: AllowedAccount) => {
     if (id !== undefined || /^acc_|[/:]/.test(account)) return id ?? account
-    if (!pins.has(account)) pins.set(account, journal.getEntry(KEY_PREFIX + account))
+    if (!pins.has(account)) pins.set(account, PINNED_ACCOUNTS.get(journal, account))
     return pins.get(account)
   }
   const entryOf = ({ owner, login, groups }: ClusterOwner) => {
@@ -76,7 +78,7 @@ export function openCloudUsers(
     const named = allowedAccounts.find((item) => item.account === login && idOf(item) === undefined)
     if (named === undefined)
       return allowedAccounts.find((item) => isGroup(item) && groups.includes(item.id ?? item.account))
-    journal.setEntry(KEY_PREFIX + login, owner)
+    PINNED_ACCOUNTS.set(journal, login, owner)
     pins.set(login, owner)
     return named
   }

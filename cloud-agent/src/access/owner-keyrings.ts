@@ -1,5 +1,4 @@
 import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { applyKeyrings, keyringFingerprint, knowsClient } from '@muster/protocol/orders/keyring.ts'
 import type { KeyringPin } from '@muster/protocol/orders/keyring-pin.ts'
@@ -8,6 +7,7 @@ import { Keyring } from '@muster/protocol/wire/accounts/keyring.ts'
 import { MAX_AGENT_CLUSTERS, type SeenKeyring } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
+import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 
 /**
@@ -49,9 +49,9 @@ const StoredKeyring = Type.Object({
 })
 type StoredKeyring = Type.Static<typeof StoredKeyring>
 
-const KEY_PREFIX = 'keyring '
+const KEYRINGS = defineEntries('keyring', StoredKeyring)
 /** The fingerprint of an account's last pin that took effect. */
-const PINNED_PREFIX = 'pinned keyring '
+const PINNED_KEYRINGS = defineEntries('pinned keyring', Type.String())
 
 /**
  * A keyring is retained after its account's last cluster is removed. This stops the coordinator from substituting its
@@ -65,16 +65,16 @@ export function openOwnerKeyrings(
   clock: Pick<Clock, 'now'>,
   cloudOwner: string,
 ): OwnerKeyrings {
-  const stored = readStoredKeyrings(journal)
+  const stored = KEYRINGS.all(journal)
   const receivedVersions = new Map<string, number>()
   const awaited = new Map<string, KeyringPin>()
   const save = (next: StoredKeyring) => {
     const { accountId } = next.keyring
-    journal.setEntry(KEY_PREFIX + accountId, next)
+    KEYRINGS.set(journal, accountId, next)
     stored.set(accountId, next)
   }
   const forget = (account: string) => {
-    journal.deleteEntry(KEY_PREFIX + account)
+    KEYRINGS.delete(journal, account)
     stored.delete(account)
     receivedVersions.delete(account)
   }
@@ -90,7 +90,7 @@ export function openOwnerKeyrings(
     const keyring = candidates.find((one) => one !== undefined && keyringFingerprint(one) === fingerprint)
     if (keyring === undefined) return
     save({ keyring })
-    journal.setEntry(PINNED_PREFIX + account, fingerprint)
+    PINNED_KEYRINGS.set(journal, account, keyringFingerprint(keyring))
     awaited.delete(account)
   }
   const knownVersion = (account: string) => (awaited.get(account)?.version ?? (of(account)?.version ?? 0) + 1) - 1
@@ -138,7 +138,7 @@ export function openOwnerKeyrings(
       const { accountId, fingerprint } = pin
       if (awaited.get(accountId)?.fingerprint === fingerprint) return
       awaited.delete(accountId)
-      if (stored.has(accountId) && journal.getEntry(PINNED_PREFIX + accountId) === fingerprint) return
+      if (stored.has(accountId) && PINNED_KEYRINGS.get(journal, accountId) === fingerprint) return
       awaited.set(accountId, pin)
       receivedVersions.delete(accountId)
       resolvePin(accountId, [stored.get(accountId)?.keyring])
@@ -156,14 +156,6 @@ export function openOwnerKeyrings(
       for (const { keyring } of unused.slice(MAX_UNUSED_KEYRINGS)) forget(keyring.accountId)
     },
   }
-}
-
-function readStoredKeyrings(journal: Pick<Journal, 'getEntry' | 'entryKeys'>) {
-  const stored = journal.entryKeys(KEY_PREFIX).flatMap((name) => {
-    const item = decodeJson(StoredKeyring, JSON.stringify(journal.getEntry(name) ?? null))
-    return item === undefined ? [] : [[item.keyring.accountId, item] as const]
-  })
-  return new Map<string, StoredKeyring>(stored)
 }
 
 /** Returns undefined if the statement is malformed or its signature is invalid. */

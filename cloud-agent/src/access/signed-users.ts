@@ -5,7 +5,9 @@ import { readStatement, type Statement } from '@muster/protocol/orders/statement
 import { CloudAccess } from '@muster/protocol/wire/clusters/cloud-access.ts'
 import { MAX_CLOUD_USERS } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
+import { Type } from 'typebox'
 import type { AllowedAccount } from '../config/user-settings.ts'
+import { defineEntry } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import { NO_LIMIT } from '../lifecycle/limits.ts'
 import type { OwnerKeyrings } from './owner-keyrings.ts'
@@ -46,13 +48,13 @@ interface SignedList extends Statement<CloudAccess> {
   readonly users: readonly AllowedAccount[]
 }
 
-const JOURNAL_KEY = 'cloud access'
+const ACCESS_LIST = defineEntry('cloud access', Type.String())
 const NO_USERS: readonly AllowedAccount[] = []
 
 /** Loads the signed access list from the journal. */
 export function openSignedUsers({ journal, keyrings, cloudId, owner, log }: SignedUsersDeps): SignedUsers {
-  const stored = journal.getEntry(JOURNAL_KEY)
-  let activeList = typeof stored === 'string' ? readList(stored) : undefined
+  const stored = ACCESS_LIST.get(journal)
+  let activeList = stored === undefined ? undefined : readList(stored)
   /** The newest list that is not trusted yet. */
   let untrustedList: { readonly list: SignedList; readonly statement: string } | undefined
   const isTrusted = ({ by, value }: SignedList) =>
@@ -79,7 +81,7 @@ export function openSignedUsers({ journal, keyrings, cloudId, owner, log }: Sign
         untrustedList = received
         return true
       }
-      journal.setEntry(JOURNAL_KEY, received.statement)
+      ACCESS_LIST.set(journal, received.statement)
       activeList = received.list
       untrustedList = undefined
       log.info({ version: number, users: activeList.users.length }, 'applied an access list signed by the owner')

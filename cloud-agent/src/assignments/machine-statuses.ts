@@ -1,6 +1,7 @@
-import { decodeJson, isSameJson } from '@muster/protocol/encoding/json.ts'
+import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import { type AssignmentRequest, MachineHealth } from '@muster/protocol/wire/clusters/assignments.ts'
 import { MachineReport } from '@muster/protocol/wire/clusters/deployments.ts'
+import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 
 /** The status that a machine sent with its latest poll. */
@@ -27,26 +28,18 @@ export interface MachineStatuses {
   prune(records: { readonly size: number; has(name: string): boolean }): void
 }
 
-const KEY_PREFIX = 'context '
-const HEALTH_KEY_PREFIX = 'health '
+const HEALTH = defineEntries('health', MachineHealth)
 const Context = MachineReport.properties.context
+const CONTEXTS = defineEntries('context', Context)
 
 /** Loads the machine statuses from the journal. */
 export function openMachineStatuses(
   journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>,
 ): MachineStatuses {
   const statuses = new Map<string, MachineStatus>()
-  for (const name of journal.entryKeys(KEY_PREFIX)) {
-    const context = decodeJson(Context, JSON.stringify(journal.getEntry(name)))
-    if (context !== undefined) statuses.set(name.slice(KEY_PREFIX.length), { at: 0, context, summary: undefined })
-  }
-  for (const key of journal.entryKeys(HEALTH_KEY_PREFIX)) {
-    const [name, health] = [
-      key.slice(HEALTH_KEY_PREFIX.length),
-      decodeJson(MachineHealth, JSON.stringify(journal.getEntry(key))),
-    ]
-    if (health !== undefined)
-      statuses.set(name, { at: 0, context: statuses.get(name)?.context, summary: undefined, health })
+  for (const [name, context] of CONTEXTS.all(journal)) statuses.set(name, { at: 0, context, summary: undefined })
+  for (const [name, health] of HEALTH.all(journal)) {
+    statuses.set(name, { at: 0, context: statuses.get(name)?.context, summary: undefined, health })
   }
   return {
     of: (record) => statuses.get(record),
@@ -54,11 +47,14 @@ export function openMachineStatuses(
       const hasChanged = JSON.stringify(statuses.get(record)?.context) !== JSON.stringify(status.context)
       const { health } = status
       if (!isSameJson(statuses.get(record)?.health, health)) {
-        if (health === undefined) journal.deleteEntry(HEALTH_KEY_PREFIX + record)
-        else journal.setEntry(HEALTH_KEY_PREFIX + record, health)
+        if (health === undefined) HEALTH.delete(journal, record)
+        else HEALTH.set(journal, record, health)
       }
       statuses.set(record, status)
-      if (hasChanged) journal.setEntry(KEY_PREFIX + record, status.context)
+      if (hasChanged) {
+        if (status.context === undefined) CONTEXTS.delete(journal, record)
+        else CONTEXTS.set(journal, record, status.context)
+      }
       return hasChanged
     },
     prune(records) {
@@ -66,8 +62,8 @@ export function openMachineStatuses(
       for (const name of statuses.keys()) {
         if (records.has(name)) continue
         statuses.delete(name)
-        journal.deleteEntry(KEY_PREFIX + name)
-        journal.deleteEntry(HEALTH_KEY_PREFIX + name)
+        CONTEXTS.delete(journal, name)
+        HEALTH.delete(journal, name)
       }
     },
   }

@@ -1,5 +1,4 @@
 import {
-  type BudgetLevel,
   budgetLevel,
   budgetMismatch,
   budgetUsed,
@@ -14,8 +13,10 @@ import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
 import { repeat } from '@muster/runtime/time/repeat.ts'
+import { Type } from 'typebox'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import type { EventLog } from '../events/event-log.ts'
+import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import { recordsOf } from '../lifecycle/agent-state.ts'
 import { clusterCosts } from '../lifecycle/costs.ts'
@@ -43,7 +44,7 @@ export interface BudgetControllerDeps {
 const POLL_INTERVAL_MS = 60_000
 /** How long a cluster's total is cached. Every pending record checks the budget. */
 const CACHE_TTL_MS = 5_000
-const KEY_PREFIX = 'budget '
+const BUDGET_LEVELS = defineEntries('budget', Type.Enum(['open', 'near', 'spent']))
 
 /**
  * Creates the controller, which sums the costs reported by all agents of a cluster. For an unreachable agent it uses
@@ -93,9 +94,9 @@ export function createBudgetController(deps: BudgetControllerDeps): BudgetContro
     const now = clock.now()
     const used = budgetUsed(budget, daysOf(deployment, now), now)
     const level = budgetLevel(budget, used)
-    const before = (journal.getEntry(KEY_PREFIX + cluster) ?? 'open') as BudgetLevel
+    const before = BUDGET_LEVELS.get(journal, cluster) ?? 'open'
     if (level === before) return
-    journal.setEntry(KEY_PREFIX + cluster, level)
+    BUDGET_LEVELS.set(journal, cluster, level)
     // Emit an event for the budget's reset at the start of a new period only if launches were blocked.
     if (level === 'open' && before === 'near') return
     const text =
@@ -112,8 +113,8 @@ export function createBudgetController(deps: BudgetControllerDeps): BudgetContro
       totalsCache.delete(deployment.cluster)
       if (isReporter) emitEvent(deployment)
     }
-    for (const name of journal.entryKeys(KEY_PREFIX)) {
-      if (!activeDeployments.some(({ cluster }) => name === KEY_PREFIX + cluster)) journal.deleteEntry(name)
+    for (const name of BUDGET_LEVELS.ids(journal)) {
+      if (!activeDeployments.some(({ cluster }) => name === cluster)) BUDGET_LEVELS.delete(journal, name)
     }
   }
 

@@ -8,6 +8,8 @@ import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
+import { Type } from 'typebox'
+import { defineEntry } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { InstanceRecord, MachineSize } from '../lifecycle/instance-record.ts'
 import type { Allowance } from '../lifecycle/limits.ts'
@@ -68,13 +70,13 @@ const POLL_INTERVAL_MS = 60_000
 /** Minimum interval between polls, even if `refresh` is called more often. */
 const MIN_INTERVAL_MS = 30_000
 const READ_TIMEOUT_MS = 120_000
-const JOURNAL_KEY = 'flavors'
+const FLAVORS = defineEntry('flavors', Type.Unsafe<readonly MachineSize[]>(Type.Array(Type.Object({}))))
 
 /** Creates the poller. It polls every minute, and sooner after errors and refresh requests. */
 export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
   const { cloud, journal, clock, log } = deps
   const refreshRequested = createNotifier()
-  let flavors = readFlavors(journal.getEntry(JOURNAL_KEY))
+  let flavors = FLAVORS.get(journal) ?? []
   let last: { readonly catalog: CloudCatalog; readonly requestedAt: number } | undefined
   let problem: CatalogProblem | undefined
 
@@ -87,7 +89,7 @@ export function createCatalogPoller(deps: CatalogPollerDeps): CatalogPoller {
     }))
     if (JSON.stringify(sizes) === JSON.stringify(flavors)) return
     flavors = sizes
-    journal.setEntry(JOURNAL_KEY, sizes)
+    FLAVORS.set(journal, sizes)
   }
 
   const poll = async (signal: AbortSignal) => {
@@ -159,8 +161,4 @@ function withPrice(flavor: Flavor, { hourly, currency }: PriceTable): Flavor {
 function withGpus(flavor: Flavor, overrides: CatalogPollerDeps['gpus']): Flavor {
   const gpus = overrides?.get(overrides.has(flavor.id) ? flavor.id : flavor.name)
   return gpus === undefined ? flavor : { ...flavor, gpus: gpus ?? undefined }
-}
-
-function readFlavors(stored: unknown): readonly MachineSize[] {
-  return Array.isArray(stored) ? (stored as readonly MachineSize[]) : []
 }

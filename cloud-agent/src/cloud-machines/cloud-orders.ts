@@ -1,7 +1,7 @@
 import { CloudOrderError } from '@muster/clusters/operations/cloud-machines.ts'
 import { ConsoleError } from '@muster/clusters/operations/read-console.ts'
 import { decodeBase64url } from '@muster/protocol/encoding/bytes.ts'
-import { decodeJson, encodeJson } from '@muster/protocol/encoding/json.ts'
+import { encodeJson } from '@muster/protocol/encoding/json.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { knowsClient } from '@muster/protocol/orders/keyring.ts'
 import { sealFor } from '@muster/protocol/orders/sealed.ts'
@@ -18,6 +18,7 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
 import { requireUnexpired } from '../consoles/replay-guard.ts'
+import { defineEntry } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { VolumeController } from '../volumes/volume-controller.ts'
 import type { VolumeRecord } from '../volumes/volume-record.ts'
@@ -39,7 +40,7 @@ export interface CloudOrderDeps {
 
 /** The orders that changed something, until they expire. They are persisted, so that a restart allows no replay. */
 const HandledOrders = Type.Array(Type.Object({ nonce: Type.String(), validUntil: Type.Number() }))
-const JOURNAL_KEY = 'cloud orders'
+const HANDLED_ORDERS = defineEntry('cloud orders', HandledOrders)
 
 /**
  * Creates the handler for orders that the coordinator relays. The coordinator is not trusted, so each must be signed by
@@ -49,7 +50,7 @@ const JOURNAL_KEY = 'cloud orders'
  */
 export function createCloudOrderHandler(deps: CloudOrderDeps): (request: string) => Promise<string | undefined> {
   const { clock, journal, log } = deps
-  let handled = decodeJson(HandledOrders, JSON.stringify(journal.getEntry(JOURNAL_KEY) ?? [])) ?? []
+  let handled = HANDLED_ORDERS.get(journal) ?? []
   /** For redeliveries after a lost response. */
   const responses = new Map<string, CloudOrderResponse>()
 
@@ -58,7 +59,7 @@ export function createCloudOrderHandler(deps: CloudOrderDeps): (request: string)
     for (const order of handled) if (!isValid(order)) responses.delete(order.nonce)
     handled = [...handled.filter(isValid), { nonce, validUntil }]
     try {
-      journal.setEntry(JOURNAL_KEY, handled)
+      HANDLED_ORDERS.set(journal, handled)
     } catch (error) {
       log.error({ error }, 'failed to write an order to the journal')
       throw new CloudOrderError('not-possible', "The agent's journal is not writable", {

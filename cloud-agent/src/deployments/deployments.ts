@@ -3,7 +3,6 @@ import { requireNumbersInRange } from '@muster/clusters/revisions/number-limits.
 import { verifyDeployment } from '@muster/clusters/revisions/verify-revision.ts'
 import { digestText } from '@muster/contexts/context/digest.ts'
 import { verifyDefinition as verifyMeshDefinition } from '@muster/mesh/trust/definition.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { CodedError } from '@muster/protocol/errors/coded-error.ts'
 import { knowsClient } from '@muster/protocol/orders/keyring.ts'
 import {
@@ -18,7 +17,9 @@ import { DeploymentRequest } from '@muster/protocol/wire/clusters/signed-cluster
 import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
+import { Type } from 'typebox'
 import type { OwnerKeyrings } from '../access/owner-keyrings.ts'
+import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import { DeploymentError } from './deployment-error.ts'
 import { findEnded, predatesDeletion, recordEnded } from './ended-clusters.ts'
@@ -76,12 +77,12 @@ interface SignedRevision {
   readonly definition: SignedDefinition
 }
 
-const DEPLOYMENT_PREFIX = 'deployment '
+const DEPLOYMENTS = defineEntries('deployment', DeploymentRequest)
 /** The revision that removed this cloud from the cluster. The one before it is kept too: see `dismiss`. */
-const FAREWELL_PREFIX = 'farewell '
+const FAREWELLS = defineEntries('farewell', DeploymentRequest)
 /** The digest of the revision that was ended on this host. */
-const ENDED_HERE_PREFIX = 'ended-here '
-const REMOVED_SERVICES_PREFIX = 'removed-services '
+const ENDED_HERE = defineEntries('ended-here', Type.String())
+const REMOVED_SERVICES = defineEntries('removed-services', RemovedServices)
 
 /** Loads the deployments from the journal and checks their signatures again. */
 export async function openDeployments(deps: DeploymentsDeps): Promise<Deployments> {
@@ -91,11 +92,10 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
   let rejectionCount = 0
   const store = (revision: SignedRevision) => {
     const { deployment } = revision
-    const isEndedHere = journal.getEntry(ENDED_HERE_PREFIX + deployment.cluster) === deployment.digest
+    const isEndedHere = ENDED_HERE.get(journal, deployment.cluster) === deployment.digest
     signed.set(deployment.cluster, revision)
     effective.set(deployment.cluster, isEndedHere ? { ...asEnded(deployment), isDismissed: true } : deployment)
   }
-  const stored = (name: string) => decodeJson(DeploymentRequest, JSON.stringify(journal.getEntry(name) ?? null))
   const authorityOf = (cluster: string) => {
     const { definition, deployment } = signed.get(cluster) ?? {}
     return definition && deployment && authorityUnder(definition, keyrings.of(deployment.owner))
@@ -111,10 +111,10 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
     return { definition, deployment: await openDeployment(request, definition, recipient) }
   }
 
-  for (const name of journal.entryKeys(DEPLOYMENT_PREFIX)) {
+  for (const name of DEPLOYMENTS.ids(journal)) {
     const loaded = await attempt(async () => {
-      const last = await reopen(stored(name))
-      const farewell = stored(FAREWELL_PREFIX + last.deployment.cluster)
+      const last = await reopen(DEPLOYMENTS.get(journal, name))
+      const farewell = FAREWELLS.get(journal, last.deployment.cluster)
       const isDismissed = farewell !== undefined && farewell.revision > last.deployment.revision
       return isDismissed ? dismiss(last, await reopen(farewell)) : last
     })
@@ -171,17 +171,17 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
     const current = signed.get(cluster)
     keyrings.advance(next.definition.authority.keyring)
     if (current?.deployment.signedDefinition !== undefined && next.deployment.signedDefinition === undefined) {
-      journal.setEntry(FAREWELL_PREFIX + cluster, request)
+      FAREWELLS.set(journal, cluster, request)
       store(dismiss(current, next))
     } else {
       const removed = removedServices(current?.deployment, next.deployment.definition.services)
       // Save the removed services first: they cannot be recovered once the previous definition is overwritten.
-      journal.setEntry(REMOVED_SERVICES_PREFIX + cluster, removed)
-      journal.setEntry(DEPLOYMENT_PREFIX + cluster, request)
+      REMOVED_SERVICES.set(journal, cluster, removed)
+      DEPLOYMENTS.set(journal, cluster, request)
       store({ ...next, deployment: { ...next.deployment, removedServices: removed } })
-      journal.deleteEntry(FAREWELL_PREFIX + cluster)
+      FAREWELLS.delete(journal, cluster)
     }
-    journal.deleteEntry(ENDED_HERE_PREFIX + cluster)
+    ENDED_HERE.delete(journal, cluster)
   }
 
   const reject = ({ cluster, revision }: DeploymentRequest, error: CodedError<string>) => {
@@ -194,7 +194,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
     all: () => effective,
     authorityOf,
     rawRequestOf(cluster) {
-      const { user: _user, ...request } = stored(FAREWELL_PREFIX + cluster) ?? stored(DEPLOYMENT_PREFIX + cluster) ?? {}
+      const { user: _user, ...request } = FAREWELLS.get(journal, cluster) ?? DEPLOYMENTS.get(journal, cluster) ?? {}
       return 'cluster' in request ? request : undefined
     },
     async accept(received, from = 'coordinator') {
@@ -202,7 +202,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
       const { cluster } = texts
       const isInEffect = () => signed.get(cluster)?.deployment.digest === digestText(texts.deployment)
       if (isInEffect()) return undefined
-      const trustedUser = from === 'coordinator' ? user : stored(DEPLOYMENT_PREFIX + cluster)?.user
+      const trustedUser = from === 'coordinator' ? user : DEPLOYMENTS.get(journal, cluster)?.user
       const request = { ...texts, ...withoutUndefined({ user: trustedUser }) }
       const verified = await attempt(() => verify(request))
       if (verified instanceof CodedError) return reject(request, verified)
@@ -233,7 +233,7 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
     end(cluster) {
       const current = signed.get(cluster)
       if (current === undefined) return
-      journal.setEntry(ENDED_HERE_PREFIX + cluster, current.deployment.digest)
+      ENDED_HERE.set(journal, cluster, current.deployment.digest)
       store(current)
       log.info({ cluster }, 'the cluster was ended on this host')
       deps.onChange(cluster)
@@ -241,8 +241,8 @@ export async function openDeployments(deps: DeploymentsDeps): Promise<Deployment
     forget(cluster) {
       const current = signed.get(cluster)
       if (current !== undefined) recordEnded(journal, current.deployment, current.definition.authority.access?.version)
-      for (const prefix of [DEPLOYMENT_PREFIX, FAREWELL_PREFIX, ENDED_HERE_PREFIX, REMOVED_SERVICES_PREFIX]) {
-        journal.deleteEntry(prefix + cluster)
+      for (const entries of [DEPLOYMENTS, FAREWELLS, ENDED_HERE, REMOVED_SERVICES]) {
+        entries.delete(journal, cluster)
       }
       signed.delete(cluster)
       if (effective.delete(cluster)) deps.onChange(cluster)
@@ -276,8 +276,7 @@ function asEnded(deployment: Deployment): Deployment {
 }
 
 function withRemovedServices(deployment: Deployment, { journal }: DeploymentsDeps): Deployment {
-  const stored = JSON.stringify(journal.getEntry(REMOVED_SERVICES_PREFIX + deployment.cluster) ?? [])
-  return { ...deployment, removedServices: decodeJson(RemovedServices, stored) ?? [] }
+  return { ...deployment, removedServices: REMOVED_SERVICES.get(journal, deployment.cluster) ?? [] }
 }
 
 /** Returns an operational error instead of throwing it. */

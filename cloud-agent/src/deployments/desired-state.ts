@@ -5,7 +5,7 @@ import { isStateful } from '@muster/clusters/definition/stateful.ts'
 import { lastMoveGeneration } from '@muster/clusters/planning/singletons.ts'
 import type { ClusterService, ClusterSlot } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { DeployedMachines } from '@muster/protocol/wire/clusters/deployments.ts'
-import type { DesiredState, ServiceSpec } from '../lifecycle/diff-desired-state.ts'
+import type { DesiredInstances, ServiceSpec } from '../lifecycle/diff-desired-state.ts'
 import type { MachineSize } from '../lifecycle/instance-record.ts'
 import type { MachineControls } from '../lifecycle/retention.ts'
 import { dependentsOf } from './dependents.ts'
@@ -31,7 +31,7 @@ export function desiredStateOf(
   deployment: Deployment,
   { flavors, hasSpot }: { readonly flavors: readonly MachineSize[]; readonly hasSpot: boolean },
   readyIn: (service: string, cloud: string) => number,
-): DesiredState {
+): DesiredInstances {
   const { cluster, cloud, definition } = deployment
   const isEvacuating = !deployment.isTerminating && deployment.evacuatingClouds.includes(cloud)
   const isOverflow = !deployment.isTerminating && isOverflowCloud(deployment, cloud)

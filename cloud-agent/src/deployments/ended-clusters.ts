@@ -1,5 +1,5 @@
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { type Static, Type } from 'typebox'
+import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { Deployment } from './open-deployment.ts'
 
@@ -21,7 +21,7 @@ type EndedCluster = Static<typeof EndedCluster>
 /** One owner's deleted clusters, oldest first. `signedBefore` is the latest `signedAt` of those dropped from the list. */
 const EndedClusters = Type.Object({ clusters: Type.Array(EndedCluster), signedBefore: Type.Number() })
 
-const KEY_PREFIX = 'ended clusters of '
+const ENDED_CLUSTERS = defineEntries('ended clusters of', EndedClusters)
 const MAX_CLUSTERS_PER_OWNER = 500
 
 type Entries = Pick<Journal, 'getEntry' | 'setEntry'>
@@ -39,7 +39,7 @@ export function recordEnded(journal: Entries, deployment: Deployment, accessVers
   }
   const all = [...clusters.filter((one) => one !== before), ended]
   const dropped = all.slice(0, -MAX_CLUSTERS_PER_OWNER)
-  journal.setEntry(KEY_PREFIX + owner, {
+  ENDED_CLUSTERS.set(journal, owner, {
     clusters: all.slice(-MAX_CLUSTERS_PER_OWNER),
     signedBefore: Math.max(signedBefore, ...dropped.map((one) => one.signedAt)),
   })
@@ -64,6 +64,5 @@ export function predatesDeletion(journal: Entries, deployment: Deployment, isKno
 }
 
 function read(journal: Entries, owner: string): Static<typeof EndedClusters> {
-  const stored = JSON.stringify(journal.getEntry(KEY_PREFIX + owner) ?? null)
-  return decodeJson(EndedClusters, stored) ?? { clusters: [], signedBefore: -1 }
+  return ENDED_CLUSTERS.get(journal, owner) ?? { clusters: [], signedBefore: -1 }
 }

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { InstanceCache } from '@muster/clouds/cloud/instance-cache.ts'
-import { decodeJson, isSameJson } from '@muster/protocol/encoding/json.ts'
+import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import type { ForwardedEndpoint } from '@muster/protocol/wire/clusters/network-report.ts'
 import type { Notifier } from '@muster/runtime/async/notifier.ts'
 import { replaceFile } from '@muster/runtime/files/durable-file.ts'
@@ -9,12 +9,13 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { Type } from 'typebox'
 import type { ForwardingSettings } from '../config/agent-settings.ts'
+import { defineEntry } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 import { assignPorts, hasPublicAccess, PortClaim, type PortInputs, slotKeyOf } from './assign-ports.ts'
 import { FORWARDING_FILE, type Forward, firstPortsOf, isSameForward, readTable } from './forwarding-table.ts'
 
-const JOURNAL_KEY = 'forwarded-ports'
+const PORT_CLAIMS = defineEntry('forwarded-ports', Type.Array(PortClaim))
 const INTERVAL_MS = 500
 /** Minimum time between two requests for an unknown address, and the timeout of each. */
 const LOOKUP_INTERVAL_MS = 10_000
@@ -44,8 +45,7 @@ export interface ForwardingDeps extends Pick<PortInputs, 'deploymentOf'> {
 export function createForwardingController(deps: ForwardingDeps): ForwardingController {
   const { clock, log, settings, journal, instanceCache } = deps
   const ports = firstPortsOf(settings.ports)
-  let claims: readonly PortClaim[] =
-    decodeJson(Type.Array(PortClaim), JSON.stringify(journal.getEntry(JOURNAL_KEY) ?? [])) ?? []
+  let claims: readonly PortClaim[] = PORT_CLAIMS.get(journal) ?? []
   let written: readonly Forward[] | undefined
   /** Undefined while the root process is not running. */
   let applied: readonly Forward[] | undefined
@@ -56,7 +56,7 @@ export function createForwardingController(deps: ForwardingDeps): ForwardingCont
     const inputs = { ...deps, ports, records: deps.records().values(), instanceOf: instanceCache.instance }
     const next = assignPorts(claims, inputs)
     if (!isSameJson(next, claims)) {
-      journal.setEntry(JOURNAL_KEY, next)
+      PORT_CLAIMS.set(journal, next)
       claims = next
       deps.changeNotifier.notify()
     }

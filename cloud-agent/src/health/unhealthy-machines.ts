@@ -1,5 +1,7 @@
 import { backoffMs } from '@muster/protocol/time/backoff.ts'
 import { HOUR_MS, MINUTE_MS } from '@muster/protocol/time/units.ts'
+import { Type } from 'typebox'
+import { defineEntry } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
 
@@ -10,10 +12,12 @@ const BACKOFF_BASE_MS = 10 * MINUTE_MS
 const BACKOFF_MAX_MS = 6 * HOUR_MS
 /** A service without a replacement for this long starts again with the shortest wait. */
 const BACKOFF_RESET_MS = 2 * BACKOFF_MAX_MS
-const KEY = 'unhealthy replacements'
 
 /** The recent replacements in each service, by cluster and service. `at` is the time of the last one. */
-type Replacements = Readonly<Record<string, { readonly count: number; readonly at: number }>>
+const REPLACEMENTS = defineEntry(
+  'unhealthy replacements',
+  Type.Record(Type.String(), Type.Object({ count: Type.Number(), at: Type.Number() })),
+)
 
 /**
  * Chooses the unhealthy machines to replace: one per service at a time, with exponential backoff. The backoff is kept
@@ -23,7 +27,7 @@ type Replacements = Readonly<Record<string, { readonly count: number; readonly a
  */
 export function createUnhealthyWatch(journal: Pick<Journal, 'getEntry' | 'setEntry'>) {
   let failingSince = new Map<string, number>()
-  let replacements = (journal.getEntry(KEY) ?? {}) as Replacements
+  let replacements = REPLACEMENTS.get(journal) ?? {}
   return (failing: readonly InstanceRecord[], now: number): readonly InstanceRecord[] => {
     failingSince = new Map(failing.map(({ name }) => [name, failingSince.get(name) ?? now]))
     const chosen: InstanceRecord[] = []
@@ -36,7 +40,7 @@ export function createUnhealthyWatch(journal: Pick<Journal, 'getEntry' | 'setEnt
         Object.entries(replacements).filter(([, { at }]) => now - at < BACKOFF_RESET_MS),
       )
       replacements = { ...recent, [key]: { count: (recent[key]?.count ?? 0) + 1, at: now } }
-      journal.setEntry(KEY, replacements)
+      REPLACEMENTS.set(journal, replacements)
       chosen.push(record)
     }
     return chosen

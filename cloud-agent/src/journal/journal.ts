@@ -43,7 +43,7 @@ export interface Journal {
    */
   saveRequest(record: string, request: string): void
   requestOf(record: string): string | undefined
-  /** Stores a JSON value under a key. Other components use these entries as their key-value store. */
+  /** Stores a JSON value under a key. Other components use these entries through `entries.ts`. */
   setEntry(key: string, value: unknown): void
   getEntry(key: string): unknown
   /** Lists the keys of all entries that start with this prefix. */

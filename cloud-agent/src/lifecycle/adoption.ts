@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { instanceName, parseInstanceName } from '@muster/clouds/cloud/instance-name.ts'
-import type { DesiredState } from './diff-desired-state.ts'
+import type { DesiredInstances } from './diff-desired-state.ts'
 import type { Orphan } from './garbage-collection.ts'
 import { type InstanceRecord, newRecord, type RecordSeed, UNIDENTIFIED_SERVICE } from './instance-record.ts'
 
@@ -55,7 +55,7 @@ const ASSUMED_BOOT_MS = 10_000
  * service that was renamed, so it is treated as a removed stateful machine.
  */
 export function adoptMachines(
-  desired: DesiredState,
+  desired: DesiredInstances,
   machines: readonly Orphan[],
   now: number,
 ): readonly InstanceRecord[] {

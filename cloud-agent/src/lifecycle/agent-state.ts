@@ -6,7 +6,7 @@ import { checkAccount, withDuplicateAgent } from './alarms.ts'
 import { applyUpdates } from './apply-updates.ts'
 import { type Backoffs, clearClusterBackoffs, clearOperatorBackoffs } from './backoffs.ts'
 import { addIdleTime, addStorageCost, type CostsByCluster } from './costs.ts'
-import { type DesiredState, type DiffInputs, diffDesiredState } from './diff-desired-state.ts'
+import { type DesiredInstances, type DiffInputs, diffDesiredState } from './diff-desired-state.ts'
 import { type Discarded, withDiscarded } from './discarded.ts'
 import { reconcileWithPoll } from './garbage-collection.ts'
 import type { InstanceRecord } from './instance-record.ts'
@@ -89,7 +89,11 @@ export type StateEvent =
   /** Whether another agent is using this agent's key, according to the coordinator's latest response. */
   | { readonly type: 'duplicate-agent'; readonly isPresent: boolean }
   /** A cluster's desired state and readiness. Sent whenever either changes. */
-  | { readonly type: 'desired-state'; readonly desired: DesiredState; readonly readiness: Pick<DiffInputs, 'isReady'> }
+  | {
+      readonly type: 'desired-state'
+      readonly desired: DesiredInstances
+      readonly readiness: Pick<DiffInputs, 'isReady'>
+    }
   /** The cluster has a new definition or deployment. */
   | { readonly type: 'deployed'; readonly cluster: string }
   /** The coordinator has confirmed that the cluster is fully terminated. */
@@ -288,7 +292,7 @@ function diffCluster(
  * Decides about the instances of a cluster that this journal does not know. After the journal was lost, all are adopted.
  * Later, only those that may hold data are, and the others are discarded.
  */
-function adoptOrphans(state: AgentState, desired: DesiredState, { now }: StateInputs): StateStep {
+function adoptOrphans(state: AgentState, desired: DesiredInstances, { now }: StateInputs): StateStep {
   const tag = clusterTag(desired.cluster)
   const isManaged = state.managedClusterTags.has(tag)
   const managed = isManaged ? state : { ...state, managedClusterTags: new Set([...state.managedClusterTags, tag]) }
@@ -340,7 +344,7 @@ function isOverSpendingLimit(state: AgentState, cluster: string, { limits, now }
  * Scales only the workers to zero. Workers can be relaunched next month, whereas deleting fixed machines would lose
  * their data.
  */
-function withoutWorkers(desired: DesiredState): DesiredState {
+function withoutWorkers(desired: DesiredInstances): DesiredInstances {
   return { ...desired, services: desired.services.map((item) => (item.isFixed ? item : { ...item, count: 0 })) }
 }
 

@@ -80,7 +80,7 @@ export interface WorkerBounds {
 }
 
 /** The desired state of one cluster in this cloud. */
-export interface DesiredState {
+export interface DesiredInstances {
   readonly cluster: string
   /** The name of this cloud in the cluster's definition. */
   readonly cloud: string
@@ -134,7 +134,7 @@ export interface DiffInputs {
  * @param records - all of the cluster's records in this cloud
  */
 export function diffDesiredState(
-  desired: DesiredState,
+  desired: DesiredInstances,
   records: readonly InstanceRecord[],
   inputs: DiffInputs,
 ): RecordDiff {
@@ -156,7 +156,7 @@ export function diffDesiredState(
 }
 
 function diffService(
-  desired: DesiredState,
+  desired: DesiredInstances,
   service: ServiceSpec,
   records: readonly InstanceRecord[],
   inputs: DiffInputs,
@@ -228,13 +228,17 @@ function diffService(
 }
 
 /** Whether the autoscaler's count cannot account for a worker's jobs, as after the agent has lost its state. */
-function mayBeBusy({ autoscaling }: DesiredState, { isFixed }: ServiceSpec, record: InstanceRecord): boolean {
+function mayBeBusy({ autoscaling }: DesiredInstances, { isFixed }: ServiceSpec, record: InstanceRecord): boolean {
   if (autoscaling === undefined || isFixed) return false
   return autoscaling.hasTargets ? isAwaitingContact(record) : hasJoined(record)
 }
 
 /** Removes a machine for which the desired state has no slot. Without a confirmation, one with data is only stopped. */
-function removalUpdates(desired: DesiredState, record: InstanceRecord, inputs: DiffInputs): readonly RecordUpdate[] {
+function removalUpdates(
+  desired: DesiredInstances,
+  record: InstanceRecord,
+  inputs: DiffInputs,
+): readonly RecordUpdate[] {
   if (!hasData(record)) return [drainUpdateFor('scale-down', record)]
   return isDeletionConfirmed(desired, record)
     ? [confirmedUpdateFor('scale-down', record, inputs)]
@@ -261,7 +265,7 @@ function confirmedUpdateFor(
  * eviction wave, a service with on-demand fallback launches only on-demand instances.
  */
 function newRecords(
-  { cluster, cloud }: DesiredState,
+  { cluster, cloud }: DesiredInstances,
   { service, specHash, size, spot, count, isSingleton, lastUsedGeneration = 0, isStateful = false }: ServiceSpec,
   slots: readonly number[],
   {
@@ -352,7 +356,7 @@ function hasJoined({ phase }: InstanceRecord): boolean {
 
 /** Whether dependents are left in any cloud. A terminating cluster needs its head until its workers are done. */
 function hasDependents(
-  { services, neededElsewhere }: DesiredState,
+  { services, neededElsewhere }: DesiredInstances,
   { service, dependents: known }: ServiceSpec,
   records: readonly InstanceRecord[],
 ): boolean {
@@ -388,7 +392,7 @@ export function byScaleDownPriority(
     rank(left) - rank(right) || slotNumberOf(right) - slotNumberOf(left) || left.slot.generation - right.slot.generation
 }
 
-function cordonUpdateFor({ cordoned }: DesiredState, { name }: InstanceRecord): RecordUpdate {
+function cordonUpdateFor({ cordoned }: DesiredInstances, { name }: InstanceRecord): RecordUpdate {
   return { record: name, event: { type: 'cordon', isCordoned: cordoned.has(name) } }
 }
 

@@ -1,4 +1,4 @@
-import type { DesiredState } from './diff-desired-state.ts'
+import type { DesiredInstances } from './diff-desired-state.ts'
 import { type InstanceRecord, type MachineSize, mayExist } from './instance-record.ts'
 import type { CloudLimits } from './limits.ts'
 
@@ -53,7 +53,7 @@ function rationOf(records: ReadonlyMap<string, InstanceRecord>, cluster: string,
  */
 export function withCatalogSizes(
   records: ReadonlyMap<string, InstanceRecord>,
-  { cluster, services }: DesiredState,
+  { cluster, services }: DesiredInstances,
 ): ReadonlyMap<string, InstanceRecord> {
   let copy: Map<string, InstanceRecord> | undefined
   for (const record of records.values()) {

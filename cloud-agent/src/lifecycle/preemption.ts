@@ -1,7 +1,7 @@
 import type { Quota } from '@muster/clouds/cloud/cloud.ts'
 import type { AgentState } from './agent-state.ts'
 import { expireCapacityBackoffs } from './backoffs.ts'
-import { byScaleDownPriority, type DesiredState } from './diff-desired-state.ts'
+import { byScaleDownPriority, type DesiredInstances } from './diff-desired-state.ts'
 import { type InstanceRecord, isActive, mayExist, terminationOf } from './instance-record.ts'
 import type { CloudLimits } from './limits.ts'
 import type { RecordUpdate } from './next-record.ts'
@@ -36,10 +36,10 @@ const MAX_PREEMPTED = 8
  * workers
  */
 export function preemptWorkers(
-  desired: DesiredState,
+  desired: DesiredInstances,
   clusterRecords: readonly InstanceRecord[],
   view: CapacityView,
-): { readonly desired: DesiredState; readonly updates: readonly RecordUpdate[] } {
+): { readonly desired: DesiredInstances; readonly updates: readonly RecordUpdate[] } {
   const { now } = view
   const pending = clusterRecords.filter(({ phase }) => phase === 'pending')
   if (pending.length === 0) return { desired, updates: [] }
@@ -106,7 +106,7 @@ function canStartWithout(
 
 /** Sorts workers in preemption order, excluding cordoned ones. */
 function inPreemptionOrder(
-  { services, cordoned }: DesiredState,
+  { services, cordoned }: DesiredInstances,
   workers: readonly InstanceRecord[],
 ): readonly InstanceRecord[] {
   const isCordoned = ({ name }: InstanceRecord) => cordoned.has(name)
@@ -118,7 +118,7 @@ function inPreemptionOrder(
 }
 
 /** Caps the worker counts, so that pending workers do not take the freed capacity. */
-function withCappedWorkers(desired: DesiredState, staying: readonly InstanceRecord[]): DesiredState {
+function withCappedWorkers(desired: DesiredInstances, staying: readonly InstanceRecord[]): DesiredInstances {
   const countOf = (service: string) => staying.filter(({ slot }) => slot.service === service).length
   const services = desired.services.map((item) =>
     item.isFixed ? item : { ...item, count: Math.min(item.count, countOf(item.service)) },

@@ -1,6 +1,6 @@
 import { instanceName } from '@muster/clouds/cloud/instance-name.ts'
 import type { StopReason } from '@muster/protocol/wire/clusters/deployments.ts'
-import type { DesiredState, ServiceSpec } from './diff-desired-state.ts'
+import type { DesiredInstances, ServiceSpec } from './diff-desired-state.ts'
 import { hasData, type InstanceRecord, isActive, slotNumberOf } from './instance-record.ts'
 import type { RecordEvent, RecordUpdate } from './next-record.ts'
 
@@ -24,7 +24,7 @@ export interface MachineControls {
 
 /** Whether the owner has confirmed that a stateful machine is to be deleted with its data. */
 export function isDeletionConfirmed(
-  { controls }: DesiredState,
+  { controls }: DesiredInstances,
   { isStateful, cluster, slot }: InstanceRecord,
 ): boolean {
   if (!isStateful || controls === undefined) return false
@@ -57,7 +57,11 @@ export function isRemoved(
 }
 
 /** The events that keep an active record's name, protection, power state and restarts in line with the desired state. */
-export function controlUpdates(desired: DesiredState, service: ServiceSpec, record: InstanceRecord): RecordUpdate[] {
+export function controlUpdates(
+  desired: DesiredInstances,
+  service: ServiceSpec,
+  record: InstanceRecord,
+): RecordUpdate[] {
   const { name, phase, isStateful, restartRequestedAt = 0 } = record
   const isConfirmed = isDeletionConfirmed(desired, record)
   const events: RecordEvent[] = []
@@ -77,7 +81,7 @@ export function controlUpdates(desired: DesiredState, service: ServiceSpec, reco
 }
 
 /** The events that stop a removed machine whose deletion is not confirmed. */
-export function retainUpdates(desired: DesiredState, record: InstanceRecord): RecordUpdate[] {
+export function retainUpdates(desired: DesiredInstances, record: InstanceRecord): RecordUpdate[] {
   const isUnused = desired.services.some(
     ({ service, isOverflow, count }) => service === record.slot.service && isOverflow === true && count === 0,
   )

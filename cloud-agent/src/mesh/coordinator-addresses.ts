@@ -1,8 +1,9 @@
 import { withPeer } from '@muster/contexts/join/multiaddr.ts'
 import type { ApiClient } from '@muster/protocol/api/client.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
+import { withoutUndefined } from '@muster/protocol/without-undefined.ts'
 import type { Log } from '@muster/runtime/logging/log.ts'
 import { Type } from 'typebox'
+import { defineEntry } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 
 /**
@@ -20,8 +21,8 @@ export interface CoordinatorMesh {
   invalidate(): void
 }
 
-const JOURNAL_KEY = 'coordinator'
 const StoredMesh = Type.Object({ peer: Type.Optional(Type.String()), addresses: Type.Array(Type.String()) })
+const COORDINATOR_MESH = defineEntry('coordinator', StoredMesh)
 
 /** Loads the stored addresses from the journal. `refresh` fetches the current ones from the coordinator. */
 export function createCoordinatorMesh(
@@ -29,7 +30,7 @@ export function createCoordinatorMesh(
   journal: Pick<Journal, 'getEntry' | 'setEntry'>,
   log: Log,
 ): CoordinatorMesh {
-  const stored = decodeJson(StoredMesh, JSON.stringify(journal.getEntry(JOURNAL_KEY) ?? null))
+  const stored = COORDINATOR_MESH.get(journal)
   let peer = stored?.peer
   let addresses: readonly string[] = stored?.addresses ?? []
   let isFetched = false
@@ -47,7 +48,7 @@ export function createCoordinatorMesh(
         addresses = mesh?.addresses ?? []
         // Fetch again if the list is empty, because the coordinator opens its mesh port only once it has a cluster.
         isFetched = addresses.length > 0
-        journal.setEntry(JOURNAL_KEY, { peer, addresses })
+        COORDINATOR_MESH.set(journal, { ...withoutUndefined({ peer }), addresses })
       } catch (error) {
         log.debug({ error }, "failed to fetch the coordinator's mesh addresses")
       }

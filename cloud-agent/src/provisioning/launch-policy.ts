@@ -1,5 +1,9 @@
+import { Type } from 'typebox'
+import { defineEntry } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { CloudLimits } from '../lifecycle/limits.ts'
+
+const IS_ENABLED = defineEntry('launches enabled', Type.Boolean())
 
 /**
  * The cloud's enabled flag and limits, which together control new launches. The owner sets the flag with `muster cloud
@@ -14,11 +18,11 @@ export interface LaunchPolicy {
 
 /** Loads the enabled flag from the journal. @param limits - the limits that apply while the cloud is enabled */
 export function openLaunchPolicy(journal: Pick<Journal, 'getEntry' | 'setEntry'>, limits: CloudLimits): LaunchPolicy {
-  let isEnabled = journal.getEntry('is on') !== false
+  let isEnabled = IS_ENABLED.get(journal) !== false
   return {
     isEnabled: () => isEnabled,
     setEnabled(next) {
-      if (next !== isEnabled) journal.setEntry('is on', next)
+      if (next !== isEnabled) IS_ENABLED.set(journal, next)
       isEnabled = next
     },
     limits: () => (isEnabled ? limits : { ...limits, machines: 0 }),

@@ -1,8 +1,10 @@
 import { addBootSample, type Boot, bootTimeoutMs } from '@muster/clusters/autoscaler/boot-timeout.ts'
+import { Type } from 'typebox'
+import { defineEntry } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { RecordChange } from '../lifecycle/agent-state.ts'
 
-const JOURNAL_KEY = 'boot-times'
+const BOOT_TIMES = defineEntry('boot-times', Type.Array(Type.Unknown()))
 
 /** Derives the boot timeout from how long recent machines took from request to join. */
 export interface BootTimes {
@@ -13,8 +15,7 @@ export interface BootTimes {
 
 /** Loads the boot times from the journal, so that they survive a restart. */
 export function createBootTimes(journal: Pick<Journal, 'getEntry' | 'setEntry'>, minMs?: number): BootTimes {
-  const stored = journal.getEntry(JOURNAL_KEY)
-  const previous = Array.isArray(stored) ? stored.filter((value) => typeof value === 'number') : []
+  const previous = (BOOT_TIMES.get(journal) ?? []).filter((value) => typeof value === 'number')
   let boots: readonly Boot[] = previous.map((ms) => ({ sequence: 0, ms }))
   let timeoutMs = bootTimeoutMs(previous, minMs)
   return {
@@ -26,7 +27,7 @@ export function createBootTimes(journal: Pick<Journal, 'getEntry' | 'setEntry'>,
       const times = boots.map(({ ms }) => ms)
       const next = bootTimeoutMs(times, minMs)
       // Write only when the timeout changes, because thousands of machines may join within minutes.
-      if (next !== timeoutMs) journal.setEntry(JOURNAL_KEY, times)
+      if (next !== timeoutMs) BOOT_TIMES.set(journal, times)
       timeoutMs = next
     },
     timeoutMs: () => timeoutMs,

@@ -1,9 +1,9 @@
 import { findQueueService } from '@muster/clusters/definition/scalable-services.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { overlayAddress } from '@muster/protocol/network/addresses.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import type { OverlayNetwork } from '@muster/protocol/wire/clusters/network.ts'
 import { Type } from 'typebox'
+import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { RecordChange } from '../lifecycle/agent-state.ts'
 import type { InstanceRecord } from '../lifecycle/instance-record.ts'
@@ -20,10 +20,10 @@ export interface DeletedMachineAddresses {
   forget(cluster: string): void
 }
 
-const KEY_PREFIX = 'gone '
 /** Maximum number of addresses per cluster. The queue eventually times out older machines on its own. */
 const MAX_ADDRESSES = 1000
 const Addresses = Type.Array(Type.String())
+const DELETED_ADDRESSES = defineEntries('gone', Addresses)
 
 /**
  * The address by which a batch system knows a machine. Undefined until it has joined, so that a slot's overlay address
@@ -40,9 +40,8 @@ export function clusterAddressOf(
 export function openDeletedMachineAddresses(
   journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>,
 ): DeletedMachineAddresses {
-  const read = (key: string) => decodeJson(Addresses, JSON.stringify(journal.getEntry(key))) ?? []
-  const cache = new Map(journal.entryKeys(KEY_PREFIX).map((key) => [key, read(key)]))
-  const addressesOf = (cluster: string): readonly string[] => cache.get(KEY_PREFIX + cluster) ?? []
+  const cache = DELETED_ADDRESSES.all(journal)
+  const addressesOf = (cluster: string): readonly string[] => cache.get(cluster) ?? []
   return {
     of: addressesOf,
     observe({ after }, services, network) {
@@ -51,11 +50,11 @@ export function openDeletedMachineAddresses(
       if (address === undefined || findQueueService(services) === undefined) return
       const otherAddresses = addressesOf(cluster).filter((item) => item !== address)
       const addresses = [...otherAddresses, address].slice(-MAX_ADDRESSES)
-      cache.set(KEY_PREFIX + cluster, addresses)
-      journal.setEntry(KEY_PREFIX + cluster, addresses)
+      cache.set(cluster, addresses)
+      DELETED_ADDRESSES.set(journal, cluster, addresses)
     },
     forget(cluster) {
-      if (cache.delete(KEY_PREFIX + cluster)) journal.deleteEntry(KEY_PREFIX + cluster)
+      if (cache.delete(cluster)) DELETED_ADDRESSES.delete(journal, cluster)
     },
   }
 }

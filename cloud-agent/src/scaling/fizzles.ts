@@ -1,5 +1,5 @@
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
+import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import type { RecordChange } from '../lifecycle/agent-state.ts'
 import { Fizzle, fizzleAfter } from './vacuum.ts'
@@ -15,7 +15,7 @@ export interface Fizzles {
   forget(cluster: string): void
 }
 
-const KEY_PREFIX = 'fizzle '
+const FIZZLES = defineEntries('fizzle', Fizzle)
 const DEFAULT_FIZZLE_SECONDS = 600
 
 /** The lifetime below which a machine counts as having fizzled, in milliseconds. */
@@ -24,9 +24,8 @@ export function fizzleMsOf({ fizzleSeconds = DEFAULT_FIZZLE_SECONDS }: ClusterSe
 }
 
 export function openFizzles(journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>): Fizzles {
-  const keyOf = (cluster: string, service: string) => `${KEY_PREFIX}${cluster}/${service}`
-  const read = (key: string) => decodeJson(Fizzle, JSON.stringify(journal.getEntry(key)))
-  const cache = new Map(journal.entryKeys(KEY_PREFIX).map((key) => [key, read(key)]))
+  const keyOf = (cluster: string, service: string) => `${cluster}/${service}`
+  const cache: Map<string, Fizzle | undefined> = FIZZLES.all(journal)
   return {
     of: (cluster, service) => cache.get(keyOf(cluster, service)),
     observe(change, services, now) {
@@ -38,12 +37,12 @@ export function openFizzles(journal: Pick<Journal, 'getEntry' | 'entryKeys' | 's
       const after = fizzleAfter(before, change, { fizzleMs: fizzleMsOf(service), now })
       if (after === before) return
       cache.set(key, after)
-      if (after === undefined) journal.deleteEntry(key)
-      else journal.setEntry(key, after)
+      if (after === undefined) FIZZLES.delete(journal, key)
+      else FIZZLES.set(journal, key, after)
     },
     forget(cluster) {
       for (const key of [...cache.keys()].filter((item) => item.startsWith(keyOf(cluster, '')))) {
-        journal.deleteEntry(key)
+        FIZZLES.delete(journal, key)
         cache.delete(key)
       }
     },

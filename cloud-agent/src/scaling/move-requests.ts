@@ -1,9 +1,9 @@
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { printable } from '@muster/protocol/encoding/printable.ts'
 import { DAY_MS } from '@muster/protocol/time/units.ts'
 import type { MoveRequest, MoveStatus } from '@muster/protocol/wire/clusters/assignments.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
 import { type Static, Type } from 'typebox'
+import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import { type InstanceRecord, isActive } from '../lifecycle/instance-record.ts'
 
@@ -51,7 +51,7 @@ const StoredMoves = Type.Object({
 })
 type StoredMoves = Static<typeof StoredMoves>
 
-const KEY_PREFIX = 'moves '
+const MOVES = defineEntries('moves', StoredMoves)
 const NO_MOVES: StoredMoves = { moveRequests: [], accepted: [] }
 /**
  * Maximum number of move requests per machine. They are limited because even a withdrawn request may have launched a
@@ -68,9 +68,8 @@ const DEFERRAL_REASON = 'too many workers of its service in this cloud have requ
 export function openMoveRequests(
   journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>,
 ): MoveRequests {
-  const read = (name: string) => decodeJson(StoredMoves, JSON.stringify(journal.getEntry(name))) ?? NO_MOVES
-  const cache = new Map(journal.entryKeys(KEY_PREFIX).map((name) => [name, read(name)]))
-  const storedMovesOf = (cluster: string) => cache.get(KEY_PREFIX + cluster) ?? NO_MOVES
+  const cache = MOVES.all(journal)
+  const storedMovesOf = (cluster: string) => cache.get(cluster) ?? NO_MOVES
   return {
     of: (cluster) =>
       new Set(storedMovesOf(cluster).moveRequests.flatMap(({ record, state }) => (state === 'accepted' ? record : []))),
@@ -94,8 +93,8 @@ export function openMoveRequests(
         moveRequests: [...otherRequests, { record: record.name, ...next }],
         accepted: next.state === 'accepted' ? [...recent, { service, at: inputs.now }] : recent,
       }
-      cache.set(KEY_PREFIX + record.cluster, after)
-      journal.setEntry(KEY_PREFIX + record.cluster, after)
+      cache.set(record.cluster, after)
+      MOVES.set(journal, record.cluster, after)
       return text
     },
     responseFor(record, service) {
@@ -106,7 +105,7 @@ export function openMoveRequests(
       return why === undefined ? { state } : { state, why }
     },
     forget(cluster) {
-      if (cache.delete(KEY_PREFIX + cluster)) journal.deleteEntry(KEY_PREFIX + cluster)
+      if (cache.delete(cluster)) MOVES.delete(journal, cluster)
     },
   }
 }

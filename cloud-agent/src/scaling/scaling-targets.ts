@@ -1,4 +1,4 @@
-import { decodeJson, isSameJson } from '@muster/protocol/encoding/json.ts'
+import { isSameJson } from '@muster/protocol/encoding/json.ts'
 import {
   Allowance,
   CloudPhase,
@@ -9,8 +9,9 @@ import {
 } from '@muster/protocol/wire/clusters/scaling.ts'
 import { type Static, Type } from 'typebox'
 import { boundTargets } from '../deployments/worker-bounds.ts'
+import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
-import type { DesiredState } from '../lifecycle/diff-desired-state.ts'
+import type { DesiredInstances } from '../lifecycle/diff-desired-state.ts'
 import { type InstanceRecord, isActive } from '../lifecycle/instance-record.ts'
 import { type DeletedMachineAddresses, openDeletedMachineAddresses } from './deleted-machine-addresses.ts'
 import { countUnreplaced, EvictedWorker } from './evicted-workers.ts'
@@ -58,7 +59,7 @@ export interface ScalingTargets {
   readonly workers: WorkerWatch
 }
 
-const KEY_PREFIX = 'scaling '
+const TARGETS = defineEntries('scaling', StoredTargetsSchema)
 /** Maximum age of the head's targets. Older targets never trigger a scale-up. */
 const MAX_REPORT_AGE_MS = 120_000
 
@@ -70,10 +71,7 @@ export function openScalingTargets(
   const deletedMachineAddresses = openDeletedMachineAddresses(journal)
   const moveRequests = openMoveRequests(journal)
   const workers = openWorkerWatch(journal)
-  for (const name of journal.entryKeys(KEY_PREFIX)) {
-    const stored = decodeJson(StoredTargetsSchema, JSON.stringify(journal.getEntry(name)))
-    if (stored !== undefined) byCluster.set(name.slice(KEY_PREFIX.length), stored)
-  }
+  for (const [cluster, stored] of TARGETS.all(journal)) byCluster.set(cluster, stored)
   return {
     fizzles,
     deletedMachineAddresses,
@@ -94,7 +92,7 @@ export function openScalingTargets(
         item?.queue?.services,
       ]
       if (!isSameJson(persistedFields(before), persistedFields(receivedTargets)))
-        journal.setEntry(KEY_PREFIX + cluster, receivedTargets)
+        TARGETS.set(journal, cluster, receivedTargets)
       byCluster.set(cluster, receivedTargets)
       return true
     },
@@ -106,7 +104,7 @@ export function openScalingTargets(
       if (updatedWorkers === evicted) return
       const next = { ...before, evicted: [...updatedWorkers] }
       byCluster.set(cluster, next)
-      journal.setEntry(KEY_PREFIX + cluster, next)
+      TARGETS.set(journal, cluster, next)
     },
     retryNow(cluster) {
       workers.retryNow(cluster)
@@ -114,7 +112,7 @@ export function openScalingTargets(
       const before = byCluster.get(cluster)
       if (before?.phase === undefined || before.phase.failures === 0) return
       const next = { ...before, phase: { ...before.phase, failures: 0 } }
-      journal.setEntry(KEY_PREFIX + cluster, next)
+      TARGETS.set(journal, cluster, next)
       byCluster.set(cluster, next)
     },
     forget(cluster) {
@@ -122,7 +120,7 @@ export function openScalingTargets(
       fizzles.forget(cluster)
       deletedMachineAddresses.forget(cluster)
       moveRequests.forget(cluster)
-      journal.deleteEntry(KEY_PREFIX + cluster)
+      TARGETS.delete(journal, cluster)
       byCluster.delete(cluster)
     },
   }
@@ -135,11 +133,11 @@ export function openScalingTargets(
  * @param records - the cluster's records
  */
 export function scaleDesiredState(
-  desired: DesiredState,
+  desired: DesiredInstances,
   stored: StoredTargets | undefined,
   records: readonly InstanceRecord[],
   now: number,
-): DesiredState {
+): DesiredInstances {
   if (stored === undefined) return desired
   const active = records.filter(isActive)
   // The bounds may have been lowered since the targets arrived.

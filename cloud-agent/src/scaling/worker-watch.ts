@@ -1,6 +1,5 @@
 import { findQueueService } from '@muster/clusters/definition/scalable-services.ts'
 import { findHomeVolume } from '@muster/clusters/definition/volumes.ts'
-import { decodeJson } from '@muster/protocol/encoding/json.ts'
 import { shorten } from '@muster/protocol/encoding/printable.ts'
 import type { AgentEvent } from '@muster/protocol/wire/clusters/cloud-agents.ts'
 import type { ClusterService } from '@muster/protocol/wire/clusters/clusters.ts'
@@ -9,6 +8,7 @@ import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { MachineStatus } from '../assignments/machine-statuses.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import { isInstalling, isOverdue, type QueueVerdict, type WorkerHealth, workerHealth } from '../health/worker-health.ts'
+import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import { type InstanceRecord, isActive, isWorking, machineNameOf } from '../lifecycle/instance-record.ts'
 import { LaunchBlock, nextLaunchBlock, type WorkerFacts } from './next-launch-block.ts'
@@ -75,7 +75,7 @@ const OF_FIXED_MACHINES: readonly Condition['type'][] = [
   'storage-full',
   'storage-low',
 ]
-const KEY_PREFIX = 'launch block '
+const LAUNCH_BLOCKS = defineEntries('launch block', LaunchBlock)
 /** How long a problem must last before it counts. It covers the time that the mesh needs to notice a dead head. */
 const FAILURE_AFTER_MS = 30_000
 /** Maximum age of the head's report on its workers. */
@@ -86,19 +86,15 @@ export function openWorkerWatch(
   journal: Pick<Journal, 'getEntry' | 'entryKeys' | 'setEntry' | 'deleteEntry'>,
 ): WorkerWatch {
   const clusters = new Map<string, WatchedCluster>()
-  const blocks = new Map<string, LaunchBlock>()
-  for (const key of journal.entryKeys(KEY_PREFIX)) {
-    const block = decodeJson(LaunchBlock, JSON.stringify(journal.getEntry(key)))
-    if (block !== undefined) blocks.set(key, block)
-  }
-  const keyOf = (cluster: string, service: string) => `${KEY_PREFIX}${cluster}/${service}`
+  const blocks = LAUNCH_BLOCKS.all(journal)
+  const keyOf = (cluster: string, service: string) => `${cluster}/${service}`
   const blocksOf = (cluster: string) => [...blocks].filter(([key]) => key.startsWith(keyOf(cluster, '')))
   const setBlock = (key: string, block: LaunchBlock | undefined) => {
     if (block === undefined) {
-      journal.deleteEntry(key)
+      LAUNCH_BLOCKS.delete(journal, key)
       blocks.delete(key)
     } else {
-      journal.setEntry(key, block)
+      LAUNCH_BLOCKS.set(journal, key, block)
       blocks.set(key, block)
     }
   }

@@ -4,9 +4,11 @@ import { runOnNotify } from '@muster/runtime/async/run-on-notify.ts'
 import type { Service } from '@muster/runtime/lifecycle/service.ts'
 import type { Clock } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
+import { Type } from 'typebox'
 import type { Deployments } from '../deployments/deployments.ts'
 import type { Deployment } from '../deployments/open-deployment.ts'
 import type { EventLog } from '../events/event-log.ts'
+import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import { type PeerAgent, peerAgentsOf, type SendToPeer } from '../mesh/peer-agents.ts'
 import { previousLocations } from './previous-locations.ts'
@@ -37,7 +39,7 @@ const POLL_INTERVAL_MS = 10_000
 const MIN_INTERVAL_MS = 2_000
 /** How long a peer agent must be unreachable before the owner is notified. It may just be restarting. */
 const UNREACHABLE_REPORT_DELAY_MS = 60_000
-const KEY_PREFIX = 'left '
+const CONFIRMATIONS = defineEntries('left', Type.Record(Type.String(), Type.Number()))
 
 /** Creates the fence. Confirmations are stored in the journal, with the revision that they apply to. */
 export function createSingletonFence({
@@ -52,8 +54,7 @@ export function createSingletonFence({
   const unreachableAgents = new Map<string, { readonly since: number; isReported: boolean }>()
 
   /** The latest revision for which the old machine is confirmed gone, by service and cloud. */
-  const confirmationsOf = (cluster: string) =>
-    (journal.getEntry(KEY_PREFIX + cluster) ?? {}) as Readonly<Record<string, number>>
+  const confirmationsOf = (cluster: string) => CONFIRMATIONS.get(journal, cluster) ?? {}
   const isConfirmed = (cluster: string, previous: DeployedMachines) =>
     (confirmationsOf(cluster)[locationKey(previous)] ?? 0) >= (previous.leftIn ?? 0)
 
@@ -82,7 +83,7 @@ export function createSingletonFence({
     unreachableAgents.delete(`${cluster} ${locationKey(previous)}`)
     // A newer revision may have moved the service back in the meantime.
     if (!response.isLeft || deployments.all().get(cluster)?.revision !== revision) return
-    journal.setEntry(KEY_PREFIX + cluster, { ...confirmationsOf(cluster), [locationKey(previous)]: revision })
+    CONFIRMATIONS.set(journal, cluster, { ...confirmationsOf(cluster), [locationKey(previous)]: revision })
     changeNotifier.notify()
   }
 
@@ -113,8 +114,8 @@ export function createSingletonFence({
       async run({ signal, ready }) {
         ready()
         const runOnce = async () => {
-          for (const name of journal.entryKeys(KEY_PREFIX)) {
-            if (!deployments.all().has(name.slice(KEY_PREFIX.length))) journal.deleteEntry(name)
+          for (const name of CONFIRMATIONS.ids(journal)) {
+            if (!deployments.all().has(name)) CONFIRMATIONS.delete(journal, name)
           }
           for (const deployment of [...deployments.all().values()]) {
             if (deployment.isTerminating) continue

@@ -22,6 +22,8 @@ import type { Log } from '@muster/runtime/logging/log.ts'
 import { type Clock, timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { isoTime } from '@muster/runtime/time/iso-time.ts'
 import type { Random } from '@muster/runtime/time/random.ts'
+import { Type } from 'typebox'
+import { defineEntries } from '../journal/entries.ts'
 import type { Journal } from '../journal/journal.ts'
 import { type InstanceRecord, machineNameOf } from '../lifecycle/instance-record.ts'
 import type { Reconciler } from '../reconciler/reconciler.ts'
@@ -85,7 +87,7 @@ export interface VolumeControllerDeps {
   limits(): Omit<VolumeLimits, 'price'>
 }
 
-const KEY_PREFIX = 'volume '
+const VOLUMES = defineEntries('volume', Type.Unsafe<VolumeRecord>(Type.Object({})))
 /** Timeout for one driver call, including all of its HTTP requests. */
 const CALL_TIMEOUT_MS = 3 * MINUTE_MS
 const RESYNC_INTERVAL_MS = 10_000
@@ -99,7 +101,7 @@ const IDLE_LIST_INTERVAL_MS = 10 * MINUTE_MS
 export function createVolumeController(deps: VolumeControllerDeps): VolumeController {
   const { clock, log, journal, reconciler, changeNotifier, agentTag } = deps
   const cloud = withAccountCheck(deps.instanceCache.cloud, () => reconciler.state().account)
-  let state = restoredVolumes(journal.entryKeys(KEY_PREFIX).map((key) => journal.getEntry(key) as VolumeRecord))
+  let state = restoredVolumes([...VOLUMES.all(journal).values()])
   /** The persisted records. They lag behind the state only after a failed write. */
   let saved = state.records
   /** The result of the last successful poll. `catalog` is undefined if the cloud has no volume service. */
@@ -142,8 +144,8 @@ export function createVolumeController(deps: VolumeControllerDeps): VolumeContro
   const save = (records: typeof saved): boolean => {
     if (records === saved) return true
     try {
-      for (const [id, record] of records) if (saved.get(id) !== record) journal.setEntry(KEY_PREFIX + id, record)
-      for (const id of saved.keys()) if (!records.has(id)) journal.deleteEntry(KEY_PREFIX + id)
+      for (const [id, record] of records) if (saved.get(id) !== record) VOLUMES.set(journal, id, record)
+      for (const id of saved.keys()) if (!records.has(id)) VOLUMES.delete(journal, id)
       saved = records
       return true
     } catch (error) {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { type DesiredState, diffDesiredState, type ServiceSpec } from '../../src/lifecycle/diff-desired-state.ts'
+import { type DesiredInstances, diffDesiredState, type ServiceSpec } from '../../src/lifecycle/diff-desired-state.ts'
 import { type InstanceRecord, terminationOf } from '../../src/lifecycle/instance-record.ts'
 import { nextRecord, type RecordEvent } from '../../src/lifecycle/next-record.ts'
 import { SAMPLE_CLUSTER, SAMPLE_INPUTS, SAMPLE_SERVICE, sampleRecord } from './sample-record.ts'
@@ -51,7 +51,7 @@ describe('a cluster with drained machines', () => {
   ) => {
     const service = { ...SAMPLE_SERVICE, count, ...change }
     const names = new Set(drained.map((slot) => worker(slot).name))
-    const desired: DesiredState = { cluster: SAMPLE_CLUSTER, cloud: 'here', services: [service], cordoned: names }
+    const desired: DesiredInstances = { cluster: SAMPLE_CLUSTER, cloud: 'here', services: [service], cordoned: names }
     const { added, updates } = diffDesiredState(desired, own, inputs)
     const slotOf = (name: string) => own.find((record) => record.name === name)?.slot.slot
     return { added: added.length, updates: updates.map(({ record, event }) => [slotOf(record), event.type]) }

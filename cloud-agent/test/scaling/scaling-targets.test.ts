@@ -4,7 +4,7 @@ import {
   scaleDesiredState,
 } from '@muster/cloud-agent/scaling/scaling-targets.ts'
 import { expect, test } from 'vitest'
-import type { DesiredState } from '../../src/lifecycle/diff-desired-state.ts'
+import type { DesiredInstances } from '../../src/lifecycle/diff-desired-state.ts'
 import { SAMPLE_SERVICE, sampleRecord } from '../lifecycle/sample-record.ts'
 import { createMemoryEntries } from './memory-entries.ts'
 
@@ -29,7 +29,7 @@ test('rejects targets from a replaced head, and keeps the others across a restar
 
 test("the desired state uses the queue's targets, and does not grow while the head is unreachable", () => {
   const record = sampleRecord({ phase: 'joined' })
-  const desired: DesiredState = {
+  const desired: DesiredInstances = {
     cluster: record.cluster,
     cloud: 'here',
     services: [SAMPLE_SERVICE],

@@ -2,7 +2,7 @@ import { type Announcement, MAX_OWN_RECORDS, type SyncDocument } from '../record
 import { topicName } from '../records/topics.ts'
 import type { PeerId } from '../trust/membership.ts'
 import { refusal } from '../trust/refusals.ts'
-import type { Roster } from '../trust/roster.ts'
+import type { MemberRoster } from '../trust/roster.ts'
 import { dispatch } from './dispatch.ts'
 import type { NodeState } from './node-state.ts'
 import { ownMembership } from './phase.ts'
@@ -13,7 +13,7 @@ import { cloudsOf, rendezvousOf } from './rendezvous.ts'
  * Accepts a newer definition, stores it and passes it on.
  *
  * @param isVouched - as for `verifySuccessor`
- * @throws {MeshError} as `Roster.acceptDefinition`
+ * @throws {MeshError} as `MemberRoster.acceptDefinition`
  * @throws {StorageError} it could not be stored; it is in force until the process ends
  */
 export async function acceptDefinition(node: NodeState, token: string, isVouched: boolean): Promise<void> {
@@ -33,7 +33,7 @@ export async function acceptDefinition(node: NodeState, token: string, isVouched
  * Accepts a newer revocation list, stores it, disconnects the revoked peers and passes it on. A known list changes
  * nothing.
  *
- * @throws {MeshError} as `Roster.acceptRevocations`
+ * @throws {MeshError} as `MemberRoster.acceptRevocations`
  * @throws {StorageError} it could not be stored; it is in force until the process ends
  */
 export async function acceptRevocations(node: NodeState, token: string): Promise<void> {
@@ -96,7 +96,7 @@ export function documentsFor(node: NodeState, announcement: Announcement): reado
 }
 
 /** @throws {MeshError} try-later - this node knows no definition yet */
-export function rosterOf(node: NodeState): Roster {
+export function rosterOf(node: NodeState): MemberRoster {
   if (node.roster === undefined) throw refusal('try-later', 'This node is not a member yet')
   return node.roster
 }

@@ -5,7 +5,7 @@ import type { PresencePayload, ServicePayload } from '../records/payloads.ts'
 import { isKind } from '../records/record-codec.ts'
 import type { ClusterLink } from '../transport/network-host.ts'
 import type { Membership, PeerId } from '../trust/membership.ts'
-import type { Roster } from '../trust/roster.ts'
+import type { MemberRoster } from '../trust/roster.ts'
 import { type Alarm, createAlarm } from './alarm.ts'
 import type { MeshNodeDeps } from './mesh-node.ts'
 import { createNodeMonitor, type NodeMonitor } from './monitor.ts'
@@ -49,7 +49,7 @@ export interface NodeState {
   /** Only for nodes that join with a token. */
   joining: Joining | undefined
   /** Set with the first verified definition. */
-  roster: Roster | undefined
+  roster: MemberRoster | undefined
   /** Set when this node is first admitted. */
   member: Member | undefined
   /** Role and slot with which `member` was started. */

@@ -4,7 +4,7 @@ import { MeshError } from '../mesh-error.ts'
 import { signRecord } from '../records/record-codec.ts'
 import { newerDefinition, type SignedDefinition, verifyDefinition, verifySuccessor } from '../trust/definition.ts'
 import type { Slot } from '../trust/membership.ts'
-import { createRoster, type Roster, slotKey } from '../trust/roster.ts'
+import { createRoster, type MemberRoster, slotKey } from '../trust/roster.ts'
 import { dispatch } from './dispatch.ts'
 import { acceptDefinition, acceptRevocations, subscribeAll } from './documents.ts'
 import { countRefusal } from './monitor.ts'
@@ -77,7 +77,7 @@ function isSameSlot(left: Slot, right: Slot): boolean {
   return slotKey(left) === slotKey(right) && left.generation === right.generation
 }
 
-async function rosterFrom(node: NodeState, start: SignedDefinition, lists: readonly string[]): Promise<Roster> {
+async function rosterFrom(node: NodeState, start: SignedDefinition, lists: readonly string[]): Promise<MemberRoster> {
   const roster = createRoster(start)
   for (const list of lists) await countingRefusals(node, () => roster.acceptRevocations(list))
   return roster

@@ -15,7 +15,7 @@ import {
 const MAX_MEMBERS = 10_000
 
 /** Known members of a cluster, with the documents that admit them. */
-export interface Roster {
+export interface MemberRoster {
   /**
    * Verifies and stores a certificate.
    *
@@ -50,7 +50,7 @@ interface Entry {
 }
 
 /** Creates a roster from a verified definition. */
-export function createRoster(start: SignedDefinition, maxMembers: number = MAX_MEMBERS): Roster {
+export function createRoster(start: SignedDefinition, maxMembers: number = MAX_MEMBERS): MemberRoster {
   let definition = start
   let revocations = NO_REVOCATIONS
   const entries = new Map<PeerId, Entry>()

@@ -3,7 +3,7 @@ import { desiredStateOf } from '@muster/cloud-agent/deployments/desired-state.ts
 import type { Deployment } from '@muster/cloud-agent/deployments/open-deployment.ts'
 import { isServiceReady } from '@muster/cloud-agent/health/readiness.ts'
 import { recordsOf } from '@muster/cloud-agent/lifecycle/agent-state.ts'
-import type { DesiredState, ServiceSpec } from '@muster/cloud-agent/lifecycle/diff-desired-state.ts'
+import type { DesiredInstances, ServiceSpec } from '@muster/cloud-agent/lifecycle/diff-desired-state.ts'
 import type { InstanceRecord } from '@muster/cloud-agent/lifecycle/instance-record.ts'
 import { DEFAULT_LIMITS } from '@muster/cloud-agent/lifecycle/limits.ts'
 import { DEFAULT_LIVENESS_TIMEOUT_MS, isLost } from '@muster/cloud-agent/lifecycle/liveness.ts'
@@ -236,7 +236,7 @@ function startAgent(
     }
     return inPhase.deployment
   }
-  let planned: { readonly deployment: Deployment; readonly desired: DesiredState } | undefined
+  let planned: { readonly deployment: Deployment; readonly desired: DesiredInstances } | undefined
   const desiredOf = (current: Deployment) => {
     if (planned?.deployment !== current) {
       planned = { deployment: current, desired: desiredStateOf(current, { flavors: FLAVORS, hasSpot: true }, () => 0) }
@@ -245,7 +245,7 @@ function startAgent(
   }
   /** The inputs from which `specs` was last computed. */
   let basis: readonly unknown[] = []
-  let specs: DesiredState['services'] = []
+  let specs: DesiredInstances['services'] = []
   return {
     scaling,
     handle: createScaleRequestHandler(node, {

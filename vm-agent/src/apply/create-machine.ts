@@ -6,13 +6,13 @@ import type { Mutation, TreeReader } from './filesystem/entry.ts'
 import { createMemoryTree } from './filesystem/memory-tree.ts'
 import type { PriorState } from './inventory/prior-state.ts'
 import type { Transaction } from './journal/transaction.ts'
-import type { ApplySetting, Machine, ToolCall } from './machine.ts'
+import type { ApplySetting, TargetMachine, ToolCall } from './machine.ts'
 import { FAILED, type RunState } from './state/run-state.ts'
 
 const TOOL_TIMEOUT_MS = 60_000
 
-/** A `Machine` that also records what the apply did. */
-export interface RecordingMachine extends Machine {
+/** A `TargetMachine` that also records what the apply did. */
+export interface RecordingMachine extends TargetMachine {
   /** Scripts and commands that ran in this apply, in order. */
   readonly runs: readonly ProgramRun[]
   /** Records that a path, as written in the context, was changed. */

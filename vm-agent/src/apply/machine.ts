@@ -49,7 +49,7 @@ export interface ToolCall {
  * The interface through which handlers read and change the machine. In a dry run, changes are made in memory so that
  * later steps see them, and nothing is run.
  */
-export interface Machine {
+export interface TargetMachine {
   readonly setting: ApplySetting
   /** Whether this is a dry run. */
   readonly isPreview: boolean
@@ -82,12 +82,12 @@ export interface Machine {
 }
 
 /** Resolves a path on the machine to its canonical form. */
-export function resolveOn(machine: Machine, path: string, options?: ResolveOptions): Promise<string> {
+export function resolveOn(machine: TargetMachine, path: string, options?: ResolveOptions): Promise<string> {
   return resolveInRoot(machine.tree, path, options)
 }
 
 /** Returns `owner` if this process can set ownership, or undefined to keep the kernel's default. */
-export function givenOwner(machine: Machine, owner: Owner): Owner | undefined {
+export function givenOwner(machine: TargetMachine, owner: Owner): Owner | undefined {
   return machine.setting.isRoot ? owner : undefined
 }
 
@@ -96,7 +96,7 @@ export function givenOwner(machine: Machine, owner: Owner): Owner | undefined {
  * @param ids - their owner; root by default
  * @throws {ApplyError} wrong-type - a parent exists but is not a directory
  */
-export async function missingParents(machine: Machine, path: string, ids?: Owner): Promise<readonly Mutation[]> {
+export async function missingParents(machine: TargetMachine, path: string, ids?: Owner): Promise<readonly Mutation[]> {
   const missing: string[] = []
   for (let parent = parentOf(path); parent !== '/'; parent = parentOf(parent)) {
     const entry = await machine.tree.entry(parent)

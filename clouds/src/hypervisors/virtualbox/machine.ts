@@ -17,7 +17,7 @@ const PLATFORMS = {
 }
 
 /** A VM in VirtualBox's registry, which also has the user's other VMs. */
-export interface Machine {
+export interface VirtualBoxMachine {
   readonly uuid: string
   readonly name: string
   /** The subfolder of the VM's folder that has its settings and disks. */
@@ -25,7 +25,7 @@ export interface Machine {
 }
 
 /** Derives a VM's identity from its folder, so that its registration can be found even if the folder is gone. */
-export function machineOf(folder: string): Machine {
+export function machineOf(folder: string): VirtualBoxMachine {
   const hash = createHash('sha256').update(resolve(folder)).digest('hex')
   const name = `muster-${basename(folder)
     .replaceAll(/[^\w-]/g, '-')
@@ -35,7 +35,7 @@ export function machineOf(folder: string): Machine {
 }
 
 /** Returns the machine's `VMState`, or `unregistered`, or `inaccessible` if its settings file is gone. */
-export async function stateOf(run: RunVBoxManage, { uuid }: Machine): Promise<string> {
+export async function stateOf(run: RunVBoxManage, { uuid }: VirtualBoxMachine): Promise<string> {
   try {
     return /^VMState="(.*)"/m.exec(await run('showvminfo', uuid, '--machinereadable'))?.[1] ?? 'unknown'
   } catch (error) {
@@ -49,7 +49,7 @@ export async function stateOf(run: RunVBoxManage, { uuid }: Machine): Promise<st
 /** Creates and registers a machine with its disks. */
 export async function createMachine(
   run: RunVBoxManage,
-  machine: Machine,
+  machine: VirtualBoxMachine,
   architecture: Host['architecture'],
   disk: DiskSpec,
 ): Promise<void> {
@@ -76,7 +76,7 @@ export async function createMachine(
 }
 
 /** Removes a stopped machine and its disks from the registry. It deletes no file, such as a disk that the user attached. */
-export async function unregisterMachine(run: RunVBoxManage, machine: Machine): Promise<void> {
+export async function unregisterMachine(run: RunVBoxManage, machine: VirtualBoxMachine): Promise<void> {
   if ((await stateOf(run, machine)) !== 'unregistered') await run('unregistervm', machine.uuid)
   // Disks that were never attached stay registered, and would clash with new ones at the same path.
   for (const entry of (await run('list', 'hdds')).split(/\r?\n\r?\n/)) {

@@ -1,6 +1,6 @@
 import { ApplyError } from '../apply-error.ts'
 import type { Mutation } from '../filesystem/entry.ts'
-import { type Machine, resolveOn, type ToolCall } from '../machine.ts'
+import { resolveOn, type TargetMachine, type ToolCall } from '../machine.ts'
 import { ACCOUNT_FILE_NAMES, type AccountFiles, accountMutations, readAccountFiles } from './account-files.ts'
 
 /** One change to the accounts, described both as tool calls and as file edits. */
@@ -20,7 +20,7 @@ export interface AccountChange {
  * policy. Under another root it edits the files directly, so no tools are needed there.
  * @throws {ApplyError} command-failed, accounts-full, and file system errors
  */
-export async function changeAccounts(machine: Machine, change: AccountChange): Promise<void> {
+export async function changeAccounts(machine: TargetMachine, change: AccountChange): Promise<void> {
   const { isLive, isRoot } = machine.setting
   if (isLive && isRoot && !machine.isPreview) return runAccountTools(machine, change)
   const before = await readAccountFiles(machine.tree)
@@ -29,7 +29,7 @@ export async function changeAccounts(machine: Machine, change: AccountChange): P
   await machine.change([...mutations, ...((await change.further?.(after)) ?? [])])
 }
 
-async function runAccountTools(machine: Machine, change: AccountChange): Promise<void> {
+async function runAccountTools(machine: TargetMachine, change: AccountChange): Promise<void> {
   const names = ACCOUNT_FILE_NAMES.flatMap((name) => [`/etc/${name}`, `/etc/${name}-`])
   const paths = await Promise.all(
     [...names, '/etc/.pwd.lock', ...(change.paths ?? [])].map((path) => resolveOn(machine, path)),
@@ -39,7 +39,7 @@ async function runAccountTools(machine: Machine, change: AccountChange): Promise
   })
 }
 
-async function runAccountTool(machine: Machine, tool: ToolCall): Promise<void> {
+async function runAccountTool(machine: TargetMachine, tool: ToolCall): Promise<void> {
   const result = await machine.runTool(tool)
   if (result.exitCode === 0) return
   const [program] = tool.argv

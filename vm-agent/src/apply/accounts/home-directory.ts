@@ -1,5 +1,5 @@
 import { childOf, type Entry, type Mutation, type Owner } from '../filesystem/entry.ts'
-import { givenOwner, type Machine, missingParents, resolveOn, walkBelow } from '../machine.ts'
+import { givenOwner, missingParents, resolveOn, type TargetMachine, walkBelow } from '../machine.ts'
 import type { Account } from './account-files.ts'
 import type { LoginDefs } from './login-defs.ts'
 
@@ -20,7 +20,7 @@ export interface NewHome {
  * Returns the changes that create a home from the skeleton directory, plus a mail spool if the machine is configured
  * for one.
  */
-export async function homeMutations(machine: Machine, home: NewHome): Promise<readonly Mutation[]> {
+export async function homeMutations(machine: TargetMachine, home: NewHome): Promise<readonly Mutation[]> {
   const mutations: Mutation[] = [...(await mailSpool(machine, home))]
   // Like useradd, leave an existing directory unchanged.
   if ((await machine.tree.entry(home.path)) !== undefined) return mutations
@@ -31,7 +31,11 @@ export async function homeMutations(machine: Machine, home: NewHome): Promise<re
   return mutations
 }
 
-async function skeletonCopies(machine: Machine, home: NewHome, owner: Owner | undefined): Promise<readonly Mutation[]> {
+async function skeletonCopies(
+  machine: TargetMachine,
+  home: NewHome,
+  owner: Owner | undefined,
+): Promise<readonly Mutation[]> {
   const skeleton = await resolveOn(machine, home.defs.skeleton)
   const copies: Mutation[] = []
   for await (const source of walkBelow(machine.tree, skeleton)) {
@@ -44,7 +48,7 @@ async function skeletonCopies(machine: Machine, home: NewHome, owner: Owner | un
 }
 
 async function copyOf(
-  machine: Machine,
+  machine: TargetMachine,
   entry: Entry,
   source: string,
   path: string,
@@ -64,7 +68,7 @@ async function copyOf(
   }
 }
 
-async function mailSpool(machine: Machine, home: NewHome): Promise<readonly Mutation[]> {
+async function mailSpool(machine: TargetMachine, home: NewHome): Promise<readonly Mutation[]> {
   const { defs, account, mailGroup } = home
   if (!defs.hasMailSpool) return []
   const directory = await resolveOn(machine, defs.mailDirectory)
@@ -76,7 +80,11 @@ async function mailSpool(machine: Machine, home: NewHome): Promise<readonly Muta
 }
 
 /** After the primary group changes, moves home files from the old group to the new one, as `usermod` does. */
-export async function regroupMutations(machine: Machine, before: Account, gid: number): Promise<readonly Mutation[]> {
+export async function regroupMutations(
+  machine: TargetMachine,
+  before: Account,
+  gid: number,
+): Promise<readonly Mutation[]> {
   if (before.gid === gid || !machine.setting.isRoot) return []
   const home = await resolveOn(machine, before.home)
   const mutations: Mutation[] = []

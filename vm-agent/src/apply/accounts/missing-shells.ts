@@ -1,6 +1,6 @@
 import { addressOf, type Resource } from '@muster/contexts/resources/resource.ts'
 import type { NotDone } from '../apply-report.ts'
-import { type Machine, resolveOn } from '../machine.ts'
+import { resolveOn, type TargetMachine } from '../machine.ts'
 import { findAccount, readAccountFiles } from './account-files.ts'
 
 /** These refuse the login whether or not they exist. */
@@ -10,7 +10,10 @@ const NO_LOGIN = /\/(nologin|false)$/
  * Returns the accounts that cannot log in, because the shell that the plan gave them is missing. Call it after all
  * steps, since a package or a script may install the shell.
  */
-export async function findMissingShells(resources: readonly Resource[], machine: Machine): Promise<readonly NotDone[]> {
+export async function findMissingShells(
+  resources: readonly Resource[],
+  machine: TargetMachine,
+): Promise<readonly NotDone[]> {
   if (!machine.setting.isLive || machine.isPreview) return []
   const missing: NotDone[] = []
   for (const user of resources.filter((resource) => resource.kind === 'user')) {

@@ -4,7 +4,7 @@ import { type Finding, UP_TO_DATE } from '../handlers/handler.ts'
 import { hasRun } from '../handlers/script.ts'
 import { fingerprintEntry } from '../inventory/fingerprint-entry.ts'
 import { specDigestOf } from '../inventory/record-change.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 
 /**
  * Keeps a file of a cloud-config as `runcmd` left it. Commands often edit, move or delete what `write_files` wrote, and
@@ -16,7 +16,7 @@ import type { Machine } from '../machine.ts'
 export async function keepAsRuncmdLeftIt(
   resource: Resource,
   runcmd: ScriptResource | undefined,
-  machine: Machine,
+  machine: TargetMachine,
 ): Promise<Finding | undefined> {
   if (resource.origin.plugin !== CLOUD_CONFIG || runcmd === undefined || !hasRun(runcmd, machine)) return undefined
   if (resource.kind === 'password') return resource.password.form === 'locked' ? UP_TO_DATE : undefined

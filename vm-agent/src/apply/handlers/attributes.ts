@@ -2,7 +2,7 @@ import type { Ownership } from '@muster/contexts/resources/resource.ts'
 import { findAccount, findGroupId, readAccountFiles } from '../accounts/account-files.ts'
 import { ApplyError } from '../apply-error.ts'
 import type { DirectoryEntry, FileEntry, Owner } from '../filesystem/entry.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import type { NotDoneNote } from './handler.ts'
 
 /** The desired mode and owner compared with the actual ones. */
@@ -15,7 +15,7 @@ export interface AttributeFinding {
 }
 
 /** Resolves user and group names using the target machine's account files. @throws {ApplyError} unknown-account */
-async function ownerIds(machine: Machine, owner: Ownership): Promise<Owner> {
+async function ownerIds(machine: TargetMachine, owner: Ownership): Promise<Owner> {
   const user = owner.user ?? 'root'
   const group = owner.group ?? 'root'
   if (user === 'root' && group === 'root') return { uid: 0, gid: 0 }
@@ -32,7 +32,7 @@ async function ownerIds(machine: Machine, owner: Ownership): Promise<Owner> {
  * @throws {ApplyError} unknown-account
  */
 export async function pathWithId(
-  machine: Machine,
+  machine: TargetMachine,
   desired: { readonly path: string; readonly uidOf?: string },
 ): Promise<string> {
   if (desired.uidOf === undefined) return desired.path
@@ -45,7 +45,7 @@ export async function pathWithId(
  * not count as a difference, so a second apply changes nothing.
  */
 export async function compareAttributes(
-  machine: Machine,
+  machine: TargetMachine,
   present: FileEntry | DirectoryEntry | undefined,
   desired: { readonly mode: number; readonly owner: Ownership },
 ): Promise<AttributeFinding> {

@@ -6,7 +6,7 @@ import { timeoutSignal } from '@muster/runtime/time/clock.ts'
 import { createTcpConnector } from '../../probes/connect-tcp.ts'
 import { probeHttp } from '../../probes/probe-http.ts'
 import { throwIfStopped } from '../apply-error.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import { describeRun, keepOutput, OUTPUT_LIMIT } from '../programs/program-output.ts'
 import { notDoneHere, type Performed, type ResourceHandler, type ResourceOf } from './handler.ts'
 
@@ -42,7 +42,7 @@ interface Attempt {
   readonly keep?: () => Promise<string>
 }
 
-async function run(desired: Check, machine: Machine): Promise<Performed | undefined> {
+async function run(desired: Check, machine: TargetMachine): Promise<Performed | undefined> {
   const { clock, signal } = machine.setting
   const { name, timeoutSeconds, hint, secrets = [] } = desired
   const deadline = clock.monotonic() + timeoutSeconds * 1000
@@ -59,7 +59,7 @@ async function run(desired: Check, machine: Machine): Promise<Performed | undefi
   }
 }
 
-async function attempt(desired: Check, machine: Machine, timeoutMs: number): Promise<Attempt> {
+async function attempt(desired: Check, machine: TargetMachine, timeoutMs: number): Promise<Attempt> {
   const { probe } = desired
   const { clock, signal } = machine.setting
   if (probe.type === 'command') return attemptCommand(probe.command, addressOf(desired), machine, timeoutMs)
@@ -78,7 +78,12 @@ async function attempt(desired: Check, machine: Machine, timeoutMs: number): Pro
   }
 }
 
-async function attemptCommand(command: string, address: string, machine: Machine, timeoutMs: number): Promise<Attempt> {
+async function attemptCommand(
+  command: string,
+  address: string,
+  machine: TargetMachine,
+  timeoutMs: number,
+): Promise<Attempt> {
   const { clock, signal } = machine.setting
   const result = await runProgram({
     // The command may contain secrets, so it stays out of the argument list and of its children's environment.

@@ -5,7 +5,7 @@ import { addressOf } from '@muster/contexts/resources/resource.ts'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { environmentFor, ROOT_ACCOUNT } from '@muster/runtime/process/system-environment.ts'
 import { throwIfStopped, toApplyError } from '../apply-error.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
 import { describeRun, keepOutput, OUTPUT_LIMIT } from '../programs/program-output.ts'
 import { APPLY_LOCK } from '../state/apply-lock.ts'
@@ -54,11 +54,11 @@ function notRun(reason: string, details: Pick<NotDoneNote, 'hint' | 'isSkipped'>
   return { ...notDoneHere(reason, false), notDone: [{ reason, needsRoot: false, ...details }] }
 }
 
-function runKey({ modules, config }: Step, { inventory }: Machine): string {
+function runKey({ modules, config }: Step, { inventory }: TargetMachine): string {
   return inventory.digestBytes(`${modules.join(' ')}\n${config.reveal()}`)
 }
 
-async function run(desired: Step, machine: Machine): Promise<Performed | undefined> {
+async function run(desired: Step, machine: TargetMachine): Promise<Performed | undefined> {
   const { setting } = machine
   const name = `muster-cloud-init-${randomBytes(8).toString('hex')}`
   const directory = join(setting.stateDirectory, 'run', name)

@@ -4,7 +4,7 @@ import { type AccountFiles, findAccount, findGroupId, findNameOfId, readLoginDef
 import { changeAccounts } from '../accounts/change-accounts.ts'
 import { joinGroup } from '../accounts/group-members.ts'
 import { homeMutations } from '../accounts/home-directory.ts'
-import { type Machine, resolveOn } from '../machine.ts'
+import { resolveOn, type TargetMachine } from '../machine.ts'
 import { firstLineOf } from '../programs/program-output.ts'
 import { type Finding, type NotDoneNote, notDoneHere, type ResourceOf } from './handler.ts'
 
@@ -46,7 +46,7 @@ export function isClusterUser(user: ResourceOf<'user'>): user is ClusterUser {
 export async function inspectClusterUser(
   user: ClusterUser,
   files: AccountFiles,
-  machine: Machine,
+  machine: TargetMachine,
   inspectExisting: () => Finding | undefined,
 ): Promise<Finding> {
   const clash = findClash(user, files)
@@ -93,7 +93,7 @@ function findConflict({ name, uid, home }: ClusterUser, own: Home | undefined, [
 }
 
 /** Finds the user's own home, and others with the same owner. Returns the reason if they cannot be listed. */
-async function findHomes({ uid, home }: ClusterUser, machine: Machine): Promise<readonly Home[] | string> {
+async function findHomes({ uid, home }: ClusterUser, machine: TargetMachine): Promise<readonly Home[] | string> {
   const [folder, own] = [posix.dirname(home), posix.basename(home)]
   if (!machine.setting.isLive) {
     const canonical = await resolveOn(machine, folder)
@@ -130,7 +130,7 @@ async function findHomes({ uid, home }: ClusterUser, machine: Machine): Promise<
   return Array.from(entries, ([, owner, type, name = '']) => ({ name, uid: Number(owner), isLink: type === 'l' }))
 }
 
-async function createAccount(user: ClusterUser, files: AccountFiles, machine: Machine): Promise<undefined> {
+async function createAccount(user: ClusterUser, files: AccountFiles, machine: TargetMachine): Promise<undefined> {
   const { name, uid, home, shell, groups } = user
   const defs = await readLoginDefs(machine.tree)
   const hasGroup = findGroupId(files, name) !== undefined
@@ -168,7 +168,10 @@ async function createAccount(user: ClusterUser, files: AccountFiles, machine: Ma
   return undefined
 }
 
-async function createHome({ name, uid, home, shell }: ClusterUser, machine: Machine): Promise<readonly NotDoneNote[]> {
+async function createHome(
+  { name, uid, home, shell }: ClusterUser,
+  machine: TargetMachine,
+): Promise<readonly NotDoneNote[]> {
   if (machine.setting.isLive && machine.isPreview) return []
   const defs = { ...(await readLoginDefs(machine.tree)), homeMode: HOME_MODE, hasMailSpool: false }
   if (!machine.setting.isLive) {

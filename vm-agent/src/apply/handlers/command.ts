@@ -4,7 +4,7 @@ import { environmentFor, type ProgramAccount, ROOT_ACCOUNT } from '@muster/runti
 import { findAccount, readAccountFiles } from '../accounts/account-files.ts'
 import { supplementaryIds } from '../accounts/group-members.ts'
 import { ApplyError, throwIfStopped } from '../apply-error.ts'
-import { type Machine, resolveOn } from '../machine.ts'
+import { resolveOn, type TargetMachine } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
 import { describeRun, keepOutput, OUTPUT_LIMIT } from '../programs/program-output.ts'
 import { runInTree } from '../programs/run-in-tree.ts'
@@ -42,11 +42,11 @@ export const commandHandler: ResourceHandler<'command'> = {
   },
 }
 
-function isTriggered({ rerunOn = [] }: Command, { changedPaths }: Machine): boolean {
+function isTriggered({ rerunOn = [] }: Command, { changedPaths }: TargetMachine): boolean {
   return rerunOn.some((path) => [...changedPaths].some((changed) => `${changed}/`.startsWith(`${path}/`)))
 }
 
-async function isComplete(desired: Command, machine: Machine): Promise<boolean> {
+async function isComplete(desired: Command, machine: TargetMachine): Promise<boolean> {
   const { completion } = desired
   const { contextDigest, isForced } = machine.setting
   // A command may create its path and then fail.
@@ -55,7 +55,7 @@ async function isComplete(desired: Command, machine: Machine): Promise<boolean> 
   return (await machine.tree.entry(await resolveOn(machine, completion.creates))) !== undefined
 }
 
-async function run(desired: Command, machine: Machine): Promise<Performed> {
+async function run(desired: Command, machine: TargetMachine): Promise<Performed> {
   const account = await accountFor(desired, machine)
   const { result, warnings } = machine.setting.isLive
     ? { result: await runLive(desired, machine, account), warnings: [] }
@@ -70,13 +70,13 @@ async function run(desired: Command, machine: Machine): Promise<Performed> {
   throw new ApplyError('command-failed', message, { hint: "See that file for the command's output." })
 }
 
-async function missingResult(desired: Command, machine: Machine): Promise<readonly HandlerWarning[]> {
+async function missingResult(desired: Command, machine: TargetMachine): Promise<readonly HandlerWarning[]> {
   if ('oncePer' in desired.completion || (await isComplete(desired, machine))) return []
   const message = `the command ${desired.name} succeeded but did not create ${desired.completion.creates}`
   return [{ code: 'command-incomplete', message }]
 }
 
-async function runBelow(desired: Command, machine: Machine, account: ProgramAccount) {
+async function runBelow(desired: Command, machine: TargetMachine, account: ProgramAccount) {
   const outcome = await runInTree(machine, {
     what: `command ${desired.name}`,
     argv: () => desired.argv,
@@ -91,7 +91,7 @@ async function runBelow(desired: Command, machine: Machine, account: ProgramAcco
   return { result: outcome.result, warnings }
 }
 
-async function runLive(desired: Command, machine: Machine, account: ProgramAccount): Promise<ProgramResult> {
+async function runLive(desired: Command, machine: TargetMachine, account: ProgramAccount): Promise<ProgramResult> {
   const { setting } = machine
   const groups = account.groups.length > 0 ? [`--groups=${account.groups.join(',')}`] : ['--clear-groups']
   const identity = account.uid === 0 ? [] : [`--reuid=${account.uid}`, `--regid=${account.gid}`, ...groups]
@@ -111,7 +111,7 @@ async function runLive(desired: Command, machine: Machine, account: ProgramAccou
   })
 }
 
-async function accountFor(desired: Command, machine: Machine): Promise<ProgramAccount> {
+async function accountFor(desired: Command, machine: TargetMachine): Promise<ProgramAccount> {
   if (desired.runAs === undefined || desired.runAs === 'root') return ROOT_ACCOUNT
   const files = await readAccountFiles(machine.tree)
   const account = findAccount(files, desired.runAs)

@@ -2,7 +2,7 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { ApplyError } from '../apply-error.ts'
 import { type Entry, type FileContent, type FileEntry, parentOf } from '../filesystem/entry.ts'
 import { isOpenToOthers } from '../filesystem/open-to-others.ts'
-import { type Machine, missingParents, resolveOn } from '../machine.ts'
+import { missingParents, resolveOn, type TargetMachine } from '../machine.ts'
 import type { WarningCode } from '../warning-codes.ts'
 import { compareAttributes, pathWithId } from './attributes.ts'
 import { type Finding, type ResourceHandler, type ResourceOf, UP_TO_DATE } from './handler.ts'
@@ -62,7 +62,10 @@ function leftOut(code: WarningCode, message: string): Finding {
 }
 
 /** @returns an error if the file to copy is missing or untrusted */
-async function contentOf(content: ResourceOf<'file'>['content'], machine: Machine): Promise<Uint8Array | ApplyError> {
+async function contentOf(
+  content: ResourceOf<'file'>['content'],
+  machine: TargetMachine,
+): Promise<Uint8Array | ApplyError> {
   if (content instanceof Secret) return new TextEncoder().encode(content.reveal())
   if (!('copyOf' in content)) return content
   const { copyOf } = content
@@ -91,7 +94,11 @@ export function requireFile(entry: Entry | undefined, path: string): FileEntry |
  * Reads the content, mode and owner of a file to edit; undefined if it does not exist.
  * @throws {ApplyError} wrong-type - it is not a file, or may be a hard link planted by another user
  */
-export async function readPresent(machine: Machine, path: string, limit: number): Promise<FileContent | undefined> {
+export async function readPresent(
+  machine: TargetMachine,
+  path: string,
+  limit: number,
+): Promise<FileContent | undefined> {
   if (requireFile(await machine.tree.entry(path), path) === undefined) return undefined
   const present = await machine.tree.file(path, limit)
   if (!present.entry.isForeign) return present
@@ -106,7 +113,12 @@ function notesOn(entry: Entry | undefined, isSame: boolean): readonly string[] {
   return [entry.type === 'link' ? `replaces a link to ${entry.target}` : 'content differs']
 }
 
-async function hasContent(machine: Machine, path: string, present: FileEntry, content: Uint8Array): Promise<boolean> {
+async function hasContent(
+  machine: TargetMachine,
+  path: string,
+  present: FileEntry,
+  content: Uint8Array,
+): Promise<boolean> {
   if (present.size !== content.byteLength) return false
   return Buffer.from(await machine.tree.content(path, content.byteLength)).equals(content)
 }

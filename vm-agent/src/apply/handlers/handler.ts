@@ -1,6 +1,6 @@
 import type { ChangeAction } from '@muster/contexts/resources/change.ts'
 import type { Resource, ResourceKind, Undo } from '@muster/contexts/resources/resource.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import type { WarningCode } from '../warning-codes.ts'
 
 /** A problem that does not stop the apply. */
@@ -40,7 +40,7 @@ export interface Finding {
   readonly notDone?: readonly NotDoneNote[]
   readonly warnings?: readonly HandlerWarning[]
   /** Makes the change. Present for every action except `none`. */
-  readonly perform?: (machine: Machine) => Promise<Performed | undefined>
+  readonly perform?: (machine: TargetMachine) => Promise<Performed | undefined>
 }
 
 /** A resource of one kind. */
@@ -48,12 +48,12 @@ export type ResourceOf<K extends ResourceKind> = Extract<Resource, { kind: K }>
 
 /**
  * Implements one resource kind. `inspect` compares the desired state with the machine and changes nothing. The
- * `perform` function that it returns makes the change through the journaled methods of `Machine`, which makes it
+ * `perform` function that it returns makes the change through the journaled methods of `TargetMachine`, which makes it
  * undoable.
  */
 export interface ResourceHandler<K extends ResourceKind> {
   readonly kind: K
-  inspect(desired: ResourceOf<K>, machine: Machine): Promise<Finding>
+  inspect(desired: ResourceOf<K>, machine: TargetMachine): Promise<Finding>
 }
 
 /** No change is needed. */

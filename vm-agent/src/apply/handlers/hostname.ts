@@ -1,6 +1,6 @@
 import { hostname } from 'node:os'
 import type { Mutation } from '../filesystem/entry.ts'
-import { givenOwner, type Machine, missingParents, resolveOn } from '../machine.ts'
+import { givenOwner, missingParents, resolveOn, type TargetMachine } from '../machine.ts'
 import { editBytes } from './edit.ts'
 import { requireFile } from './file.ts'
 import { type ResourceHandler, UP_TO_DATE } from './handler.ts'
@@ -31,7 +31,7 @@ export const hostnameHandler: ResourceHandler<'hostname'> = {
   },
 }
 
-async function nameFiles(machine: Machine, name: string): Promise<readonly Mutation[]> {
+async function nameFiles(machine: TargetMachine, name: string): Promise<readonly Mutation[]> {
   const path = await resolveOn(machine, '/etc/hostname')
   const present = requireFile(await machine.tree.entry(path), path)
   const content = new TextEncoder().encode(`${name}\n`)
@@ -44,7 +44,7 @@ async function nameFiles(machine: Machine, name: string): Promise<readonly Mutat
 }
 
 /** Red Hat 6 and older read the host name from /etc/sysconfig/network. */
-async function oldNameFile(machine: Machine, name: string): Promise<readonly Mutation[]> {
+async function oldNameFile(machine: TargetMachine, name: string): Promise<readonly Mutation[]> {
   const path = await resolveOn(machine, '/etc/sysconfig/network')
   const present = await machine.tree.entry(path)
   if (present?.type !== 'file') return []

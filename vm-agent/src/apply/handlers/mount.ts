@@ -1,7 +1,7 @@
 import { hideSecrets } from '@muster/contexts/resources/hide-secrets.ts'
 import { ApplyError } from '../apply-error.ts'
 import { bytesOf, textOf } from '../inventory/record-change.ts'
-import { givenOwner, type Machine, missingParents, resolveOn, type ToolCall } from '../machine.ts'
+import { givenOwner, missingParents, resolveOn, type TargetMachine, type ToolCall } from '../machine.ts'
 import { firstLineOf } from '../programs/program-output.ts'
 import { MAX_EDITED_BYTES } from './edit.ts'
 import { readPresent } from './file.ts'
@@ -37,7 +37,7 @@ export const mountHandler: ResourceHandler<'mount'> = {
     const canMount = machine.setting.isLive && !hasOption(desired, 'noauto')
     const steps = canMount ? await activation(machine, desired, { point, isStored, replaced }) : []
     if (isStored && !isMissing && steps.length === 0) return UP_TO_DATE
-    const store = async (target: Machine, content: string) => {
+    const store = async (target: TargetMachine, content: string) => {
       const owner = givenOwner(target, found?.entry ?? { uid: 0, gid: 0 })
       const write = { do: 'write', path, content: bytesOf(content), mode: found?.entry.mode ?? 0o644, owner } as const
       await target.change([...(await missingParents(target, path)), write])
@@ -61,7 +61,7 @@ export const mountHandler: ResourceHandler<'mount'> = {
 }
 
 /** Resolves a disk's name as cloud-init does: to the given partition, or else to the first one if there is any. */
-async function findDevice(machine: Machine, device: string): Promise<string> {
+async function findDevice(machine: TargetMachine, device: string): Promise<string> {
   const [, disk, partition] = DISK.exec(device) ?? []
   if (disk === undefined) return device
   const path = `/dev/${disk}${/\d$/.test(disk) ? 'p' : ''}${partition ?? 1}`
@@ -69,7 +69,7 @@ async function findDevice(machine: Machine, device: string): Promise<string> {
 }
 
 /** @returns the canonical mount point; undefined for swap */
-async function mountPointOf({ type, path }: Mount, machine: Machine): Promise<string | undefined> {
+async function mountPointOf({ type, path }: Mount, machine: TargetMachine): Promise<string | undefined> {
   if (type === 'swap') return undefined
   const point = await resolveOn(machine, unescapeField(path))
   if (point !== '/') return point
@@ -112,7 +112,11 @@ interface EntryState {
 }
 
 /** Returns the commands that make the running system match the entry. They read its options, which may be secret, from fstab. */
-async function activation(machine: Machine, desired: Mount, state: EntryState): Promise<readonly ToolCall['argv'][]> {
+async function activation(
+  machine: TargetMachine,
+  desired: Mount,
+  state: EntryState,
+): Promise<readonly ToolCall['argv'][]> {
   const { point, isStored, replaced } = state
   const device = unescapeField(desired.device)
   if (point === undefined) {
@@ -131,7 +135,7 @@ async function activation(machine: Machine, desired: Mount, state: EntryState): 
 
 /** @returns the message of the command that failed */
 async function activate(
-  machine: Machine,
+  machine: TargetMachine,
   desired: Mount,
   point: string | undefined,
   steps: readonly ToolCall['argv'][],
@@ -155,7 +159,7 @@ async function activate(
   return machine.around([point], () => machine.effect(effect, work))
 }
 
-async function createMountPoint(machine: Machine, path: string): Promise<void> {
+async function createMountPoint(machine: TargetMachine, path: string): Promise<void> {
   const owner = givenOwner(machine, { uid: 0, gid: 0 })
   await machine.change([...(await missingParents(machine, path)), { do: 'directory', path, mode: 0o755, owner }])
   // Implicit directories are removed once they are empty, but an empty mount point is still in use.
@@ -163,7 +167,7 @@ async function createMountPoint(machine: Machine, path: string): Promise<void> {
 }
 
 /** systemd generates its mount units from fstab. */
-async function reloadSystemd(machine: Machine): Promise<void> {
+async function reloadSystemd(machine: TargetMachine): Promise<void> {
   if (machine.isPreview || !machine.setting.isLive) return
   if ((await machine.tree.entry('/run/systemd/system')) === undefined) return
   await machine.runTool({ argv: ['systemctl', 'daemon-reload'] })

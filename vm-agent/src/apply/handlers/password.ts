@@ -5,7 +5,7 @@ import { changeAccounts } from '../accounts/change-accounts.ts'
 import { hashOfRandomPassword, hashPassword, hasPassword, isHashOf, isLocked } from '../accounts/password-hash.ts'
 import { ApplyError } from '../apply-error.ts'
 import { isCreatedAccount } from '../inventory/inventory-draft.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import { type ResourceHandler, type ResourceOf, UP_TO_DATE } from './handler.ts'
 
 type Password = ResourceOf<'password'>
@@ -44,7 +44,7 @@ export const passwordHandler: ResourceHandler<'password'> = {
 }
 
 /** A password for new accounts only locks or unlocks an account that was already there. */
-function forAccount(desired: Password, { inventory }: Machine): Password {
+function forAccount(desired: Password, { inventory }: TargetMachine): Password {
   if (desired.isForNewAccount !== true || isCreatedAccount(inventory, desired.user)) return desired
   return { ...desired, password: { form: desired.isLocked === true ? 'locked' : 'unlocked' } }
 }
@@ -67,7 +67,7 @@ function isUpToDate(desired: Password, present: string | undefined): boolean {
 }
 
 /** Returns the new password field of the account. */
-function fieldFor(desired: Password, present: string | undefined, machine: Machine): string {
+function fieldFor(desired: Password, present: string | undefined, machine: TargetMachine): string {
   const { password } = desired
   const lock = desired.isLocked === true ? '!' : ''
   if (password.form === 'locked') return `!${hasPassword(present) ? present : ''}`

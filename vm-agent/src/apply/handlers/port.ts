@@ -1,5 +1,5 @@
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
-import type { Machine, ToolCall } from '../machine.ts'
+import type { TargetMachine, ToolCall } from '../machine.ts'
 import { resolveOn } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
 import { readPresent } from './file.ts'
@@ -65,7 +65,7 @@ function rangeOf({ port, lastPort, protocol }: Port, separator: string): string 
 }
 
 /** firewalld has a runtime and a permanent configuration. Both are changed, because a reload would drop others' rules. */
-async function firewalldRules(desired: Port, machine: Machine): Promise<readonly Rule[]> {
+async function firewalldRules(desired: Port, machine: TargetMachine): Promise<readonly Rule[]> {
   if ((await findProgram(machine.tree, 'firewall-cmd')) === undefined) return []
   const call = (...options: string[]) => machine.runTool({ argv: ['firewall-cmd', ...options] })
   if ((await call('--state')).exitCode !== 0) return []
@@ -86,14 +86,14 @@ async function firewalldRules(desired: Port, machine: Machine): Promise<readonly
   return rules
 }
 
-async function isUfwEnabled(machine: Machine): Promise<boolean> {
+async function isUfwEnabled(machine: TargetMachine): Promise<boolean> {
   const found = await readPresent(machine, await resolveOn(machine, UFW_CONFIG), MAX_CONFIG_BYTES)
   const isEnabled = /^ENABLED=["']?yes/im.test(new TextDecoder().decode(found?.content))
   return isEnabled && (await findProgram(machine.tree, 'ufw')) !== undefined
 }
 
 /** Any rule for the port counts, because `ufw allow` would replace an administrator's `deny` or `limit`. */
-async function ufwRules(desired: Port, machine: Machine): Promise<readonly Rule[]> {
+async function ufwRules(desired: Port, machine: TargetMachine): Promise<readonly Rule[]> {
   const range = rangeOf(desired, ':')
   const added = new TextDecoder().decode((await machine.runTool({ argv: ['ufw', 'show', 'added'] })).output)
   if (desired.trustedInterface !== undefined) return ufwInterfaceRules(desired.trustedInterface, added)

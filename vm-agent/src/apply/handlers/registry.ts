@@ -1,5 +1,5 @@
 import type { Resource } from '@muster/contexts/resources/resource.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import { appendHandler } from './append.ts'
 import { checkHandler } from './check.ts'
 import { cloudInitHandler } from './cloud-init.ts'
@@ -27,7 +27,7 @@ import { volumeHandler } from './volume.ts'
 /** Dispatches to the handler for a resource's kind and returns the change it needs. Changes nothing. Packages and repositories are handled by `Software`. */
 export function inspectResource(
   desired: Exclude<Resource, { kind: 'package' | 'repository' }>,
-  machine: Machine,
+  machine: TargetMachine,
 ): Promise<Finding> {
   switch (desired.kind) {
     case 'file':

@@ -5,7 +5,7 @@ import { addressOf } from '@muster/contexts/resources/resource.ts'
 import { type ProgramResult, runProgram } from '@muster/runtime/process/run-program.ts'
 import { environmentFor, ROOT_ACCOUNT } from '@muster/runtime/process/system-environment.ts'
 import { ApplyError, throwIfStopped, toApplyError } from '../apply-error.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
 import { describeRun, keepOutput, OUTPUT_LIMIT } from '../programs/program-output.ts'
 import { runInTree } from '../programs/run-in-tree.ts'
@@ -48,16 +48,16 @@ export const scriptHandler: ResourceHandler<'script'> = {
 }
 
 /** Whether a script has succeeded for this context, so that this apply does not run it. */
-export function hasRun(desired: Script, machine: Machine): boolean {
+export function hasRun(desired: Script, machine: TargetMachine): boolean {
   return machine.runState.get(addressOf(desired)) === runKey(desired, machine) && !machine.setting.isForced
 }
 
 /** Key under which a run is recorded. It covers cluster values, so the script runs again when they change. */
-function runKey(desired: Script, { setting }: Machine): string {
+function runKey(desired: Script, { setting }: TargetMachine): string {
   return desired.hasPlaceholders === true ? `${setting.contextDigest}+${desired.digest}` : setting.contextDigest
 }
 
-async function run(desired: Script, machine: Machine, program: readonly string[]): Promise<Performed> {
+async function run(desired: Script, machine: TargetMachine, program: readonly string[]): Promise<Performed> {
   const address = addressOf(desired)
   const { result, warnings } = machine.setting.isLive
     ? await runLive(desired, machine, program)
@@ -76,7 +76,7 @@ async function run(desired: Script, machine: Machine, program: readonly string[]
   return { warnings: [...warnings, { code: result.isTimedOut ? 'script-timeout' : 'script-failed', message }] }
 }
 
-async function runBelow(desired: Script, machine: Machine, program: readonly string[]) {
+async function runBelow(desired: Script, machine: TargetMachine, program: readonly string[]) {
   const outcome = await runInTree(machine, {
     what: `script (${desired.phase})`,
     argv: (directory) => [...WRAPPER, ...program, join(directory, SCRIPT_NAME)],
@@ -99,7 +99,7 @@ async function runBelow(desired: Script, machine: Machine, program: readonly str
   return { result: outcome.result, warnings }
 }
 
-async function runLive(desired: Script, machine: Machine, program: readonly string[]) {
+async function runLive(desired: Script, machine: TargetMachine, program: readonly string[]) {
   const { setting } = machine
   const directory = join(setting.stateDirectory, 'run', `amiconfig-${randomBytes(8).toString('hex')}`)
   try {
@@ -140,7 +140,7 @@ function contextEnvironment(directory: string): Readonly<Record<string, string>>
   return { AMICONFIG_CONTEXT_URL: `file:${directory}`, AMICONFIG_LOCAL_USER_DATA: join(directory, 'user-data') }
 }
 
-async function interpreterFor(desired: Script, machine: Machine): Promise<readonly string[] | undefined> {
+async function interpreterFor(desired: Script, machine: TargetMachine): Promise<readonly string[] | undefined> {
   if ((await findProgram(machine.tree, '/bin/sh')) === undefined) return undefined
   const program = await findProgram(machine.tree, desired.interpreter.program)
   if (program === undefined) return undefined

@@ -1,7 +1,7 @@
 import { printable, shorten } from '@muster/protocol/encoding/printable.ts'
 import { ApplyError } from '../apply-error.ts'
 import { type Mutation, nameOf } from '../filesystem/entry.ts'
-import { givenOwner, type Machine, missingParents, resolveOn } from '../machine.ts'
+import { givenOwner, missingParents, resolveOn, type TargetMachine } from '../machine.ts'
 import { initScriptLinks } from '../services/init-script.ts'
 import { hasSystemd, inspectLiveService } from '../services/live-service.ts'
 import { findUnit, installLinks, type UnitLink, unitName } from '../services/unit-files.ts'
@@ -35,7 +35,7 @@ export const serviceHandler: ResourceHandler<'service'> = {
 /** @throws {ApplyError} command-failed - the service would not start with the files that this apply has changed */
 async function validateConfiguration(
   { unit, restartOn, validate }: ResourceOf<'service'>,
-  machine: Machine,
+  machine: TargetMachine,
 ): Promise<void> {
   if (validate === undefined || machine.isPreview || !restartOn.some((path) => machine.changedPaths.has(path))) return
   const { exitCode, output } = await machine.runTool({ argv: validate.argv })
@@ -46,7 +46,7 @@ async function validateConfiguration(
   })
 }
 
-async function enable(machine: Machine, links: readonly UnitLink[]): Promise<Finding> {
+async function enable(machine: TargetMachine, links: readonly UnitLink[]): Promise<Finding> {
   const missing: UnitLink[] = []
   for (const link of links) if (!(await isEnabled(machine, link))) missing.push(link)
   if (missing.length === 0) return UP_TO_DATE
@@ -66,7 +66,7 @@ async function enable(machine: Machine, links: readonly UnitLink[]): Promise<Fin
 }
 
 /** Like systemd, ignores the directory of a link's target. For run levels, also ignores the sequence number. */
-async function isEnabled(machine: Machine, link: UnitLink): Promise<boolean> {
+async function isEnabled(machine: TargetMachine, link: UnitLink): Promise<boolean> {
   const canonical = await resolveOn(machine, link.path, { followLast: false })
   const entry = await machine.tree.entry(canonical)
   if (entry !== undefined) return entry.type === 'link' && nameOf(entry.target) === nameOf(link.target)

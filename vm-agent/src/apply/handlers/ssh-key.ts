@@ -1,7 +1,7 @@
 import { findAccount, readAccountFiles } from '../accounts/account-files.ts'
 import { ApplyError } from '../apply-error.ts'
 import { childOf, type Mutation } from '../filesystem/entry.ts'
-import { givenOwner, type Machine, missingParents, resolveOn } from '../machine.ts'
+import { givenOwner, missingParents, resolveOn, type TargetMachine } from '../machine.ts'
 import { readPresent } from './file.ts'
 import { type ResourceHandler, UP_TO_DATE } from './handler.ts'
 
@@ -66,7 +66,7 @@ function parseKey(line: string): { readonly options: string; readonly material: 
   return { options, material: type === undefined ? line.trim() : `${type} ${data}` }
 }
 
-async function accountOf(machine: Machine, user: string) {
+async function accountOf(machine: TargetMachine, user: string) {
   const account = findAccount(await readAccountFiles(machine.tree), user)
   if (account !== undefined) return account
   if (user === 'root') return { uid: 0, gid: 0, home: '/root' }

@@ -1,6 +1,6 @@
 import { hideSecrets } from '@muster/contexts/resources/hide-secrets.ts'
 import type { Mutation } from '../filesystem/entry.ts'
-import { givenOwner, type Machine, missingParents, resolveOn } from '../machine.ts'
+import { givenOwner, missingParents, resolveOn, type TargetMachine } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
 import { firstLineOf } from '../programs/program-output.ts'
 import { fileHandler, readPresent } from './file.ts'
@@ -45,7 +45,7 @@ function invalid({ user, secrets = [] }: ResourceOf<'sudo'>, problem: string): F
   return { ...notDoneHere(reason, false), notDone: [{ reason, needsRoot: false, hint }] }
 }
 
-async function missingDirectory(machine: Machine): Promise<readonly Mutation[]> {
+async function missingDirectory(machine: TargetMachine): Promise<readonly Mutation[]> {
   const path = await resolveOn(machine, DIRECTORY)
   if ((await machine.tree.entry(path)) !== undefined) return []
   const owner = givenOwner(machine, { uid: 0, gid: 0 })
@@ -53,7 +53,7 @@ async function missingDirectory(machine: Machine): Promise<readonly Mutation[]> 
 }
 
 /** Returns the reasons why rules in the directory have no effect. */
-async function findObstacles(machine: Machine, user: string): Promise<readonly NotDoneNote[]> {
+async function findObstacles(machine: TargetMachine, user: string): Promise<readonly NotDoneNote[]> {
   const start = `the sudo rules of ${user} have no effect`
   if ((await findProgram(machine.tree, 'sudo')) === undefined) {
     // Only a real apply to a live system has installed the context's packages by now.

@@ -1,7 +1,7 @@
 import { open, readFile, statfs } from 'node:fs/promises'
 import { runProgram } from '@muster/runtime/process/run-program.ts'
 import { ApplyError, throwIfStopped } from '../apply-error.ts'
-import { givenOwner, type Machine, missingParents, resolveOn } from '../machine.ts'
+import { givenOwner, missingParents, resolveOn, type TargetMachine } from '../machine.ts'
 import { requireFile } from './file.ts'
 import { type Performed, type ResourceHandler, UP_TO_DATE } from './handler.ts'
 
@@ -41,7 +41,7 @@ export const swapHandler: ResourceHandler<'swap'> = {
   },
 }
 
-async function useSwap(machine: Machine, path: string): Promise<Performed | undefined> {
+async function useSwap(machine: TargetMachine, path: string): Promise<Performed | undefined> {
   const result = await machine.effect({ what: `swap ${path}`, undo: [['swapoff', path]] }, () =>
     machine.runTool({ argv: ['swapon', path] }),
   )
@@ -49,7 +49,7 @@ async function useSwap(machine: Machine, path: string): Promise<Performed | unde
   return { warnings: [{ code: 'swap-failed', message: `${path} was created but cannot be used as swap here` }] }
 }
 
-async function makeSwap(machine: Machine, hostPath: string, sizeMiB: number): Promise<void> {
+async function makeSwap(machine: TargetMachine, hostPath: string, sizeMiB: number): Promise<void> {
   const file = await open(hostPath, 'r+')
   try {
     for (let left = sizeMiB * MIB; left > 0; left -= ZEROS.byteLength) {
@@ -74,7 +74,7 @@ async function makeSwap(machine: Machine, hostPath: string, sizeMiB: number): Pr
 }
 
 /** Checks free space first, because even a briefly full disk would disrupt other programs. */
-async function requireSpace(machine: Machine, sizeMiB: number, path: string): Promise<void> {
+async function requireSpace(machine: TargetMachine, sizeMiB: number, path: string): Promise<void> {
   const { bavail, bsize } = await statfs(machine.setting.root)
   const freeMiB = Math.floor((bavail * bsize) / MIB)
   if (freeMiB > sizeMiB) return

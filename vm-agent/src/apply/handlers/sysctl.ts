@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { ApplyError } from '../apply-error.ts'
-import { givenOwner, type Machine, missingParents, resolveOn } from '../machine.ts'
+import { givenOwner, missingParents, resolveOn, type TargetMachine } from '../machine.ts'
 import { editBytes } from './edit.ts'
 import { readPresent } from './file.ts'
 import { type Performed, type ResourceHandler, UP_TO_DATE } from './handler.ts'
@@ -38,7 +38,7 @@ export const sysctlHandler: ResourceHandler<'sysctl'> = {
 }
 
 async function setParameter(
-  machine: Machine,
+  machine: TargetMachine,
   key: string,
   value: string,
   before: string,

@@ -1,4 +1,4 @@
-import { type Machine, resolveOn } from '../machine.ts'
+import { resolveOn, type TargetMachine } from '../machine.ts'
 import { fileHandler } from './file.ts'
 import { type Finding, notDoneHere, type ResourceHandler, UP_TO_DATE } from './handler.ts'
 import { linkHandler } from './link.ts'
@@ -31,7 +31,7 @@ export const timezoneHandler: ResourceHandler<'timezone'> = {
   },
 }
 
-async function isZone(machine: Machine, zone: string): Promise<boolean> {
+async function isZone(machine: TargetMachine, zone: string): Promise<boolean> {
   if (!/^[\w+-]+(?:\/[\w+-]+)*$/.test(zone)) return false
   const path = await resolveOn(machine, `${ZONES}/${zone}`)
   if ((await machine.tree.entry(path))?.type !== 'file') return false
@@ -39,7 +39,7 @@ async function isZone(machine: Machine, zone: string): Promise<boolean> {
   return Buffer.from(await machine.tree.content(path, MAX_ZONE_BYTES)).toString('latin1', 0, 4) === 'TZif'
 }
 
-async function unknownZone(machine: Machine, zone: string): Promise<Finding> {
+async function unknownZone(machine: TargetMachine, zone: string): Promise<Finding> {
   const reason = `this machine does not know the time zone ${zone}`
   const hint = (await exists(machine, ZONES))
     ? 'Use a name that "timedatectl list-timezones" lists, for example Europe/Zurich.'
@@ -47,6 +47,6 @@ async function unknownZone(machine: Machine, zone: string): Promise<Finding> {
   return { ...notDoneHere(reason, false), notDone: [{ reason, needsRoot: false, hint }] }
 }
 
-async function exists(machine: Machine, path: string): Promise<boolean> {
+async function exists(machine: TargetMachine, path: string): Promise<boolean> {
   return (await machine.tree.entry(await resolveOn(machine, path))) !== undefined
 }

@@ -17,7 +17,7 @@ import type { LoginDefs } from '../accounts/login-defs.ts'
 import { ApplyError } from '../apply-error.ts'
 import type { Mutation } from '../filesystem/entry.ts'
 import { isCreatedAccount, lockedAccount } from '../inventory/inventory-draft.ts'
-import { type Machine, missingParents, resolveOn, type ToolCall } from '../machine.ts'
+import { missingParents, resolveOn, type TargetMachine, type ToolCall } from '../machine.ts'
 import { inspectClusterUser, isClusterUser } from './cluster-user.ts'
 import { type Finding, notDoneHere, type ResourceHandler, type ResourceOf, UP_TO_DATE } from './handler.ts'
 
@@ -48,7 +48,7 @@ interface Creation {
   readonly joined: readonly string[]
 }
 
-async function create(desired: User, files: AccountFiles, machine: Machine): Promise<Finding> {
+async function create(desired: User, files: AccountFiles, machine: TargetMachine): Promise<Finding> {
   const { name, uid } = desired
   const holder = uid === undefined ? undefined : findNameOfId(files, 'passwd', uid)
   if (holder !== undefined) return notDoneHere(`user ${name} was not created: ${holder} already has ID ${uid}`, false)
@@ -82,7 +82,7 @@ async function create(desired: User, files: AccountFiles, machine: Machine): Pro
 }
 
 /** useradd leaves an existing home alone, so there is nothing to undo. */
-async function ifMissing(machine: Machine, path: string): Promise<readonly string[]> {
+async function ifMissing(machine: TargetMachine, path: string): Promise<readonly string[]> {
   return (await machine.tree.entry(await resolveOn(machine, path))) === undefined ? [path] : []
 }
 
@@ -117,7 +117,11 @@ function creationTools({ desired, home, hasHome, gid, joined }: Creation): reado
   return tools
 }
 
-function addTo(files: AccountFiles, { desired, defs, home, gid, joined }: Creation, machine: Machine): AccountFiles {
+function addTo(
+  files: AccountFiles,
+  { desired, defs, home, gid, joined }: Creation,
+  machine: TargetMachine,
+): AccountFiles {
   const { name, group, shell = defs.shell } = desired
   const added = addAccount(files, defs, { ...desired, home, shell, gid, today: daysSinceEpoch(machine.setting.clock) })
   const placed = group === undefined ? added : setShellAndGroup(added, name, shell, requireGroup(added, group))
@@ -125,7 +129,7 @@ function addTo(files: AccountFiles, { desired, defs, home, gid, joined }: Creati
 }
 
 async function newHome(
-  machine: Machine,
+  machine: TargetMachine,
   defs: LoginDefs,
   desired: User,
   files: AccountFiles,
@@ -144,7 +148,7 @@ async function newHome(
 function update(
   desired: User,
   files: AccountFiles,
-  { present, machine }: { readonly present: Account; readonly machine: Machine },
+  { present, machine }: { readonly present: Account; readonly machine: TargetMachine },
 ): Finding {
   const isKept = desired.whenPresent === 'keep' && !isCreatedAccount(machine.inventory, desired.name)
   const gid = isKept || desired.group === undefined ? present.gid : requireGroup(files, desired.group)

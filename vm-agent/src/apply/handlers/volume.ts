@@ -2,7 +2,7 @@ import { posix } from 'node:path'
 import { STATE_GROUP } from '@muster/contexts/resources/cluster-setup.ts'
 import { throwIfStopped } from '../apply-error.ts'
 import { volumeUuid } from '../filesystem/volume-uuid.ts'
-import { type Machine, resolveOn, type ToolCall } from '../machine.ts'
+import { resolveOn, type TargetMachine, type ToolCall } from '../machine.ts'
 import { firstLineOf } from '../programs/program-output.ts'
 import {
   type Finding,
@@ -58,7 +58,7 @@ export const volumeHandler: ResourceHandler<'volume'> = {
 }
 
 /** A tree has no mounts, so a link takes their place. */
-async function inspectInTree(desired: Volume, machine: Machine): Promise<Finding> {
+async function inspectInTree(desired: Volume, machine: TargetMachine): Promise<Finding> {
   const { source, origin, name } = desired
   const path = await resolveOn(machine, desired.path, { followLast: false })
   const isFolder = (await machine.tree.entry(path))?.type === 'directory'
@@ -84,7 +84,7 @@ type Found =
 
 type Device = Extract<Found, { device: string }>
 
-async function waitFor(desired: Volume, machine: Machine): Promise<Found | undefined> {
+async function waitFor(desired: Volume, machine: TargetMachine): Promise<Found | undefined> {
   const { clock, signal } = machine.setting
   const startedAt = clock.monotonic()
   machine.report(`waiting for the volume ${desired.name} to appear`)
@@ -96,7 +96,7 @@ async function waitFor(desired: Volume, machine: Machine): Promise<Found | undef
   return undefined
 }
 
-async function locate(desired: Volume, machine: Machine, waitedMs: number): Promise<Found | undefined> {
+async function locate(desired: Volume, machine: TargetMachine, waitedMs: number): Promise<Found | undefined> {
   const { source } = desired
   if (source.type === 'folder') {
     // Until the cloud has mounted it, the folder would be on the machine's own disk.
@@ -122,7 +122,7 @@ async function locate(desired: Volume, machine: Machine, waitedMs: number): Prom
 }
 
 /** @returns undefined if the device is missing or unreadable */
-async function probe(machine: Machine, device: string): Promise<Device | undefined> {
+async function probe(machine: TargetMachine, device: string): Promise<Device | undefined> {
   const bytes = Number(await outputOf(machine, ['blockdev', '--getsize64', device]))
   // blkid ends the same way for a blank device as for one that it cannot read.
   const read = await outputOf(machine, ['dd', `if=${device}`, 'of=/dev/null', 'bs=1M', 'count=1', 'status=none'])
@@ -134,7 +134,7 @@ async function probe(machine: Machine, device: string): Promise<Device | undefin
   return { device, bytes, signature: new Map([['DEVNAME', device], ...tags]) }
 }
 
-async function inspectFound(desired: Volume, found: Found, machine: Machine): Promise<Finding> {
+async function inspectFound(desired: Volume, found: Found, machine: TargetMachine): Promise<Finding> {
   const { name, path, origin, isNew } = desired
   if ('folder' in found) {
     if (found.folder === path) return UP_TO_DATE
@@ -184,7 +184,7 @@ async function inspectFound(desired: Volume, found: Found, machine: Machine): Pr
 }
 
 /** What the mount point holds is copied to the new filesystem, because packages may have put their first files there. */
-async function format(desired: Volume, { device }: Device, machine: Machine): Promise<Performed | undefined> {
+async function format(desired: Volume, { device }: Device, machine: TargetMachine): Promise<Performed | undefined> {
   if (machine.isPreview) return undefined
   machine.report(`formatting the new volume ${desired.name}`)
   const point = await resolveOn(machine, desired.path)
@@ -209,7 +209,7 @@ async function format(desired: Volume, { device }: Device, machine: Machine): Pr
   return carryOut(await inspectFound(desired, formatted, machine), machine)
 }
 
-async function canGrow({ device, bytes }: Device, machine: Machine): Promise<boolean> {
+async function canGrow({ device, bytes }: Device, machine: TargetMachine): Promise<boolean> {
   const header = (await outputOf(machine, ['dumpe2fs', '-h', device])) ?? ''
   const [count, size] = [/^Block count:\s+(\d+)/m, /^Block size:\s+(\d+)/m].map((field) =>
     Number(field.exec(header)?.[1]),
@@ -218,7 +218,7 @@ async function canGrow({ device, bytes }: Device, machine: Machine): Promise<boo
 }
 
 /** A filesystem that stays small is still usable, so that is no failure: the volume's dependents must start. */
-async function grow({ name, sizeGiB }: Volume, device: string, machine: Machine): Promise<Performed | undefined> {
+async function grow({ name, sizeGiB }: Volume, device: string, machine: TargetMachine): Promise<Performed | undefined> {
   machine.report(`growing the volume ${name}`)
   // A SCSI disk does not announce its new size.
   const rescan = `/sys/class/block/${posix.basename(device)}/device/rescan`
@@ -234,18 +234,18 @@ function isLargeEnough({ bytes }: Device, { sizeGiB }: Pick<Volume, 'sizeGiB'>):
   return bytes >= sizeGiB * GIB * MIN_SIZE_SHARE
 }
 
-async function isMounted(machine: Machine, point: string, device?: string): Promise<boolean> {
+async function isMounted(machine: TargetMachine, point: string, device?: string): Promise<boolean> {
   const source = device === undefined ? [] : ['--source', device]
   return (await outputOf(machine, ['findmnt', '--mountpoint', point, ...source])) !== undefined
 }
 
 /** @returns undefined if the tool failed */
-async function outputOf(machine: Machine, argv: ToolCall['argv']): Promise<string | undefined> {
+async function outputOf(machine: TargetMachine, argv: ToolCall['argv']): Promise<string | undefined> {
   const { exitCode, output } = await machine.runTool({ argv })
   return exitCode === 0 ? new TextDecoder().decode(output).trim() : undefined
 }
 
-async function carryOut({ perform, notDone = [] }: Finding, machine: Machine): Promise<Performed | undefined> {
+async function carryOut({ perform, notDone = [] }: Finding, machine: TargetMachine): Promise<Performed | undefined> {
   return perform === undefined ? { notDone, isUnchanged: true } : perform(machine)
 }
 

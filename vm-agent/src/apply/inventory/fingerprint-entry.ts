@@ -1,6 +1,6 @@
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import { attributesOf } from '../filesystem/entry.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import type { ManagedResource } from './inventory.ts'
 
 /** Files above this size are identified by size and time instead of a digest. */
@@ -13,7 +13,11 @@ export const NOTHING_THERE = 'none'
  * Returns a short string that changes when the type, mode, owner or content at a canonical path changes. The content of
  * a swap file is ignored.
  */
-export async function fingerprintEntry(machine: Machine, path: string, kind: ManagedResource['kind']): Promise<string> {
+export async function fingerprintEntry(
+  machine: TargetMachine,
+  path: string,
+  kind: ManagedResource['kind'],
+): Promise<string> {
   const entry = await machine.tree.entry(path)
   if (entry === undefined) return NOTHING_THERE
   const attributes = attributesOf(entry)

@@ -3,7 +3,7 @@ import type { Plan } from '@muster/contexts/plan/plan.ts'
 import { addressOf, UNDO_BY_KIND } from '@muster/contexts/resources/resource.ts'
 import type { Finding, HandlerWarning } from '../handlers/handler.ts'
 import { isRestart } from '../journal/undo.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import type { EffectTrace, ManagedResource, PackagesTrace, Trace } from './inventory.ts'
 import type { InventoryDraft } from './inventory-draft.ts'
 import { specDigestOf } from './record-change.ts'
@@ -77,7 +77,7 @@ function depthOf({ kind, address }: ManagedResource): number {
  * Returns the changes that remove a resource from this machine, without making them. Always call `perform`, even if the
  * action is `none`, because it also removes the resource from the inventory.
  */
-export async function inspectPruned(managed: ManagedResource, machine: Machine): Promise<Finding> {
+export async function inspectPruned(managed: ManagedResource, machine: TargetMachine): Promise<Finding> {
   if (UNDO_BY_KIND[managed.kind] === 'none') return forgetRun(managed)
   if (managed.address === `path:${JOIN_FILE}`) return staysMember(managed)
   const releases: Release[] = []
@@ -103,7 +103,7 @@ export async function inspectPruned(managed: ManagedResource, machine: Machine):
   }
 }
 
-function forget(managed: ManagedResource, { inventory }: Machine, left: readonly Trace[]): void {
+function forget(managed: ManagedResource, { inventory }: TargetMachine, left: readonly Trace[]): void {
   if (left.length === 0) inventory.resources.delete(managed.address)
   else inventory.resources.set(managed.address, { ...managed, traces: [...left] })
 }
@@ -111,7 +111,7 @@ function forget(managed: ManagedResource, { inventory }: Machine, left: readonly
 function releaseOf(
   trace: Exclude<Trace, EffectTrace | PackagesTrace>,
   managed: ManagedResource,
-  machine: Machine,
+  machine: TargetMachine,
 ): Promise<Release> {
   switch (trace.of) {
     case 'entry':

@@ -4,18 +4,18 @@ import { type AccountFiles, findAccount, findGroupId, readAccountFiles } from '.
 import { entryOf } from '../accounts/account-lines.ts'
 import { groupsOf } from '../accounts/group-members.ts'
 import type { Performed } from '../handlers/handler.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import type { AccountTrace, PasswordTrace, Trace } from './inventory.ts'
 
 type OfAccounts = Extract<Resource, { kind: 'user' | 'group' | 'password' }>
 
 interface Work {
-  readonly perform: (machine: Machine) => Promise<Performed | undefined>
+  readonly perform: (machine: TargetMachine) => Promise<Performed | undefined>
   readonly traces: Trace[]
 }
 
 /** Performs an account change and records it by comparing the account files before and after. */
-export async function recordAccountChange(resource: OfAccounts, machine: Machine, { perform, traces }: Work) {
+export async function recordAccountChange(resource: OfAccounts, machine: TargetMachine, { perform, traces }: Work) {
   const before = await readAccountFiles(machine.tree)
   const performed = await perform(machine)
   const after = await readAccountFiles(machine.tree)
@@ -30,7 +30,7 @@ interface Comparison {
   readonly known: Trace | undefined
 }
 
-async function traceOf(resource: OfAccounts, machine: Machine, files: Comparison): Promise<Trace | undefined> {
+async function traceOf(resource: OfAccounts, machine: TargetMachine, files: Comparison): Promise<Trace | undefined> {
   switch (resource.kind) {
     case 'group':
       return findGroupId(files.before, resource.name) === undefined ? { of: 'group', name: resource.name } : files.known
@@ -57,7 +57,7 @@ function accountTrace(name: string, { before, after, known }: Comparison): Accou
   }
 }
 
-async function passwordTrace(user: string, { inventory }: Machine, files: Comparison): Promise<PasswordTrace> {
+async function passwordTrace(user: string, { inventory }: TargetMachine, files: Comparison): Promise<PasswordTrace> {
   const { before, after, known } = files
   const lastChange = entryOf(before.shadow ?? '', user)?.[2] ?? ''
   const field = `${passwordHashOf(before, user) ?? ''}:${lastChange}`

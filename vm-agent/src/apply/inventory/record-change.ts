@@ -5,7 +5,7 @@ import { Secret } from '@muster/protocol/secret.ts'
 import { ApplyError } from '../apply-error.ts'
 import type { Mutation } from '../filesystem/entry.ts'
 import type { Performed } from '../handlers/handler.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import { fingerprintEntry } from './fingerprint-entry.ts'
 import type { EffectTrace, EntryTrace, LinesTrace, ManagedResource, Trace } from './inventory.ts'
 import type { InventoryDraft } from './inventory-draft.ts'
@@ -16,12 +16,12 @@ const MAX_ORIGINAL_BYTES = 8 * 1024 * 1024
 /** Maximum size of a line-edited file, matching the limit of the handlers. */
 const MAX_LINES_BYTES = 4 * 1024 * 1024
 
-type Perform = (machine: Machine) => Promise<Performed | undefined>
+type Perform = (machine: TargetMachine) => Promise<Performed | undefined>
 
 /** Performs a resource's change and records in the inventory what is needed to prune it later. */
 export async function performAndRecord(
   resource: Resource,
-  machine: Machine,
+  machine: TargetMachine,
   perform: Perform,
 ): Promise<Performed | undefined> {
   // A check leaves nothing to prune.
@@ -36,7 +36,7 @@ export async function performAndRecord(
 
 function performWatched(
   resource: Resource,
-  machine: Machine,
+  machine: TargetMachine,
   { perform, traces }: { perform: Perform; traces: Trace[] },
 ) {
   switch (resource.kind) {
@@ -61,7 +61,7 @@ export function recordUnchanged(resource: Resource, inventory: InventoryDraft): 
 }
 
 /** Records the final fingerprint of every resource in the plan, after all have been applied. */
-export async function recordResult(resources: readonly Resource[], machine: Machine): Promise<void> {
+export async function recordResult(resources: readonly Resource[], machine: TargetMachine): Promise<void> {
   for (const resource of resources) {
     const known = machine.inventory.resources.get(addressOf(resource))
     if (known?.traces.some(({ of }) => of === 'entry') !== true) continue
@@ -99,7 +99,7 @@ export function specDigestOf(resource: Resource, inventory: InventoryDraft): str
 /** Returns a file's content without the lines that an earlier context added through different edits. */
 export function withoutEarlierLines(
   resource: Extract<Resource, { kind: 'edit' | 'append' }>,
-  { inventory }: Machine,
+  { inventory }: TargetMachine,
   { path, content }: { readonly path: string; readonly content: Uint8Array },
 ): Uint8Array {
   const known = inventory.resources.get(addressOf(resource))
@@ -113,7 +113,7 @@ function titleOf(resource: Resource, inventory: InventoryDraft): Omit<ManagedRes
 }
 
 /** Wraps the machine so that each change is recorded in `traces` before it is made. */
-function watched(resource: Resource, machine: Machine, traces: Trace[]): Machine {
+function watched(resource: Resource, machine: TargetMachine, traces: Trace[]): TargetMachine {
   let running: string[][] = []
   return {
     ...machine,
@@ -145,7 +145,7 @@ function isOfLines({ kind }: Resource, mutation: Mutation): boolean {
   return ['edit', 'append', 'ssh-key', 'hostname', 'sysctl', 'mount', 'volume'].includes(kind)
 }
 
-async function noteEntry(machine: Machine, { path, do: what }: Mutation, traces: Trace[]): Promise<void> {
+async function noteEntry(machine: TargetMachine, { path, do: what }: Mutation, traces: Trace[]): Promise<void> {
   const index = traces.findIndex((trace) => trace.of === 'entry' && trace.path === path)
   const known = traces[index]
   const isKnown = known?.of === 'entry'
@@ -165,7 +165,7 @@ async function noteEntry(machine: Machine, { path, do: what }: Mutation, traces:
  * Reads the entry at a path and, unless it is too large, its content, both from the same handle. An untrusted hard link
  * is treated as absent, so that it is never restored as an original.
  */
-async function readEntryAndContent(machine: Machine, path: string, withContent: boolean) {
+async function readEntryAndContent(machine: TargetMachine, path: string, withContent: boolean) {
   const seen = await machine.tree.entry(path)
   if (seen?.type !== 'file') return { present: seen }
   if (seen.isForeign) return {}
@@ -174,7 +174,7 @@ async function readEntryAndContent(machine: Machine, path: string, withContent: 
   return entry.isForeign ? {} : { present: entry, bytes: content }
 }
 
-async function noteLines(machine: Machine, mutation: Mutation, traces: Trace[]): Promise<void> {
+async function noteLines(machine: TargetMachine, mutation: Mutation, traces: Trace[]): Promise<void> {
   if (mutation.do !== 'write' || !(mutation.content instanceof Uint8Array)) return
   const { path } = mutation
   const { inventory, tree } = machine

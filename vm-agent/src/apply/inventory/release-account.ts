@@ -10,12 +10,12 @@ import { LONG_EXPIRED, lockAccount, restorePassword } from '../accounts/account-
 import { changeAccounts } from '../accounts/change-accounts.ts'
 import { groupsOf, hasMembers, leaveGroup, removeGroup } from '../accounts/group-members.ts'
 import { regroupMutations } from '../accounts/home-directory.ts'
-import type { Machine, ToolCall } from '../machine.ts'
+import type { TargetMachine, ToolCall } from '../machine.ts'
 import type { AccountTrace, GroupTrace, PasswordTrace } from './inventory.ts'
 import type { Release } from './release.ts'
 
 /** Locks an account that a context created, keeping its home. Restores a pre-existing account to its original state. */
-export async function releaseAccount(trace: AccountTrace, machine: Machine): Promise<Release> {
+export async function releaseAccount(trace: AccountTrace, machine: TargetMachine): Promise<Release> {
   const files = await readAccountFiles(machine.tree)
   const account = findAccount(files, trace.name)
   if (account === undefined) return {}
@@ -64,7 +64,10 @@ function restoreLogin(trace: AccountTrace, account: Account, { leaving, left }: 
 }
 
 /** Restores the password that a context replaced. An account that a context created ends up without one. */
-export async function releasePassword({ user, before, after }: PasswordTrace, machine: Machine): Promise<Release> {
+export async function releasePassword(
+  { user, before, after }: PasswordTrace,
+  machine: TargetMachine,
+): Promise<Release> {
   const files = await readAccountFiles(machine.tree)
   if (findAccount(files, user) === undefined) return {}
   if (machine.inventory.digestBytes(passwordHashOf(files, user) ?? '') !== after)
@@ -84,7 +87,7 @@ export async function releasePassword({ user, before, after }: PasswordTrace, ma
 }
 
 /** Removes a group if it has no members. Otherwise the next apply checks again. */
-export async function releaseGroup(trace: GroupTrace, machine: Machine): Promise<Release> {
+export async function releaseGroup(trace: GroupTrace, machine: TargetMachine): Promise<Release> {
   const files = await readAccountFiles(machine.tree)
   if (findGroupId(files, trace.name) === undefined) return {}
   if (hasMembers(files, trace.name)) return { note: 'is kept because it still has members', after: trace }

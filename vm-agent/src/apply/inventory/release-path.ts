@@ -1,6 +1,6 @@
 import { revertTextChange } from '@muster/contexts/resources/text-change.ts'
 import type { Entry, Mutation } from '../filesystem/entry.ts'
-import { givenOwner, type Machine } from '../machine.ts'
+import { givenOwner, type TargetMachine } from '../machine.ts'
 import { fingerprintEntry, NOTHING_THERE } from './fingerprint-entry.ts'
 import type { EntryTrace, LinesTrace, ManagedResource } from './inventory.ts'
 import { bytesOf, textOf } from './record-change.ts'
@@ -12,7 +12,7 @@ const MAX_LINES_BYTES = 4 * 1024 * 1024
 export async function releaseEntry(
   trace: EntryTrace,
   kind: ManagedResource['kind'],
-  machine: Machine,
+  machine: TargetMachine,
 ): Promise<Release> {
   const { path } = trace
   const now = await fingerprintEntry(machine, path, kind)
@@ -25,7 +25,11 @@ export async function releaseEntry(
   return { perform: (target) => change(target, mutation) }
 }
 
-function restoreMutation({ path, content }: EntryTrace, before: Entry | null, machine: Machine): Mutation | undefined {
+function restoreMutation(
+  { path, content }: EntryTrace,
+  before: Entry | null,
+  machine: TargetMachine,
+): Mutation | undefined {
   if (before === null || before.type === 'other') return { do: 'remove', path }
   const owner = givenOwner(machine, before)
   if (before.type === 'link') return { do: 'link', path, target: before.target, owner }
@@ -36,7 +40,7 @@ function restoreMutation({ path, content }: EntryTrace, before: Entry | null, ma
 }
 
 /** Removes a context's lines from a file and restores the lines they replaced. All other lines are kept. */
-export async function releaseLines({ path, change: made }: LinesTrace, machine: Machine): Promise<Release> {
+export async function releaseLines({ path, change: made }: LinesTrace, machine: TargetMachine): Promise<Release> {
   const { tree, inventory } = machine
   const entry = await tree.entry(path)
   if (entry === undefined) return {}
@@ -56,12 +60,12 @@ export async function releaseLines({ path, change: made }: LinesTrace, machine: 
   return { ...stays, perform: (target) => change(target, mutation) }
 }
 
-async function change(machine: Machine, mutation: Mutation): Promise<undefined> {
+async function change(machine: TargetMachine, mutation: Mutation): Promise<undefined> {
   await machine.change([mutation])
 }
 
 /** Removes implicitly created parent directories that are empty and no longer needed. */
-export async function removeEmptyParents(machine: Machine): Promise<void> {
+export async function removeEmptyParents(machine: TargetMachine): Promise<void> {
   const { parents, resources } = machine.inventory
   const named = [...resources.values()].flatMap(({ traces }) =>
     traces.flatMap((one) => ('path' in one ? one.path : [])),

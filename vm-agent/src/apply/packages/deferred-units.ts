@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { quoteShell } from '@muster/contexts/bootstrap/shell-quote.ts'
 import { systemCode } from '@muster/runtime/files/system-error.ts'
 import type { HandlerWarning } from '../handlers/handler.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
 import { unitName } from '../services/unit-files.ts'
 import type { PackageHost } from './package-manager.ts'
@@ -65,7 +65,7 @@ done
 }
 
 /** What starting units needs, in an apply or after a rollback. */
-interface UnitHost extends Pick<Machine, 'report' | 'runTool'> {
+interface UnitHost extends Pick<TargetMachine, 'report' | 'runTool'> {
   readonly setting: { readonly stateDirectory: string }
 }
 

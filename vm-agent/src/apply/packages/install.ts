@@ -1,7 +1,7 @@
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { PackageResource } from '@muster/contexts/resources/resource.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import { retryTransient } from './failures.ts'
 import {
   findProviders,
@@ -27,7 +27,7 @@ export interface Installation {
 }
 
 interface Job {
-  readonly machine: Machine
+  readonly machine: TargetMachine
   readonly driver: PackageDriver
   readonly failures: Map<string, PackageFailure>
   /** Requests that were installed. They are repeated in later transactions, so that these cannot remove them. */
@@ -45,7 +45,7 @@ interface Job {
  * @throws {ApplyError} aborted, and errors of the journal
  */
 export async function installPackages(
-  machine: Machine,
+  machine: TargetMachine,
   driver: PackageDriver,
   requests: readonly PackageResource[],
 ): Promise<Installation> {
@@ -74,7 +74,7 @@ function listUpgraded(before: InstalledPackages, after: InstalledPackages): read
   return [...before.keys()].filter((name) => name !== 'gpg-pubkey' && after.has(name) && isUpgraded(name))
 }
 
-async function journalIrreversible(machine: Machine, action: string, names: readonly string[]): Promise<void> {
+async function journalIrreversible(machine: TargetMachine, action: string, names: readonly string[]): Promise<void> {
   if (names.length > 0) await machine.effect({ what: `${action} of ${formatNames(names)}`, undo: [] }, async () => {})
 }
 
@@ -153,7 +153,7 @@ function explain(failure: PackageFailure, stale: PackageFailure | undefined): Pa
   return { ...failure, kind: stale.kind, message: `${stale.message} ${failure.message}` }
 }
 
-async function withReserve<T>({ setting }: Machine, work: () => Promise<T>): Promise<T> {
+async function withReserve<T>({ setting }: TargetMachine, work: () => Promise<T>): Promise<T> {
   const path = join(setting.stateDirectory, 'reserved-space')
   // On a disk that is nearly full, the part that fits is the reserve.
   await writeFile(path, new Uint8Array(RESERVE_BYTES), { mode: 0o600 }).catch(() => undefined)

@@ -4,7 +4,7 @@ import { toApplyError } from '../apply-error.ts'
 import { readOptionalText } from '../filesystem/read-text.ts'
 import { fileHandler } from '../handlers/file.ts'
 import { type Finding, type HandlerWarning, type Performed, UP_TO_DATE } from '../handlers/handler.ts'
-import { type Machine, resolveOn } from '../machine.ts'
+import { resolveOn, type TargetMachine } from '../machine.ts'
 import { updateLists } from './apt.ts'
 import { fetchMetadata } from './dnf.ts'
 import { noteOf, retryTransient } from './failures.ts'
@@ -43,7 +43,7 @@ interface Definition {
  */
 export async function inspectRepository(
   desired: RepositoryResource,
-  machine: Machine,
+  machine: TargetMachine,
   { driver, isVerified }: Pick<Definition, 'driver' | 'isVerified'>,
 ): Promise<Finding> {
   const { name, source } = desired
@@ -77,7 +77,11 @@ export async function inspectRepository(
   return inspectFiles({ ...definition, key: undefined, keyPath: first.signedBy }, machine, present)
 }
 
-async function inspectFiles(definition: Definition, machine: Machine, present: string | undefined): Promise<Finding> {
+async function inspectFiles(
+  definition: Definition,
+  machine: TargetMachine,
+  present: string | undefined,
+): Promise<Finding> {
   const { desired, source, key, keyPath } = definition
   const warnings = warningsAbout(source.key)
   const isFetched = key !== undefined && key.form !== 'inline'
@@ -91,7 +95,7 @@ async function inspectFiles(definition: Definition, machine: Machine, present: s
   return { action: present === undefined ? 'create' : 'update', warnings, perform: (target) => add(definition, target) }
 }
 
-async function hasKey({ key, keyPath }: Definition, machine: Machine): Promise<boolean> {
+async function hasKey({ key, keyPath }: Definition, machine: TargetMachine): Promise<boolean> {
   if (key === undefined || keyPath === undefined) return true
   const path = await resolveOn(machine, keyPath)
   const entry = await machine.tree.entry(path)
@@ -110,7 +114,7 @@ function warningsAbout(key: SigningKey): readonly HandlerWarning[] {
   return []
 }
 
-async function add(definition: Definition, machine: Machine): Promise<Performed | undefined> {
+async function add(definition: Definition, machine: TargetMachine): Promise<Performed | undefined> {
   const { desired, source, driver, key, keyPath } = definition
   const failed = (failure: PackageFailure) => ({ notDone: [noteOf(machine, desired, failure)], isUnchanged: true })
   const isKeyObtained = key !== undefined && (key.form === 'inline' || !machine.isPreview)
@@ -131,7 +135,7 @@ async function add(definition: Definition, machine: Machine): Promise<Performed 
 /** Lets the package manager fetch the repository's index, using a temporary definition. */
 async function verify(
   { desired: { name }, source, keyPath }: Definition,
-  machine: Machine,
+  machine: TargetMachine,
   keyFile: Uint8Array | undefined,
 ): Promise<PackageFailure | undefined> {
   // Not in the state directory, because apt verifies signatures as an unprivileged user.
@@ -159,7 +163,7 @@ async function verify(
   }
 }
 
-async function inspectPredefined(desired: RepositoryResource, machine: Machine): Promise<Finding> {
+async function inspectPredefined(desired: RepositoryResource, machine: TargetMachine): Promise<Finding> {
   const file = await findDnfDefinition(machine.tree, desired.name)
   if (file === undefined) {
     const reason = 'this image does not define it'
@@ -176,7 +180,7 @@ async function inspectPredefined(desired: RepositoryResource, machine: Machine):
 }
 
 async function write(
-  machine: Machine,
+  machine: TargetMachine,
   { origin }: RepositoryResource,
   file: { readonly path: string; readonly content: Uint8Array; readonly mode: number },
 ): Promise<undefined> {

@@ -8,7 +8,7 @@ import {
 import { ApplyError } from '../apply-error.ts'
 import { type Finding, type HandlerWarning, type NotDoneNote, UP_TO_DATE } from '../handlers/handler.ts'
 import type { ManagedResource, PackagesTrace } from '../inventory/inventory.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import { findProgram } from '../programs/find-program.ts'
 import { findConfiguredDaemons } from '../services/configured-daemons.ts'
 import type { Absence } from './absent-software.ts'
@@ -34,16 +34,16 @@ import { waitForCloudInit, waitForLocks } from './wait.ts'
 /** The packages and repositories of one apply. Unlike other resources, they depend on the rest of the plan. */
 export interface Software {
   /** Repairs and adopts the packages of an interrupted apply. Call it before pruning. */
-  recover(machine: Machine): Promise<void>
-  inspectRepository(desired: RepositoryResource, machine: Machine): Promise<Finding>
+  recover(machine: TargetMachine): Promise<void>
+  inspectRepository(desired: RepositoryResource, machine: TargetMachine): Promise<Finding>
   /** Installs a package together with those that directly follow it. The result has nothing left to perform. */
-  install(desired: PackageResource, machine: Machine): Promise<Finding>
+  install(desired: PackageResource, machine: TargetMachine): Promise<Finding>
   /** Removes a package of an earlier context, together with all others in `pruned`. Nothing is left to perform. */
-  remove(managed: ManagedResource, pruned: readonly ManagedResource[], machine: Machine): Promise<Finding>
+  remove(managed: ManagedResource, pruned: readonly ManagedResource[], machine: TargetMachine): Promise<Finding>
   /** Waits for cloud-init and for package locks. @returns a failure if a lock is never released */
-  waitUntilIdle(machine: Machine): Promise<PackageFailure | undefined>
+  waitUntilIdle(machine: TargetMachine): Promise<PackageFailure | undefined>
   /** Starts the daemons of new packages, except those that the plan starts itself. */
-  startDaemons(machine: Machine): Promise<readonly HandlerWarning[]>
+  startDaemons(machine: TargetMachine): Promise<readonly HandlerWarning[]>
   /** Undefined unless packages that came up so far are absent without having failed. */
   absence(): Absence | undefined
 }
@@ -78,7 +78,7 @@ export function createSoftware(
   let hasWaited = false
   let absence: Absence | undefined
 
-  async function waitUntilIdle(machine: Machine): Promise<PackageFailure | undefined> {
+  async function waitUntilIdle(machine: TargetMachine): Promise<PackageFailure | undefined> {
     if (!canChange(machine)) return undefined
     if (!hasWaited) await waitForCloudInit(machine)
     hasWaited = true
@@ -86,14 +86,14 @@ export function createSoftware(
   }
 
   /** Looks again after waiting, because cloud-init may have installed the same packages meanwhile. */
-  async function findMissingWhenIdle(requests: readonly PackageResource[], machine: Machine) {
+  async function findMissingWhenIdle(requests: readonly PackageResource[], machine: TargetMachine) {
     const missing = await findMissing(requests, machine)
     if (missing.length === 0 || !canChange(machine)) return { missing, locked: undefined }
     const locked = await waitUntilIdle(machine)
     return { missing: await findMissing(requests, machine), locked }
   }
 
-  async function inspectNeededRepository(desired: RepositoryResource, machine: Machine): Promise<Finding> {
+  async function inspectNeededRepository(desired: RepositoryResource, machine: TargetMachine): Promise<Finding> {
     const address = addressOf(desired)
     const { missing } = await findMissingWhenIdle(packages, machine)
     const isNeeded = missing.some(({ needs }) => needs?.includes(address))
@@ -110,7 +110,7 @@ export function createSoftware(
     return finding
   }
 
-  async function installBatch(batch: readonly PackageResource[], machine: Machine): Promise<void> {
+  async function installBatch(batch: readonly PackageResource[], machine: TargetMachine): Promise<void> {
     const { missing, locked } = await findMissingWhenIdle(batch, machine)
     const driver = await findDriver(machine)
     for (const one of batch) findings.set(one.name, UP_TO_DATE)
@@ -126,7 +126,7 @@ export function createSoftware(
     else record(requests, await installPackages(machine, driver, requests), machine)
   }
 
-  function record(requests: readonly PackageResource[], installation: Installation, machine: Machine): void {
+  function record(requests: readonly PackageResource[], installation: Installation, machine: TargetMachine): void {
     const { failures, added, replaced } = installation
     for (const one of requests) {
       const failure = failures.get(one.name)
@@ -143,7 +143,7 @@ export function createSoftware(
     findings.set(first.name, { action: 'create', warnings: [{ code: 'not-undoable', message }] })
   }
 
-  async function removeBatch(pruned: readonly ManagedResource[], machine: Machine): Promise<void> {
+  async function removeBatch(pruned: readonly ManagedResource[], machine: TargetMachine): Promise<void> {
     const driver = await findDriver(machine)
     const obstacle = findObstacle(machine, driver)
     if (driver === undefined || obstacle !== undefined) {
@@ -202,11 +202,11 @@ export async function repairInterrupted(host: PackageHost): Promise<PackageFailu
   return failure
 }
 
-function canChange({ setting, isPreview }: Machine): boolean {
+function canChange({ setting, isPreview }: TargetMachine): boolean {
   return setting.isLive && setting.isRoot && !isPreview
 }
 
-function findObstacle({ setting }: Machine, driver: PackageDriver | undefined): NotDoneNote | undefined {
+function findObstacle({ setting }: TargetMachine, driver: PackageDriver | undefined): NotDoneNote | undefined {
   if (!setting.isLive) return SKIPPED
   if (driver === undefined) return NO_MANAGER
   return setting.isRoot ? undefined : NEEDS_ROOT
@@ -235,7 +235,7 @@ function notDoneBecause(error: unknown): Finding {
 
 async function findMissing(
   requests: readonly PackageResource[],
-  machine: Machine,
+  machine: TargetMachine,
 ): Promise<readonly PackageResource[]> {
   if (requests.length === 0) return []
   const driver = await findDriver(machine)
@@ -247,7 +247,11 @@ async function findMissing(
   return missing
 }
 
-async function isSatisfied(desired: PackageResource, installed: InstalledPackages, machine: Machine): Promise<boolean> {
+async function isSatisfied(
+  desired: PackageResource,
+  installed: InstalledPackages,
+  machine: TargetMachine,
+): Promise<boolean> {
   if (findProviders(installed, desired.name) === undefined) {
     const trace = traceOf(machine.inventory.resources.get(addressOf(desired)))
     return trace?.version === (desired.version ?? '') && trace.added.every((name) => installed.has(name))
@@ -264,7 +268,7 @@ function traceOf(managed: ManagedResource | undefined): PackagesTrace | undefine
 
 /** Records in the inventory which packages were added for a request. */
 function track(
-  { inventory }: Machine,
+  { inventory }: TargetMachine,
   request: Pick<PackageResource, 'name' | 'version'>,
   added: readonly string[],
   isComplete: boolean,
@@ -290,7 +294,7 @@ function track(
  * @returns the result for each address
  */
 async function prunePackages(
-  machine: Machine,
+  machine: TargetMachine,
   driver: PackageDriver,
   pruned: readonly ManagedResource[],
   declared: readonly PackageResource[],

@@ -5,7 +5,7 @@ import { formatCount } from '@muster/protocol/format/count.ts'
 import type { ProgramResult } from '@muster/runtime/process/run-program.ts'
 import { toApplyError } from '../apply-error.ts'
 import type { ProgramRun } from '../apply-report.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 
 /** Maximum saved output of one script or command, in bytes. */
 export const OUTPUT_LIMIT = 1024 * 1024
@@ -15,7 +15,7 @@ const MAX_LINE_LENGTH = 300
  * Saves a program's output to a private file (0600) in the state directory and summarizes the run. The output is not
  * logged, because scripts often print tokens.
  */
-export async function keepOutput(machine: Machine, address: string, result: ProgramResult): Promise<ProgramRun> {
+export async function keepOutput(machine: TargetMachine, address: string, result: ProgramResult): Promise<ProgramRun> {
   const directory = join(machine.setting.stateDirectory, 'output')
   const name = `${address.replace(/[^\w.-]+/g, '-').slice(0, 80)}.log`
   const outputPath = result.outputBytes === 0 ? undefined : join(directory, name)

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { type ProgramResult, runProgram } from '@muster/runtime/process/run-program.ts'
 import { environmentFor, type ProgramAccount } from '@muster/runtime/process/system-environment.ts'
 import { ApplyError } from '../apply-error.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import { stateInTree } from '../state/state-directory.ts'
 import { chooseScratch, type IsolatedRoot, openIsolatedRoot } from './isolated-root.ts'
 import { readOverlayDifference } from './overlay-difference.ts'
@@ -42,7 +42,7 @@ const ENTER_SCRIPT = 'root=$1; shift; mount -t proc proc "$root/proc" && exec ch
  * be undone exactly, and a killed program leaves nothing behind. If no overlay can be mounted, the program runs on the
  * tree itself and cannot be undone.
  */
-export async function runInTree(machine: Machine, program: TreeProgram): Promise<TreeRun> {
+export async function runInTree(machine: TargetMachine, program: TreeProgram): Promise<TreeRun> {
   const { setting } = machine
   const scratch = await chooseScratch(setting)
   await machine.scratch(scratch)
@@ -65,7 +65,7 @@ export async function runInTree(machine: Machine, program: TreeProgram): Promise
   }
 }
 
-async function enter(machine: Machine, root: IsolatedRoot, program: TreeProgram): Promise<ProgramResult> {
+async function enter(machine: TargetMachine, root: IsolatedRoot, program: TreeProgram): Promise<ProgramResult> {
   const { setting } = machine
   const { account } = program
   const directory = `/dev/shm/amiconfig-${randomBytes(8).toString('hex')}`
@@ -92,7 +92,7 @@ async function enter(machine: Machine, root: IsolatedRoot, program: TreeProgram)
   })
 }
 
-async function carryOver(machine: Machine, root: IsolatedRoot): Promise<readonly string[]> {
+async function carryOver(machine: TargetMachine, root: IsolatedRoot): Promise<readonly string[]> {
   const { setting } = machine
   const ignored = new Set(['/dev', '/proc', '/sys'])
   const state = await stateInTree(setting)

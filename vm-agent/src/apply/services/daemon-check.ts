@@ -1,7 +1,7 @@
 import type { Plan } from '@muster/contexts/plan/plan.ts'
 import type { Change } from '@muster/contexts/resources/change.ts'
 import type { ApplyWarning } from '../apply-report.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import { type DaemonSource, findConfiguredDaemons } from './configured-daemons.ts'
 import { hasSystemd, restartUnit } from './live-service.ts'
 import { watchUnit } from './service-check.ts'
@@ -27,7 +27,7 @@ interface Daemon {
  * Returns the step that checks the daemons that a plan configures without declaring them, and restarts those that an
  * earlier apply left failed; undefined if there are none. Call it before anything changes.
  */
-export async function daemonCheck({ resources }: Plan, machine: Machine, reported: Reported) {
+export async function daemonCheck({ resources }: Plan, machine: TargetMachine, reported: Reported) {
   const configured = findConfiguredDaemons(resources)
   const leftFailed = [...machine.runState.keys()].filter((address) => address.startsWith(PREFIX))
   const units = new Set([...configured.keys(), ...leftFailed.map((address) => address.slice(PREFIX.length))])
@@ -52,7 +52,12 @@ function shouldCheck({ source }: Daemon, { load, isJob, enabled }: UnitState): b
   return load === 'loaded' && !isJob && (source === 'unit' || enabled !== 'disabled')
 }
 
-async function checkDaemon(daemon: Daemon, state: UnitState, machine: Machine, reported: Reported): Promise<void> {
+async function checkDaemon(
+  daemon: Daemon,
+  state: UnitState,
+  machine: TargetMachine,
+  reported: Reported,
+): Promise<void> {
   const { unit, source, before } = daemon
   const address = PREFIX + unit
   const isRetry = machine.runState.has(address)
@@ -73,7 +78,7 @@ async function checkDaemon(daemon: Daemon, state: UnitState, machine: Machine, r
 }
 
 /** Unlike a declared service, a daemon may be stopped or slow to start. */
-async function findProblem(machine: Machine, unit: string): Promise<string | undefined> {
+async function findProblem(machine: TargetMachine, unit: string): Promise<string | undefined> {
   const problem = await watchUnit(machine, unit)
   if (problem === undefined) return undefined
   const { active, isRestarting, restarts } = await readUnitState(machine, unit)

@@ -1,6 +1,6 @@
 import { addressOf, type ServiceResource } from '@muster/contexts/resources/resource.ts'
 import { type Finding, type HandlerWarning, type Performed, UP_TO_DATE } from '../handlers/handler.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import { FAILED } from '../state/run-state.ts'
 import { findUnit } from './unit-files.ts'
 import { isRunning, journalHint, readUnitState, type UnitState } from './unit-state.ts'
@@ -13,14 +13,18 @@ const RELOAD = 'try-reload-or-restart'
 const DAEMON_RELOAD = ['systemctl', 'daemon-reload'] as const
 
 /** Whether the machine is the running system, and systemd manages it. */
-export async function hasSystemd({ setting, tree }: Machine): Promise<boolean> {
+export async function hasSystemd({ setting, tree }: TargetMachine): Promise<boolean> {
   return setting.isLive && (await tree.entry('/run/systemd/system'))?.type === 'directory'
 }
 
 /**
  * Compares a service on the live system with its desired state. Changes go through systemd, and undo is best-effort.
  */
-export async function inspectLiveService(machine: Machine, unit: string, desired: ServiceResource): Promise<Finding> {
+export async function inspectLiveService(
+  machine: TargetMachine,
+  unit: string,
+  desired: ServiceResource,
+): Promise<Finding> {
   const state = await readUnitState(machine, unit)
   if (state.load === 'masked') return warn('unit-masked', `${unit} is masked on this machine and was not started`)
   if (state.load === 'bad-setting' || state.load === 'error')
@@ -41,7 +45,7 @@ export async function inspectLiveService(machine: Machine, unit: string, desired
 }
 
 /** Whether a dry run has the unit's file. It writes files only in memory, where systemd cannot see them. */
-async function isPlannedUnit({ isPreview, tree }: Machine, unit: string): Promise<boolean> {
+async function isPlannedUnit({ isPreview, tree }: TargetMachine, unit: string): Promise<boolean> {
   return isPreview && (await findUnit(tree, unit)).found === 'unit'
 }
 
@@ -53,7 +57,11 @@ function isUp(state: UnitState): boolean {
 }
 
 /** Returns what makes the service run with its current configuration; undefined if it does. */
-function verbFor(desired: ServiceResource, state: UnitState, { changedPaths, runState }: Machine): Verb | undefined {
+function verbFor(
+  desired: ServiceResource,
+  state: UnitState,
+  { changedPaths, runState }: TargetMachine,
+): Verb | undefined {
   if (!isUp(state)) return state.isRestarting ? 'restart' : 'start'
   const isChanged = (path: string) => changedPaths.has(path)
   if (desired.restartOn.some(isChanged)) return 'restart'
@@ -73,7 +81,7 @@ interface ServiceChange {
   readonly verb: Verb | undefined
 }
 
-async function change(machine: Machine, { unit, desired, state, verb }: ServiceChange): Promise<Performed> {
+async function change(machine: TargetMachine, { unit, desired, state, verb }: ServiceChange): Promise<Performed> {
   // systemd caches its search path, so NeedDaemonReload misses the first drop-in of a unit that is already loaded.
   const isStale = state.needsReload || verb === 'start' || verb === 'restart'
   if (isStale) await machine.runTool({ argv: DAEMON_RELOAD })
@@ -95,7 +103,7 @@ async function change(machine: Machine, { unit, desired, state, verb }: ServiceC
 }
 
 /** Starts a unit that has failed, with its current unit file. The caller checks the result. */
-export async function restartUnit(machine: Machine, unit: string): Promise<void> {
+export async function restartUnit(machine: TargetMachine, unit: string): Promise<void> {
   await machine.runTool({ argv: DAEMON_RELOAD })
   // The context may have removed the unit's file.
   if ((await readUnitState(machine, unit)).load !== 'loaded') return
@@ -104,7 +112,7 @@ export async function restartUnit(machine: Machine, unit: string): Promise<void>
 }
 
 async function callSystemctl(
-  machine: Machine,
+  machine: TargetMachine,
   unit: string,
   verb: Verb,
   undo: readonly (readonly string[])[],

@@ -2,7 +2,7 @@ import type { Plan } from '@muster/contexts/plan/plan.ts'
 import { addressOf } from '@muster/contexts/resources/resource.ts'
 import { throwIfStopped } from '../apply-error.ts'
 import type { ApplyWarning, NotDone } from '../apply-report.ts'
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 import { hasSystemd } from './live-service.ts'
 import { unitName } from './unit-files.ts'
 import { isRunning, journalHint, readUnitState, type UnitState } from './unit-state.ts'
@@ -23,7 +23,7 @@ const ADDRESS = 'services'
  */
 export function serviceCheck(
   { resources }: Plan,
-  machine: Machine,
+  machine: TargetMachine,
   reported: { readonly notDone: NotDone[]; readonly warnings: ApplyWarning[] },
 ) {
   const services = resources.filter((resource) => resource.kind === 'service')
@@ -50,7 +50,7 @@ export function serviceCheck(
 }
 
 /** Waits until a unit is stable. @returns what is wrong with it otherwise */
-export async function watchUnit(machine: Machine, unit: string): Promise<string | undefined> {
+export async function watchUnit(machine: TargetMachine, unit: string): Promise<string | undefined> {
   const { clock, signal } = machine.setting
   const startedAt = clock.monotonic()
   const first = await readUnitState(machine, unit)

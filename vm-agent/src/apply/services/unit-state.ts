@@ -1,4 +1,4 @@
-import type { Machine } from '../machine.ts'
+import type { TargetMachine } from '../machine.ts'
 
 /** The state of a unit on the running system. @see org.freedesktop.systemd1(5) */
 export interface UnitState {
@@ -30,7 +30,7 @@ const PROPERTIES = [
 ]
 
 /** Reads a unit's state from systemd. Changes nothing. */
-export async function readUnitState(machine: Machine, unit: string): Promise<UnitState> {
+export async function readUnitState(machine: TargetMachine, unit: string): Promise<UnitState> {
   const result = await machine.runTool({ argv: ['systemctl', 'show', '-p', PROPERTIES.join(','), unit] })
   const text = new TextDecoder().decode(result.output)
   const value = (key: string) => new RegExp(`^${key}=(.*)$`, 'm').exec(text)?.[1] ?? ''
